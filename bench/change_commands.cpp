@@ -169,7 +169,7 @@ void add_bench_features(Commands& commands, CLI::App& group) {
       ->check(CLI::Range(1, 512))
       ->capture_default_str();
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
-  command->add_option("--seconds", run.seconds, "how long")
+  command->add_option("--seconds", run.seconds, "how long to measure")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
   add_place(command, run.directory);
@@ -202,7 +202,7 @@ void add_bench_member(Commands& commands, CLI::App& group) {
                    "rounds of four changes each: a voter and a learner are added and removed")
       ->check(CLI::Range(0, 10'000))
       ->capture_default_str();
-  command->add_option("--seconds", run.seconds, "of quiet before each catch-up")
+  command->add_option("--seconds", run.seconds, "length of the quiet phase before each catch-up")
       ->check(CLI::Range(0.1, 600.0))
       ->capture_default_str();
   add_place(command, run.directory);
@@ -224,7 +224,7 @@ void add_bench_load(Commands& commands, CLI::App& group) {
   command->add_option("--percents", run.percents, "of the capacity, in this order")
       ->delimiter(',')
       ->check(CLI::Range(1, 1000));
-  command->add_option("--seconds", run.seconds, "of each load")
+  command->add_option("--seconds", run.seconds, "how long each load is offered")
       ->check(CLI::Range(0.01, 3600.0))
       ->capture_default_str();
   add_replicas(command, run.replicas, 1);

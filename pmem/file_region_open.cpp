@@ -176,7 +176,7 @@ Result<bool> erasable(const SlotMedium& front, const std::string& device, const 
   }
   if (may_go(superblock->payload)) return true;
   return fail(Code::exists, device +
-                                " holds a region that is not what a creation here has left: "
+                                " holds a region that no creation of this replica has left there: "
                                 "correct log.device");
 }
 

@@ -31,7 +31,12 @@ std::string cannot_open(const LogImpl& log, Code code, const AppenderOptions& op
     }
     case Code::closed: return why + "the engine is closed";
     case Code::aged_out:
-      if (!options.resume) return why + "what it was told is too long ago to be compared";
+      if (!options.resume) {
+        return why +
+               "the append that AppenderOptions::told names is too long ago to be compared with "
+               "the log, which cannot say whether appends were lost. Open the stream without that "
+               "option";
+      }
       return why +
              "it cannot be resumed, because it is new, or the log has forgotten it since. Without "
              "AppenderOptions::resume it begins anew, with sequence 1";

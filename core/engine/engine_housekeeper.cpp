@@ -182,14 +182,14 @@ void Housekeeper::tell_stranger(const Event& event) {
   const char* const cure =
       event.code == Code::invalid || event.code == Code::not_found
           ? "compare the configurations (node.fabric, ring_bytes) and the versions"
-          : "look after the adapter and its network; it is tried again";
+          : "check the adapter and its network; the node tries again";
   logger_->warn("{}: replica {} cannot be reached by this node's fabric ({}): {}", whose,
                 event.replica.value, caisson::name(event.code), cure);
 }
 
 std::string stuck_reason(FabricKind fabric, Code code) {
   if (fabric == FabricKind::verbs) {
-    return "look after the adapter and its network interface (caisson doctor), and after an "
+    return "check the adapter and its network interface (caisson doctor), and look for an "
            "application that keeps a claim";
   }
   switch (code) {
@@ -283,7 +283,7 @@ void Housekeeper::tell(const Event& event) {
     case Event::Kind::parted:
       return logger_->warn(
           "log {}: replica {} is alive, but has taken no writes of this leader for {} ms (term "
-          "{}): look after its log, its fabric and its salvage area (caisson status)",
+          "{}): check its log, its fabric and its salvage area (caisson status)",
           log, event.replica.value, event.at / 1'000'000, event.term.value);
     case Event::Kind::suspect:
       return logger_->warn("replica {} is suspected: {}", event.replica.value,

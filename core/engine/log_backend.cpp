@@ -218,7 +218,7 @@ Result<void> expect_device_as_created(const EngineOptions& options, const LogOpt
   if (!there || (found == log.device && (found.empty() || file_exists(found)))) return {};
   if (found == log.device) {
     return fail(Code::not_found, "log '" + log.name + "': its region lies on " + found +
-                                     ", which is not there: look after the device (daxctl list); " +
+                                     ", which is not there: check the device (daxctl list); " +
                                      "where its name has changed, correct log.device, and point " +
                                      path + " to it");
   }

@@ -247,7 +247,7 @@ std::string LogImpl::standby_text() const {
     return "standby " + std::to_string(lag.replica.value) + " lacks " +
            std::to_string(lag.entries) + " entries (" + bytes_text(lag.bytes) +
            (lag.ms == UINT64_MAX ? "" : ", " + std::to_string(lag.ms) + " ms") +
-           "), and may not be farther behind; see what holds it up, or let it go: "
+           "), and may not be farther behind; find out what delays it, or remove it: "
            "caisson member remove";
   }
   return "a standby is as far behind as it may be; see caisson member list";

@@ -15,7 +15,7 @@ constexpr size_t kBytesMax = 64 * 1024;
 
 }  // namespace
 
-// Takes back all entries behind `last`. Those that were not handed out yet are simply dropped, and
+// Takes back all entries after `last`. Those that were not handed out yet are simply dropped, and
 // the reader learns nothing of them.
 void SpeculativeReader::revoke_behind(Position last) {
   while (copies_.size() > handed_ && Position{copies_.back().header.position} > last) {

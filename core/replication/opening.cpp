@@ -46,7 +46,7 @@ Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pme
                 "its region went back in time, as another replica has proven. It has forgotten "
                 "what it acknowledged since, and has no vote");
   }
-  if (log::went_back(options.remembered, *superblock)) {  // P27
+  if (log::went_back(options.remembered, *superblock)) {  // an older copy has no vote (P27)
     const auto say = [](const log::Remembered& of) {
       return "incarnation " + std::to_string(of.incarnation.value) + ", promised term " +
              std::to_string(of.promised.value) + ", committed through position " +

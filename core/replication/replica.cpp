@@ -439,7 +439,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::PreSealReply& m, uint64_
 void ReplicaImpl::handle(ReplicaId from, const control::Seal& m, uint64_t now_ns) {
   if (owner(m.term) != from || m.nonce == 0) return;
   const bool retry = m.term == promised() && m.nonce == c_.durable.superblock().promise_nonce;
-  if (m.term < promised() || (m.term == promised() && !retry)) {  // P3
+  if (m.term < promised() || (m.term == promised() && !retry)) {  // one promise a term (P3)
     c_.outbox.send(from, follower_.seal_reply(m.term, m.nonce, Code::fenced));
     return;
   }

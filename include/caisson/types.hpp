@@ -198,8 +198,8 @@ enum class Code : uint8_t {
   // The same client has opened its stream again (R30). Stop using this Appender.
   stale_stream,
   // An earlier append of this stream is missing in the log (R4), mostly because it was acknowledged
-  // below `persisted` and lost. Open the stream again with AppenderOptions::told, and read
-  // Appender::apologies().
+  // below `persisted` and lost. Open the stream again, with AppenderOptions::told set to
+  // Appender::acknowledged(). Appender::apologies() then lists the lost appends.
   broken_stream,
   // The client is new, or the log has forgotten it or the entry (R30). Open the stream without
   // `resume`.

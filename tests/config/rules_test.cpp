@@ -48,7 +48,7 @@ void expect_each(const std::vector<Rule>& rules) {
   }
 }
 
-TEST(Rules, OfANodeAndItsPeers) {
+TEST(Rules, BadValuesOfANodeAndItsPeersAreRefused) {
   expect_each({{"node.directory", [](auto& o) { o.directory.clear(); }},
                {"node.listen_host", [](auto& o) { o.listen_host = "two words"; }},
                {"node.listen_host", [](auto& o) { o.listen_host.clear(); }},
@@ -67,7 +67,7 @@ TEST(Rules, OfANodeAndItsPeers) {
                 }}});
 }
 
-TEST(Rules, OfAnAdapter) {
+TEST(Rules, BadValuesOfAnAdapterAreRefused) {
   const auto with_verbs = [](const auto& broken) {
     return [broken](auto& o) {
       o.fabric = FabricKind::verbs;
@@ -104,7 +104,7 @@ TEST(Rules, PortsOfDifferentHostsMayBeTheSame) {
   EXPECT_TRUE(check(options)) << check(options).error().message;
 }
 
-TEST(Rules, OfALog) {
+TEST(Rules, BadValuesOfALogAreRefused) {
   expect_each(
       {{"log", [](auto& o) { o.logs.resize(kLogsMax + 1, o.logs[0]); }},
        {"log[0].id", [](auto& o) { o.logs[0].id = 0; }},
@@ -121,7 +121,7 @@ TEST(Rules, OfALog) {
        {"log[0].commit_quorum", [](auto& o) { o.logs[0].commit_quorum = 2; }}});
 }
 
-TEST(Rules, OfALogsPaceAndItsStandbys) {
+TEST(Rules, BadValuesOfALogsPaceAndItsStandbysAreRefused) {
   expect_each(
       {{"log[0].slow", [](auto& o) { o.logs[0].slow = static_cast<SlowPolicy>(9); }},
        {"log[0].slow_patience_ms", [](auto& o) { o.logs[0].slow_patience_ms = 0; }},
@@ -143,7 +143,7 @@ TEST(Rules, OfALogsPaceAndItsStandbys) {
         [](auto& o) { o.logs[0].standby_lag.ms = kStandbyLagMsMax + 1; }}});
 }
 
-TEST(Rules, OfPollersAndTimes) {
+TEST(Rules, BadValuesOfPollersAndTimesAreRefused) {
   expect_each(
       {{"poller.cores", [](auto& o) { o.poller_cores = {-2}; }},
        {"poller.cores", [](auto& o) { o.poller_cores = {kCoreMax + 1}; }},

@@ -92,7 +92,7 @@ TEST_P(Appending, WaitsForCompletions) {
 }
 
 // After a snapshot: what everybody has applied goes, the rest stays.
-TEST_P(Appending, TrimsWhatNobodyNeeds) {
+TEST_P(Appending, UnneededEntriesAreTrimmed) {
   ASSERT_NO_FATAL_FAILURE(start(Shape{.auto_apply = false}));
   Position last;
   for (int i = 0; i < 10; ++i) {

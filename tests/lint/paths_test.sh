@@ -16,7 +16,7 @@ check() {
 clean
 sample scripts/a <<<'cd /home/someone/caisson'
 caught '^scripts/a:1:'
-sample CMakeLists.txt <<<'set(dir "/work/main")'
+sample CMakeLists.txt <<<'set(dir "/work/build")'
 caught '^CMakeLists.txt:1:'
 sample docs/a.md <<<'run `/root/bin/x`'
 caught '^docs/a.md:1:'

@@ -32,7 +32,7 @@ Code refusal(const Manifest& manifest) {
   return decoded ? Code::ok : decoded.error().code;
 }
 
-TEST(Manifest, RoundTrip) {
+TEST(Manifest, EncodedManifestIsDecodedUnchanged) {
   const auto decoded = decode_manifest(encoded(example()), kSegmentCount, kSlotCount);
   ASSERT_TRUE(decoded);
   EXPECT_EQ(decoded->slot_of_segment, example().slot_of_segment);

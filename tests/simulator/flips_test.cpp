@@ -104,18 +104,18 @@ void every_bit_is_missed(Scene& scene) {
 }
 
 // Its cursor says that it was good through the end once.
-TEST(Flips, OfEveryBitOfAnEntry) {
+TEST(Flips, FlipOfAnyBitOfAnEntryIsDetected) {
   Scene scene(kMs / 2);
   every_bit_is_missed(scene);
 }
 
 // No cursor does: entries behind it say that it was committed.
-TEST(Flips, OfEveryBitOfAnEntryThatNoCursorCovers) {
+TEST(Flips, FlipOfAnyBitOfAnEntryThatNoCursorCoversIsDetected) {
   Scene scene(1'000 * kMs);
   every_bit_is_missed(scene);
 }
 
-TEST(Flips, OfEveryTwoBitsOfAHeader) {
+TEST(Flips, FlipOfAnyTwoBitsOfAHeaderIsDetected) {
   Scene scene(kMs / 2);
   ASSERT_TRUE(scene.built());
   size_t tried = 0;
@@ -129,7 +129,7 @@ TEST(Flips, OfEveryTwoBitsOfAHeader) {
 }
 
 // Of one slot: the other one goes on; what it knows less is found anew. Of both: refused.
-TEST(Flips, OfEveryBitOfBothSuperblocks) {
+TEST(Flips, FlipOfAnyBitOfBothSuperblocksIsSurvivedOrRefused) {
   Scene scene(kMs / 2);
   ASSERT_TRUE(scene.built());
   const Workbench::Found& whole = scene.whole();

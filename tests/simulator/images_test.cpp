@@ -82,7 +82,7 @@ void over_images(const std::function<void(ImageScene&)>& path,
   EXPECT_GT(sum.again, sum.images / 20);
 }
 
-TEST(Images, OfAppends) {
+TEST(Images, LogSurvivesPowerCutsDuringAppends) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     scene.images.look_at(all_of(scene.world));
@@ -90,7 +90,7 @@ TEST(Images, OfAppends) {
   });
 }
 
-TEST(Images, OfABatch) {
+TEST(Images, LogSurvivesPowerCutsDuringABatch) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     scene.append(leader);
@@ -99,7 +99,7 @@ TEST(Images, OfABatch) {
   });
 }
 
-TEST(Images, OfAWrap) {
+TEST(Images, LogSurvivesPowerCutsDuringAWrap) {
   over_images(
       [](ImageScene& scene) {
         ClientOptions load;
@@ -125,7 +125,7 @@ TEST(Images, OfAWrap) {
 }
 
 // With a checkpoint of the stream table before it, which carries what is trimmed.
-TEST(Images, OfATrimAndItsCheckpoint) {
+TEST(Images, LogSurvivesPowerCutsDuringATrimAndItsCheckpoint) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     for (int i = 0; i < 40; ++i) scene.append(leader);
@@ -138,7 +138,7 @@ TEST(Images, OfATrimAndItsCheckpoint) {
   });
 }
 
-TEST(Images, OfACatchUp) {
+TEST(Images, LogSurvivesPowerCutsDuringACatchUp) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     const uint8_t late = scene.script.others(leader)[0];
@@ -153,7 +153,7 @@ TEST(Images, OfACatchUp) {
 }
 
 // The leader dies; whoever is elected seals, and every seal is answered by a promise.
-TEST(Images, OfASeal) {
+TEST(Images, LogSurvivesPowerCutsDuringASeal) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     scene.append(leader);
@@ -168,7 +168,7 @@ TEST(Images, OfASeal) {
 }
 
 // Entries that only a deposed leader has are copied to its salvage area, and then overwritten.
-TEST(Images, OfARepair) {
+TEST(Images, LogSurvivesPowerCutsDuringARepair) {
   over_images([](ImageScene& scene) {
     const uint8_t leader = scene.script.await_leader();
     scene.append(leader);
@@ -187,7 +187,7 @@ TEST(Images, OfARepair) {
   });
 }
 
-TEST(Images, OfAChangeOfMembers) {
+TEST(Images, LogSurvivesPowerCutsDuringAChangeOfMembers) {
   over_images(
       [](ImageScene& scene) {
         const uint8_t leader = scene.script.await_leader();

@@ -146,10 +146,15 @@ class Guests : public testing::Test {
   std::unique_ptr<GuestCluster> cluster_;
   std::unique_ptr<Load> load_;
 };
+using Guests_S1 = Guests;
+using Guests_S2 = Guests;
+using Guests_S3 = Guests;
+using Guests_S12 = Guests;
+using Guests_S14 = Guests;
 
 // S1, with everything that its machine had in flight: the leader's plug is pulled, or a follower's,
 // or all of them at once. Now and then its process is killed besides.
-TEST_F(Guests, S1_ALeaderDiesWithItsMachine) {
+TEST_F(Guests_S1, ALeaderDiesWithItsMachine) {
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
     const int leader = cluster_->await_leader();
     const int victim = round % 3 == 0 ? any_but(leader) : leader;
@@ -180,7 +185,7 @@ TEST_F(Guests, S1_ALeaderDiesWithItsMachine) {
 
 // S2: the leader's machine stops with writes in its adapter's queues, and goes on when there is
 // another leader that has appended: its writes find nobody.
-TEST_F(Guests, S2_APausedLeaderWritesNothingMore) {
+TEST_F(Guests_S2, APausedLeaderWritesNothingMore) {
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
     const int leader = cluster_->await_leader();
     SCOPED_TRACE("round " + std::to_string(round) + ", machine " + of(leader));
@@ -196,7 +201,7 @@ TEST_F(Guests, S2_APausedLeaderWritesNothingMore) {
 }
 
 // S3: the leader's machine is cut off, in one direction or both, and comes back.
-TEST_F(Guests, S3_ALeaderThatIsCutOffAcknowledgesNothing) {
+TEST_F(Guests_S3, ALeaderThatIsCutOffAcknowledgesNothing) {
   constexpr const char* kWays[] = {"both", "out", "in"};
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
     const int leader = cluster_->await_leader();
@@ -216,7 +221,7 @@ TEST_F(Guests, S3_ALeaderThatIsCutOffAcknowledgesNothing) {
 }
 
 // S12: without control links the leader goes on appending; without its adapter somebody else does.
-TEST_F(Guests, S12_ControlAndDataFailEachOnItsOwn) {
+TEST_F(Guests_S12, ControlAndDataFailEachOnItsOwn) {
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
     const int leader = cluster_->await_leader();
     SCOPED_TRACE("round " + std::to_string(round) + ", machine " + of(leader));
@@ -234,7 +239,7 @@ TEST_F(Guests, S12_ControlAndDataFailEachOnItsOwn) {
 }
 
 // S14: members come and go under load while the leader dies.
-TEST_F(Guests, S14_MembersChangeWhileTheLeaderDies) {
+TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
     const int leader = cluster_->await_leader();
     const int member = any_but(leader);

@@ -55,8 +55,8 @@ static_assert(sizeof(PublishedLine) == 192);
 // owner clears `allowance` while no grant is open.
 struct alignas(64) WriterLine {
   uint64_t allowance;  // see Allowance
-  // The writer has mapped the slots of the manifest with this generation, and has no store to older
-  // ones under way.
+  // A version of the manifest, the table of where each segment lies. The writer has mapped the
+  // segments as this version says, and has no store to their earlier places under way.
   uint64_t drained_through;
   pmem::ProcessIdentity process;
   uint64_t thread;  // see StoringThread; 0: unknown
