@@ -23,7 +23,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr uint64_t kGoneTimeoutMs = 60'000;
-constexpr uint64_t kAppendTimeoutNs = 10'000'000'000;
+constexpr uint64_t kPauseEndTimeoutNs = 10'000'000'000;
 
 class FailoverRounds {
  public:
@@ -91,7 +91,7 @@ class FailoverRounds {
     cells.paused.store(1);
     std::this_thread::sleep_for(pause);
     cells.paused.store(0);
-    const uint64_t until = monotonic_ns() + kAppendTimeoutNs;
+    const uint64_t until = monotonic_ns() + kPauseEndTimeoutNs;
     while (cells.next_append_ns.load(std::memory_order_acquire) == 0) {
       if (monotonic_ns() > until) return fail(Code::timed_out, "no append ended the pause");
       std::this_thread::sleep_for(milliseconds(1));

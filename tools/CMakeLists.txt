@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands, those of bench/ among them, and the code that they share. Commands run once, so only bench/ is
-# compiled for speed. This saves a third of the time to compile the others.
+# The commands, those of bench/ among them, and the code that they share. Commands run once, so only the loops
+# that benchmarks time are compiled for speed. The rest is compiled in large units, because most of the time goes into
+# the templates of CLI11 and JSON, once for each unit.
 file(GLOB shared CONFIGURE_DEPENDS shared/*.cpp)
 file(GLOB benchmarks CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/bench/*.cpp)
 file(GLOB commands CONFIGURE_DEPENDS *.cpp)
@@ -9,9 +10,15 @@ caisson_add_library(caisson_shared SOURCES ${shared}
   PUBLIC caisson_engine CLI11::CLI11 nlohmann_json::nlohmann_json)
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/bench/allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} PUBLIC caisson_shared)
+set(timed allocations append_load cluster_leader features_run floor floor_stores load_run paced_load reads_run samples
+  scan_run)
+list(TRANSFORM timed REPLACE ".+" "${PROJECT_SOURCE_DIR}/bench/\\0.cpp")
+list(REMOVE_ITEM benchmarks ${timed})
+caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared)
+caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed> PUBLIC caisson_shared)
 caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_benchmarks)
-foreach(library caisson_shared caisson_tools)
+set_target_properties(caisson_shared caisson_timed caisson_benchmarks caisson_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+foreach(library caisson_shared caisson_benchmarks caisson_tools)
   target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)

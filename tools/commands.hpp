@@ -23,7 +23,4 @@ void add_doctor(Commands& commands);
 void add_cert(Commands& commands);
 void add_version(Commands& commands);
 
-// The whole program; returns the exit code.
-int run_program(int argc, const char* const* argv);
-
 }  // namespace caisson::tools

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "tools/program.hpp"
+
 #include <signal.h>
 
 #include <algorithm>

@@ -9,6 +9,8 @@ function(caisson_add_library name)
     # Neighbouring fields would be packed into vector registers. That takes more instructions than storing each field,
     # and a load of such a field right afterwards would have to wait for the store.
     target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize)
+    # Position-independent code would otherwise inline no function that has external linkage.
+    target_compile_options(${name} PRIVATE -fno-semantic-interposition)
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE caisson_flags ${ARG_PUBLIC} ${ARG_PRIVATE})

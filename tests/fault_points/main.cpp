@@ -6,7 +6,7 @@
 #include "core/engine/fault_hooks.hpp"
 #include "tests/fault_points/application.hpp"
 #include "tests/fault_points/points_hooks.hpp"
-#include "tools/commands.hpp"
+#include "tools/program.hpp"
 #include "tools/shared/standard_streams.hpp"
 
 int main(int argc, char** argv) {
