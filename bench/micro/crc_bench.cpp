@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Finds the size from which ISA-L is faster than the CRC32 instruction (kCrcBulkBytes), and
+// Finds the size from which crc32c_bulk() is faster than the CRC32 instruction (kCrcBulkBytes), and
 // measures the copy of a payload together with its checksum.
 #include <benchmark/benchmark.h>
 
@@ -28,7 +28,15 @@ void measure(benchmark::State& state, Checksum checksum) {
 }
 
 void instruction(benchmark::State& state) { measure(state, by_instruction); }
-void bulk(benchmark::State& state) { measure(state, crc32c_bulk); }
+void bulk(benchmark::State& state) {
+  measure(state,
+          [](uint32_t crc, const void* data, size_t n) { return crc32c_bulk(crc, data, n); });
+}
+void isal(benchmark::State& state) {
+  measure(state, [](uint32_t crc, const void* data, size_t n) {
+    return crc32c_by(CrcPath::isal, CrcSource::cache, crc, data, n);
+  });
+}
 void chosen(benchmark::State& state) {
   measure(state, [](uint32_t crc, const void* data, size_t n) { return crc32c(crc, data, n); });
 }
@@ -42,6 +50,7 @@ void copied(benchmark::State& state) {
 
 BENCHMARK(instruction)->RangeMultiplier(2)->Range(64, 64 << 10);
 BENCHMARK(bulk)->RangeMultiplier(2)->Range(64, 64 << 10);
+BENCHMARK(isal)->Arg(256)->Arg(1024)->Arg(64 << 10);
 BENCHMARK(chosen)->RangeMultiplier(2)->Range(64, 64 << 10);
 BENCHMARK(copied)->Arg(64)->Arg(256)->Arg(1024);
 

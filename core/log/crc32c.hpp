@@ -12,11 +12,27 @@ namespace caisson::log {
 
 inline constexpr uint32_t kCrcSeed = 0xffffffffu;
 
-// Below this many bytes the SSE4.2 instruction wins over the call into ISA-L
+// Below this many bytes the SSE4.2 instruction wins over the call of crc32c_bulk()
 // (bench/micro/crc_bench.cpp).
 inline constexpr size_t kCrcBulkBytes = 256;
 
-uint32_t crc32c_bulk(uint32_t crc, const void* data, size_t n);
+// Where the bytes are expected. A ring is in memory and is read from front to back, so the bytes
+// that follow are prefetched.
+enum class CrcSource : uint8_t { cache, ring };
+
+// Starts to load the n bytes that a reader of a ring needs 2 KiB after `at`.
+[[gnu::always_inline]] inline void prefetch_ahead_of(const std::byte* at, size_t n) {
+  for (size_t line = 0; line < n; line += 64) __builtin_prefetch(at + 2048 + line);
+}
+
+// Takes the fastest path that this processor has.
+uint32_t crc32c_bulk(uint32_t crc, const void* data, size_t n, CrcSource source = CrcSource::cache);
+
+// The paths, for tests and benchmarks. ISA-L chooses between SSE4.2 and AVX-512 by itself, and has
+// no path for AVX2.
+enum class CrcPath : uint8_t { isal, avx2 };
+bool has(CrcPath path);
+uint32_t crc32c_by(CrcPath path, CrcSource source, uint32_t crc, const void* data, size_t n);
 
 // The upper half of the result is zero. Loops keep it in 64 bits, as the instruction does, so that
 // no conversion comes between two steps.
@@ -27,8 +43,7 @@ inline uint32_t crc32c_u64(uint32_t crc, uint64_t word) {
 }
 inline uint32_t crc32c_u32(uint32_t crc, uint32_t word) { return _mm_crc32_u32(crc, word); }
 
-inline uint32_t crc32c(uint32_t crc, const void* data, size_t n) {
-  if (n >= kCrcBulkBytes) return crc32c_bulk(crc, data, n);
+inline uint32_t crc32c_short(uint32_t crc, const void* data, size_t n) {
   const auto* p = static_cast<const unsigned char*>(data);
   for (; n >= 8; n -= 8, p += 8) {
     uint64_t word;
@@ -37,6 +52,10 @@ inline uint32_t crc32c(uint32_t crc, const void* data, size_t n) {
   }
   for (; n > 0; --n, ++p) crc = _mm_crc32_u8(crc, *p);
   return crc;
+}
+
+inline uint32_t crc32c(uint32_t crc, const void* data, size_t n) {
+  return n >= kCrcBulkBytes ? crc32c_bulk(crc, data, n) : crc32c_short(crc, data, n);
 }
 
 // Copies n bytes and returns their checksum.

@@ -26,25 +26,6 @@ bool is_blank(const std::byte* line) {
 
 }  // namespace
 
-uint32_t crc_of_payload(const std::byte* at, size_t n) {
-  constexpr size_t kForeseenBytes = 64 << 10;  // from here on, one call is as fast
-  constexpr size_t kPieceBytes = 1024;
-  constexpr size_t kAhead = 4096;
-  if (n >= kForeseenBytes) return crc32c(kCrcSeed, at, n);
-  uint32_t crc = kCrcSeed;
-  for (;;) {
-    const size_t piece = std::min(n, kPieceBytes);
-    // One line more than the piece, for the header of the next entry.
-    for (size_t line = 0; line < piece + kHeaderBytes; line += kCacheLineBytes) {
-      __builtin_prefetch(at + kAhead + line);
-    }
-    crc = crc32c(crc, at, piece);
-    if (piece == n) return crc;
-    at += piece;
-    n -= piece;
-  }
-}
-
 Step step(const Ring& ring, const Cursor& cursor, Offset window_end) {
   Step result;
   const Offset at = cursor.end;

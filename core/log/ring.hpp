@@ -12,11 +12,12 @@
 
 namespace caisson::log {
 
-// Returns the checksum of a payload in a ring. It works in small pieces, and has the processor load
-// memory ahead of them. The checksum of a whole payload at once reads at three places in turn. The
-// processor's own prefetching only follows that in payloads of many pages, so that shorter ones
-// would have to wait for memory.
-uint32_t crc_of_payload(const std::byte* at, size_t n);
+// Returns the checksum of a payload in a ring, and has the processor load the entries after it.
+inline uint32_t crc_of_payload(const std::byte* at, size_t n) {
+  if (n >= kCrcBulkBytes) return crc32c_bulk(kCrcSeed, at, n, CrcSource::ring);
+  prefetch_ahead_of(at, n + kHeaderBytes);
+  return crc32c_short(kCrcSeed, at, n);
+}
 
 // The end of a log after some entry. It has all values that are needed to verify or build the next
 // one.

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
+#include <random>
+
 #include "tests/core/log_fixture.hpp"
 
 namespace caisson::log {
@@ -20,6 +22,33 @@ TEST(Crc32c, BulkAndInlineFormsContinueEachOther) {
     RC_ASSERT(crc32c(first, bytes.data() + cut, bytes.size() - cut) == whole);
     RC_ASSERT(crc32c(kCrcSeed, bytes.data(), bytes.size()) == whole);
   }));
+}
+
+// Compares with the definition, bit by bit: for every length up to many lines, and some long ones.
+void expect_exact(CrcPath path) {
+  std::minstd_rand dice(1);
+  std::vector<uint8_t> bytes(70'000);
+  for (uint8_t& byte : bytes) byte = static_cast<uint8_t>(dice() >> 8);
+  for (const size_t skew : {0ul, 1ul, 37ul}) {
+    const auto seed = static_cast<uint32_t>(dice() * 3);
+    uint32_t expected = seed;
+    for (size_t n = 0; skew + n < bytes.size(); ++n) {
+      if (n <= 2200 || n % 4096 <= 1) {
+        for (const CrcSource source : {CrcSource::cache, CrcSource::ring}) {
+          ASSERT_EQ(crc32c_by(path, source, seed, &bytes[skew], n), expected) << n << " bytes";
+        }
+      }
+      expected ^= bytes[skew + n];
+      for (int bit = 0; bit < 8; ++bit) expected = expected >> 1 ^ (expected & 1) * 0x82f63b78;
+    }
+  }
+}
+
+TEST(Crc32c, PathOfIsalIsExactForEveryLength) { expect_exact(CrcPath::isal); }
+
+TEST(Crc32c, PathForAvx2IsExactForEveryLength) {
+  if (!has(CrcPath::avx2)) GTEST_SKIP() << "this processor lacks AVX2 or VPCLMULQDQ";
+  expect_exact(CrcPath::avx2);
 }
 
 EntrySpec arbitrary_spec() {
