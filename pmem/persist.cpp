@@ -170,19 +170,31 @@ void fan_copy(std::byte* const* to, size_t count, const void* from, size_t n) {
 }
 
 template <class Isa, Flush kFlush>
+void fan_copy_more(std::byte* const* to, size_t count, const void* from, size_t n) {
+  if (count == 0 || (reinterpret_cast<uintptr_t>(to[0]) | n) % kCacheLineBytes != 0) {
+    return fan_copy<Isa, kFlush>(to, count, from, n);
+  }
+  Isa::stream(to, count, static_cast<const std::byte*>(from), n);
+}
+
+template <class Isa, Flush kFlush>
 void copy(std::byte* to, const void* from, size_t n) {
   fan_copy<Isa, kFlush>(&to, 1, from, n);
+}
+
+template <class Isa, Flush kFlush>
+Kernels kernels_of(std::string_view name) {
+  return {copy<Isa, kFlush>, fan_copy<Isa, kFlush>, fan_copy_more<Isa, kFlush>, kFlush, name};
 }
 
 template <Flush kFlush>
 Kernels kernels_for(InstructionSet set) {
   switch (set) {
-    case InstructionSet::avx512:
-      return {copy<Avx512, kFlush>, fan_copy<Avx512, kFlush>, kFlush, "avx512"};
-    case InstructionSet::avx2: return {copy<Avx2, kFlush>, fan_copy<Avx2, kFlush>, kFlush, "avx2"};
+    case InstructionSet::avx512: return kernels_of<Avx512, kFlush>("avx512");
+    case InstructionSet::avx2: return kernels_of<Avx2, kFlush>("avx2");
     case InstructionSet::sse2: break;
   }
-  return {copy<Sse2, kFlush>, fan_copy<Sse2, kFlush>, kFlush, "sse2"};
+  return kernels_of<Sse2, kFlush>("sse2");
 }
 
 // Bits of CPUID leaf 7. They are read here, because the builtins of GCC and Clang name them

@@ -46,6 +46,10 @@ struct Kernels {
   // reads the source once for each destination, so pieces should fit into the first-level cache.
   void (*fan_copy)(std::byte* const* to, size_t count, const void* from, size_t n);
 
+  // As fan_copy, after another copy with no fence in between. Even a few whole lines go past the
+  // caches, because an ordinary store would hold up all later ones until its line is read.
+  void (*fan_copy_more)(std::byte* const* to, size_t count, const void* from, size_t n);
+
   // Starts the write-back of every line of [at, at + n). Complete after store_fence(). Does nothing
   // where a store is persistent as soon as it is visible (emulated, eADR).
   void (*flush_lines)(const void* at, size_t n);

@@ -34,7 +34,7 @@ void expect_exact(const Buffer& buffer, size_t at, size_t n, const std::string& 
 
 // Every kernel, every misalignment class, one to seven destinations: the bytes arrive, and no
 // neighbour is touched.
-TEST(Persist, CopiesExactlyTheBytesAsked) {
+void expect_exact_copies(decltype(&Kernels::fan_copy) copy) {
   std::vector<std::byte> source(kRoom);
   for (const Persistence persistence : {Persistence::emulated, Persistence::adr}) {
     for (const InstructionSet set : available_sets()) {
@@ -51,7 +51,7 @@ TEST(Persist, CopiesExactlyTheBytesAsked) {
                 std::memset(out[i].bytes, 0xee, kRoom);
                 to[i] = out[i].bytes + at;
               }
-              kernels.fan_copy(to, count, source.data() + skew, n);
+              (kernels.*copy)(to, count, source.data() + skew, n);
               store_fence();
               const std::string what = std::string(kernels.name) + " x" + std::to_string(count) +
                                        " at " + std::to_string(at) + " n " + std::to_string(n);
@@ -62,6 +62,11 @@ TEST(Persist, CopiesExactlyTheBytesAsked) {
       }
     }
   }
+}
+
+TEST(Persist, CopiesExactlyTheBytesAsked) {
+  expect_exact_copies(&Kernels::fan_copy);
+  expect_exact_copies(&Kernels::fan_copy_more);
 }
 
 TEST(Persist, SingleCopyAgreesWithFanCopy) {

@@ -63,7 +63,7 @@ void BasicShmEndpoint<Probe>::place(ReplicaSet targets, bool own, uint64_t at,
   if (!allowed) [[unlikely]]
     return place_with_allowances(targets, own, at, from, n);
   probe_.at(ProbePoint::before_store);
-  kernels_.fan_copy(to, count, from, n);
+  (stored_ ? kernels_.fan_copy_more : kernels_.fan_copy)(to, count, from, n);
   stored_ = true;
 }
 
