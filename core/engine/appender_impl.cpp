@@ -348,6 +348,8 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
 }
 
 Completion AppenderImpl::await(uint32_t ticket) {
+  // The caller would otherwise wait for the end of the poller's nap.
+  poller_.hint();
   Completion result;
   // The lane ends the append at its deadline, so the wait needs no deadline.
   if (log_.await([&] { return turn_for(ticket, result); }, kNever) == Code::closed) {

@@ -8,7 +8,7 @@ namespace caisson::engine {
 
 template <class Done>
 Code LogImpl::await(Done&& done, uint64_t deadline_ns) const {
-  Waiter waiter(deadline_ns);
+  Waiter waiter(poller_.waiting_room(), deadline_ns);
   for (;;) {
     if (done()) return Code::ok;
     if (closed()) return done() ? Code::ok : Code::closed;

@@ -67,8 +67,10 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
 
 bool LogImpl::calm() {
   if (closed_.load(std::memory_order_relaxed)) return true;
-  if (!openings_.empty() || !reading_.empty() || open_batch_ != nullptr || !replica_->calm()) {
-    return false;
+  if (!reading_.empty() || open_batch_ != nullptr || !replica_->calm()) return false;
+  // A stream that waits for this replica to lead needs no turn before the next election.
+  for (const Opening& opening : openings_) {
+    if (opening.taken || !opening.await_leadership || led_ != Term{}) return false;
   }
   return std::all_of(active_.begin(), active_.end(),
                      [](Lane* lane) { return lane->front() == nullptr; });
@@ -278,6 +280,8 @@ void LogImpl::resolve_opening(const replication::Resolution& resolution) {
   } else {
     opening.done(resolution.code == Code::not_appended ? Code::not_leader : resolution.code, {});
   }
+  // After a failover, the application's first append waits for this.
+  poller_.waiting_room().wake_all();
 }
 
 // ---- Holds, publication, end ----

@@ -30,6 +30,10 @@ constexpr uint64_t kRestAfterNs = 2'000'000;
 constexpr uint64_t kRestMinNs = 4 * kNapNs;
 constexpr uint64_t kRestMaxNs = 10'000'000;
 
+// After a new suspicion, a poller takes no nap for this long, or until a message arrives. Each nap
+// would delay one message of the election.
+constexpr uint64_t kExpectNs = 300'000;
+
 constexpr uint64_t kTurnsPerReport = 4096;
 constexpr uint64_t kIntroductionIntervalNs = 2'000'000;
 
@@ -74,7 +78,8 @@ class Poller::Idler {
     const uint64_t idle_ns = now_ns - idle_since_ns_;
     if (idle_ns < poller_.options_.spin_ns) {
       _mm_pause();
-    } else if (poller_.options_.idle == Idle::yield || idle_ns < give_way_ns_) {
+    } else if (poller_.options_.idle == Idle::yield || idle_ns < give_way_ns_ ||
+               now_ns < poller_.expects_until_ns_) {
       give_way();
     } else if (idle_ns < kRestAfterNs || !poller_.rest()) {
       poller_.naps_.fetch_add(1, std::memory_order_relaxed);
@@ -198,6 +203,7 @@ bool Poller::rest() {
     std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
     const size_t count = 1 + heartbeats_->death_words(std::span(words).subspan(1));
     naps_.fetch_add(1, std::memory_order_relaxed);
+    waiting_room_.fall_silent();
     if (own.sleep_on(std::span(words).first(count), rest_ns_)) return true;
   }
   get_up();
@@ -210,6 +216,7 @@ void Poller::get_up() {
   mailbox_.bed().get_up();
   postbox_->get_up(options_.index);
   bed_.reset();
+  waiting_room_.wake_all();
 }
 
 void Poller::tell_exchanges(uint64_t now_ns) {
@@ -222,6 +229,7 @@ uint32_t Poller::take_direct_messages(uint64_t now_ns) {
   ReplicaId from;
   while (taken <= kReplicaIdMax && direct_messages_->receive(from, direct_frame_)) {
     direct_handler_->on_direct_message(from, direct_frame_, *this, now_ns);
+    expects_until_ns_ = 0;
     ++taken;
   }
   return taken;
@@ -234,8 +242,11 @@ void Poller::report_suspicions() {
     const bool suspected = detector_.suspected(peer);
     if (suspected == ((suspected_bits_ & bit) != 0)) continue;
     suspected_bits_ ^= bit;
-    // The kernel may have woken only this node to report a death, so wake the others.
-    if (suspected) wake_peers();
+    if (suspected) {
+      // The kernel may have woken only this node to report a death, so wake the others.
+      wake_peers();
+      expects_until_ns_ = now_ns_ + kExpectNs;
+    }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;
     event.replica = peer;
@@ -267,6 +278,7 @@ void Poller::close_logs() {
   const uint64_t now_ns = look_at_clock();
   for (LogImpl* const log : logs_) log->close(now_ns);
   mailbox_.close_and_run(now_ns);
+  waiting_room_.wake_all();
 }
 
 void Poller::stop() {

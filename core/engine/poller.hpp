@@ -100,6 +100,7 @@ class Poller {
   const PollerOptions& options() const { return options_; }
   bool runs_inline() const { return options_.runs_inline; }
   Mailbox& mailbox() { return mailbox_; }
+  WaitingRoom& waiting_room() { return waiting_room_; }
   EventRing& events() { return events_; }  // one consumer: the housekeeper
   const Clock& clock() const { return clock_; }
   int running_on() const { return running_on_.load(std::memory_order_relaxed); }
@@ -128,7 +129,7 @@ class Poller {
         })) {
       return false;
     }
-    Waiter waiter(kNever);
+    Waiter waiter(waiting_room_, kNever);
     while (!done.load(std::memory_order_acquire)) waiter.step();
     return true;
   }
@@ -166,6 +167,7 @@ class Poller {
   uint64_t now_ns_ = 0;
   uint64_t detect_at_ns_ = 0;
   uint64_t suspected_bits_ = 0;
+  uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;
@@ -177,6 +179,7 @@ class Poller {
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;
   Mailbox mailbox_;
+  WaitingRoom waiting_room_;
   MessageBatcher outgoing_;
   EventRing events_;
   // Written by the application's thread if inline, else by the thread that calls stop().

@@ -10,22 +10,20 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 
 namespace caisson::engine {
 
 namespace {
 
-void sleep_ns(uint64_t ns) {
-  const timespec ts{0, static_cast<long>(ns)};
-  clock_nanosleep(CLOCK_MONOTONIC, 0, &ts, nullptr);
+void sleep_while(std::atomic<uint32_t>& word, uint32_t value, uint64_t ns) {
+  const timespec ts{static_cast<time_t>(ns / 1'000'000'000), static_cast<long>(ns % 1'000'000'000)};
+  syscall(SYS_futex, &word, FUTEX_WAIT_PRIVATE, value, &ts, nullptr, 0);
 }
 
 }  // namespace
 
-void Bed::doze(uint64_t ns) {
-  const timespec ts{static_cast<time_t>(ns / 1'000'000'000), static_cast<long>(ns % 1'000'000'000)};
-  syscall(SYS_futex, &occupied_, FUTEX_WAIT_PRIVATE, kNaps, &ts, nullptr, 0);
-}
+void Bed::doze(uint64_t ns) { sleep_while(occupied_, kNaps, ns); }
 
 bool Bed::sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const {
   std::array<futex_waitv, kWakeWordsMax + 1> waits{};
@@ -50,7 +48,24 @@ void Bed::rouse() {
 
 void give_way() { sched_yield(); }
 
-void nap() { sleep_ns(kNapNs); }
+void nap() {
+  const timespec ts{0, kNapNs};
+  clock_nanosleep(CLOCK_MONOTONIC, 0, &ts, nullptr);
+}
+
+// Both sides store before they load, sequentially consistent. So either the poller sees the
+// sleeper, or the kernel sees the new state and lets no sleep begin.
+void WaitingRoom::wake_all() {
+  state_.store((state_.load(std::memory_order_relaxed) | kSilent) + 1);
+  if (sleepers_.load() == 0) return;
+  syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
+}
+
+void WaitingRoom::sleep(uint32_t state, uint64_t ns) {
+  sleepers_.fetch_add(1);
+  sleep_while(state_, state, (state & kSilent) != 0 ? ns : std::min(ns, kNapNs));
+  sleepers_.fetch_sub(1, std::memory_order_relaxed);
+}
 
 bool Waiter::rest() {
   const uint64_t now = Clock::instance().now_ns();
@@ -61,8 +76,9 @@ bool Waiter::rest() {
   if (waited < kGiveWayNs) {
     give_way();
   } else {
-    sleep_ns(std::min(kNapNs, deadline_ns_ - now));
+    room_.sleep(state_, std::min(kSleepMaxNs, deadline_ns_ - now));
   }
+  state_ = room_.state();
   // From here on every step looks at the clock, because a step takes longer than a few nanoseconds.
   spins_ = kSpinsPerLook - 1;
   return true;

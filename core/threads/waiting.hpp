@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How threads wait. An application thread that waits for a poller spins, then gives way, then naps.
-// It holds no lock and is never woken, so pollers need not care for it. A poller sleeps in a Bed,
-// and is woken.
+// How threads wait. An application thread that waits for a poller spins, then gives way, then
+// sleeps in that poller's WaitingRoom. A poller sleeps in a Bed.
 #pragma once
 
 #include <atomic>
@@ -62,11 +61,33 @@ class Bed {
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
 };
 
+// Where threads sleep that wait for one poller. While the poller is awake they only nap, so that it
+// makes no system call for them. While it sleeps they sleep, too, until it wakes them.
+class WaitingRoom {
+ public:
+  // ---- The poller ----
+  // There is no news from now until the next wake_all().
+  void fall_silent() { state_.fetch_or(kSilent, std::memory_order_relaxed); }
+  void wake_all();
+
+  // ---- [any thread] ----
+  // A thread reads this *before* it looks for news, and passes it to sleep() if there is none. The
+  // sleep does not begin if wake_all() was called in between.
+  uint32_t state() const { return state_.load(std::memory_order_acquire); }
+  // Sleeps for `ns` at most.
+  void sleep(uint32_t state, uint64_t ns);
+
+ private:
+  static constexpr uint32_t kSilent = 1;  // the other bits count the calls of wake_all()
+  alignas(kCacheLineBytes) std::atomic<uint32_t> state_{0};
+  std::atomic<uint32_t> sleepers_{0};
+};
+
 class Waiter {
  public:
-  explicit Waiter(uint64_t deadline_ns) : deadline_ns_(deadline_ns) {}
+  Waiter(WaitingRoom& room, uint64_t deadline_ns) : room_(room), deadline_ns_(deadline_ns) {}
 
-  // One step of waiting. False: the deadline has passed.
+  // One step of waiting, between two looks for news. False: the deadline has passed.
   bool step() {
     if (++spins_ % kSpinsPerLook != 0) {
       _mm_pause();
@@ -79,8 +100,13 @@ class Waiter {
   static constexpr uint32_t kSpinsPerLook = 64;
   static constexpr uint64_t kSpinNs = 10'000;
   static constexpr uint64_t kGiveWayNs = 100'000;
+  // A poller that sleeps still publishes its status with its heartbeats, and wakes no thread for
+  // that. A waiting thread sees such a change after this time.
+  static constexpr uint64_t kSleepMaxNs = 50'000'000;
   bool rest();
 
+  WaitingRoom& room_;
+  uint32_t state_ = room_.state();
   const uint64_t deadline_ns_;
   uint64_t started_ns_ = 0;
   uint32_t spins_ = 0;

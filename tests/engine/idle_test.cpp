@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Nodes that have nothing to do sleep, and are there at once when there is (R60).
+#include <sys/resource.h>
+
+#include <future>
 #include <nlohmann/json.hpp>
 
 #include "core/threads/waiting.hpp"
@@ -18,30 +21,101 @@ uint64_t naps(Cluster& cluster) {
   return sum;
 }
 
-TEST(Idle_R60, PollersLookAHundredTimesASecondAndNotTwentyThousandTimes) {
-  if (std::getenv("CAISSON_TEST_VERBS") != nullptr) {
-    GTEST_SKIP() << "adapters wake no poller";
+class Idle_R60 : public testing::Test {
+ protected:
+  void SetUp() override {
+    if (std::getenv("CAISSON_TEST_VERBS") != nullptr) {
+      GTEST_SKIP() << "adapters wake no poller";
+    }
+    engine::Bed bed;
+    bed.lie_down();
+    if (!bed.sleep_on({}, 1) || !transport::shm::heavy_half_available()) {
+      GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
+    }
   }
-  engine::Bed bed;
-  bed.lie_down();
-  if (!bed.sleep_on({}, 1) || !transport::shm::heavy_half_available()) {
-    GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
-  }
+};
+
+// A machine that is busy with something else may take a while; afterwards each poller looks at most
+// a hundred times a second.
+bool falls_asleep(Cluster& cluster) {
+  return cluster.until([&] {
+    const uint64_t before = naps(cluster);
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+    return naps(cluster) - before < uint64_t{3} * 75;
+  });
+}
+
+TEST_F(Idle_R60, PollersLookAHundredTimesASecondAndNotTwentyThousandTimes) {
   Led led;
   ASSERT_NE(led.appender, nullptr);
   ASSERT_EQ(led.appender->append(bytes_of("before the pause")).code, Code::ok);
-  // A machine that is busy with something else may take a while; afterwards each looks at most a
-  // hundred times a second.
-  const bool rested = led.cluster.until([&] {
-    const uint64_t before = naps(led.cluster);
-    std::this_thread::sleep_for(std::chrono::milliseconds(500));
-    return naps(led.cluster) - before < 3 * 75;
-  });
-  EXPECT_TRUE(rested);
+  EXPECT_TRUE(falls_asleep(led.cluster));
   EXPECT_EQ(led.appender->append(bytes_of("after it")).code, Code::ok);
   for (int id = 1; id <= led.cluster.shape().replicas; ++id) {
     EXPECT_TRUE(led.cluster.until([&] { return led.cluster.contents(id).size() == 2; })) << id;
   }
+}
+
+TEST_F(Idle_R60, ThreadThatWaitsForAnEntrySleeps) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  const Position next = led.appender->append(bytes_of("before the pause")).position + 1;
+  const auto sleeps = [] {
+    rusage usage{};
+    getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_nvcsw;
+  };
+  EXPECT_TRUE(led.cluster.until([&] {
+    const auto before = sleeps();
+    return led.log().wait_for(next, 500'000'000) == Code::timed_out && sleeps() - before < 50;
+  }));
+}
+
+TEST_F(Idle_R60, StreamThatAwaitsTheLeadLetsItsPollerSleep) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  const int successor = led.leader % 3 + 1;
+  AppenderOptions options;
+  options.await_leadership = true;
+  options.timeout_ns = 120'000'000'000;
+  auto opened =
+      std::async(std::launch::async, [&] { return led.cluster.log(successor).appender(options); });
+  EXPECT_TRUE(falls_asleep(led.cluster));
+  EXPECT_TRUE(led.cluster.until([&] {
+    (void)led.log().hand_over(ReplicaId{static_cast<uint8_t>(successor)}, 1'000'000'000);
+    return led.cluster.log(successor).leadership().is_self;
+  }));
+  const auto appender = opened.get();
+  ASSERT_TRUE(appender) << appender.error().message;
+  EXPECT_EQ((*appender)->append(bytes_of("after the pause")).code, Code::ok);
+}
+
+// The poller falls silent again right after each piece of news, so a lost wake-up would last.
+TEST(WaitingRoom_R60, NoNewsIsSleptThrough) {
+  constexpr uint32_t kNews = 20'000;
+  constexpr uint64_t kLostNs = 10'000'000'000;
+  engine::WaitingRoom room;
+  std::atomic<uint32_t> news{0};
+  std::atomic<uint32_t> seen{0};
+  std::thread poller([&] {
+    for (uint32_t round = 1; round <= kNews; ++round) {
+      news.store(round, std::memory_order_release);
+      room.wake_all();
+      room.fall_silent();
+      while (seen.load() < round) engine::give_way();
+    }
+  });
+  const engine::Clock& clock = engine::Clock::instance();
+  for (bool lost = false; !lost;) {
+    const uint32_t state = room.state();
+    seen = news.load(std::memory_order_acquire);
+    if (seen == kNews) break;
+    const uint64_t before = clock.now_ns();
+    room.sleep(state, 2 * kLostNs);
+    lost = clock.now_ns() - before > kLostNs;
+  }
+  EXPECT_EQ(seen.exchange(kNews), kNews);
+  poller.join();
 }
 
 }  // namespace

@@ -23,7 +23,8 @@ Result<pmem::BackingFile> open_or_create(const std::string& path, uint64_t bytes
 std::unique_ptr<NodeMapping> NodeMapping::map(const pmem::BackingFile& file, uint64_t bytes,
                                               int protection) {
   if (file.bytes() < bytes) return nullptr;
-  void* const got = ::mmap(nullptr, bytes, protection, MAP_SHARED, file.fd(), 0);
+  // Populated, so that the first message of a failover causes no page fault.
+  void* const got = ::mmap(nullptr, bytes, protection, MAP_SHARED | MAP_POPULATE, file.fd(), 0);
   if (got == MAP_FAILED) return nullptr;
   ::madvise(got, bytes, MADV_DONTFORK);
   std::unique_ptr<NodeMapping> mapping(new NodeMapping(got, bytes));
