@@ -9,7 +9,7 @@
 namespace caisson::bench {
 
 // Reads the counter once every store before it is globally visible and every instruction before it
-// has executed, and before anything behind it starts. Without MFENCE, the counter is read while a
+// has executed, and before anything after it starts. Without MFENCE, the counter is read while a
 // store fence still drains the write-combining buffers, and a persisted operation looks ten times
 // as fast as it can be repeated. (Intel SDM, RDTSC: MFENCE; LFENCE.) The floor and the engine are
 // both timed in this way.

@@ -57,7 +57,7 @@ class SlotMedium {
 
 class AbSlots {
  public:
-  // Slot A at `at`, slot B right behind it.
+  // Slot A at `at`, slot B right after it.
   constexpr AbSlots(SlotKind kind, uint64_t at, uint64_t slot_bytes)
       : kind_(kind), at_(at), slot_bytes_(slot_bytes) {}
 

@@ -64,7 +64,7 @@ Result<Manifest> decode_manifest(std::span<const std::byte> payload, uint64_t se
   }
   std::vector<bool> in_ring(slots);
   for (const uint32_t slot : manifest.slot_of_segment) {
-    if (slot >= slots) return fail(Code::damaged, "manifest names a slot behind the region's end");
+    if (slot >= slots) return fail(Code::damaged, "manifest names a slot after the region's end");
     if (in_ring[slot]) return fail(Code::damaged, "manifest uses one slot for two segments");
     in_ring[slot] = true;
   }

@@ -26,7 +26,7 @@ bool locks_are_shared(int fd) {
   return std::find(std::begin(kKnown), std::end(kKnown), type) != std::end(kKnown);
 }
 
-// The byte lies behind the largest offset that a region can have.
+// The byte lies after the largest offset that a region can have.
 struct flock byte_of(const ProcessIdentity& process, short kind) {
   constexpr uint64_t kFirst = uint64_t{1} << 62;
   struct flock byte {};

@@ -37,7 +37,7 @@ struct Stat {
   uint64_t start_ticks = 0;
 };
 
-// Fields of /proc/<pid>/stat behind the command name, which may itself hold spaces and brackets.
+// Fields of /proc/<pid>/stat after the command name, which may itself hold spaces and brackets.
 bool parse_stat(std::string_view text, Stat& stat) {
   const size_t close = text.rfind(')');
   if (close == std::string_view::npos) return false;

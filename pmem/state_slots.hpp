@@ -27,7 +27,7 @@ class StateSlots {
     std::span<const std::byte> bytes;  // points into the medium
   };
 
-  // Slot A at 0, slot B behind it.
+  // Slot A at 0, slot B after it.
   explicit StateSlots(uint64_t slot_bytes) : slots_(SlotKind::state, 0, slot_bytes) {
     payload_.reserve(slots_.payload_bytes_max());  // so that commit() allocates nothing
   }

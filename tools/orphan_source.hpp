@@ -26,7 +26,7 @@ class OrphanSource {
   virtual Result<void> discard(uint64_t record) = 0;
 
   // Calls `visit` for every entry of a record in order; false ends the loop early. Returns false if
-  // entries behind the last one cannot be read any more.
+  // entries after the last one cannot be read any more.
   using Visit = std::function<Result<bool>(const OrphanEntry&)>;
   Result<bool> walk(uint64_t record, OrphanPayloads payloads, const Visit& visit);
 

@@ -85,7 +85,7 @@ void warn_of_a_gap(const Cluster& cluster, const std::string& log, Position from
   if (last == Position{0} || from <= last + 1) return;
   std::fprintf(stderr,
                "position %" PRIu64 " is ahead of log '%s', which ends at %" PRIu64
-               ". If it was restored from an older copy, begin behind that copy's last position\n",
+               ". If it was restored from an older copy, begin after that copy's last position\n",
                from.value, log.c_str(), last.value);
 }
 

@@ -259,7 +259,7 @@ Result<bool> write_record(OrphanSource& source, uint64_t record, const SalvageOp
   });
 }
 
-// Returns false if a record is damaged: the entries behind the damage are missing.
+// Returns false if a record is damaged: the entries after the damage are missing.
 Result<bool> write_all(OrphanSource& source, const SalvageOptions& options, int fd, bool json) {
   const auto all = source.records();
   if (!all) return tl::unexpected(all.error());

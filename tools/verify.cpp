@@ -9,7 +9,7 @@ namespace caisson::tools {
 
 namespace {
 
-// True if the header names the place behind `tail`, as the header of a torn entry does. Remains of
+// True if the header names the place after `tail`, as the header of a torn entry does. Remains of
 // an earlier lap of the ring name another place.
 bool meant_for(const log::EntryHeader& header, const log::Cursor& tail) {
   return header.position == tail.position.value + 1 &&

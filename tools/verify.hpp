@@ -20,7 +20,7 @@ namespace caisson::tools {
 
 enum class Verdict : uint8_t {
   sound,       // every entry chains up to a clean end
-  unfinished,  // a torn entry or an incomplete batch lies behind the last complete batch; it was
+  unfinished,  // a torn entry or an incomplete batch lies after the last complete batch; it was
                // never acknowledged
   damaged,     // acknowledged bytes are gone or corrupt
 };

@@ -45,7 +45,7 @@ Result<void> expect_restorable(const EngineOptions& options, const LogOptions& l
                                const BackupReport& backup, const std::string& file);
 
 // Makes this node's region of a new log that continues the backup. It has the same entries at the
-// same positions, the same streams, and behind them a first view of the nodes of `options`. Do this
+// same positions, the same streams, and after them a first view of the nodes of `options`. Do this
 // once on each founding node, instead of creating it. wrong_cluster: `options` name the cluster of
 // the original log, but a restored log needs a new one · exists · too_large: the ring is too small
 // · invalid: as above.

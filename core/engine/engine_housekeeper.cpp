@@ -234,7 +234,7 @@ void Housekeeper::tell(const Event& event) {
           replication::kFullAreaCure);
     case Event::Kind::fault:
       return logger_->error(
-          "log {}: persisted entries are corrupt behind position {}; they are being repaired", log,
+          "log {}: persisted entries are corrupt after position {}; they are being repaired", log,
           event.committed.value);
     case Event::Kind::poison:
       return logger_->error(

@@ -157,7 +157,7 @@ class Lane {
   }
   // Returns the bytes of all dropped records to the producer.
   void release() { consumed_.store(read_at_, std::memory_order_release); }
-  // Registers all entries behind the front, too, so that their deadlines run while the log takes no
+  // Registers all entries after the front, too, so that their deadlines run while the log takes no
   // appends.
   void register_all();
 
@@ -197,7 +197,7 @@ class Lane {
     uint32_t ticket = 0;
     State state = State::free;
     bool reports = false;
-    uint16_t more = 0;  // entries of the same ticket behind `sequence`
+    uint16_t more = 0;  // entries of the same ticket after `sequence`
   };
   static_assert(sizeof(Slot) == 32);
   struct AlignedDelete {

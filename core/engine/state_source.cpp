@@ -16,7 +16,7 @@ Result<void> StateSource::open(const control::StateFrame& ask) {
   const bool suits = reading_ && report_.snapshot.position >= ask.position;
   if (suits && (ask.identity == 0 || ask.identity == report_.snapshot.identity)) return {};
   rest();
-  // The target will need the entries behind the snapshot, so they are not trimmed during the
+  // The target will need the entries after the snapshot, so they are not trimmed during the
   // transfer.
   log_.hold(ask.position);
   auto opened = hook_->begin_reading(ask.position, ask.identity);

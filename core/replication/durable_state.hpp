@@ -42,15 +42,15 @@ class DurableState {
   [[nodiscard]] Code save_trim(const log::Cursor& to, const log::ViewRun& view,
                                const Progress& progress);
 
-  // The log begins anew behind `base`, and drops all that it held.
+  // The log begins anew after `base`, and drops all that it held.
   [[nodiscard]] Code save_base(const log::Cursor& base, const log::ViewRun& view,
                                uint64_t salvage_bytes);
 
-  // The log is about to drop the entries behind `keep`, which are in the salvage area by now.
+  // The log is about to drop the entries after `keep`, which are in the salvage area by now.
   // `salvage_bytes` counts all bytes that were ever moved there.
   [[nodiscard]] Code save_divergence(const log::Cursor& keep, uint64_t salvage_bytes);
 
-  // This standby is about to grant its ring behind `behind` to the leader of `term`; see
+  // This standby is about to grant its ring after `behind` to the leader of `term`; see
   // log::Granted.
   [[nodiscard]] Code save_grant(Term term, Position behind);
 

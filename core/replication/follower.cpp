@@ -11,7 +11,7 @@
 namespace caisson::replication {
 
 Code Follower::seal_ring(Extent extent) {
-  // The leader may have overwritten entries behind the start of its grant after this replica had
+  // The leader may have overwritten entries after the start of its grant after this replica had
   // read them, and counted the new bytes. So forget these entries, and scan them again below. This
   // comes before the revocation, because stop() ends unsure(), and a failed revocation is tried
   // again.
@@ -80,7 +80,7 @@ Code Follower::look_for_damage(Position evidence) {
   const log::Superblock& superblock = c_.durable.superblock();
   const log::Cursor& tail = c_.state.batch_tail();
   evidence = std::max(evidence, superblock.damaged_through);
-  // Valid headers behind a break show damage only at a voter. A replica without a vote may lack any
+  // Valid headers after a break show damage only at a voter. A replica without a vote may lack any
   // number of entries, and already have later ones.
   if (c_.elector()) {
     evidence =
@@ -132,7 +132,7 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
   return reply;
 }
 
-// Copies all entries behind `keep` to the salvage area. Returns how many bytes were ever moved
+// Copies all entries after `keep` to the salvage area. Returns how many bytes were ever moved
 // there.
 Result<uint64_t> Follower::put_aside(const log::Cursor& keep, Term sealed_by) {
   const Offset end = std::max(chained_end_, c_.state.tail().end);
@@ -166,9 +166,9 @@ Code Follower::discard_orphans(uint64_t id) {
   return undecided ? Code::not_yet : salvage_.discard(id);
 }
 
-// Blanks the line behind `tail`, so that no old entry continues the chain there.
+// Blanks the line after `tail`, so that no old entry continues the chain there.
 void Follower::blank_behind(const log::Cursor& tail) {
-  // In a full ring, the oldest entry that is still held begins right behind the tail, and stays.
+  // In a full ring, the oldest entry that is still held begins right after the tail, and stays.
   if (tail.end + log::kHeaderBytes > c_.state.window_end()) return;
   constexpr std::array<std::byte, log::kHeaderBytes> kBlank{};
   c_.region.store_ring(tail.end, kBlank.data(), kBlank.size());
@@ -248,7 +248,7 @@ Code Follower::rebase(const control::Rebase& request) {
   if (given || request.answer != answer_ || answer_ == 0) return Code::again;
   const log::Cursor& base = request.base;
   if (base.position <= c_.state.trimmed()) return Code::exists;
-  // Entries that are known to be committed here, and lie behind the base, are never given up (P13).
+  // Entries that are known to be committed here, and lie after the base, are never given up (P13).
   if (base.position < c_.state.committed()) return Code::damaged;
   // With auto_apply, delivered entries count as applied, and no state is needed. Otherwise the
   // application must first have a state that covers the base.

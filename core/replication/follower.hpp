@@ -17,7 +17,7 @@ class Follower {
 
   // Called after open, and after the promise of a seal is persistent. Ends every grant, makes the
   // ring persistent as it is (P2), and finds its tail again. `whole` scans from the trim point, and
-  // looks for damage behind the tail (P16). `tail` continues the scan from the known tail.
+  // looks for damage after the tail (P16). `tail` continues the scan from the known tail.
   enum class Extent : uint8_t { whole, tail };
   [[nodiscard]] Code seal_ring(Extent extent);
   // An entry of the own log is corrupt, so this replica has no vote until a repair (P16). Scans the
@@ -37,24 +37,24 @@ class Follower {
   // counts (P23).
   control::SealReply seal_reply(Term term, uint64_t nonce, Code code);
   // True until an entry of the leader's own term has joined the chain. Until then, the entries
-  // behind the start of the grant may be leftovers: a repair may fill a hole with the bytes that
-  // were lost, and old entries behind the hole then continue the chain (P26).
+  // after the start of the grant may be leftovers: a repair may fill a hole with the bytes that
+  // were lost, and old entries after the hole then continue the chain (P26).
   bool unsure() const { return granted() && c_.state.tail().term < given_.term; }
-  // Adds a grant behind the own tail to `reply`, so that the candidate need not request one.
+  // Adds a grant after the own tail to `reply`, so that the candidate need not request one.
   void grant_along(ReplicaId writer, control::SealReply& reply);
 
-  // Grants `writer` the ring behind `request.divergence`, after moving the entries there to the
+  // Grants `writer` the ring after `request.divergence`, after moving the entries there to the
   // salvage area. The caller has checked promise, nonce and sender.
   control::GrantReply answer_grant(ReplicaId writer, const control::GrantRequest& request);
 
-  // Drops the log up to `request.base` and continues behind it (R26). The caller has checked
+  // Drops the log up to `request.base` and continues after it (R26). The caller has checked
   // promise, nonce and sender. not_yet: the application has installed no state that covers the
   // base.
   [[nodiscard]] Code rebase(const control::Rebase& request);
 
-  // Removes all entries behind `keep`. Moves them to the salvage area first (P15), and then blanks
-  // the line behind `keep`, so that no old entry continues the chain there. damaged: committed
-  // entries lie behind `keep` (P13).
+  // Removes all entries after `keep`. Moves them to the salvage area first (P15), and then blanks
+  // the line after `keep`, so that no old entry continues the chain there. damaged: committed
+  // entries lie after `keep` (P13).
   [[nodiscard]] Code cut(const log::Cursor& keep, Term sealed_by);
 
   // The salvage area with the orphans of this replica (R15).
@@ -67,7 +67,7 @@ class Follower {
   // the first entry of `term`. Call it only while no replica has a grant for this ring.
   [[nodiscard]] Code name_founders(const log::Membership& founders, Term term);
 
-  // Validates entries that this replica itself has stored behind its tail. damaged: they do not end
+  // Validates entries that this replica itself has stored after its tail. damaged: they do not end
   // exactly at `expected`.
   [[nodiscard]] Code resume_at(const log::Cursor& expected);
 
@@ -120,7 +120,7 @@ class Follower {
   // Truncates the log to its sure part: the entries that both logs had at the grant, and committed
   // ones.
   [[nodiscard]] Code forget_unsure();
-  // Adds the entries behind the tail that continue the chain, up to their last batch end. Returns
+  // Adds the entries after the tail that continue the chain, up to their last batch end. Returns
   // the highest commit mark that they name.
   Position scan_on();
   [[nodiscard]] Code find_all();
@@ -133,14 +133,14 @@ class Follower {
   Context& c_;
   SalvageArea salvage_;
   ReplicaId leader_;    // holds the grant; 0: none
-  Offset chained_end_;  // behind the last entry in the chain, batch end or not
+  Offset chained_end_;  // after the last entry in the chain, batch end or not
   Position trim_to_;
   bool leading_ = false;
   uint64_t answers_ = 0;       // seal replies of this process
   uint64_t answer_ = 0;        // the name of the latest reply
   control::GrantReply given_;  // the answer to the grant request for that reply; answer 0: none yet
   log::Cursor granted_behind_;  // the end of what both logs had at the grant
-  // when an entry last joined the chain, or the ring behind the grant was last scanned again
+  // when an entry last joined the chain, or the ring after the grant was last scanned again
   uint64_t looked_ns_ = 0;
   uint64_t unsaved_since_ns_ = 0;  // since when there is progress to save; 0: there is none
   bool stuck_ = false;

@@ -27,7 +27,7 @@ History history_of(const log::LogState& state);
 bool consistent(const History& history);
 
 // The last position at which both logs hold the same entry. Nothing if one log was trimmed beyond
-// it. The shorter log can then only start over behind the trim point of the other
+// it. The shorter log can then only start over after the trim point of the other
 // (control::Rebase).
 std::optional<Position> last_common(const History& a, const History& b);
 

@@ -129,7 +129,7 @@ Code Leader::start() {
 
 Code Leader::append_own(log::Kind kind, std::span<const std::span<const std::byte>> parts) {
   run_left_ = 0;
-  // The bytes behind the tail are lent to an application, or belong to the rest of a batch.
+  // The bytes after the tail are lent to an application, or belong to the rest of a batch.
   if (claim_open_ || c_.state.tail() != c_.state.batch_tail()) return Code::again;
   uint64_t bytes = 0;
   for (const auto part : parts) bytes += log::entry_bytes(part.size());
@@ -588,7 +588,7 @@ void Leader::advance() {
     ++record_head_;
   }
   if (record_head_ != head) {
-    // The first record of a term ends behind its term-start entry, so older entries are never
+    // The first record of a term ends after its term-start entry, so older entries are never
     // counted alone (P8, H6).
     const Record& last = record(record_head_ - 1);
     committed_cursor_ = {last.position, last.end, term_, last.chain};

@@ -288,7 +288,7 @@ class Leader {
 
   Position trim_to_;
   log::CheckpointParts checkpoint_;  // scratch of write_checkpoint()
-  Position trim_wish_;  // trims to here once a checkpoint behind it is committed; 0: none
+  Position trim_wish_;  // trims to here once a checkpoint after it is committed; 0: none
   Position told_committed_;
   Position told_trim_;
   ReplicaSet told_;         // the followers that were told both

@@ -28,7 +28,7 @@ void Leader::keep_in_step(ReplicaId id, Peer& peer, uint64_t now_ns) {
   in_sync_.remove(id);
   peer.caught_from = peer.posted;
   // Before a catch-up sends an entry, it verifies our copy of it. The follower already got all
-  // bytes up to the last batch that was handed to the fabric, so verifying begins behind that
+  // bytes up to the last batch that was handed to the fabric, so verifying begins after that
   // batch. If this leader has handed over no batch yet, it begins at the tail.
   peer.vouched = c_.state.tail();
   if (record_tail_ != 0) {

@@ -150,7 +150,7 @@ void Leader::take_over(ReplicaId from, const control::SealReply& reply, uint64_t
   opened(from, peer, now_ns);
 }
 
-// Has a replica start over behind our trim point. Only for one without a vote, because a voter may
+// Has a replica start over after our trim point. Only for one without a vote, because a voter may
 // hold the last copy of an acknowledged entry.
 void Leader::rebase(ReplicaId id, Peer& peer, uint64_t now_ns) {
   if (c_.state.possible_voters().has(id)) return;

@@ -15,7 +15,7 @@ bool Mender::mend(const log::Cursor& at, Offset end) {
   return mended;
 }
 
-// Fetches the entry behind `at` from a peer, where it has the same offset. The fetched entry must
+// Fetches the entry after `at` from a peer, where it has the same offset. The fetched entry must
 // have the term that this log has noted for its position (P14), because an orphan of another term
 // may continue the same chain.
 bool Mender::fetch(ReplicaId from, const log::Cursor& at, Offset end) {

@@ -14,7 +14,7 @@ class Mender {
  public:
   explicit Mender(Context& context) : c_(context) {}
 
-  // Repairs the corrupt entry behind `at` in our own log. The entry ends at `end` or before. True
+  // Repairs the corrupt entry after `at` in our own log. The entry ends at `end` or before. True
   // if it is whole now.
   bool mend(const log::Cursor& at, Offset end);
 

@@ -16,7 +16,7 @@ namespace caisson::replication {
 struct Milestone {
   Offset end;  // of a batch
   Position position;
-  uint64_t ns = 0;  // all entries behind `end` were appended after this time; 0: unknown
+  uint64_t ns = 0;  // all entries after `end` were appended after this time; 0: unknown
 };
 
 class Milestones {

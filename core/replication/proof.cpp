@@ -56,7 +56,7 @@ bool load(const Context& c, ReplicaId id, Offset at, log::EntryHeader& header) {
   return true;
 }
 
-// The last entry of `term` that the replica's ring holds behind our tail. Headers are enough,
+// The last entry of `term` that the replica's ring holds after our tail. Headers are enough,
 // because a payload that is still on its way only makes us wait for it. Nothing if the ring cannot
 // be read or goes on too far, or if it names a view that we have to know first.
 std::optional<Position> reach(const Context& c, ReplicaId id, Term term) {

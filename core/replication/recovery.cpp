@@ -22,12 +22,12 @@ struct Held {
   log::Cursor tail;
   Position committed;  // as far as it knows
   log::ViewRun view;
-  log::Cursor chained;  // behind the last entry, batch end or not
+  log::Cursor chained;  // after the last entry, batch end or not
   // The last view before this replica first went on alone, and the end of the log then.
   log::Membership before;
   log::Cursor before_end;
   Position evidence;  // the log was once whole, or committed, through here
-  Position beyond;    // headers behind a hole say that this much is committed somewhere; 0: none
+  Position beyond;    // headers after a hole say that this much is committed somewhere; 0: none
 };
 
 bool by_decree(const log::Membership& view, ReplicaId self) {
@@ -120,7 +120,7 @@ Result<log::ViewRun> last_view(const pmem::Region& region) {
 
 namespace {
 
-// Blanks every header behind `keep`, so that none continues the chain or says what was committed.
+// Blanks every header after `keep`, so that none continues the chain or says what was committed.
 void blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
   constexpr std::array<std::byte, log::kHeaderBytes> kBlank{};
@@ -136,7 +136,7 @@ void blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
   }
 }
 
-// Appends a view behind held.tail in which `self` votes alone.
+// Appends a view after held.tail in which `self` votes alone.
 Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint64_t birth,
                                    uint64_t nonce, Trial trial) {
   log::Superblock next = held.superblock;
@@ -174,7 +174,7 @@ Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint6
   return next.recovered;
 }
 
-// Saves the entries behind `keep` in the salvage area, because this log goes on without them.
+// Saves the entries after `keep` in the salvage area, because this log goes on without them.
 Result<void> put_aside(pmem::Region& region, log::Superblock& superblock, const log::Cursor& keep,
                        Offset end, Term sealed_by) {
   if (end <= keep.end) return {};
@@ -232,7 +232,7 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
   }
   const log::Granted granted = held->superblock.granted;
   if (!again && granted.term > held->tail.term) {
-    // No entry of the leader that was granted the ring last has arrived. The entries behind that
+    // No entry of the leader that was granted the ring last has arrived. The entries after that
     // grant may be leftovers of another leader.
     const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
     const log::Cursor sure = batch_end_at(ring, *held, std::max(granted.behind, held->committed));
@@ -263,7 +263,7 @@ Result<Position> leave_behind(pmem::Region& region, const LogIdentity& identity,
   }
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
   const log::Cursor keep = batch_end_at(ring, *held, through);
-  // If an interrupted attempt has saved the entries behind `keep` already, their absence here is no
+  // If an interrupted attempt has saved the entries after `keep` already, their absence here is no
   // damage.
   const auto records = read_salvage(region.salvage());
   const bool again = std::any_of(records.begin(), records.end(), [&](const auto& record) {

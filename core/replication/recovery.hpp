@@ -60,7 +60,7 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
                                  uint64_t birth, uint64_t nonce, Trial trial = Trial::no);
 
 // Prepares a replica that was given up to be admitted again, under the region id `birth`. Its
-// entries behind `through` go to its salvage area, because the others' log went on without them
+// entries after `through` go to its salvage area, because the others' log went on without them
 // there, in the term `sealed_by`. Returns the last position that it keeps. The call may be
 // interrupted anywhere and repeated. trimmed: it has trimmed beyond `through` · damaged: one of its
 // entries cannot be read · no_space: the salvage area is full.

@@ -116,7 +116,7 @@ struct ReplicaStatus {
   // Its region was recreated under the number of a founder. The place belongs to the first region
   // (P17), so this one has no vote until it is admitted as a new one.
   bool replaced = false;
-  // Not 0: the leader's log begins behind this position. The application has to install a state
+  // Not 0: the leader's log begins after this position. The application has to install a state
   // that covers it (mark_installed) before this replica can follow.
   Position base_wanted;
   // Orphans in the salvage area, until an operator resubmits or discards them (R15).
@@ -260,7 +260,7 @@ class Replica {
   // ---- Following and reading ----
   virtual void mark_applied(Position p) = 0;
   // The application has a state from elsewhere that covers all entries up to p, so this replica may
-  // continue with a log that begins behind p (R26).
+  // continue with a log that begins after p (R26).
   virtual void mark_installed(Position p) = 0;
   // A reader's hold: while it is set, nothing above p is trimmed here. Position max: no hold.
   virtual void set_reader_hold(Position p) = 0;

@@ -11,7 +11,7 @@ namespace {
 
 uint64_t slots_of(uint64_t area_bytes) { return directory_bytes(area_bytes) / sizeof(SalvageSlot); }
 
-// True if the bytes that the slot names lie in the area, behind the directory.
+// True if the bytes that the slot names lie in the area, after the directory.
 bool inside(const SalvageSlot& slot, uint64_t area_bytes) {
   return slot.at >= directory_bytes(area_bytes) && slot.at <= area_bytes && slot.bytes > 0 &&
          slot.bytes <= area_bytes - slot.at && slot.offset <= UINT64_MAX - slot.bytes &&

@@ -45,7 +45,7 @@ class SalvageArea {
   const std::vector<SalvageRecord>& records() const { return records_; }
   const SalvageRecord* find(uint64_t id) const;
 
-  // Keeps the ring bytes [keep.end, end), which are the entries behind `keep`. Entries that a
+  // Keeps the ring bytes [keep.end, end), which are the entries after `keep`. Entries that a
   // record holds already are not kept twice. Returns how many bytes were new. no_space: some of
   // them do not fit, and none was kept.
   Result<uint64_t> keep(const log::Ring& ring, const log::Cursor& keep, Offset end, Term sealed_by);

@@ -20,7 +20,7 @@ void Scrubber::rest(uint64_t now_ns, uint64_t wait_ns) {
 
 void Scrubber::piece(uint64_t now_ns) {
   const log::LogState& state = c_.state;
-  // The entries at at_ were trimmed, or the log has begun anew behind a base.
+  // The entries at at_ were trimmed, or the log has begun anew after a base.
   if (at_.position < state.trimmed()) {
     at_ = state.trim_cursor();
     rotten_ = status_.rotten = Position{};
@@ -46,7 +46,7 @@ void Scrubber::piece(uint64_t now_ns) {
   rest(now_ns, spent * 1'000'000'000 / bytes_per_s_);
 }
 
-// Repairs the entry behind at_. True if it is whole now.
+// Repairs the entry after at_. True if it is whole now.
 bool Scrubber::mend() {
   const Position p = at_.position + 1;
   if (p != rotten_) ++status_.findings;

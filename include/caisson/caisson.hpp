@@ -19,6 +19,9 @@
 //
 // Errors. Nothing here throws; errors are values. Each call lists the codes that it may return, and
 // Code (types.hpp) says what to do about each.
+//
+// Numbers such as R12 name requirements (docs/requirements.md), and those such as P17 name safety
+// rules (docs/protocol.md).
 #pragma once
 
 #include <cstdint>

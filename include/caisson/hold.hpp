@@ -34,8 +34,8 @@ class ReaderHold {
   // Extends the hold by another ttl. trimmed: the hold has expired for good, and the entries may be
   // gone.
   [[nodiscard]] Code renew();
-  // As renew(), and releases the entries before `from`. invalid: `from` lies before the held
-  // entries.
+  // Restarts the time to live, as renew() does, and releases the entries before `from`. invalid:
+  // `from` lies before the held entries.
   [[nodiscard]] Code advance(Position from);
   Position from() const;  // the first entry held
 

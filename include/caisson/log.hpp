@@ -53,8 +53,9 @@ class Log {
   // more.
   Result<std::unique_ptr<Appender>> appender(const AppenderOptions& options = {});
 
-  // Copies the payload of a committed entry into `out`, which is resized. not_yet · trimmed ·
-  // damaged · not_found: caisson wrote this entry for itself; skip it.
+  // Copies the payload of a committed entry into `out`, which is resized. Errors: not_yet: the
+  // entry is not committed here · trimmed: it was dropped · damaged: it is corrupt · not_found:
+  // caisson wrote this entry for itself; skip it.
   [[nodiscard]] Code read(Position position, std::vector<std::byte>& out,
                           Token* token = nullptr) const;
   // A session read: first waits until this replica has committed options.minimum. not_yet: it had

@@ -70,7 +70,7 @@ struct Cluster {
 struct ClusterShape {
   std::filesystem::path directory;
   uint32_t replicas = 3;
-  uint32_t spares = 0;  // numbered behind the replicas
+  uint32_t spares = 0;  // numbered after the replicas
   std::vector<std::string> logs{"main"};
   uint64_t ring_bytes = 64ull << 20;
   std::string quorum = "majority";               // as ClusterLog::quorum

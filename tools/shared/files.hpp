@@ -10,7 +10,7 @@
 
 namespace caisson::tools {
 
-// An error with the Code for errno, and its text behind `what`.
+// An error with the Code for errno, and its text after `what`.
 Error system_error(const std::string& what, int error_number);
 // Names the right that this user lacks to read `path`, or to write or make it. The clause has the
 // user, the right and the whole path: "; user 'a' (1000) has no right to write to '/b': …". Empty:

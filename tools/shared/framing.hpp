@@ -2,7 +2,7 @@
 // Entries on a byte stream.
 //
 // lines     One entry for each line, without its newline; `read` writes it with a newline. A last
-//           line that has no newline is marked by kUnterminated behind its payload. No line can
+//           line that has no newline is marked by kUnterminated after its payload. No line can
 //           contain that mark. `read` removes it and writes no newline, so that the input comes
 //           back byte for byte. If the line leaves no room for the mark in an entry, its last bytes
 //           go into a second entry, which is marked, too. Every release reads both as one line.

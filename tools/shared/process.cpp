@@ -47,7 +47,7 @@ struct Stat {
   uint64_t start_ticks = 0;
 };
 
-// The fields of /proc/<pid>/stat behind the command's name, which may contain any character.
+// The fields of /proc/<pid>/stat after the command's name, which may contain any character.
 std::optional<Stat> read_stat(pid_t pid) {
   const auto text = read_text("/proc/" + std::to_string(pid) + "/stat");
   if (!text) return std::nullopt;

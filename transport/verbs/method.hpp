@@ -16,9 +16,9 @@ namespace caisson::transport::verbs {
 enum class Method : uint8_t {
   // Nothing makes the bytes persistent.
   none = 0,
-  // RDMA FLUSH behind each batch.
+  // RDMA FLUSH after each batch.
   flush = 1,
-  // A read behind each batch: once it completes, the writes before it have left the adapter. They
+  // A read after each batch: once it completes, the writes before it have left the adapter. They
   // must not end in caches that lose their content with the power. So DDIO is off, or the platform
   // saves its caches (eADR), or persistence is only emulated.
   read_after_write = 2,

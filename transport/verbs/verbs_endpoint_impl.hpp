@@ -113,7 +113,7 @@ struct VerbsEndpoint::Peer {
     alignas(4096) std::array<std::byte, kStagingBytes> staging;
     alignas(kCacheLineBytes) Told waited;
     alignas(kCacheLineBytes) Told in_passing;
-    std::array<uint64_t, kBatchesMax> granted;  // as read behind each batch
+    std::array<uint64_t, kBatchesMax> granted;  // as read after each batch
     std::array<Flushed, kBatchesMax> answers;   // of the peer's poller
     uint64_t pushed;  // the read pushes earlier writes out; its value does not matter
   };

@@ -101,7 +101,7 @@ struct alignas(kCacheLineBytes) WindowCell {
 struct Told {
   PromiseCell promise;
   PublishedCell published[2];
-  // The generation of the open grant; 0: none is open. A writer reads this word behind each batch,
+  // The generation of the open grant; 0: none is open. A writer reads this word after each batch,
   // and counts the batch only if the word is still its own grant's. Completions alone prove too
   // little: an adapter acknowledges a packet that it takes for a repetition without looking at it,
   // and packets of an old connection may reach a new one with the same number.

@@ -120,7 +120,7 @@ void VerbsEndpoint::close_batch(Outgoing& out, uint64_t end) {
   out.loose = 0;
 }
 
-// Reads the target's `granted` word behind batch `number`. The batch counts only if that word still
+// Reads the target's `granted` word after batch `number`. The batch counts only if that word still
 // names our grant.
 VerbsEndpoint::Work VerbsEndpoint::look_at_grant(Peer& peer, uint32_t number) {
   uint64_t& granted = peer.fetched->granted[number % kBatchesMax];
