@@ -168,7 +168,7 @@ Result<std::string> trace_of(const EngineOptions& options, const LogOptions& log
   if (transport::shm::read_process(writer).known()) return "this replica has written to " + path;
   if (holder != 0) return path + " knows another region of this replica";
   // While a cluster is being created, the other replicas may run already, but only for the first
-  // time. A second opening shows that the cluster is older.
+  // time. A second opening shows that the cluster has been in use before.
   if (theirs.incarnation.value > 1) return path + " has been opened more than once";
   const pmem::ProcessIdentity owner = pmem::recorded_owner(*peer.file);
   if (theirs.incarnation.value > 0 && owner.known() && owner.boot != pmem::this_process().boot) {

@@ -73,8 +73,8 @@ void Leader::write_large_entry(log::EntryHeader header, std::span<const std::byt
 void Leader::finish(log::EntryHeader& header, uint32_t payload_crc) {
   const log::Cursor& tail = c_.state.tail();
   log::finish_header(header, tail.chain, payload_crc);
-  // The payload is above fanned_end_ already, where bytes may arrive in any order. The header
-  // completes the entry.
+  // The payload has gone to the rings before its header. That is allowed, because no byte of the
+  // entry counts before fanned_end_ has passed it.
   c_.endpoint.fan_out(in_sync_, tail.end, &header, sizeof header);
   fanned_end_ = tail.end + log::entry_bytes(header.payload_bytes);
   ++posts_;

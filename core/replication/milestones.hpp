@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers how long a log was at which time. The leader needs this to say how far behind a standby
 // is in entries and in time (R14), because the fabric reports only bytes. A few points are kept,
-// about evenly spread. If the end of a standby lies between two points, only the entries up to the
-// first one count.
+// about evenly spread. If the log of a standby ends between two points, the standby is taken to
+// hold only the entries up to the earlier one.
 #pragma once
 
 #include <cstddef>

@@ -38,8 +38,8 @@ inline uint32_t slot_crc(const SalvageSlot& slot) {
   return log::crc32c(log::kCrcSeed, &slot, offsetof(SalvageSlot, crc));
 }
 
-// A small area has a small directory, so that one entry of the largest size fits
-// (core/config/config_rules.cpp).
+// A small area has a small directory of records, so that the rest holds a log entry of the largest
+// size (core/config/config_rules.cpp).
 inline constexpr uint64_t kDirectoryBytesSmall = 4096;
 inline constexpr uint64_t kDirectoryBytesLarge = 64 * 1024;
 inline constexpr uint64_t kLargeAreaBytes = 4 * 1024 * 1024;

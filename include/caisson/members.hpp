@@ -55,7 +55,7 @@ struct MemberChange {
   ReplicaSet remove{};  // voters and learners; also in `add`: replace a lost region by a new one
   View view{};          // not 0: wrong_view unless this view is in force
   // To become standbys: learners whose lag is bounded by the leader's configuration from then on. A
-  // standby that is named in `learn` alone becomes an ordinary learner again.
+  // standby that is named in `learn`, and not here, becomes an ordinary learner again.
   ReplicaSet standby{};
 };
 

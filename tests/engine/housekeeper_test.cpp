@@ -92,7 +92,7 @@ TEST(Housekeeper, EventThatNeedsAnOperatorIsAnErrorThatNamesTheLogAndTheCure) {
   EXPECT_THAT(lines[0], ::testing::HasSubstr("log main: the salvage area is full"));
   EXPECT_THAT(lines[0], ::testing::HasSubstr("caisson salvage list"));
   EXPECT_THAT(lines[0], ::testing::HasSubstr("its size cannot change"));
-  EXPECT_THAT(lines[1], ::testing::HasSubstr("corrupt behind position 41"));
+  EXPECT_THAT(lines[1], ::testing::HasSubstr("corrupt after position 41"));
   EXPECT_THAT(lines[2], ::testing::HasSubstr("3 entries have become corrupt"));
 }
 
