@@ -197,8 +197,10 @@ bool Poller::rest() {
   Bed& own = mailbox_.bed();
   if (!bed_ || !own.lies() || !postbox_->lies(options_.index)) {
     own.lie_down();
-    bed_ = postbox_->lie_down(options_.index);
-    if (bed_) return true;
+    if (const auto bed = postbox_->lie_down(options_.index)) {
+      bed_ = bed;
+      return true;
+    }
   } else {
     std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
     const size_t count = 1 + heartbeats_->death_words(std::span(words).subspan(1));
