@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/config/config.hpp"
+#include "core/engine/deletion_grace.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/verbs_backend.hpp"
@@ -85,8 +86,12 @@ class NodeFiles {
     (void)beats_.connect();
     (void)post_.connect();
     if (!lock_.of(directory_)) return say(said_of_directory_, directory_replaced(directory_));
-    after_mending(said_of_beats_, heartbeat_path(directory_), beats_.mend());
-    after_mending(said_of_post_, post_path(directory_), post_.mend());
+    if (const auto path = heartbeat_path(directory_); !beats_grace_.just_deleted(path)) {
+      after_mending(said_of_beats_, path, beats_.mend());
+    }
+    if (const auto path = post_path(directory_); !post_grace_.just_deleted(path)) {
+      after_mending(said_of_post_, path, post_.mend());
+    }
   }
 
  private:
@@ -109,6 +114,8 @@ class NodeFiles {
   std::string said_of_directory_;
   std::string said_of_beats_;
   std::string said_of_post_;
+  DeletionGrace beats_grace_;
+  DeletionGrace post_grace_;
 };
 
 // The front of a peer's region, and the superblock in it.

@@ -63,6 +63,7 @@ log::Remembered MemoryMark::recall() {
   const File file(path_, O_RDONLY);
   std::array<std::byte, kMarkFileBytes> bytes{};
   if (file.fd() < 0 || pread(file.fd(), bytes.data(), bytes.size(), 0) < 0) return {};
+  grace_.emplace();
   struct stat info {};
   if (::fstat(file.fd(), &info) == 0 && info.st_nlink > 1) part_from_copies(path_, bytes);
   const auto found = newest_mark(bytes);
@@ -80,13 +81,18 @@ Result<void> MemoryMark::keep(const log::Remembered& memory, bool ended) {
   const auto now = std::chrono::steady_clock::now();
   const bool due = elsewhere != mark_.memory || now - written_ >= kPositionsEvery;
   if (!ended && (memory == mark_.memory || !due)) return {};
+  if (!ended && grace_ && grace_->just_deleted(path_)) return {};
   const Mark before = mark_;
   mark_.memory = memory;
   mark_.ended = ended;
   ++mark_.generation;
   written_ = now;
   auto written = write();
-  if (!written) mark_ = before;
+  if (written) {
+    grace_.emplace();
+  } else {
+    mark_ = before;
+  }
   return written;
 }
 
@@ -97,7 +103,9 @@ Result<void> MemoryMark::write() {
                               "): this replica runs, but would not notice that its data "
                               "directory was put back from an older copy");
   };
-  const auto there = make_directory(std::filesystem::path(path_).parent_path().string());
+  const std::filesystem::path marks = std::filesystem::path(path_).parent_path();
+  if (!pmem::file_at(marks.parent_path().string())) return failed("its directories were deleted");
+  const auto there = make_directory(marks.string());
   if (!there) return failed(there.error().message);
   const File file(path_, O_WRONLY | O_CREAT);
   if (file.fd() < 0) return failed(std::strerror(errno));

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/engine/deletion_grace.hpp"
 #include "core/engine/mark_format.hpp"
 
 namespace caisson::engine {
@@ -44,6 +45,7 @@ class MemoryMark {
   const Persistence persistence_;
   Mark mark_;  // as it was written last
   std::chrono::steady_clock::time_point written_{};
+  std::optional<DeletionGrace> grace_;  // empty until the file has been read or written
 };
 
 }  // namespace caisson::engine

@@ -104,6 +104,28 @@ TEST_F(MemoryMarks, ThatCannotBeWrittenSayWhyAndAreTriedAgain) {
   EXPECT_EQ(mark().recall(), kMemory);
 }
 
+TEST_F(MemoryMarks, DeletedMarkIsRecreatedButNotAtOnce) {
+  MemoryMark writer = mark();
+  ASSERT_TRUE(writer.keep(kMemory));
+  fs::remove_all(directory_ + "/data.marks");
+  log::Remembered later = kMemory;
+  later.promised = Term{513};
+  ASSERT_TRUE(writer.keep(later));
+  EXPECT_TRUE(fs::is_empty(directory_)) << "a program may be deleting this directory";
+  for (int looks = 0; looks < 1000 && !fs::exists(path()); ++looks, usleep(10'000)) {
+    ASSERT_TRUE(writer.keep(later));
+  }
+  EXPECT_EQ(mark().recall(), later);
+}
+
+TEST_F(MemoryMarks, DeletedTreeIsNotBroughtBack) {
+  MemoryMark writer = mark();
+  ASSERT_TRUE(writer.keep(kMemory));
+  fs::remove_all(directory_);
+  EXPECT_FALSE(writer.keep(kMemory, true));
+  EXPECT_FALSE(fs::exists(directory_));
+}
+
 // A new position alone is written only now and then, because every append changes it. Other
 // changes, and the last state of an orderly end, are written at once.
 TEST_F(MemoryMarks, WriteAPositionNowAndThen) {
