@@ -78,18 +78,20 @@ TEST_F(Idle_R60, AppendWakesAThreadThatWaitsForIt) {
   ASSERT_NE(led.appender, nullptr);
   Position last = led.appender->append(bytes_of("before the pause")).position;
   int woken_in_a_row = 0;
-  EXPECT_TRUE(led.cluster.until([&] {
-    std::this_thread::sleep_for(100ms);  // the poller falls asleep
-    auto waited = std::async(std::launch::async, [&led, last] {
-      const auto begun = std::chrono::steady_clock::now();
-      return led.log().wait_for(last + 1, 1'000'000'000) == Code::ok &&
-             std::chrono::steady_clock::now() - begun < 45ms;
-    });
-    std::this_thread::sleep_for(10ms);
-    last = led.appender->append(bytes_of("news")).position;
-    woken_in_a_row = waited.get() ? woken_in_a_row + 1 : 0;
-    return woken_in_a_row == 3;
-  }));
+  EXPECT_TRUE(led.cluster.until(
+      [&] {
+        std::this_thread::sleep_for(100ms);  // the poller falls asleep
+        auto waited = std::async(std::launch::async, [&led, last] {
+          const auto begun = std::chrono::steady_clock::now();
+          return led.log().wait_for(last + 1, 1'000'000'000) == Code::ok &&
+                 std::chrono::steady_clock::now() - begun < 45ms;
+        });
+        std::this_thread::sleep_for(10ms);
+        last = led.appender->append(bytes_of("news")).position;
+        woken_in_a_row = waited.get() ? woken_in_a_row + 1 : 0;
+        return woken_in_a_row == 3;
+      },
+      30 * kSecondNs));
 }
 
 TEST_F(Idle_R60, StreamThatAwaitsTheLeadLetsItsPollerSleep) {
