@@ -258,6 +258,7 @@ Outcome wiped_replica(uint64_t seed) {
   world.kill(a, Death::power);
   world.kill(others[0], Death::power);
   b.region->wipe();
+  if (seed % 2 == 0) b.mark = {};  // its mark alone would refuse the replica, too (P27)
   b.wrecked = true;
   world.fabric().release(ReplicaId{a}, ReplicaId{others[1]});
   world.start(others[0]);

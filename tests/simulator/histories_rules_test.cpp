@@ -177,7 +177,9 @@ Outcome longer_but_older(uint64_t seed) {
   world.run_for(60 * kUs);
   world.kill(a, Death::power);
   script.release_all(a);
-  const uint8_t b = script.await_service();
+  // In every other run, b dies before its follower learns of any commit in its term. The commit
+  // mark of that follower then does not speak against the longer log, and only the terms do.
+  const uint8_t b = seed % 2 == 0 ? script.await_service() : script.await_leader();
   if (b != 0) world.kill(b);
   world.start(a);
   script.await_service();
@@ -185,7 +187,7 @@ Outcome longer_but_older(uint64_t seed) {
   return conclude(world);
 }
 
-TEST(Election_P3, TheLastTermWinsNotTheLongestLog) { over_seeds(1, 30, longer_but_older); }
+TEST(Election_P3, TheLastTermWinsNotTheLongestLog) { over_seeds(1, 60, longer_but_older); }
 
 // P2: a seal reply covers entries that were visible, and not yet flushed. The candidate adopts
 // them, so they must survive a power cut of the replica that replied.
