@@ -20,11 +20,17 @@ class DeletionGrace {
       return false;
     }
     const auto now = std::chrono::steady_clock::now();
+    if (recreated_at_ && now - *recreated_at_ < std::chrono::seconds(1)) return false;
     if (!missing_since_) missing_since_ = now;
     return now - *missing_since_ < std::chrono::milliseconds(500);
   }
 
+  // Suspends the delay for a second. Peers go on using a deleted file that they have mapped, but
+  // they may not have found the recreated one yet.
+  void recreated() { recreated_at_ = std::chrono::steady_clock::now(); }
+
  private:
+  std::optional<std::chrono::steady_clock::time_point> recreated_at_;
   std::optional<std::chrono::steady_clock::time_point> missing_since_;
 };
 

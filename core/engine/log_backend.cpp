@@ -87,17 +87,19 @@ class NodeFiles {
     (void)post_.connect();
     if (!lock_.of(directory_)) return say(said_of_directory_, directory_replaced(directory_));
     if (const auto path = heartbeat_path(directory_); !beats_grace_.just_deleted(path)) {
-      after_mending(said_of_beats_, path, beats_.mend());
+      after_mending(said_of_beats_, beats_grace_, path, beats_.mend());
     }
     if (const auto path = post_path(directory_); !post_grace_.just_deleted(path)) {
-      after_mending(said_of_post_, path, post_.mend());
+      after_mending(said_of_post_, post_grace_, path, post_.mend());
     }
   }
 
  private:
-  void after_mending(std::string& said, const std::string& path, const Result<bool>& mended) {
+  void after_mending(std::string& said, DeletionGrace& grace, const std::string& path,
+                     const Result<bool>& mended) {
     if (!mended) return say(said, mended.error());
     if (!*mended) return said.clear();
+    grace.recreated();
     say(said, {Code::damaged, path + " was deleted, replaced or cut short while this node runs, or "
                                      "a page of it is poisoned: it was made anew"});
   }
