@@ -19,5 +19,6 @@ caisson_add_messages(caisson_engine_messages ${engine_messages})
 list(TRANSFORM engine_folders APPEND /*.cpp OUTPUT_VARIABLE engine_sources)
 file(GLOB engine_sources CONFIGURE_DEPENDS ${engine_sources})
 caisson_add_library(caisson_engine SOURCES ${engine_sources}
-  PUBLIC caisson_core caisson_verbs caisson_asio OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog PkgConfig::hwloc
+  PUBLIC caisson_core caisson_verbs caisson_message_fabric caisson_asio OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
+         PkgConfig::hwloc
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)

@@ -9,3 +9,22 @@ caisson_add_library(caisson_verbs SOURCES ${verbs_sources}
 if(CAISSON_HAVE_RDMA_FLUSH)
   target_compile_definitions(caisson_verbs PUBLIC CAISSON_HAVE_RDMA_FLUSH)
 endif()
+
+# The message fabric, and the loader of its DPDK carrier.
+include(GNUInstallDirs)
+file(GLOB message_sources CONFIGURE_DEPENDS message/*.cpp dpdk/*.cpp)
+caisson_add_library(caisson_message_fabric SOURCES ${message_sources} PUBLIC caisson_transport PRIVATE OpenSSL::Crypto)
+set(library_directory CAISSON_LIBRARY_DIRECTORY="${CMAKE_INSTALL_LIBDIR}")
+target_compile_definitions(caisson_message_fabric PRIVATE ${library_directory})
+
+# Only this module links DPDK.
+if(libdpdk_FOUND)
+  file(GLOB module_sources CONFIGURE_DEPENDS dpdk/*.cpp dpdk/module/*.cpp)
+  add_library(caisson_dpdk MODULE ${module_sources})
+  target_compile_definitions(caisson_dpdk PRIVATE ${library_directory})
+  target_link_libraries(caisson_dpdk PRIVATE caisson_flags tl::expected PkgConfig::libdpdk)
+  set_target_properties(caisson_dpdk PROPERTIES OUTPUT_NAME caisson-dpdk CXX_VISIBILITY_PRESET hidden CXX_EXTENSIONS ON
+    LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_LIBDIR})
+else()
+  message(STATUS "libdpdk is missing, so the fabric \"dpdk\" is not built")
+endif()

@@ -46,6 +46,25 @@ void write_text(std::ostream& out, std::string_view key, const std::string& valu
   if (!value.empty()) out << key << " = " << toml_string(value) << "\n";
 }
 
+void write_words(std::ostream& out, std::string_view key, const std::vector<std::string>& words) {
+  if (words.empty()) return;
+  out << key << " = [";
+  for (const std::string& word : words)
+    out << toml_string(word) << (&word == &words.back() ? "]\n" : ", ");
+}
+
+void write_dpdk(std::ostream& out, const DpdkOptions& dpdk) {
+  out << "\n[dpdk]\n";
+  write_words(out, "ports", dpdk.ports);
+  write_text(out, "address", dpdk.address);
+  write_text(out, "gateway", dpdk.gateway);
+  out << "udp_port = " << dpdk.udp_port << "\nmtu = " << dpdk.mtu << "\n";
+  if (dpdk.traffic_class != 0) out << "traffic_class = " << dpdk.traffic_class << "\n";
+  if (!dpdk.huge_pages) out << "huge_pages = false\n";
+  write_words(out, "eal", dpdk.eal);
+  write_text(out, "module", dpdk.module);
+}
+
 void write_node(std::ostream& out, const EngineOptions& options) {
   out << "[cluster]\n";
   write_text(out, "uuid", to_hex(options.cluster));
@@ -55,6 +74,7 @@ void write_node(std::ostream& out, const EngineOptions& options) {
   out << "listen_port = " << options.listen_port
       << "\npersistence = " << toml_string(name(options.persistence))
       << "\nfabric = " << toml_string(name(options.fabric)) << "\n";
+  if (options.fabric == FabricKind::dpdk) write_dpdk(out, options.dpdk);
   if (options.fabric == FabricKind::verbs) {
     out << "\n[verbs]\n";
     write_text(out, "address", options.verbs.address);
@@ -216,6 +236,7 @@ std::string_view name(FabricKind fabric) {
   switch (fabric) {
     case FabricKind::shm: return "shm";
     case FabricKind::verbs: return "verbs";
+    case FabricKind::dpdk: return "dpdk";
   }
   return "unknown";
 }

@@ -36,6 +36,9 @@ inline constexpr uint64_t kSegmentBytesWanted = 256 * kKiB;
 // A payload must fit, with its envelope, into one frame of a control link (kFrameBytesMax).
 inline constexpr uint64_t kEntryBytesLimit = kMiB;
 inline constexpr uint64_t kDeviceSegmentBytesMin = 2 * kMiB;
+inline constexpr uint32_t kMtuMin = 576;
+inline constexpr uint32_t kMtuMax = 9000;
+inline constexpr uint32_t kUdpPortMax = 65'472;  // leaves a port for each poller
 inline constexpr uint32_t kVerbsPortMax = 255;
 inline constexpr uint32_t kGidIndexMax = 255;
 inline constexpr uint32_t kTrafficClassMax = 255;
@@ -99,6 +102,10 @@ struct Violation {
 // Applies the rules of a file to options that a program may have filled in itself. Returns the
 // first rule that does not hold.
 std::optional<Violation> find_violation(const EngineOptions& options);
+// Reads and checks the table [dpdk] alone, which the hosts of a benchmark have, too.
+class Table;
+void read_dpdk(Table& table, DpdkOptions& dpdk);
+std::optional<Violation> find_dpdk_violation(const EngineOptions& options);
 Result<void> check(const EngineOptions& options);
 
 // Text that parse_config() reads back as the same options. Precondition: check() is ok.

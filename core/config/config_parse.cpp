@@ -41,7 +41,7 @@ void read_node(Table& table, EngineOptions& options) {
   }
   table.choice("persistence", options.persistence,
                {PersistenceMode::emulated, PersistenceMode::real});
-  table.choice("fabric", options.fabric, {FabricKind::shm, FabricKind::verbs});
+  table.choice("fabric", options.fabric, {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk});
 }
 
 void read_verbs(Table& table, VerbsOptions& verbs) {
@@ -155,6 +155,7 @@ void read_all(Table& root, EngineOptions& options) {
   with_table(root, "cluster", [&](Table& table) { read_cluster(table, options); });
   with_table(root, "node", [&](Table& table) { read_node(table, options); });
   with_table(root, "verbs", [&](Table& table) { read_verbs(table, options.verbs); });
+  with_table(root, "dpdk", [&](Table& table) { read_dpdk(table, options.dpdk); });
   for_each_table(root, "peer", kPeersMax, [&](Table& table) { read_peer(table, options); });
   with_table(root, "tls", [&](Table& table) { read_tls(table, options); });
   for_each_table(root, "log", kLogsMax, [&](Table& table) { read_log(table, options); });
@@ -175,6 +176,18 @@ void fill_listen(EngineOptions& options) {
 }
 
 }  // namespace
+
+void read_dpdk(Table& table, DpdkOptions& dpdk) {
+  table.words("ports", dpdk.ports, R"(["0000:3b:00.0"])");
+  table.text("address", dpdk.address);
+  table.text("gateway", dpdk.gateway);
+  table.number("udp_port", dpdk.udp_port, 1, kUdpPortMax);
+  table.number("mtu", dpdk.mtu, kMtuMin, kMtuMax);
+  table.number("traffic_class", dpdk.traffic_class, 0, kTrafficClassMax);
+  table.flag("huge_pages", dpdk.huge_pages);
+  table.words("eal", dpdk.eal, R"(["--iova-mode=va"])");
+  table.path("module", dpdk.module);
+}
 
 Result<EngineOptions> parse_config(std::string_view text, std::string_view source,
                                    const std::filesystem::path& base) {

@@ -128,8 +128,8 @@ Found check_node(const EngineOptions& options) {
 // Checks enumerations, which a program may have set to any number. In a file they are words, and
 // already checked.
 Found check_kinds(const EngineOptions& options) {
-  if (options.fabric > FabricKind::verbs) {
-    return violation("node.fabric", "is no fabric: use \"shm\" or \"verbs\"");
+  if (options.fabric > FabricKind::dpdk) {
+    return violation("node.fabric", "is no fabric: use \"shm\", \"verbs\" or \"dpdk\"");
   }
   if (options.persistence > PersistenceMode::real) {
     return violation("node.persistence", "is no persistence: use \"real\" or \"emulated\"");
@@ -214,9 +214,10 @@ Found check_log_device(const EngineOptions& options, const LogOptions& log,
                        const std::string& key) {
   if (log.device.empty()) return std::nullopt;
   if (options.fabric == FabricKind::shm) {
-    return violation(key + "device",
-                     "is for node.fabric = \"verbs\": with shm the peers map the region where "
-                     "their [[peer]] directory says; leave it out");
+    return violation(
+        key + "device",
+        "is for node.fabric = \"verbs\" or \"dpdk\": with shm the peers map the region where "
+        "their [[peer]] directory says; leave it out");
   }
   if (segment_bytes_of(log) < kDeviceSegmentBytesMin) {
     return violation(key + "segment_bytes", bytes_text(segment_bytes_of(log)) +
@@ -465,6 +466,7 @@ std::optional<Violation> find_violation(const EngineOptions& options) {
   if (auto found = check_peers(options)) return found;
   if (auto found = check_listen(options)) return found;
   if (auto found = check_verbs(options)) return found;
+  if (auto found = find_dpdk_violation(options)) return found;
   if (auto found = check_tls(options.tls)) return found;
   if (auto found = check_logs(options)) return found;
   if (auto found = check_poller(options)) return found;

@@ -253,6 +253,21 @@ void Table::finish() {
 
 // "~" and "$HOME" mean something to a shell only. If such a path exists, it is accepted, because
 // earlier versions made directories of such names.
+void Table::words(std::string_view name, std::vector<std::string>& to, const std::string& such_as) {
+  const toml::node* const node = find(name);
+  if (node == nullptr) return;
+  const toml::array* const list = node->as_array();
+  std::vector<std::string> read;
+  for (size_t i = 0; list != nullptr && i < list->size(); ++i) {
+    if (const auto word = list->get(i)->value_exact<std::string>()) read.push_back(*word);
+  }
+  if (list == nullptr || read.size() != list->size() || read.empty()) {
+    findings_.refuse(key(name), found_text(*node) + " is no list of words: use " + such_as);
+    return;
+  }
+  to = std::move(read);
+}
+
 bool Table::path(std::string_view name, std::string& out) {
   std::string value;
   if (!text(name, value)) return false;

@@ -147,6 +147,8 @@ class Table {
   }
 
   bool path(std::string_view name, std::string& out);
+  // A list of at least one text. `such_as` is an example for the message.
+  void words(std::string_view name, std::vector<std::string>& to, const std::string& such_as);
 
   void flag(std::string_view name, bool& out) {
     const toml::node* node = find(name);

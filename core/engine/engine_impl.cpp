@@ -11,7 +11,6 @@
 #include "core/control/introduction_format.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/verbs_backend.hpp"
 #include "core/links/greeting.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/utc.hpp"
@@ -158,11 +157,9 @@ Result<void> EngineImpl::make_pollers() {
   auto topology = Topology::load();
   if (!topology) return tl::unexpected(topology.error());
   topology_ = std::move(*topology);
-  if (options_.fabric == FabricKind::verbs) {
-    const auto site = verbs_site(options_, *topology_);
-    if (!site) return tl::unexpected(site.error());
-    adapter_site_ = *site;
-  }
+  const auto site = adapter_site(options_, *topology_);
+  if (!site) return tl::unexpected(site.error());
+  adapter_site_ = *site;
   auto placement = topology_->place(options_, adapter_site_);
   if (!placement) return tl::unexpected(placement.error());
   placement_ = std::move(*placement);
@@ -175,7 +172,7 @@ Result<void> EngineImpl::make_pollers() {
                                    " are possible");
   }
   auto backend = open_node_backend(
-      options_, lock_,
+      options_, lock_, adapter_site_, placement_,
       [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); });
   if (!backend) return tl::unexpected(backend.error());
   adapter_ = std::move(backend->adapter);
@@ -197,6 +194,7 @@ Result<void> EngineImpl::make_pollers() {
     pollers_.push_back(std::make_unique<Poller>(
         poller, std::make_unique<BeatGate>(*heartbeats_, beats_arrived_, i, count)));
     pollers_.back()->sleep_by(*postbox_);
+    if (adapter_ != nullptr) pollers_.back()->serve(adapter_->dispatcher(i));
     housekeeper_->watch(pollers_.back()->events());
     pollers_.back()->outgoing().set_carrier(
         {[this](ReplicaId to, std::string frame) { carry(to, std::move(frame)); },
@@ -212,7 +210,7 @@ Result<void> EngineImpl::make_pollers() {
 }
 
 Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
-  auto backend = open_log_backend(options_, log, adapter_);
+  auto backend = open_log_backend(options_, log, adapter_.get(), poller.options().index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);
@@ -392,6 +390,7 @@ void EngineImpl::close() {
   housekeeper_.reset();
   postbox_.reset();
   heartbeats_.reset();  // peers see that this node is gone: at once, on the same machine
+  if (adapter_ != nullptr) adapter_->close();
   bool closed = true;
   for (const auto& log : logs_) (void)log->keep_mark(true);
   for (const auto& log : logs_) closed = log->release() && closed;
@@ -616,7 +615,7 @@ std::string EngineImpl::status_json() const {
                                {"fabric", std::string(name(options_.fabric))},
                                {"adapter", adapter_site_.name},
                                {"adapter_numa_node", adapter_site_.numa_node},
-                               {"adapter_fault", adapter_fault(adapter_)},
+                               {"adapter_fault", adapter_ != nullptr ? adapter_->fault() : ""},
                                {"persistence", std::string(name(options_.persistence))},
                                {"clock", Clock::instance().invariant() ? "tsc" : "kernel"},
                                {"cores_allowed", placement_.cores_allowed},

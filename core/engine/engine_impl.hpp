@@ -58,6 +58,7 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   const EngineOptions& options() const { return options_; }
   LogImpl* find_log(std::string_view name) const;
   const std::vector<std::unique_ptr<LogImpl>>& logs() const { return logs_; }
+  Adapter* adapter() const { return adapter_.get(); }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer
   // being called.
@@ -105,9 +106,9 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   std::unique_ptr<Topology> topology_;
   AdapterSite adapter_site_;
   Placement placement_;
+  std::unique_ptr<Adapter> adapter_;  // null with shared memory
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   std::unique_ptr<transport::Postbox> postbox_;
-  Adapter adapter_;
   std::function<void()> look_after_node_;  // for heartbeats_ and postbox_; see NodeBackend
   std::unique_ptr<Neighbours> neighbours_;
   std::unique_ptr<DirectMessages> direct_messages_;

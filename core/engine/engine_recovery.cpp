@@ -119,7 +119,8 @@ Result<Stopped> open_stopped(const EngineOptions& wanted, const LogOptions& name
   auto lock = NodeLock::take(options.directory);
   if (!lock) return tl::unexpected(lock.error());
   stopped.lock = std::move(*lock);
-  auto backend = open_log_backend(options, stopped.log, nullptr, pmem::UnsafeShutdown::tolerated);
+  auto backend =
+      open_log_backend(options, stopped.log, nullptr, 0, pmem::UnsafeShutdown::tolerated);
   if (!backend) return tl::unexpected(backend.error());
   stopped.backend = std::move(*backend);
   // Writers of the last term may still be about to write.

@@ -12,6 +12,7 @@
 #include "core/control/messages.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
+#include "transport/message/carrier.hpp"
 
 namespace caisson::engine {
 
@@ -46,6 +47,8 @@ class FaultHooks {
   virtual std::unique_ptr<control::Outbox> outbox(std::unique_ptr<control::Outbox> made) {
     return made;
   }
+  // The carrier of one poller. The returned one exists as long as the hooks.
+  virtual transport::message::Carrier& carrier(transport::message::Carrier& made) { return made; }
   // `to` is the engine, which takes direct messages and those of links. The returned handler exists
   // as long as the hooks.
   virtual LinksHandler& arrivals(LinksHandler& to) { return to; }

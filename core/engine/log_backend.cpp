@@ -13,12 +13,14 @@
 
 #include "core/config/config.hpp"
 #include "core/engine/deletion_grace.hpp"
+#include "core/engine/dpdk_backend.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/verbs_backend.hpp"
 #include "core/log/superblock_format.hpp"
 #include "pmem/backing_file.hpp"
 #include "pmem/file_region.hpp"
+#include "transport/no_postbox.hpp"
 #include "transport/shm/cells.hpp"
 #include "transport/shm/shm_endpoint.hpp"
 #include "transport/shm/shm_heartbeats.hpp"
@@ -219,7 +221,7 @@ Result<void> forget(const EngineOptions& options, const LogOptions& log, const s
 
 // Refuses a device other than the one on which the region was created.
 Result<void> expect_device_as_created(const EngineOptions& options, const LogOptions& log) {
-  if (options.fabric != FabricKind::verbs) return {};
+  if (options.fabric == FabricKind::shm) return {};
   const std::string path = region_path(options.directory, log.name);
   std::error_code ignored;
   const std::string found = std::filesystem::read_symlink(path, ignored).string();
@@ -249,7 +251,37 @@ Result<void> name_for_good(const std::string& from, const std::string& to) {
   return pmem::sync_directory(std::filesystem::path(to).parent_path().string());
 }
 
+// Adds the parts that are the same for every fabric of a network.
+Result<NodeBackend> on_network(NodeBackend node, const std::string& directory, const NodeLock& lock,
+                               std::function<void(const Error&)> tell) {
+  // The empty heartbeat file shows that this node has run, so that it is not created a second time
+  // (P17).
+  if (const auto marked = make_mark(heartbeat_path(directory)); !marked)
+    return tl::unexpected(marked.error());
+  node.heartbeats = fault_hooks().heartbeats(std::move(node.heartbeats));
+  node.postbox = fault_hooks().postbox(std::make_unique<transport::NoPostbox>());
+  node.look_after = [&lock, look_at_adapter = std::move(node.look_after), directory,
+                     tell = std::move(tell), said = false]() mutable {
+    look_at_adapter();
+    const bool gone = !lock.of(directory);
+    if (gone && !said) tell(directory_replaced(directory));
+    said = gone;
+  };
+  return node;
+}
+
 }  // namespace
+
+tl::unexpected<Error> keeps_nothing(const std::string& region) {
+  return fail(Code::unsupported, region +
+                                     " keeps nothing that is written to it, by whatever way: use a "
+                                     "file or a device that does");
+}
+
+Result<AdapterSite> adapter_site(const EngineOptions& options, const Topology& topology) {
+  if (options.fabric == FabricKind::verbs) return verbs_site(options, topology);
+  return options.fabric == FabricKind::dpdk ? dpdk_site(options, topology) : AdapterSite{};
+}
 
 Result<log::Superblock> peer_superblock(const EngineOptions& options, const LogOptions& log,
                                         const std::string& path) {
@@ -410,7 +442,8 @@ Result<void> create_log_backend(const EngineOptions& options, const LogOptions& 
 }
 
 Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptions& log,
-                                    const Adapter& adapter, pmem::UnsafeShutdown unsafe) {
+                                    Adapter* adapter, uint32_t poller,
+                                    pmem::UnsafeShutdown unsafe) {
   if (const auto there = expect_device_as_created(options, log); !there)
     return tl::unexpected(there.error());
   // Segments are re-homed only if writers share memory with the ring's owner.
@@ -430,7 +463,7 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
   }
   const auto uuid = (*region)->uuid();
   if (adapter != nullptr) {
-    auto backend = verbs_log_backend(options, adapter, std::move(*region));
+    auto backend = adapter->open_log(options, poller, std::move(*region));
     if (backend) backend->region_file = uuid;
     return backend;
   }
@@ -459,8 +492,15 @@ Result<void> forgive_unsafe_shutdown(const EngineOptions& options, const LogOpti
 }
 
 Result<NodeBackend> open_node_backend(const EngineOptions& options, const NodeLock& lock,
+                                      const AdapterSite& site, const Placement& placement,
                                       std::function<void(const Error&)> tell) {
-  if (options.fabric == FabricKind::verbs) return verbs_node_backend(options, lock, tell);
+  if (options.fabric != FabricKind::shm) {
+    auto node = options.fabric == FabricKind::verbs
+                    ? verbs_node_backend(options, tell)
+                    : dpdk_node_backend(options, site, placement, tell);
+    if (!node) return node;
+    return on_network(std::move(*node), options.directory, lock, std::move(tell));
+  }
   transport::shm::HeartbeatOptions beats;
   transport::shm::PostboxOptions post;
   beats.own_path = heartbeat_path(options.directory);

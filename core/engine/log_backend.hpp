@@ -16,18 +16,17 @@
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/log/superblock_format.hpp"
+#include "core/threads/placement.hpp"
+#include "pmem/file_region.hpp"
 #include "pmem/medium.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
 
-namespace caisson::transport::verbs {
-class Device;
+namespace caisson::transport::message {
+class Dispatcher;
 }
 
 namespace caisson::engine {
-
-// The part of the fabric that all logs of a node share; null with shm.
-using Adapter = std::shared_ptr<transport::verbs::Device>;
 
 // The region of one log, and the objects by which peers reach it. The last one is destroyed first.
 struct LogBackend {
@@ -36,6 +35,26 @@ struct LogBackend {
   std::unique_ptr<Upkeep> upkeep;
   std::array<uint8_t, 16> region_file{};  // uuid of the region's file
 };
+
+// The part of a network's fabric that all logs of a node share. Shared memory has none.
+class Adapter {
+ public:
+  virtual ~Adapter() = default;
+  // Gives peers access to `region`, and the poller with this index access to theirs.
+  virtual Result<LogBackend> open_log(const EngineOptions& options, uint32_t poller,
+                                      std::unique_ptr<pmem::FileRegion> region) = 0;
+  // The poller with this index has to serve the result in every turn. Null: the fabric has no
+  // frames.
+  virtual transport::message::Dispatcher* dispatcher(uint32_t /*poller*/) { return nullptr; }
+  // Why this process cannot use the adapter; empty: it can. [any thread]
+  virtual std::string fault() const = 0;
+  // Frees the adapter for another engine. The pollers and the housekeeper have ended.
+  virtual void close() {}
+};
+// The refusal of a region in which no write of a peer could be persisted.
+tl::unexpected<Error> keeps_nothing(const std::string& region);
+// The place of the adapter that a node would use. Codes of verbs::Device::open().
+Result<AdapterSite> adapter_site(const EngineOptions& options, const Topology& topology);
 
 // Fills in every default, and sorts the peers.
 EngineOptions completed(EngineOptions options);
@@ -82,7 +101,7 @@ Result<void> create_log_backend_with(const EngineOptions& options, const LogOpti
 // replica and its peers cannot reach each other. A recovery needs exactly that, because no peer may
 // write during it.
 Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptions& log,
-                                    const Adapter& adapter = nullptr,
+                                    Adapter* adapter = nullptr, uint32_t poller = 0,
                                     pmem::UnsafeShutdown unsafe = pmem::UnsafeShutdown::refused);
 // Lets the region be opened again after an unsafe shutdown of the memory modules. The operator has
 // accepted the losses that it may have caused.
@@ -93,7 +112,7 @@ Result<void> remove_log_backend(const EngineOptions& options, const LogOptions& 
 
 // The objects that the nodes of a cluster share beside their logs.
 struct NodeBackend {
-  Adapter adapter;
+  std::unique_ptr<Adapter> adapter;  // outlives heartbeats and endpoints
   std::unique_ptr<transport::Heartbeats> heartbeats;
   std::unique_ptr<transport::Postbox> postbox;
   // Looks for peers that are new or were recreated, and after the node's own files. Reports each
@@ -103,6 +122,7 @@ struct NodeBackend {
 // `lock` owns the node's directory. It, and the objects that `tell` refers to, must outlive the
 // result.
 Result<NodeBackend> open_node_backend(const EngineOptions& options, const NodeLock& lock,
+                                      const AdapterSite& site, const Placement& placement,
                                       std::function<void(const Error&)> tell);
 
 // The voters of the first view: every peer that is no spare.

@@ -152,7 +152,7 @@ uint32_t Poller::turn() {
   if (closed_) [[unlikely]]
     return 0;
   const uint64_t now_ns = look_at_clock();
-  uint32_t work = 0;
+  uint32_t work = dispatcher_ != nullptr ? dispatcher_->serve() : 0;
   // Heartbeats are read before the mail is handled, so that a question about a leader gets the
   // present state.
   const bool mail = mailbox_.pending();

@@ -20,6 +20,7 @@
 #include "core/threads/mailbox.hpp"
 #include "core/threads/waiting.hpp"
 #include "transport/fabric.hpp"
+#include "transport/message/dispatcher.hpp"
 
 namespace caisson::engine {
 
@@ -84,6 +85,8 @@ class Poller {
     direct_messages_ = &direct_messages;
     direct_handler_ = &handler;
   }
+  // This poller serves the frames of its peers in every turn. Null: the fabric has none.
+  void serve(transport::message::Dispatcher* dispatcher) { dispatcher_ = dispatcher; }
   // Peers can wake this poller, and are woken by it, through the node's postbox.
   void sleep_by(transport::Postbox& postbox) { postbox_ = &postbox; }
   // This poller drives `exchange` as long as it runs.
@@ -172,6 +175,7 @@ class Poller {
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;
   std::string direct_frame_;
+  transport::message::Dispatcher* dispatcher_ = nullptr;
   transport::Postbox* postbox_ = nullptr;
   std::optional<transport::WakeWord> bed_;  // peers wake this poller by it; empty: it is awake
   uint64_t rest_ns_;                        // the longest sleep; 0: the poller only naps

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "core/engine/fault_hooks.hpp"
-#include "transport/no_postbox.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 #include "transport/verbs/verbs_heartbeats.hpp"
 
@@ -59,11 +58,19 @@ void tell_reports(transport::verbs::Device& device, const std::function<void(con
   }
 }
 
-}  // namespace
+class VerbsAdapter final : public Adapter {
+ public:
+  explicit VerbsAdapter(std::shared_ptr<transport::verbs::Device> device)
+      : device_(std::move(device)) {}
+  Result<LogBackend> open_log(const EngineOptions& options, uint32_t poller,
+                              std::unique_ptr<pmem::FileRegion> region) override;
+  std::string fault() const override { return device_->fault(); }
 
-std::string adapter_fault(const Adapter& adapter) {
-  return adapter == nullptr ? "" : adapter->fault();
-}
+ private:
+  const std::shared_ptr<transport::verbs::Device> device_;
+};
+
+}  // namespace
 
 transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs) {
   transport::verbs::DeviceOptions device;
@@ -75,12 +82,12 @@ transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs) {
   return device;
 }
 
-Result<LogBackend> verbs_log_backend(const EngineOptions& options, const Adapter& adapter,
-                                     std::unique_ptr<pmem::FileRegion> region) {
+Result<LogBackend> VerbsAdapter::open_log(const EngineOptions& options, uint32_t,
+                                          std::unique_ptr<pmem::FileRegion> region) {
   transport::verbs::VerbsOptions verbs;
   verbs.self = options.replica;
   verbs.peers = others_of(options);
-  verbs.device = adapter;
+  verbs.device = device_;
   verbs.past_caches = options.verbs.past_caches;
   verbs.method = method_of(options.verbs.persists_by);
   verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
@@ -88,10 +95,7 @@ Result<LogBackend> verbs_log_backend(const EngineOptions& options, const Adapter
   auto endpoint = transport::verbs::VerbsEndpoint::create(*region, verbs);
   if (!endpoint) return tl::unexpected(endpoint.error());
   if ((*endpoint)->method() == transport::verbs::Method::none) {
-    return fail(Code::unsupported,
-                region->path() +
-                    " keeps nothing that is written to it, by whatever way: use a file "
-                    "or a device that does");
+    return keeps_nothing(region->path());
   }
   LogBackend backend;
   backend.upkeep = std::make_unique<VerbsUpkeep>(*region, **endpoint);
@@ -106,7 +110,7 @@ Result<AdapterSite> verbs_site(const EngineOptions& options, const Topology& top
   return topology.site_of((*device)->name());
 }
 
-Result<NodeBackend> verbs_node_backend(const EngineOptions& options, const NodeLock& lock,
+Result<NodeBackend> verbs_node_backend(const EngineOptions& options,
                                        std::function<void(const Error&)> tell) {
   auto device = transport::verbs::Device::open(device_options(options.verbs));
   if (!device) return tl::unexpected(device.error());
@@ -119,21 +123,10 @@ Result<NodeBackend> verbs_node_backend(const EngineOptions& options, const NodeL
       {kBeatPauseMaxNs, options.suspect_after_us * 1000 / 8, options.link_hint_us * 1000 / 8});
   auto heartbeats = transport::verbs::VerbsHeartbeats::open(beats);
   if (!heartbeats) return tl::unexpected(heartbeats.error());
-  // The empty heartbeat file shows that this node has run, so that it is not created a second time
-  // (P17).
-  if (const auto marked = make_mark(heartbeat_path(options.directory)); !marked)
-    return tl::unexpected(marked.error());
   NodeBackend node;
-  node.adapter = std::move(*device);
-  node.heartbeats = fault_hooks().heartbeats(std::move(*heartbeats));
-  node.postbox = fault_hooks().postbox(std::make_unique<transport::NoPostbox>());
-  node.look_after = [&lock, adapter = node.adapter, directory = options.directory,
-                     tell = std::move(tell), said = false]() mutable {
-    tell_reports(*adapter, tell);
-    const bool gone = !lock.of(directory);
-    if (gone && !said) tell(directory_replaced(directory));
-    said = gone;
-  };
+  node.adapter = std::make_unique<VerbsAdapter>(*device);
+  node.heartbeats = std::move(*heartbeats);
+  node.look_after = [adapter = *device, tell = std::move(tell)] { tell_reports(*adapter, tell); };
   return node;
 }
 

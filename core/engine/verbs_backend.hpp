@@ -13,14 +13,6 @@
 
 namespace caisson::engine {
 
-// The backend of one log. `adapter` gives peers access to `region`, and this node access to theirs.
-// Codes of VerbsEndpoint::create().
-Result<LogBackend> verbs_log_backend(const EngineOptions& options, const Adapter& adapter,
-                                     std::unique_ptr<pmem::FileRegion> region);
-
-// Why this process cannot use its adapter; empty: it can, or has none. [any thread]
-std::string adapter_fault(const Adapter& adapter);
-
 // The options with which a node opens its adapter.
 transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs);
 
@@ -28,7 +20,7 @@ transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs);
 Result<AdapterSite> verbs_site(const EngineOptions& options, const Topology& topology);
 
 // Opens the adapter. Codes of Device::open().
-Result<NodeBackend> verbs_node_backend(const EngineOptions& options, const NodeLock& lock,
+Result<NodeBackend> verbs_node_backend(const EngineOptions& options,
                                        std::function<void(const Error&)> tell);
 
 }  // namespace caisson::engine

@@ -129,9 +129,13 @@ Result<Placement> Topology::place(const EngineOptions& options, const AdapterSit
     return placement;
   }
   if (!options.poller_cores.empty()) return place_named(options, adapter, std::move(placement));
-  // The cores are chosen here. On shared memory all replicas run on this machine, and each of them
+  // The cores are chosen here. If all replicas run on this machine, each of them
   // chooses in the same way.
-  const bool alone = options.fabric == FabricKind::verbs;
+  const bool one_host = std::ranges::all_of(options.peers, [&](const PeerOptions& peer) {
+    return peer.host == options.peers.front().host;
+  });
+  const bool alone =
+      options.fabric == FabricKind::verbs || (options.fabric == FabricKind::dpdk && !one_host);
   const auto replicas = alone ? 1 : std::max<size_t>(1, options.peers.size());
   const size_t pollers =
       std::clamp<size_t>(free.size() / replicas, 1, std::max<size_t>(1, options.logs.size()));

@@ -53,6 +53,8 @@ class Topology {
   // The place of the adapter with this name. For a software adapter, it is that of the network
   // interface below it.
   AdapterSite site_of(const std::string& adapter) const;
+  // The node of the device with this directory in /sys; -1: not known.
+  int node_of_device(const std::string& device) const;
 
   // The node that holds these bytes; -1: not known, not resident, or several do.
   int node_of(const void* memory, size_t bytes) const;
@@ -65,7 +67,6 @@ class Topology {
   explicit Topology(std::unique_ptr<Handle> handle);
   Result<Placement> place_named(const EngineOptions& options, const AdapterSite& adapter,
                                 Placement placement) const;
-  int node_of_device(const std::string& device) const;
   int node_of_processors(const std::string& path) const;
   std::unique_ptr<Handle> handle_;
 };

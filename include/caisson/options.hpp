@@ -27,6 +27,7 @@ enum class Idle : uint8_t {
 enum class FabricKind : uint8_t {
   shm,    // shared memory of one machine
   verbs,  // RDMA adapters: InfiniBand, RoCE, SoftRoCE
+  dpdk,   // ordinary Ethernet, past the kernel
 };
 
 // How bytes that other nodes write into a ring over RDMA become persistent (R12). A node does not
@@ -54,6 +55,24 @@ struct VerbsOptions {
   // this.
   bool past_caches = false;
   RemotePersistence persists_by = RemotePersistence::automatic;
+};
+
+// The Ethernet ports that a node drives through DPDK. Frames are authenticated, but not encrypted.
+struct DpdkOptions {
+  // Each is a PCI address ("0000:3b:00.0"), or a virtual device with its arguments
+  // ("net_af_packet0,iface=eth1"). The node finds out which port leads to which peer.
+  std::vector<std::string> ports;
+  std::string address;         // of this node on these ports, "10.0.1.1/24"; no kernel may use it
+  std::string gateway;         // the router to peers outside of the subnet; empty: none
+  uint16_t udp_port = 7711;    // of the first poller; each further poller takes the next one
+  uint32_t mtu = 1500;         // 576 … 9000; two nodes use the smaller of their values
+  uint32_t traffic_class = 0;  // of the packets, with the DSCP in the upper six bits
+  // DPDK starts once in a process, so all engines of a process must agree on the next two.
+  bool huge_pages = true;        // false: ordinary memory, which is enough for virtual devices
+  std::vector<std::string> eal;  // more arguments for DPDK's start
+  // The path of libcaisson-dpdk.so. Empty: in the library directory beside the program's own
+  // directory, or wherever the dynamic linker finds it.
+  std::string module;
 };
 
 // The leader's reaction if appends wait for a voter that is alive but slow (R9). The log file
@@ -180,6 +199,8 @@ struct EngineOptions {
 
   std::string log_level = "info";  // trace debug info warn error off
   std::string log_file;            // empty: standard error
+
+  DpdkOptions dpdk{};  // with FabricKind::dpdk
 };
 
 }  // namespace caisson

@@ -12,6 +12,7 @@ pkg_check_modules(libisal REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(hwloc REQUIRED IMPORTED_TARGET hwloc)
 pkg_check_modules(libibverbs REQUIRED IMPORTED_TARGET libibverbs)
 pkg_check_modules(librdmacm REQUIRED IMPORTED_TARGET librdmacm)
+pkg_check_modules(libdpdk QUIET IMPORTED_TARGET libdpdk>=22.11)
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(ibv_wr_flush infiniband/verbs.h CAISSON_HAVE_RDMA_FLUSH)
 

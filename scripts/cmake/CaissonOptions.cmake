@@ -40,6 +40,8 @@ find_program(CAISSON_CCACHE ccache)
 if(CAISSON_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CAISSON_CCACHE})
 endif()
+# Assertions name their files from the root of the tree, so that copies of the tree share the cached objects.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
 # Everything that is compiled from this tree uses this target; nothing that is installed does.
 add_library(caisson_flags INTERFACE)

@@ -8,7 +8,8 @@ allowed() {
   case $1 in
     include/caisson/*) echo '^caisson/' ;;
     pmem/*) echo '^(caisson|pmem)/' ;;
-    transport/shm/* | transport/verbs/* | transport/dpdk/*)
+    transport/dpdk/*) echo '^((caisson|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
+    transport/shm/* | transport/verbs/* | transport/message/*)
       local fabric=${1#transport/}
       echo "^((caisson|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
     transport/*) echo '^((caisson|pmem)/|transport/[^/]+$)' ;;
@@ -23,13 +24,13 @@ allowed() {
     core/client/*)
       echo '^((caisson|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/*)
-      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|engine)|transport/(shm|verbs|dpdk))/|^transport/[^/]+$' ;;
+      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
     core/server/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
     recipes/* | examples/*) echo '^caisson/' ;;
     tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;
     tools/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench)/' ;;
-    tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/fabric)/|transport/[^/]+$)' ;;
+    tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/fabric|transport/message)/|transport/[^/]+$)' ;;
     tests/checker/*) echo '^tests/checker/' ;;  # shares no code with what it judges
     tests/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench|tests)/' ;;
     *) echo '^$' ;;
@@ -65,6 +66,8 @@ sample transport/shm/a.cpp <<<'#include "core/log/ring.hpp"'
 caught '^transport/shm/a.cpp: '
 sample transport/shm/a.cpp <<<'#include "transport/verbs/device.hpp"'
 caught '^transport/shm/a.cpp: '
+sample transport/message/a.cpp <<<'#include "transport/dpdk/device.hpp"'
+caught '^transport/message/a.cpp: '
 sample core/log/a.hpp <<<'#  include "core/control/messages.hpp"'
 caught '^core/log/a.hpp: '
 sample core/replication/a.cpp <<<'#include "transport/shm/endpoint.hpp"'

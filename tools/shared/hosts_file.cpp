@@ -29,23 +29,6 @@ constexpr size_t kHostsMax = engine::kVotersMax;
 constexpr const char* kAnswer = "caisson-answers:";
 constexpr size_t kLastWords = 2'000;
 
-void read_words(Table& table, std::string_view name, std::vector<std::string>& to,
-                const std::string& such_as) {
-  const toml::node* const node = table.find(name);
-  if (node == nullptr) return;
-  const toml::array* const list = node->as_array();
-  std::vector<std::string> read;
-  for (size_t i = 0; list != nullptr && i < list->size(); ++i) {
-    if (const auto word = list->get(i)->value_exact<std::string>()) read.push_back(*word);
-  }
-  if (list == nullptr || read.size() != list->size() || read.empty()) {
-    table.findings().refuse(table.key(name),
-                            engine::found_text(*node) + " is no list of words: use " + such_as);
-    return;
-  }
-  to = std::move(read);
-}
-
 void read_text_of_some(Table& table, std::string_view name, std::string& to) {
   std::string text;
   if (!table.text(name, text)) return;
@@ -80,6 +63,7 @@ void read_host(Table& table, BenchHost& host) {
     host.address = host.name;
     if (!is_plain(host.name)) table.missing("address", "the name can be none: write it");
   }
+  if (uint16_t core = 0; table.number("core", core, 0, engine::kCoreMax)) host.cores = {core};
   read_plain(table, "device", host.device);
   read_plain(table, "scratch_device", host.scratch_device);
   if (host.scratch_device == host.device && !host.device.empty()) {
@@ -88,11 +72,20 @@ void read_host(Table& table, BenchHost& host) {
   }
 }
 
+void read_host_dpdk(Table& table, FabricKind fabric, BenchHost& host) {
+  engine::with_table(table, "dpdk", [&](Table& dpdk) { engine::read_dpdk(dpdk, host.dpdk); });
+  EngineOptions node;
+  node.fabric = fabric;
+  node.dpdk = host.dpdk;
+  if (const auto wrong = engine::find_dpdk_violation(node))
+    table.findings().refuse(table.key(wrong->key), wrong->sentence);
+}
+
 void read_hosts(Table& root, HostsFile& hosts) {
   const auto refuse = [&](std::string_view name, const std::string& sentence) {
     root.findings().refuse(root.key(name), sentence);
   };
-  read_words(root, "launcher", hosts.launcher, R"(["ssh", "{host}", "{command}"])");
+  root.words("launcher", hosts.launcher, R"(["ssh", "{host}", "{command}"])");
   if (std::none_of(hosts.launcher.begin(), hosts.launcher.end(), [](const std::string& word) {
         return word.find("{command}") != std::string::npos;
       })) {
@@ -104,7 +97,7 @@ void read_hosts(Table& root, HostsFile& hosts) {
     refuse("directory", "does not begin with /: write the whole path");
   }
   root.number_within("port", hosts.port, 1024, 65'000);
-  root.choice("fabric", hosts.fabric, {FabricKind::shm, FabricKind::verbs});
+  root.choice("fabric", hosts.fabric, {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk});
   root.choice("persistence", hosts.persistence, {PersistenceMode::emulated, PersistenceMode::real});
   root.choice("persists_by", hosts.verbs.persists_by,
               {RemotePersistence::automatic, RemotePersistence::flush,
@@ -113,10 +106,11 @@ void read_hosts(Table& root, HostsFile& hosts) {
   root.number_within("traffic_class", hosts.verbs.traffic_class, 0, engine::kTrafficClassMax);
   root.number_within("round_trip_us", hosts.round_trip_us, engine::kRoundTripUsMin,
                      engine::kRoundTripUsMax);
-  read_words(root, "ib_write_bw", hosts.bandwidth, R"(["-D", "8"])");
+  root.words("ib_write_bw", hosts.bandwidth, R"(["-D", "8"])");
   engine::for_each_table(root, "host", kHostsMax, [&](Table& table) {
     BenchHost host;
     read_host(table, host);
+    read_host_dpdk(table, hosts.fabric, host);
     hosts.hosts.push_back(std::move(host));
   });
   if (hosts.hosts.empty()) {

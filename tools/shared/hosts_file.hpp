@@ -17,9 +17,11 @@ namespace caisson::tools {
 
 struct BenchHost {
   std::string name;            // the launcher's name for the machine
-  std::string address;         // of its RDMA adapter
+  std::string address;         // of its RDMA adapter; with DPDK, of its control links
   std::string device;          // for its ring; empty: a file
   std::string scratch_device;  // for writes without a log, which overwrite it; empty: a file
+  DpdkOptions dpdk{};
+  std::vector<int> cores{};  // none, or the one of its poller
 };
 
 struct HostsFile {

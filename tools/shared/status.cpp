@@ -412,7 +412,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                 report.address.c_str(), report.problem.empty() ? "" : "  ", report.problem.c_str());
     if (!report.node.is_object()) continue;
     const auto fault = report.node.value("adapter_fault", std::string());
-    if (!fault.empty()) std::printf("    its RDMA adapter: %s\n", fault.c_str());
+    if (!fault.empty()) std::printf("    its adapter: %s\n", fault.c_str());
     for (const Json& problem : report.node.value("problems", Json::array())) {
       std::printf("    %s\n", problem.get<std::string>().c_str());
     }

@@ -26,6 +26,7 @@
 
 #include "pmem/file_region.hpp"
 #include "transport/claims.hpp"
+#include "transport/count.hpp"
 #include "transport/fabric.hpp"
 #include "transport/verbs/device.hpp"
 #include "transport/verbs/method.hpp"
@@ -52,14 +53,6 @@ struct VerbsOptions {
 
 // Counts of events. The poller counts, and any thread may read.
 struct VerbsCounts {
-  class Count {
-   public:
-    void operator++() { value_.store(*this + 1, std::memory_order_relaxed); }
-    operator uint64_t() const { return value_.load(std::memory_order_relaxed); }
-
-   private:
-    std::atomic<uint64_t> value_{0};
-  };
   Count batches;      // of writes to targets
   Count revoked;      // times that a target refused writes, because the grant had ended
   Count unreachable;  // times that a target did not answer

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The DPDK ports of one node. They are driven by a module (transport/dpdk/module) that is loaded on
+// demand, so that a program with another fabric runs without DPDK's libraries.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "caisson/options.hpp"
+#include "caisson/version.hpp"
+#include "transport/message/carrier.hpp"
+
+namespace caisson::transport::dpdk {
+
+struct DeviceOptions {
+  DpdkOptions dpdk;  // already checked
+  uint32_t pollers = 1;
+  int numa_node = -1;  // of the packet buffers; -1: any
+};
+
+struct PortState {
+  std::string name;
+  std::string driver;
+  bool up = false;
+  uint32_t queues = 0;
+};
+
+// Its destructor releases the ports. No poller may use a carrier by then.
+class Device {
+ public:
+  virtual ~Device() = default;
+  virtual message::Carrier& carrier(uint32_t poller) = 0;
+  // May wait. Thread: any but a poller.
+  virtual std::vector<PortState> ports() = 0;
+};
+
+// The only symbol of the module, named `caisson_dpdk_module`.
+struct Module {
+  const char* version;
+  Result<std::unique_ptr<Device>> (*open)(const DeviceOptions& options);
+};
+// The last number counts the changes to the types that module and library share.
+inline constexpr const char* kModuleVersion = CAISSON_VERSION "/1";
+
+// Loads the module from `path`, or from the usual places if it is empty. unsupported: the module or
+// one of DPDK's libraries is missing, or the module is of another version.
+Result<const Module*> load_module(const std::string& path);
+
+// Also starts DPDK, once in a process. Codes of load_module() · no_space: too few huge pages ·
+// not_found: no driver takes a port · busy: another engine of this process has it · invalid, io.
+Result<std::unique_ptr<Device>> open_device(const DeviceOptions& options);
+
+// The parts of an entry of DpdkOptions::ports, "NAME,KEY=VALUE,…". Empty: no such argument.
+std::string port_name(const std::string& port);
+std::string port_argument(const std::string& port, const std::string& key);
+// The full PCI address of the port, "0000:3b:00.0". Empty: it is a virtual device.
+std::string pci_address(const std::string& port);
+
+}  // namespace caisson::transport::dpdk

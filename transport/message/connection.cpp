@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "transport/message/connection.hpp"
+
+namespace caisson::transport::message {
+
+namespace {
+
+// The longest pause between unanswered introductions, in round trips.
+constexpr uint64_t kIntroductionPauseMax = 16;
+
+}  // namespace
+
+Result<void> Connection::open(uint32_t channel, uint64_t ring_bytes) {
+  Platform& platform = dispatcher_.platform();
+  if (!platform.draw(ours_.secret) ||
+      !platform.draw(std::as_writable_bytes(std::span(&ours_.instance, 1)))) {
+    return fail(Code::io, "the kernel gives no random bytes for keys: allow getrandom(2)");
+  }
+  ours_.instance |= 1;
+  ours_.channel = channel;
+  ours_.ring_bytes = ring_bytes;
+  ours_.address = dispatcher_.carrier().address();
+  ours_.frame_bytes_max = static_cast<uint32_t>(dispatcher_.carrier().frame_bytes_max());
+  return {};
+}
+
+std::vector<std::byte> Connection::introduction(uint64_t now_ns) {
+  if (!owes_answer_ && (confirmed_ || now_ns < introduce_at_ns_)) return {};
+  owes_answer_ = false;
+  pause_ns_ = std::clamp(2 * pause_ns_, round_trip_ns_, kIntroductionPauseMax * round_trip_ns_);
+  introduce_at_ns_ = now_ns + pause_ns_;
+  ours_.your_instance = theirs_.instance;
+  ours_.your_round = theirs_.round;
+  ours_.wants_answer = confirmed_ ? 0 : 1;
+  return encode(ours_);
+}
+
+Code Connection::meet(Bytes introduction) {
+  const auto said = decode_introduction(introduction);
+  if (!said || said->ring_bytes != ours_.ring_bytes) return Code::invalid;
+  if (said->instance != theirs_.instance) {
+    const auto key = self_ < peer_ ? derive_key(ours_.secret, said->secret)
+                                   : derive_key(said->secret, ours_.secret);
+    if (!key || !key_.set_key(*key)) return Code::io;
+    theirs_ = *said;
+    piece_bytes_ = piece_bytes_of(std::min(ours_.frame_bytes_max, said->frame_bytes_max));
+    ++ours_.round;
+    confirmed_ = false;
+    introduce_at_ns_ = pause_ns_ = 0;
+  }
+  theirs_.round = std::max(theirs_.round, said->round);
+  confirmed_ |= said->your_instance == ours_.instance && said->your_round == ours_.round;
+  owes_answer_ |= said->wants_answer != 0;
+  return Code::ok;
+}
+
+uint64_t Connection::send(Authenticator& key, Header header, Bytes part, Bytes rest) {
+  if (theirs_.instance == 0) return 0;
+  const size_t bytes = kOverheadBytes + part.size() + rest.size();
+  std::byte* const frame = dispatcher_.carrier().reserve({peer_, theirs_.address}, bytes);
+  if (frame == nullptr) return 0;
+  number_ = std::max(number_ + 1, dispatcher_.now_ns());
+  header.from = self_.value;
+  header.channel = theirs_.channel;
+  header.number = number_;
+  std::memcpy(frame, &header, sizeof header);
+  std::ranges::copy(rest, std::ranges::copy(part, frame + sizeof header).out);
+  key.sign({frame, bytes});
+  return number_;
+}
+
+}  // namespace caisson::transport::message

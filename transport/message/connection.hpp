@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A connection joins a channel with its counterpart on one peer, until either process ends. Both
+// ends introduce themselves by the control links, and so learn each other's address and a shared
+// key.
+#pragma once
+
+#include "transport/message/authenticator.hpp"
+#include "transport/message/dispatcher.hpp"
+
+namespace caisson::transport::message {
+
+struct MessageOptions {
+  ReplicaId self;
+  ReplicaSet peers;
+  // The longest round trip between healthy nodes. All time limits of the fabric follow from it.
+  uint64_t round_trip_ns = 1'000'000;
+};
+
+// Thread: the poller's.
+class Connection {
+ public:
+  Connection(Dispatcher& dispatcher, const MessageOptions& options, ReplicaId peer)
+      : dispatcher_(dispatcher),
+        self_(options.self),
+        peer_(peer),
+        round_trip_ns_(options.round_trip_ns) {}
+
+  // Comes before all other calls. io: the platform has no random bytes.
+  Result<void> open(uint32_t channel, uint64_t ring_bytes);
+
+  // As in Introducible. A late introduction may bring back an instance of the peer that has ended.
+  // That instance never confirms the new round, so introductions go on until the living one
+  // answers.
+  std::vector<std::byte> introduction(uint64_t now_ns);
+  [[nodiscard]] Code meet(Bytes introduction);
+
+  ReplicaId peer() const { return peer_; }
+  uint64_t own_instance() const { return ours_.instance; }
+  uint64_t peer_instance() const { return theirs_.instance; }  // 0: not met yet
+  // The ring bytes in a full frame that both ends can carry.
+  size_t piece_bytes() const { return piece_bytes_; }
+  Authenticator& key() { return key_; }
+
+  // Completes the header, and hands the frame to the carrier. Returns its number; 0: not sent.
+  uint64_t send(Authenticator& key, Header header, Bytes part = {}, Bytes rest = {});
+
+ private:
+  Dispatcher& dispatcher_;
+  const ReplicaId self_;
+  const ReplicaId peer_;
+  const uint64_t round_trip_ns_;
+  Introduction ours_;
+  Introduction theirs_;
+  bool confirmed_ = false;
+  bool owes_answer_ = false;
+  uint64_t introduce_at_ns_ = 0;
+  uint64_t pause_ns_ = 0;
+  size_t piece_bytes_ = 0;
+  uint64_t number_ = 0;  // never reset, so that no key sees a nonce twice
+  Authenticator key_;
+};
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Hands the frames that reach one poller to its logs and heartbeats. It never calls the core, so a
+// poller can go on serving its peers while the core waits for an answer.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "transport/message/frame_format.hpp"
+
+namespace caisson::transport::message {
+
+// The receiver of the frames that carry one channel number.
+class Channel {
+ public:
+  virtual ~Channel() = default;
+  // The tag of `frame` is not checked yet. True: the frame was work, and asks for end_burst().
+  virtual bool take(const Frame& frame) = 0;
+  // Called at least once after the last frame of a burst.
+  virtual void end_burst() {}
+};
+
+// Thread: the poller's. Carrier and platform outlive the dispatcher, which outlives its channels.
+class Dispatcher {
+ public:
+  Dispatcher(Carrier& carrier, Platform& platform) : carrier_(carrier), platform_(platform) {}
+
+  // Returns the number of the channel.
+  uint32_t add(Channel& channel);
+  void remove(uint32_t number) { channels_[number] = nullptr; }
+
+  // Serves the frames that have arrived. Returns how many of them were work.
+  uint32_t serve();
+
+  Carrier& carrier() const { return carrier_; }
+  Platform& platform() const { return platform_; }
+  // The time of the last look at the clock. It never goes back.
+  uint64_t now_ns() const { return now_ns_; }
+  uint64_t look_at_clock() { return now_ns_ = std::max(now_ns_, platform_.now_ns()); }
+
+ private:
+  Carrier& carrier_;
+  Platform& platform_;
+  std::vector<Channel*> channels_;
+  std::array<Bytes, kBurstFrames> burst_;
+  uint64_t now_ns_ = 0;
+};
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Creates an endpoint, introduces it to its peers, and sorts the frames that arrive.
+#include "transport/message/message_endpoint.hpp"
+
+namespace caisson::transport::message {
+
+MessageEndpoint::MessageEndpoint(Dispatcher& dispatcher, std::unique_ptr<OwnRing> ring,
+                                 const MessageOptions& options)
+    : dispatcher_(dispatcher),
+      options_(options),
+      ring_(std::move(ring)),
+      region_(ring_->region()),
+      ring_data_(region_.ring_data()),
+      ring_bytes_(region_.geometry().ring_bytes),
+      channel_(dispatcher.add(*this)) {}
+
+MessageEndpoint::~MessageEndpoint() { dispatcher_.remove(channel_); }
+
+Result<void> MessageEndpoint::open() {
+  Result<void> opened;
+  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    if (!opened) return;
+    peers_[id.value] = std::make_unique<Peer>(dispatcher_, options_, id);
+    Connection& connection = peers_[id.value]->connection;
+    opened = connection.open(channel_, ring_bytes_);
+    // The high half is random, so that the generations of an earlier process are not repeated.
+    generation_ = connection.own_instance() >> 33 << 32;
+  });
+  return opened;
+}
+
+std::vector<std::byte> MessageEndpoint::introduction(ReplicaId id, uint64_t now_ns) {
+  Peer* const peer = peer_of(id);
+  return peer != nullptr ? peer->connection.introduction(now_ns) : std::vector<std::byte>{};
+}
+
+Code MessageEndpoint::meet(ReplicaId id, Bytes introduction) {
+  Peer* const peer = peer_of(id);
+  if (peer == nullptr) return Code::not_found;
+  const uint64_t before = peer->connection.peer_instance();
+  const Code code = peer->connection.meet(introduction);
+  if (peer->connection.peer_instance() != before) {
+    ++counts_.sessions;
+    peer->heard = {};
+    fence(*peer, counts_.broken);  // a grant ends with the process that gave it
+  }
+  return code;
+}
+
+bool MessageEndpoint::genuine(Authenticator& key, const Frame& frame) {
+  if (key.genuine(frame.whole)) return true;
+  ++counts_.forged;
+  return false;
+}
+
+bool MessageEndpoint::take(const Frame& frame) {
+  const Header& header = frame.header;
+  Peer* const peer = peer_of(ReplicaId{header.from});
+  if (peer == nullptr || peer->connection.peer_instance() == 0) return false;
+  if (header.kind == Kind::write) return take_write(*peer, frame);
+  if (header.kind == Kind::persisted) return take_persisted(*peer, frame);
+  if (!genuine(peer->connection.key(), frame)) return false;
+  switch (header.kind) {
+    case Kind::revoked:
+      if (peer->out == nullptr || peer->out->generation > header.generation) return false;
+      fence(*peer, counts_.revoked);
+      return true;
+    case Kind::read:
+    case Kind::ask: return answer(*peer, frame);
+    case Kind::data:
+    case Kind::standing: return take_answer(*peer, frame);
+    default: return false;
+  }
+}
+
+std::vector<std::pair<std::string_view, uint64_t>> MessageEndpoint::counters() const {
+  return {{"writes", counts_.writes},           {"repeated", counts_.repeated},
+          {"forged", counts_.forged},           {"revoked", counts_.revoked},
+          {"unreachable", counts_.unreachable}, {"broken", counts_.broken},
+          {"reads_late", counts_.reads_late},   {"sessions", counts_.sessions}};
+}
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "transport/message/message_heartbeats.hpp"
+
+namespace caisson::transport::message {
+
+MessageHeartbeats::MessageHeartbeats(Dispatcher& dispatcher, const MessageOptions& options,
+                                     uint64_t pause_ns)
+    : dispatcher_(dispatcher),
+      options_(options),
+      pause_ns_(pause_ns),
+      channel_(dispatcher.add(*this)),
+      padding_(dispatcher.carrier().frame_bytes_max()) {}
+
+MessageHeartbeats::~MessageHeartbeats() { dispatcher_.remove(channel_); }
+
+Result<void> MessageHeartbeats::open() {
+  Result<void> opened;
+  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    peers_[id.value] = std::make_unique<Peer>(dispatcher_, options_, id);
+    if (opened) opened = peers_[id.value]->connection.open(channel_, 0);
+  });
+  return opened;
+}
+
+std::vector<std::byte> MessageHeartbeats::introduction(ReplicaId id, uint64_t now_ns) {
+  Peer* const peer = peer_of(id);
+  return peer != nullptr ? peer->connection.introduction(now_ns) : std::vector<std::byte>{};
+}
+
+Code MessageHeartbeats::meet(ReplicaId id, Bytes introduction) {
+  Peer* const peer = peer_of(id);
+  if (peer == nullptr) return Code::not_found;
+  const uint64_t before = peer->connection.peer_instance();
+  const Code code = peer->connection.meet(introduction);
+  if (peer->connection.peer_instance() != before) {
+    peer->newest = 0;
+    unheard_.store((unheard() | just(id)).bits, std::memory_order_relaxed);
+  }
+  return code;
+}
+
+void MessageHeartbeats::beat() {
+  if (dispatcher_.look_at_clock() < beat_at_ns_) return;
+  beat_at_ns_ = dispatcher_.now_ns() + pause_ns_;
+  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    Peer& peer = *peer_of(id);
+    // Beats fill a frame until the first echo. A switch with too small an MTU then shows at the
+    // start, and not with the first large entry.
+    const size_t padding = unheard().has(id) ? peer.connection.piece_bytes() : 0;
+    peer.connection.send(peer.connection.key(), {.kind = Kind::beat, .at = peer.newest}, {},
+                         Bytes(padding_).first(padding));
+  });
+  dispatcher_.carrier().flush();
+}
+
+bool MessageHeartbeats::take(const Frame& frame) {
+  const Header& header = frame.header;
+  const ReplicaId id{header.from};
+  Peer* const peer = peer_of(id);
+  if (peer == nullptr || header.kind != Kind::beat || header.number <= peer->newest ||
+      !peer->connection.key().genuine(frame.whole)) {
+    return false;
+  }
+  peer->newest = header.number;
+  if (header.at > peer->echoed.load(std::memory_order_relaxed)) {
+    peer->echoed.store(header.at, std::memory_order_relaxed);
+    unheard_.store((unheard() - just(id)).bits, std::memory_order_relaxed);
+  }
+  return false;  // no work, so that an idle poller may nap
+}
+
+Beat MessageHeartbeats::read(ReplicaId id) const {
+  const Peer* const peer = peer_of(id);
+  const uint64_t echoed = peer != nullptr ? peer->echoed.load(std::memory_order_relaxed) : 0;
+  return {echoed, false, echoed != 0};
+}
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Heartbeats as frames. Each beat echoes the newest one from its receiver, and only that echo
+// counts. A peer therefore looks alive only while its pollers run (R27) and frames pass in both
+// directions. A replayed beat proves nothing.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "transport/fabric.hpp"
+#include "transport/message/connection.hpp"
+
+namespace caisson::transport::message {
+
+// Thread: the first poller's, except for read() and unheard().
+class MessageHeartbeats final : public Heartbeats, private Channel {
+ public:
+  MessageHeartbeats(Dispatcher& dispatcher, const MessageOptions& options, uint64_t pause_ns);
+  ~MessageHeartbeats() override;
+  MessageHeartbeats(const MessageHeartbeats&) = delete;
+  MessageHeartbeats& operator=(const MessageHeartbeats&) = delete;
+  // Comes before all other calls. Codes of Connection::open().
+  Result<void> open();
+
+  std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
+  Code meet(ReplicaId peer, Bytes introduction) override;
+  void beat() override;
+  Beat read(ReplicaId peer) const override;
+
+  // The peers that have introduced themselves by the control links, and have echoed no beat since.
+  ReplicaSet unheard() const { return {unheard_.load(std::memory_order_relaxed)}; }
+
+ private:
+  struct Peer {
+    Peer(Dispatcher& dispatcher, const MessageOptions& options, ReplicaId id)
+        : connection(dispatcher, options, id) {}
+    Connection connection;
+    uint64_t newest = 0;              // the number of its newest beat
+    std::atomic<uint64_t> echoed{0};  // the number of our newest beat that it has echoed
+  };
+  Peer* peer_of(ReplicaId id) const {
+    return id.value <= kReplicaIdMax ? peers_[id.value].get() : nullptr;
+  }
+  bool take(const Frame& frame) override;
+
+  Dispatcher& dispatcher_;
+  const MessageOptions options_;
+  const uint64_t pause_ns_;
+  const uint32_t channel_;
+  const std::vector<std::byte> padding_;
+  uint64_t beat_at_ns_ = 0;
+  std::atomic<uint64_t> unheard_{0};
+  std::array<std::unique_ptr<Peer>, kReplicaIdMax + 1> peers_;
+};
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// As initiator: asks peers for their ring, their promise and their cell.
+#include "transport/message/message_endpoint.hpp"
+
+namespace caisson::transport::message {
+
+namespace {
+
+// A poller waits so many round trips for an answer, and repeats its question so often in each.
+constexpr uint64_t kPatienceRoundTrips = 20;
+constexpr uint64_t kQuestionsPerRoundTrip = 4;
+
+}  // namespace
+
+// Waits until the answer has filled `into`, and serves the peers meanwhile. Otherwise two pollers
+// that ask each other would wait for each other.
+bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte> into) const {
+  if (peer.heard.silent) {
+    ask_in_passing(peer);
+    return false;
+  }
+  const size_t frames = (into.size() - 1) / peer.connection.piece_bytes() + 1;
+  question_ = {&peer,
+               kind == Kind::read ? Kind::data : Kind::standing,
+               question_.nonce + 1,
+               static_cast<uint32_t>((uint64_t{1} << frames) - 1),
+               at,
+               into};
+  uint64_t asked = 0;
+  for (uint64_t ask_at_ns = 0; question_.wanted != 0; dispatcher_.serve()) {
+    if (dispatcher_.look_at_clock() < ask_at_ns) {
+      dispatcher_.platform().pause();
+      continue;
+    }
+    if (++asked > kPatienceRoundTrips * kQuestionsPerRoundTrip) {
+      ++counts_.reads_late;
+      peer.heard.silent = true;
+      question_.wanted = 0;
+      return false;
+    }
+    ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns / kQuestionsPerRoundTrip;
+    const ReadPart part{static_cast<uint32_t>(into.size()), question_.wanted};
+    peer.connection.send(peer.connection.key(),
+                         {.kind = kind, .sequence = question_.nonce, .at = at.value},
+                         kind == Kind::read ? view_of(part) : Bytes{});
+    dispatcher_.carrier().flush();
+  }
+  return true;
+}
+
+// Asks for the cell without waiting, if none has come for a round trip.
+void MessageEndpoint::ask_in_passing(Peer& peer) const {
+  if (dispatcher_.look_at_clock() < peer.heard.ask_at_ns) return;
+  peer.heard.ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns;
+  peer.connection.send(peer.connection.key(), {.kind = Kind::ask});
+  dispatcher_.carrier().flush();
+}
+
+void MessageEndpoint::take_cell(Peer& peer, const TargetCellWords& cell, uint64_t number) {
+  Heard& heard = peer.heard;
+  if (number <= heard.cell_number) return;
+  heard.cell = cell_of(cell);
+  heard.cell_number = number;
+  heard.ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns;
+  heard.silent = false;
+}
+
+bool MessageEndpoint::take_answer(Peer& peer, const Frame& frame) {
+  const Header& header = frame.header;
+  const bool standing = header.kind == Kind::standing;
+  if (standing) take_cell(peer, load<StandingPart>(frame.part).cell, header.number);
+  if (question_.wanted == 0 || &peer != question_.peer || header.kind != question_.answer)
+    return false;
+  // The answer to an earlier question may show a promise that no longer stands (P19).
+  if (header.sequence != question_.nonce) return false;
+  const Bytes bytes = standing ? frame.part : frame.rest;
+  const uint64_t skip = header.at - question_.at.value;
+  const size_t piece = peer.connection.piece_bytes();
+  if (skip >= question_.into.size() || skip % piece != 0 ||
+      bytes.size() != std::min(piece, question_.into.size() - skip)) {
+    return false;
+  }
+  std::ranges::copy(bytes, question_.into.data() + skip);
+  question_.wanted &= ~(1u << skip / piece);
+  return true;
+}
+
+bool MessageEndpoint::read(ReplicaId target, Offset at, void* destination, size_t n) {
+  Peer* const peer = peer_of(target);
+  if (peer == nullptr || peer->connection.peer_instance() == 0) return false;
+  const std::span into(static_cast<std::byte*>(destination), n);
+  const size_t most = kReadPieces * peer->connection.piece_bytes();
+  for (size_t done = 0; done < n; done += most) {
+    if (!ask(*peer, Kind::read, at + done, into.subspan(done, std::min(most, n - done))))
+      return false;
+  }
+  return true;
+}
+
+TargetCell MessageEndpoint::target_cell(ReplicaId target) const {
+  Peer* const peer = peer_of(target);
+  if (peer == nullptr) return {};
+  ask_in_passing(*peer);
+  return peer->heard.cell;
+}
+
+Standing MessageEndpoint::standing_of(ReplicaId target) const {
+  Peer* const peer = peer_of(target);
+  if (peer == nullptr || peer->connection.peer_instance() == 0) return {};
+  StandingPart said{};
+  if (!ask(*peer, Kind::ask, Offset{0}, std::as_writable_bytes(std::span(&said, 1)))) return {};
+  const TargetCell cell = cell_of(said.cell);
+  // If nothing is published, the ring proves nothing.
+  const Offset head = said.published != 0 ? cell.head : Offset{UINT64_MAX};
+  return {Term{said.promised}, said.region_id, head, cell.validated, cell.fault};
+}
+
+}  // namespace caisson::transport::message

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// As target: grants and revokes, stores and persists writes, and answers questions.
+#include <string>
+
+#include "transport/message/message_endpoint.hpp"
+
+namespace caisson::transport::message {
+
+Code MessageEndpoint::revoke_all() {
+  in_ = {};
+  // A seal also ends the writes of the sealed node itself (P1).
+  for_each(attached_, [&](ReplicaId id) { detach(id); });
+  own_completion_.reset();
+  stored_end_ = Offset{0};
+  if (!ring_->revoke_claims()) return Code::io;
+  ring_->persist();
+  // An earlier process may have died between a store and its fence (P2).
+  if (!std::exchange(revoked_once_, true)) region_.persist_ring(Offset{0}, ring_bytes_);
+  return Code::ok;
+}
+
+Result<Grant> MessageEndpoint::grant(ReplicaId writer, Term term) {
+  Peer* const peer = peer_of(writer);
+  if (peer == nullptr) return fail(Code::invalid, "a grant needs another replica to write");
+  if (in_.writer != nullptr) {
+    return fail(Code::internal, "a grant is open; it has to be revoked first (P4)");
+  }
+  GrantBlob blob{.target_instance = peer->connection.own_instance(),
+                 .writer_instance = peer->connection.peer_instance()};
+  if (blob.writer_instance == 0) {
+    return fail(Code::not_yet,
+                "replica " + std::to_string(writer.value) + " has not introduced itself yet");
+  }
+  if (!dispatcher_.platform().draw(blob.key) || !grant_key_.set_key(blob.key)) {
+    return fail(Code::io, "cannot make the key of a grant");
+  }
+  in_.writer = peer;
+  return Grant{term, ++generation_, encode(blob)};
+}
+
+bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
+  const Header& header = frame.header;
+  if (&peer != in_.writer || header.generation != generation_) {
+    // The frame may be forged, so the answer says only what stays true for ever.
+    const uint64_t ended = in_.writer != nullptr ? generation_ - 1 : generation_;
+    peer.connection.send(peer.connection.key(), {.kind = Kind::revoked, .generation = ended});
+    return false;
+  }
+  if (!genuine(grant_key_, frame) || frame.rest.size() > ring_bytes_) return false;
+  // A second attachment numbers its writes from 0 again. They would be acknowledged as repetitions,
+  // and never be stored.
+  if (in_.attachment == 0) in_.attachment = header.attachment;
+  if (in_.attachment != header.attachment) return false;
+  in_.newest_number = std::max(in_.newest_number, header.number);
+  in_.owes_answer = true;
+  if (!in_.window.admit(header.sequence)) return true;
+  if (!frame.rest.empty()) ring_->store(Offset{header.at}, frame.rest);
+  if (header.with_commit != 0 && header.number > in_.commit_number) {
+    const auto cell = load<CommitPart>(frame.part);
+    in_.commit = {Term{cell.term}, Position{cell.committed}, static_cast<uint32_t>(cell.chain),
+                  Position{cell.trim_to}};
+    in_.commit_number = header.number;
+  }
+  return true;
+}
+
+// One fence and one answer serve all writes of a burst.
+void MessageEndpoint::end_burst() {
+  if (!std::exchange(in_.owes_answer, false)) return;
+  ring_->persist();
+  if (region_.poisoned())
+    return;  // the bytes may lie in a page that stands in for a lost one (R44)
+  in_.writer->connection.send(grant_key_,
+                              {.kind = Kind::persisted,
+                               .generation = generation_,
+                               .attachment = in_.attachment,
+                               .sequence = in_.window.expected(),
+                               .at = in_.newest_number},
+                              view_of(standing_.cell), in_.window.later());
+  tell_at_ns_ = 0;
+}
+
+bool MessageEndpoint::answer(Peer& peer, const Frame& question) {
+  const Header& header = question.header;
+  // A host that replays a question must not make this one send again.
+  if (header.number <= peer.heard.question_number) return false;
+  peer.heard.question_number = header.number;
+  if (header.kind == Kind::ask) {
+    send_standing(peer, header.sequence);
+    return header.sequence != 0;
+  }
+  const auto asked = load<ReadPart>(question.part);
+  const size_t piece = peer.connection.piece_bytes();
+  const size_t bytes = std::min<uint64_t>({asked.bytes, kReadPieces * piece, ring_bytes_});
+  for (size_t i = 0; i * piece < bytes && !region_.poisoned(); ++i) {
+    if ((asked.wanted >> i & 1) == 0) continue;
+    const Offset at{header.at + i * piece};
+    peer.connection.send(peer.connection.key(),
+                         {.kind = Kind::data, .sequence = header.sequence, .at = at.value}, {},
+                         ring_at(at, std::min(piece, bytes - i * piece)));
+  }
+  return true;
+}
+
+// A poisoned replica stays silent, because it may just have answered a read with zeros (R44).
+void MessageEndpoint::send_standing(Peer& peer, uint64_t nonce) {
+  if (region_.poisoned()) return;
+  peer.connection.send(peer.connection.key(), {.kind = Kind::standing, .sequence = nonce},
+                       view_of(standing_));
+}
+
+// The cell waits a little, because the answer to the next write carries it for free.
+void MessageEndpoint::publish(const TargetCell& cell) {
+  standing_.cell = words_of(cell);
+  standing_.published = 1;
+  if (tell_at_ns_ == 0) tell_at_ns_ = dispatcher_.now_ns() + options_.round_trip_ns / 10;
+}
+
+void MessageEndpoint::publish_promise(Term promised, uint64_t birth) {
+  standing_.promised = promised.value;
+  standing_.region_id = birth;
+}
+
+uint32_t MessageEndpoint::attend() {
+  if (in_.writer != nullptr && tell_at_ns_ != 0 && dispatcher_.look_at_clock() >= tell_at_ns_) {
+    tell_at_ns_ = 0;
+    send_standing(*in_.writer, 0);
+    dispatcher_.carrier().flush();
+  }
+  return 0;
+}
+
+CommitCell MessageEndpoint::commit_cell(ReplicaId writer) const {
+  return peer_of(writer) == in_.writer ? in_.commit : CommitCell{};
+}
+
+}  // namespace caisson::transport::message
