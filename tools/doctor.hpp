@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "caisson/options.hpp"
 #include "tools/shared/finding.hpp"
 
 namespace caisson::tools {
@@ -41,5 +42,10 @@ void examine_persistence(std::vector<Finding>& findings, const std::filesystem::
 void examine_adapters(std::vector<Finding>& findings);
 void examine_fabrics(std::vector<Finding>& findings);
 void examine_kernel(std::vector<Finding>& findings);
+// `configured` is null unless a node with this fabric is examined.
+void examine_dpdk(std::vector<Finding>& findings, const DpdkOptions* configured);
+// `sys` is /sys, or a copy of it.
+void examine_dpdk_ports(std::vector<Finding>& findings, const std::filesystem::path& sys,
+                        const DpdkOptions& options);
 
 }  // namespace caisson::tools

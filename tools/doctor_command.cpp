@@ -49,6 +49,8 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
                   json);
   }
   std::vector<Finding> findings = examine(directory);
+  const bool on_dpdk = by_hand && cluster->node->fabric == FabricKind::dpdk;
+  examine_dpdk(findings, on_dpdk ? &cluster->node->dpdk : nullptr);
   if (cluster) {
     examine_certificates(findings, *cluster);
   } else if (cluster.error().code != Code::not_found) {

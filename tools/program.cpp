@@ -28,7 +28,7 @@ Exit run_version(const NoOptions&, bool json) {
     print_json({{"ok", true},
                 {"version", version()},
                 {"compiler", __VERSION__},
-                {"fabrics", {"shm", "verbs"}},
+                {"fabrics", {"shm", "verbs", "dpdk"}},
                 {"persistence", {"emulated", "real"}}});
   } else {
     std::printf("caisson %s\n", std::string(version()).c_str());
