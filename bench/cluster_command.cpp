@@ -27,6 +27,10 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   auto hosts = load_hosts(given.hosts);
   if (!hosts) return tl::unexpected(hosts.error());
   run.hosts = std::move(*hosts);
+  if (run.lose_percent > 0 && run.hosts.fabric != FabricKind::dpdk) {
+    return fail(Code::invalid,
+                "--lose drops frames, which only fabric = \"dpdk\" has: leave it out");
+  }
   run.sizes.clear();
   for (const std::string& text : given.sizes) {
     const auto bytes = parse_bytes(text);
@@ -81,6 +85,7 @@ void print_cluster(const Json& result) {
     }
     point.contains("ratio_line") ? std::printf(" %7.1f %%\n", 100 * ratio_of(point, "ratio_line"))
                                  : std::printf(" %9s\n", "-");
+    if (point.contains("lossy")) std::printf("%18s %s\n", "", bench::loss_text(point).c_str());
   }
   for (const Json& leader : result["leaders"]) {
     std::printf(
@@ -132,7 +137,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
   auto options = std::make_shared<ClusterOptions>();
   bench::ClusterRunOptions& run = options->run;
   CLI::App* command = commands.add(
-      group, "cluster", "appends on several machines, beside the limits of their RDMA adapters",
+      group, "cluster", "appends on several machines, beside the limits of their network",
       "  caisson bench cluster --hosts hosts.toml --html report.html\n"
       "  caisson bench cluster --hosts hosts.toml --size 64,64KiB --inflight 1,256 --replicas 3,5\n"
       "  caisson bench cluster --hosts hosts.toml --durability replicated,persisted,all --json\n"
@@ -163,6 +168,10 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
   command->add_option("--seconds", run.seconds, "how long each point is measured")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
+  command
+      ->add_option("--lose", run.lose_percent,
+                   "with DPDK: also measure while this percentage of frames is lost")
+      ->check(CLI::Range(0.0, 20.0));
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
   command->add_flag("!--no-perftest", run.perftest, "do not run ib_write_bw and ib_write_lat");
   command->add_option(

@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "bench/bench_link.hpp"
+#include "bench/frame_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/verbs_backend.hpp"
@@ -123,6 +124,7 @@ namespace {
 // Runs the replica until a signal ends it.
 Result<void> follow(const HostOptions& host, const EngineOptions& options,
                     const sigset_t& signals) {
+  if (options.fabric == FabricKind::dpdk) FrameLoop::install();
   auto engine = Engine::open(options);
   if (!engine) return tl::unexpected(engine.error());
   const auto log = (*engine)->open_log(options.logs.front().name);

@@ -11,6 +11,7 @@
 #include "bench/append_run.hpp"
 #include "bench/bench_cluster.hpp"
 #include "bench/bench_link.hpp"
+#include "bench/frame_loop.hpp"
 #include "bench/ticks.hpp"
 #include "caisson/caisson.hpp"
 #include "core/engine/verbs_backend.hpp"
@@ -48,6 +49,7 @@ struct LeadPoint {
   uint32_t inflight = 1;
   std::string durability;
   double seconds = 1;
+  double lose_percent = 0;
 };
 
 struct RemoteFollower {
@@ -65,6 +67,21 @@ json summary(const Samples& samples) {
           {"p999_ns", p.p999_ns}, {"max_ns", p.max_ns},       {"min_ns", p.min_ns},
           {"samples", p.count},   {"quantiles_ns", quantiles}};
 }
+
+// The slices of one kind of load, added up.
+struct Slices {
+  Samples samples{kLeadSamplesMax};
+  uint64_t entries = 0;
+  uint64_t frames = 0;
+  double ns = 0;
+
+  json to_json() const {
+    json all = summary(samples);
+    all["per_s"] = static_cast<double>(entries) * 1e9 / ns;
+    if (frames != 0) all["frames_per_s"] = static_cast<double>(frames) * 1e9 / ns;
+    return all;
+  }
+};
 
 class Lead {
  public:
@@ -91,7 +108,7 @@ class Lead {
         points_.push_back({each.at("bytes").get<uint64_t>(), each.at("batch").get<uint32_t>(),
                            each.at("inflight").get<uint32_t>(),
                            each.at("durability").get<std::string>(),
-                           each.at("seconds").get<double>()});
+                           each.at("seconds").get<double>(), each.value("lose_percent", 0.0)});
       }
       for (const json& each : json::parse(host_.followers)) {
         followers_.push_back({each.at(0).get<std::string>(), each.at(1).get<uint16_t>()});
@@ -107,13 +124,18 @@ class Lead {
   Result<void> take_seat() {
     auto topology = engine::Topology::load();
     if (!topology) return tl::unexpected(topology.error());
-    engine::AdapterSite site;
-    if (options_.fabric == FabricKind::verbs) {
-      const auto found = engine::verbs_site(options_, **topology);
-      if (!found) return tl::unexpected(found.error());
-      site = *found;
-    }
+    const auto found = engine::adapter_site(options_, **topology);
+    if (!found) return tl::unexpected(found.error());
+    const engine::AdapterSite& site = *found;
     auto cores = (*topology)->cores(site.numa_node);
+    for (const int named : std::exchange(options_.poller_cores, {})) {
+      std::stable_partition(cores.begin(), cores.end(),
+                            [&](const engine::PollerSeat& seat) { return seat.core == named; });
+      if (cores.front().core == named) continue;
+      return fail(Code::invalid,
+                  "core " + std::to_string(named) +
+                      " is not available on the first host: name another one, or leave it out");
+    }
     if (host_.numa == "far") {
       std::stable_partition(cores.begin(), cores.end(), [&](const engine::PollerSeat& seat) {
         return seat.numa_node != site.numa_node;
@@ -150,6 +172,7 @@ class Lead {
     options_.inline_poller = true;
     options_.idle = Idle::busy;
     if (const auto seated = take_seat(); !seated) return seated;
+    if (options_.fabric == FabricKind::dpdk && !followers_.empty()) frames_ = &FrameLoop::install();
     auto engine = Engine::open(options_);
     if (!engine) return tl::unexpected(engine.error());
     engine_ = std::move(*engine);
@@ -231,6 +254,35 @@ class Lead {
     return std::clamp(kSliceRounds * full_ns, kLeadSliceNs, kSliceMaxNs);
   }
 
+  uint64_t frames() const { return frames_ != nullptr ? frames_->frames() : 0; }
+
+  Result<void> run_engine(Load& load, uint64_t slice_ns, Slices& sum) const {
+    if (const auto warm = load.run_for(kLeadWarmUpSliceNs, nullptr); !warm) return warm;
+    const uint64_t appended = load.appended(), spent = load.ticks_spent(), sent = frames();
+    if (const auto ran = load.run_for(slice_ns, &sum.samples); !ran) return ran;
+    sum.entries += load.appended() - appended;
+    sum.ns += static_cast<double>(load.ticks_spent() - spent) / ticks_per_ns();
+    sum.frames += frames() - sent;
+    return {};
+  }
+
+  template <class Loop>
+  Result<void> run_bare(Loop& loop, const LeadPoint& point, uint64_t slice_ns, Slices& sum) {
+    // As many followers as the engine's quorum needs, without the leader itself.
+    const auto needed = static_cast<uint32_t>(
+        point.durability == "all" ? followers_.size() : (followers_.size() + 1) / 2);
+    const uint64_t began = monotonic_ns(), sent = frames();
+    const auto ran = loop.run(
+        entry_bytes(point.bytes) * point.batch, std::max(1u, point.inflight / point.batch), needed,
+        std::min(slice_ns / 2, kBareSliceMaxNs), [&](uint64_t taken) { sum.samples.add(taken); });
+    if (!ran) return tl::unexpected(ran.error());
+    sum.entries += *ran * point.batch;
+    sum.ns += static_cast<double>(monotonic_ns() - began);
+    sum.frames += frames() - sent;
+    engine_->poll();
+    return {};
+  }
+
   Result<void> measure(size_t index) {
     const LeadPoint& point = points_[index];
     const auto durability = tools::parse_durability(point.durability);
@@ -243,39 +295,30 @@ class Lead {
     if (const auto warm = load.run_for(kLeadWarmUpNs, nullptr); !warm) return warm;
     const auto slice = slice_for(load, point);
     if (!slice) return tl::unexpected(slice.error());
-    Samples samples(kLeadSamplesMax), bare(kLeadSamplesMax);
+    Slices engine, lossy, bare;
+    const bool loses = frames_ != nullptr && point.lose_percent > 0;
     const uint64_t until = monotonic_ns() + static_cast<uint64_t>(point.seconds * 1e9);
-    uint64_t appends = 0, ticks = 0, operations = 0, bare_ns = 0;
-    // As many followers as the engine's quorum needs, without the leader itself.
-    const auto needed = static_cast<uint32_t>(
-        point.durability == "all" ? followers_.size() : (followers_.size() + 1) / 2);
     do {
-      if (const auto warm = load.run_for(kLeadWarmUpSliceNs, nullptr); !warm) return warm;
-      const uint64_t appended = load.appended(), spent = load.ticks_spent();
-      if (const auto ran = load.run_for(*slice, &samples); !ran) return ran;
-      appends += load.appended() - appended;
-      ticks += load.ticks_spent() - spent;
-      if (bare_ == nullptr) continue;
-      const uint64_t began = monotonic_ns();
-      const auto ran = bare_->run(
-          entry_bytes(point.bytes) * point.batch, std::max(1u, point.inflight / point.batch),
-          needed, std::min(*slice / 2, kBareSliceMaxNs), [&](uint64_t taken) { bare.add(taken); });
-      if (!ran) return tl::unexpected(ran.error());
-      operations += *ran * point.batch;
-      bare_ns += monotonic_ns() - began;
-      engine_->poll();
+      Result<void> ran = run_engine(load, *slice, engine);
+      if (ran && loses) {
+        frames_->lose(point.lose_percent / 100);
+        ran = run_engine(load, *slice, lossy);
+        frames_->lose(0);
+      }
+      if (ran && bare_ != nullptr) ran = run_bare(*bare_, point, *slice, bare);
+      if (ran && frames_ != nullptr) ran = run_bare(*frames_, point, *slice, bare);
+      if (!ran) return ran;
     } while (monotonic_ns() < until);
-    const double seconds = static_cast<double>(ticks) / ticks_per_ns() * 1e-9;
     json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
-    line["caisson"] = summary(samples);
-    line["caisson"]["per_s"] = static_cast<double>(appends) / seconds;
-    if (bare_ != nullptr) {
-      line["bare"] = summary(bare);
-      line["bare"]["persists_by"] = bare_->flushes() ? "flush" : "read";
-      line["bare"]["per_s"] = static_cast<double>(operations) * 1e9 / static_cast<double>(bare_ns);
+    line["caisson"] = engine.to_json();
+    if (bare.ns > 0) line["bare"] = bare.to_json();
+    if (bare_ != nullptr) line["bare"]["persists_by"] = bare_->flushes() ? "flush" : "read";
+    if (loses) {
+      line["lossy"] = lossy.to_json();
+      line["lossy"]["percent"] = point.lose_percent;
     }
     const std::string file = host_.samples + "/point-" + std::to_string(index) + ".u32";
-    if (const auto saved = samples.save(file); !saved) return saved;
+    if (const auto saved = engine.samples.save(file); !saved) return saved;
     line["ticks_per_ns"] = ticks_per_ns();
     tools::print_json(line);
     return tools::finish_output();
@@ -284,6 +327,13 @@ class Lead {
   // Counts appends that are acknowledged while every follower's process is stopped. They needed
   // only this processor and the adapters.
   Result<void> pause_followers() {
+    if (frames_ != nullptr) {  // frames always need the followers' processors
+      const json status = json::parse(log_->status_json());
+      tools::print_json({{"persists_by", status["persists_by"]},
+                         {"persistence", status["persistence"]},
+                         {"fabric", status["fabric"]}});
+      return tools::finish_output();
+    }
     if (options_.fabric != FabricKind::verbs || followers_.empty()) return {};
     auto made = appender();
     if (!made) return tl::unexpected(made.error());
@@ -326,6 +376,7 @@ class Lead {
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;
   std::unique_ptr<verbs::BareLoop> bare_;
+  FrameLoop* frames_ = nullptr;
 };
 
 }  // namespace

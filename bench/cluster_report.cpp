@@ -170,6 +170,8 @@ std::string table(const Json& result) {
     html << "<td>" << tools::human_count(engine.value("per_s", 0.0)) << "</td>"
          << number(point, "ratio_p50", 1, "x") << number(point, "ratio_rate", 100, " %")
          << number(point, "ratio_line", 100, " %") << "</tr>";
+    if (point.contains("lossy"))
+      html << "<tr><td colspan='13' class='note'>" << loss_text(point) << "</td></tr>";
   }
   html << "</table>";
   return html.str();
@@ -207,6 +209,16 @@ std::string hosts_text(const Json& result) {
 
 }  // namespace
 
+std::string loss_text(const ClusterRunResult& point) {
+  std::array<char, 128> text{};
+  std::snprintf(
+      text.data(), text.size(),
+      "with %g %% of the frames lost: %.0f %% of this rate, and a p99.9 of %.1f times this p50",
+      point["lossy"].value("percent", 0.0), 100 * point.value("ratio_lossy_rate", 0.0),
+      point.value("ratio_lossy_p999", 0.0));
+  return text.data();
+}
+
 std::string cluster_page(const ClusterRunResult& result) {
   std::ostringstream html;
   html << tools::html_head("caisson bench cluster") << "<p>caisson "
@@ -218,10 +230,13 @@ std::string cluster_page(const ClusterRunResult& result) {
        << "<h2>Every percentile of the smallest entry</h2>" << distributions(result)
        << "<h2>Goodput against line rate</h2>" << goodputs(result)
        << "<h2>What durability costs (median)</h2>" << durabilities(result) << "<h2>All points</h2>"
-       << table(result)
-       << "<p class='note'>The bare loop posts a write of as many bytes as the entry takes, "
-          "and the request that makes them persistent, to every follower. The same process runs "
-          "it in turns with the engine. Raw samples: "
+       << table(result) << "<p class='note'>"
+       << (result["fabric"] == "dpdk"
+               ? "The bare loop sends frames of the same size to every follower, which answers "
+                 "without checking or storing them."
+               : "The bare loop posts a write of as many bytes as the entry takes, and the request "
+                 "that makes them persistent, to every follower.")
+       << " The same process runs it in turns with the engine. Raw samples: "
        << html_escaped(text_of(result["samples_path"])) << "</p></html>\n";
   return html.str();
 }

@@ -120,7 +120,8 @@ class Cluster {
                       {"batch", point.batch},
                       {"inflight", point.inflight},
                       {"durability", point.durability},
-                      {"seconds", options_.seconds}});
+                      {"seconds", options_.seconds},
+                      {"lose_percent", options_.lose_percent}});
     }
     Json followers = Json::array();
     for (uint32_t i = 1; i < replicas_; ++i) followers.push_back({host(i).address, bench_port(i)});
@@ -219,6 +220,8 @@ class Cluster {
     node.persistence = hosts_.persistence;
     node.verbs = hosts_.verbs;
     if (node.fabric == FabricKind::verbs) node.verbs.address = host(i).address;
+    node.dpdk = host(i).dpdk;
+    node.poller_cores = host(i).cores;
     node.round_trip_us = hosts_.round_trip_us;
     node.suspect_after_us = kSuspectAfterUs;
     node.link_hint_us = kSuspectAfterUs / 2;
@@ -336,7 +339,8 @@ class ClusterMeasurement {
     std::vector<uint32_t> counts = options_.replicas;
     if (counts.empty()) counts = {static_cast<uint32_t>(options_.hosts.hosts.size())};
     for (const uint32_t replicas : counts) {
-      if (options_.perftest && replicas > 1) measure_floor(replicas);
+      if (options_.perftest && replicas > 1 && options_.hosts.fabric != FabricKind::dpdk)
+        measure_floor(replicas);
       for (const std::string& numa : options_.numa) {
         if (const auto measured = measure(replicas, numa); !measured) {
           return tl::unexpected(measured.error());
@@ -434,6 +438,11 @@ class ClusterMeasurement {
       entry["ratio_p99"] =
           entry["caisson"].value("p99_ns", 0.0) / entry["bare"].value("p99_ns", 1.0);
       entry["ratio_rate"] = per_s / entry["bare"].value("per_s", 1.0);
+    }
+    if (entry.contains("lossy")) {
+      entry["ratio_lossy_rate"] = entry["lossy"].value("per_s", 0.0) / per_s;
+      entry["ratio_lossy_p999"] =
+          entry["lossy"].value("p999_ns", 0.0) / entry["caisson"].value("p50_ns", 1.0);
     }
     for (const Json& floor : result_["perftest"]) {
       if (floor["replicas"] != entry["replicas"] || floor["bytes"] != entry["bytes"]) continue;

@@ -26,6 +26,7 @@ struct ClusterRunOptions {
   std::vector<std::string> numa{"any"};  // where the leader's thread runs: any, near, far
   double seconds = 2;                    // of each point
   uint64_t ring_bytes = 64ull << 20;
+  double lose_percent = 0;  // above 0: each point is also measured while so many frames are lost
   bool perftest = true;
   std::filesystem::path out;  // raw samples, output of the hosts, configurations, result.json
 };
@@ -40,6 +41,8 @@ using ClusterRunResult = nlohmann::ordered_json;
 Result<ClusterRunResult> run_cluster(const ClusterRunOptions& options,
                                      const std::function<void(const std::string&)>& progress);
 
+// One sentence about a point that was also measured with lost frames.
+std::string loss_text(const ClusterRunResult& point);
 // One page that loads nothing from elsewhere.
 std::string cluster_page(const ClusterRunResult& result);
 
