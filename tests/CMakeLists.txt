@@ -15,7 +15,7 @@ add_subdirectory(fault_points)
 
 # The libraries that an area's tests link. Areas not named here link everything.
 set(layers_pmem caisson_pmem)
-set(layers_transport caisson_transport caisson_sim caisson_verbs)
+set(layers_transport caisson_transport caisson_sim caisson_verbs OpenSSL::Crypto)
 set(layers_shm caisson_transport)
 set(layers_log caisson_log)
 set(layers_replication caisson_test_support)
@@ -56,8 +56,12 @@ foreach(area IN LISTS areas)
     endif()
     target_link_libraries(test_${area} PRIVATE
       caisson_flags GTest::gtest_main GTest::gmock rapidcheck)
-    # The tests themselves are compiled with -O1, because that saves more time than they need to run.
-    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
+    if(TARGET caisson_dpdk AND area MATCHES "^(transport|engine|cli|process|allocations|vm)$")
+      add_dependencies(test_${area} caisson_dpdk)
+    endif()
+    # The tests themselves are compiled with -O1, because that saves more time than they need to run. For the
+    # same reason, a sanitizer gets them unoptimised.
+    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1> $<$<BOOL:${CAISSON_SANITIZE}>:-O0>)
     set(alone FALSE)
     if(area IN_LIST areas_alone)
       set(alone TRUE)
@@ -73,7 +77,7 @@ foreach(area IN LISTS areas)
     cmake_path(GET script STEM name)
     add_test(NAME ${area}/${name} COMMAND bash ${script})
     set_tests_properties(${area}/${name} PROPERTIES TIMEOUT ${CAISSON_TEST_TIMEOUT_S}
-      LABELS ${area} ENVIRONMENT "${test_environment}")
+      SKIP_RETURN_CODE 77 LABELS ${area} ENVIRONMENT "${test_environment}")
   endforeach()
 endforeach()
 

@@ -3,7 +3,8 @@
 
 # crc32 is listed because rxe needs it when a device is made, and does not name it as a dependency.
 guest_modules=(virtio_pci 9pnet_virtio 9p overlay virtio_net dax device_dax libnvdimm nfit nd_pmem dax_pmem
-  virtio_blk ext4 crc32_generic crc32c_generic rdma_rxe ib_uverbs rdma_ucm dummy sch_ingress cls_flower cls_matchall act_gact)
+  virtio_blk ext4 crc32_generic crc32c_generic rdma_rxe ib_uverbs rdma_ucm dummy sch_ingress cls_flower cls_matchall act_gact
+  uio_pci_generic)
 
 # make_initramfs TREE OUT: makes OUT/kernel and OUT/initramfs from the kernel and the busybox of TREE. The initramfs
 # loads the modules, mounts the tree that the machine is given, and starts scripts/guest/init.

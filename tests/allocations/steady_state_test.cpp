@@ -85,8 +85,9 @@ void surround(Cluster& cluster, Log& log, Position appended, uint64_t count) {
     (void)log.trim(Position{appended.value - kBehind});
 }
 
+template <bool OnDpdk>
 void measure_inline(Measured& measured, int result_fd) {
-  Cluster cluster({.runs_inline = true, .ring_bytes = kRingBytes});
+  Cluster cluster({.runs_inline = true, .ring_bytes = kRingBytes, .on_dpdk = OnDpdk});
   cluster.start();
   const int leader = cluster.leader();
   if (leader == 0) return fail_with(measured, "no leader");
@@ -175,10 +176,19 @@ void expect_clean(const Measured& measured) {
 
 TEST(SteadyState, InlineAppendsAllocateNothingAndNeverEnterTheKernel) {
   if (!countable()) GTEST_SKIP() << "not countable under a sanitizer";
-  const Measured measured = in_a_child(measure_inline);
+  const Measured measured = in_a_child(measure_inline<false>);
   expect_clean(measured);
   EXPECT_EQ(measured.appends, appends_wanted());
   EXPECT_GE(measured.laps, 10u);
+}
+
+// The counted thread is the poller of the leader and of both followers.
+TEST(SteadyState, AppendsOverDpdkAllocateNothingAndNeverEnterTheKernel) {
+  if (!countable()) GTEST_SKIP() << "not countable under a sanitizer";
+  if (const char* const why = test::why_no_dpdk()) GTEST_SKIP() << why;
+  const Measured measured = in_a_child(measure_inline<true>);
+  expect_clean(measured);
+  EXPECT_EQ(measured.appends, appends_wanted());
 }
 
 TEST(SteadyState, TheApplicationsSideOfALaneAllocatesNothingAndNeverEntersTheKernel) {

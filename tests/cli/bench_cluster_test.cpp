@@ -7,6 +7,7 @@
 
 #include <filesystem>
 
+#include "tests/support/dpdk_ports.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/exit_codes.hpp"
@@ -45,6 +46,33 @@ class BenchCluster : public testing::Test {
 
   const Scratch scratch_;
 };
+
+TEST_F(BenchCluster, DpdkIsMeasuredBesideItsBareLoopAndUnderLoss) {
+  if (const char* const why = why_no_dpdk()) GTEST_SKIP() << why;
+  const std::string file = hosts();
+  EXPECT_THAT(bench(file, {"--lose", "1"}).output, HasSubstr("--lose drops frames"));
+  std::string text = read_file(file);
+  text.replace(text.find("\"shm\""), 5, "\"dpdk\"");
+  write_file(file, text);
+  EXPECT_THAT(bench(file).output, HasSubstr("dpdk.ports"));
+  text.erase(text.find("[[host]]"));
+  for (int id = 1; id <= 3; ++id) {
+    const DpdkOptions dpdk = dpdk_options(id, 3);
+    text += "[[host]]\nname = \"127.0.0.1\"\n[host.dpdk]\nhuge_pages = false\naddress = \"" +
+            dpdk.address + "\"\nports = " + Json(dpdk.ports).dump() + "\n";
+  }
+  write_file(file, text);
+  const Outcome done =
+      bench(file, {"--size", "4KiB", "--inflight", "16", "--seconds", "0.2", "--lose", "5"});
+  ASSERT_EQ(done.exit, 0) << done.output << done.errors;
+  const Json point = done.json()["points"][0];
+  for (const char* load : {"caisson", "bare", "lossy"}) {
+    EXPECT_GT(point[load]["per_s"], 0) << load;
+    EXPECT_GT(point[load]["frames_per_s"], 2 * point[load].value("per_s", 0.0)) << load;
+  }
+  EXPECT_GT(done.json()["leaders"][0]["fabric"]["repeated"], 0);
+  EXPECT_THAT(read_file(out() / "report.html"), HasSubstr("with 5 % of the frames lost"));
+}
 
 TEST_F(BenchCluster, MeasuresEveryPointAndDrawsThem) {
   const auto page = scratch_.path() / "page.html";

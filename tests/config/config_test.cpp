@@ -299,7 +299,7 @@ TEST(Config, RefusesMissingKeysAtTheirTable) {
 TEST(Config, RefusesWhatIsNotOffered) {
   expect_refused({{"persistence = \"emulated\"", "persistence = \"hopeful\""}}, 6,
                  "use one of \"emulated\", \"real\"");
-  for (const char* fabric : {"dpdk", "carrier pigeon"}) {
+  for (const char* fabric : {"tcp", "carrier pigeon"}) {
     expect_refused({{"persistence", "fabric = \"" + std::string(fabric) + "\"\npersistence"}}, 6,
                    "use one of \"shm\", \"verbs\"");
   }
@@ -327,6 +327,50 @@ TEST(Config, AnAdapterIsChosenAndADeviceForALog) {
   EXPECT_TRUE(again.verbs.past_caches);
   EXPECT_EQ(again.verbs.persists_by, RemotePersistence::target_flush);
   EXPECT_EQ(again.logs[0].device, "/dev/dax0.0");
+}
+
+TEST(Config, DpdkTableIsReadAndWrittenAgain) {
+  const EngineOptions first =
+      parsed(file_with({{"persistence", "fabric = \"dpdk\"\npersistence"}, {"[[peer]]\n", R"([dpdk]
+ports = ["3b:00.0", "net_af_packet0,iface=eth1"]
+address = "10.0.1.1/24"
+gateway = "10.0.1.254"
+udp_port = 9000
+mtu = 9000
+traffic_class = 104
+huge_pages = false
+eal = ["--iova-mode=va"]
+module = "/opt/libcaisson-dpdk.so"
+[[peer]]
+)"}}));
+  const EngineOptions options = parsed(to_toml(first));
+  const DpdkOptions& dpdk = options.dpdk;
+  EXPECT_EQ(options.fabric, FabricKind::dpdk);
+  EXPECT_EQ(dpdk.ports, (std::vector<std::string>{"3b:00.0", "net_af_packet0,iface=eth1"}));
+  EXPECT_EQ(std::tie(dpdk.address, dpdk.gateway, dpdk.module),
+            std::tuple("10.0.1.1/24", "10.0.1.254", "/opt/libcaisson-dpdk.so"));
+  EXPECT_EQ(std::tie(dpdk.udp_port, dpdk.mtu, dpdk.traffic_class, dpdk.huge_pages),
+            std::tuple(9000, 9000u, 104u, false));
+  EXPECT_EQ(dpdk.eal, std::vector<std::string>{"--iova-mode=va"});
+}
+
+TEST(Config, WrongDpdkKeyIsRefusedWithItsLine) {
+  const auto with = [&](const std::string& keys, const std::string& words) {
+    expect_refused({{"persistence", "fabric = \"dpdk\"\npersistence"},
+                    {"[cluster]\n", "[dpdk]\n" + keys + "\n[cluster]\n"}},
+                   2, words);
+  };
+  const std::string ports = "\nports = [\"3b:00.0\"]", both = ports + "\naddress = \"10.0.1.1/24\"";
+  with("ports = \"3b:00.0\"", "is no list of words");
+  with("ports = [\"net_af_packet0, iface=eth1\"]", "without blanks");
+  for (const char* address :
+       {"node-1", "10.0.1", "10.0.1.1/33", "10.0.1.1/", "224.0.0.1", "0.0.0.0", "::1"}) {
+    with("address = \"" + std::string(address) + '"' + ports, "needs an IPv4 address");
+  }
+  with("gateway = \"10.0.2.254\"" + both, "is no router in the subnet");
+  with("mtu = 9001" + both, "use 576 to 9000");
+  with("udp_port = 65535" + both, "use 1 to 65472");
+  expect_refused({{"[cluster]\n", "[dpdk]" + both + "\n[cluster]\n"}}, 1, "choose that fabric");
 }
 
 TEST(Config, AnAdapterThatIsNoneIsRefused) {

@@ -23,6 +23,8 @@
 #include <vector>
 
 #include "caisson/caisson.hpp"
+#include "tests/engine/served_peers.hpp"
+#include "tests/support/dpdk_ports.hpp"
 
 namespace caisson::engine_test {
 
@@ -64,8 +66,9 @@ inline std::string poller_kind(const testing::TestParamInfo<bool>& with) {
 
 // On an adapter nodes know nothing of each other's files, as if they were on machines of their own.
 inline const char* why_not_one_machine() {
-  return getenv("CAISSON_TEST_VERBS") != nullptr ? "these nodes do not see each other's files"
-                                                 : nullptr;
+  const bool apart =
+      getenv("CAISSON_TEST_VERBS") != nullptr || getenv("CAISSON_TEST_DPDK") != nullptr;
+  return apart ? "these nodes do not see each other's files" : nullptr;
 }
 
 struct Shape {
@@ -77,6 +80,7 @@ struct Shape {
   bool auto_apply = true;
   uint64_t suspect_after_us = 500'000;
   std::function<void(EngineOptions&)> adjust = [](EngineOptions&) {};
+  bool on_dpdk = getenv("CAISSON_TEST_DPDK") != nullptr;
 };
 
 // No threads: the test turns each node, and stops one by not turning it.
@@ -91,7 +95,8 @@ class Cluster {
  public:
   explicit Cluster(Shape shape = {}) : shape_(std::move(shape)) {
     static std::atomic<int> number{0};
-    directory_ = directory_of(getpid(), number++);
+    number_ = number++;
+    directory_ = directory_of(getpid(), number_);
     std::filesystem::create_directories(directory_);
     ports_ = free_ports(shape_.replicas);
     engines_.resize(shape_.replicas);
@@ -142,10 +147,14 @@ class Cluster {
     options.link_hint_us = shape_.suspect_after_us;
     const char* level = getenv("CAISSON_TEST_LOG");
     options.log_level = level != nullptr ? level : "off";
-    // The address of an adapter: in a virtual machine that has one.
-    if (const char* const address = getenv("CAISSON_TEST_VERBS")) {
+    if (shape_.on_dpdk) {
+      options.fabric = FabricKind::dpdk;
+      options.dpdk = test::dpdk_options(id, shape_.replicas, number_);
+    } else if (const char* const address = getenv("CAISSON_TEST_VERBS")) {
       options.fabric = FabricKind::verbs;
-      options.verbs.address = address;
+      options.verbs.address = address;  // of an adapter, in a virtual machine that has one
+    }
+    if (options.fabric != FabricKind::shm) {
       options.round_trip_us = 10'000;
       for (PeerOptions& peer : options.peers) peer.directory.clear();
     }
@@ -160,7 +169,8 @@ class Cluster {
     }
   }
   void open(int id) {
-    auto engine = Engine::open(options(id));
+    auto engine = shape_.on_dpdk && shape_.runs_inline ? served_.open(options(id))
+                                                       : Engine::open(options(id));
     ASSERT_TRUE(engine) << engine.error().message;
     engines_[static_cast<size_t>(id - 1)] = std::move(*engine);
     awake_[static_cast<size_t>(id - 1)] = true;
@@ -276,10 +286,12 @@ class Cluster {
   }
 
   const Shape shape_;
+  int number_ = 0;  // among the clusters of this process
   std::string directory_;
   std::vector<uint16_t> ports_;
   std::vector<std::unique_ptr<Engine>> engines_;
   std::vector<bool> awake_;
+  ServedPeers served_{engines_};
 };
 
 // A cluster that runs, with an appender at its leader. The appender is null if no replica leads in

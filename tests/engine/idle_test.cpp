@@ -24,7 +24,7 @@ uint64_t naps(Cluster& cluster) {
 class Idle_R60 : public testing::Test {
  protected:
   void SetUp() override {
-    if (std::getenv("CAISSON_TEST_VERBS") != nullptr) {
+    if (why_not_one_machine() != nullptr) {
       GTEST_SKIP() << "adapters wake no poller";
     }
     engine::Bed bed;

@@ -11,8 +11,10 @@
 #include <cstdlib>
 #include <random>
 
+#include "core/config/config.hpp"
 #include "tests/process/faulty_cluster.hpp"
 #include "tests/support/contained_nodes.hpp"
+#include "tests/support/dpdk_ports.hpp"
 #include "tests/support/feeder.hpp"
 #include "tests/support/program.hpp"
 
@@ -113,6 +115,11 @@ class Rounds {
     }
     await_progress(replicas_);
   }
+  void kill(int replica) {
+    signal(replica, "KILL");
+    pause_ms(random_() % 200);
+    bring_back(replica);
+  }
 
  private:
   void signal(int replica, const std::string& name) {
@@ -123,11 +130,6 @@ class Rounds {
   void bring_back(int replica) {
     const Outcome back = replicas_({"cluster", "start", "--replica", std::to_string(replica)});
     ASSERT_EQ(back.exit, 0) << back.errors;
-  }
-  void kill(int replica) {
-    signal(replica, "KILL");
-    pause_ms(random_() % 200);
-    bring_back(replica);
   }
   void pause(int replica) {
     signal(replica, "STOP");
@@ -151,6 +153,33 @@ TEST(Rounds, NoLineIsLostOrThereTwiceWhenReplicasAreKilledOrPaused) {
   const Replicas replicas({"--ring-bytes", "256MiB"});
   Load load(replicas);
   Rounds game(replicas, seed);
+  each_round([&](uint64_t round) { game.play(round); });
+  ASSERT_NO_FATAL_FAILURE(load.finish());
+  replicas.stop();
+  load.judge();
+}
+
+// The cluster is created on shared memory, so this also shows that a stopped one can change its
+// fabric.
+TEST(Rounds, NoLineIsLostOrThereTwiceOverDpdk) {
+  if (const char* const why = why_no_dpdk()) GTEST_SKIP() << why;
+  const uint64_t seed = seed_of_run();
+  SCOPED_TRACE("CAISSON_SEED=" + std::to_string(seed));
+  const Replicas replicas({"--ring-bytes", "256MiB"});
+  replicas.stop();
+  for (int id = 1; id <= 3; ++id) {
+    const std::filesystem::path file = replicas.data(id).parent_path() / "node.toml";
+    EngineOptions options = engine::load_config(file).value();
+    options.fabric = FabricKind::dpdk;
+    options.dpdk = dpdk_options(id, 3);
+    write_file(file, engine::to_toml(options));
+  }
+  const Outcome started = replicas({"cluster", "start"});
+  ASSERT_EQ(started.exit, 0) << started.errors;
+  EXPECT_EQ(replicas.status()["replicas"][0]["logs"][0]["persists_by"], "target_store");
+  Load load(replicas);
+  Rounds game(replicas, seed);
+  game.kill(replicas.await_leader());
   each_round([&](uint64_t round) { game.play(round); });
   ASSERT_NO_FATAL_FAILURE(load.finish());
   replicas.stop();

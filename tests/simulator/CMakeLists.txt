@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The simulator (tests/simulator/README.md). The sources beside this file are its tests.
 file(GLOB fabric_sources CONFIGURE_DEPENDS fabric/*.cpp)
-caisson_add_library(caisson_sim SOURCES ${fabric_sources} PUBLIC caisson_transport)
+caisson_add_library(caisson_sim SOURCES ${fabric_sources} PUBLIC caisson_message_fabric)
 
 # What the tests and the program caisson-sim share.
 file(GLOB world_sources CONFIGURE_DEPENDS world/*.cpp)

@@ -9,6 +9,7 @@
 #include <map>
 #include <ostream>
 
+#include "tests/support/dpdk_ports.hpp"
 #include "tests/transport/fabric_bench.hpp"
 
 namespace caisson::transport::testing {
@@ -29,6 +30,8 @@ struct Fabric {
 const Fabric kFabrics[] = {
     {"shm", 1, [](uint64_t) { return make_shm_bench(); }},
     {"sim", 50, [](uint64_t seed) { return make_sim_bench(seed); }},
+    {"frames", 12, make_frames_bench, true},
+    {"dpdk", 1, [](uint64_t) { return make_dpdk_bench(); }, true, test::why_no_dpdk},
     {"verbs", 1, [](uint64_t) { return make_verbs_bench(Making::by_adapter); }, true, why_no_verbs},
     {"verbs_connecting_once", 1,
      [](uint64_t) { return make_verbs_bench(Making::by_adapter, true); }, true, why_no_verbs},

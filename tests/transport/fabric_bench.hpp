@@ -53,6 +53,10 @@ class FabricBench {
 std::unique_ptr<FabricBench> make_shm_bench();
 // Another seed is another order of events.
 std::unique_ptr<FabricBench> make_sim_bench(uint64_t seed);
+// The message fabric, on a simulated network that loses, repeats, reorders and changes frames.
+std::unique_ptr<FabricBench> make_frames_bench(uint64_t seed);
+// The message fabric on the ports of tests/support/dpdk_ports.hpp.
+std::unique_ptr<FabricBench> make_dpdk_bench();
 // The part that persists bytes written over RDMA: the adapter, by a read after the write (regions
 // are emulated); the target's processor; or RDMA FLUSH (regions are persistent memory).
 enum class Making { by_adapter, by_target, by_flush };

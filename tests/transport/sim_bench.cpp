@@ -4,7 +4,7 @@
 #include <array>
 
 #include "pmem/shadow_region.hpp"
-#include "tests/simulator/fabric/sim_fabric.hpp"
+#include "tests/simulator/fabric/sim_frames.hpp"
 #include "tests/transport/fabric_bench.hpp"
 
 namespace caisson::transport::testing {
@@ -12,7 +12,8 @@ namespace caisson::transport::testing {
 namespace {
 
 constexpr uint64_t kMomentNs = 1'000;
-constexpr uint64_t kLongNs = 10'000'000;  // nothing is that late
+constexpr uint64_t kFramesMomentNs = 10'000;  // a lost frame is sent again after a few of these
+constexpr uint64_t kLongNs = 10'000'000;      // nothing is that late
 
 sim::SimOptions nasty(uint64_t seed) {
   sim::Random random(seed);
@@ -29,13 +30,14 @@ sim::SimOptions nasty(uint64_t seed) {
 
 class SimBench final : public FabricBench {
  public:
-  explicit SimBench(uint64_t seed) : fabric_(nasty(seed), seed) {
+  SimBench(const sim::SimOptions& options, uint64_t seed) : fabric_(options, seed) {
     for (const ReplicaId id : {kA, kB, kC}) {
       region(id) = std::make_unique<pmem::ShadowRegion>(pmem::Geometry{kRingBytes, 4096, 16 * 1024},
                                                         Persistence::adr);
       fabric_.add_node(id, *region(id));
     }
     for (const ReplicaId id : {kA, kB, kC}) process(id) = fabric_.open_endpoint(id);
+    if (options.frames) settle();  // the endpoints introduce themselves
   }
 
   Endpoint& endpoint(ReplicaId id) override { return *process(id); }
@@ -53,10 +55,20 @@ class SimBench final : public FabricBench {
     fabric_.process_died(id);
     process(id) = fabric_.open_endpoint(id);
   }
-  void pass() override { fabric_.run_until(fabric_.now_ns() + kMomentNs); }
-  void settle() override { fabric_.run_until(fabric_.now_ns() + kLongNs); }
+  void pass() override { run(fabric_.frames() != nullptr ? kFramesMomentNs : kMomentNs); }
+  void settle() override {
+    for (int i = 0; i < 100; ++i) run(kLongNs / 100);
+  }
 
  private:
+  void run(uint64_t ns) {
+    fabric_.run_until(fabric_.now_ns() + ns);
+    if (fabric_.frames() == nullptr) return;
+    for (const ReplicaId id : {kA, kB, kC}) {
+      fabric_.frames()->serve(id);
+      process(id)->attend();
+    }
+  }
   std::unique_ptr<pmem::ShadowRegion>& region(ReplicaId id) { return regions_[id.value - 1u]; }
   std::unique_ptr<Endpoint>& process(ReplicaId id) { return processes_[id.value - 1u]; }
 
@@ -68,7 +80,16 @@ class SimBench final : public FabricBench {
 }  // namespace
 
 std::unique_ptr<FabricBench> make_sim_bench(uint64_t seed) {
-  return std::make_unique<SimBench>(seed);
+  return std::make_unique<SimBench>(nasty(seed), seed);
+}
+
+std::unique_ptr<FabricBench> make_frames_bench(uint64_t seed) {
+  sim::SimOptions options = nasty(seed);
+  options.frames = true;
+  options.frame_bytes = std::array{548u, 1472u, 8972u}[seed % 3];
+  options.frame_loss_permille = static_cast<uint32_t>(seed % 4 * 40);
+  options.frame_flip_permille = 10;
+  return std::make_unique<SimBench>(options, seed);
 }
 
 }  // namespace caisson::transport::testing

@@ -21,13 +21,23 @@ std::string address(int n) { return "10.77.0." + text(n); }
 
 fs::path source() { return std::getenv("CAISSON_SOURCE_DIR"); }
 
+std::string fabric() {
+  const char* const name = std::getenv("CAISSON_GUEST_FABRIC");
+  return name != nullptr ? name : "verbs";
+}
+
 // Emulation is slow: what is silence on a machine of its own is a slice of time here.
-std::string configuration(int n) {
+std::string configuration(int n, int mtu) {
   std::ostringstream out;
   out << "[cluster]\nuuid = \"" << kUuid << "\"\n"
       << "[node]\nreplica = " << n << "\ndirectory = \"data\"\nlisten_host = \"0.0.0.0\"\n"
-      << "persistence = \"real\"\nfabric = \"verbs\"\n"
-      << "[verbs]\naddress = \"" << address(n) << "\"\n";
+      << "persistence = \"real\"\nfabric = \"" << fabric() << "\"\n";
+  if (fabric() == "dpdk") {
+    out << "[dpdk]\nports = [\"0000:82:00.0\"]\naddress = \"10.78.0." << n << "/24\"\nmtu = " << mtu
+        << "\n";
+  } else {
+    out << "[verbs]\naddress = \"" << address(n) << "\"\n";
+  }
   for (int peer = 1; peer <= kGuests; ++peer) {
     out << "[[peer]]\nid = " << peer << "\nhost = \"" << address(peer) << "\"\nport = " << kPort
         << "\n";
@@ -44,7 +54,7 @@ std::string configuration(int n) {
 
 GuestCluster::GuestCluster(int mtu) : directory_(source() / "build-guest/out/cluster") {
   machines({"up", text(kGuests), text(mtu)});
-  make_cluster();
+  make_cluster(mtu);
   for (int n = 1; n <= kGuests; ++n) start_node(n, {"--create"});
 }
 
@@ -68,7 +78,7 @@ std::string GuestCluster::machines(const Arguments& arguments) const {
   return done.output;
 }
 
-void GuestCluster::make_cluster() const {
+void GuestCluster::make_cluster(int mtu) const {
   fs::remove_all(directory_);
   fs::create_directories(directory_);
   const auto make = [&](Arguments arguments) {
@@ -83,12 +93,12 @@ void GuestCluster::make_cluster() const {
     const fs::path home = directory_ / ("replica-" + text(n));
     fs::create_directories(home);
     make({"--node", text(n), "--out", (home / "node").string()});
-    write_file(home / "node.toml", configuration(n));
+    write_file(home / "node.toml", configuration(n, mtu));
     replicas.push_back({{"id", n}, {"host", address(n)}, {"port", kPort}});
   }
   const Json cluster{{"format", 1},
                      {"cluster", kUuid},
-                     {"fabric", "verbs"},
+                     {"fabric", fabric()},
                      {"persistence", "real"},
                      {"replicas", replicas},
                      {"logs",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A cluster of three whose nodes run in virtual machines of their own, joined by software RDMA
-// adapters, their rings on NVDIMMs (scripts/guest/machines). This process runs in the machines'
-// network; what a client does, it does from here.
+// adapters or DPDK, their rings on NVDIMMs (scripts/guest/machines). This process runs in the
+// machines' network; what a client does, it does from here.
 #pragma once
 
 #include <filesystem>
@@ -49,7 +49,7 @@ class GuestCluster {
   std::string last_words(int n) const;
 
  private:
-  void make_cluster() const;
+  void make_cluster(int mtu) const;
   mutable uint64_t committed_ = 0;
   std::filesystem::path directory_;  // below what the machines have as /out
 };

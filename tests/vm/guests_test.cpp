@@ -230,7 +230,7 @@ TEST_F(Guests_S12, ControlAndDataFailEachOnItsOwn) {
     cluster_->await_progress();
     EXPECT_EQ(cluster_->await_leader(), leader) << "a control link is not the data plane";
     cluster_->machines({"heal", of(follower)});
-    cluster_->machines({"cut", of(leader), "both", "rdma"});
+    cluster_->machines({"cut", of(leader), "both", "data"});
     cluster_->await_leader_but(leader);
     cluster_->await_progress();
     cluster_->machines({"heal", of(leader)});

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tests/simulator/fabric/sim_endpoint.hpp"
+#include "tests/simulator/fabric/sim_frames.hpp"
 
 namespace caisson::transport::sim {
 
@@ -13,7 +14,10 @@ constexpr uint64_t kCommitCellRetryNs = 50'000;
 
 }  // namespace
 
-SimFabric::SimFabric(const SimOptions& options, uint64_t seed) : options_(options), random_(seed) {}
+SimFabric::SimFabric(const SimOptions& options, uint64_t seed)
+    : options_(options),
+      random_(seed),
+      frames_(options.frames ? std::make_unique<SimFrames>(*this) : nullptr) {}
 
 SimFabric::~SimFabric() = default;
 
@@ -43,10 +47,12 @@ std::unique_ptr<Endpoint> SimFabric::open_endpoint(ReplicaId id) {
   for (Node& other : nodes_) {
     if (other.region != nullptr && other.id != id) refresh_cells(other.id, id);
   }
-  return std::make_unique<SimEndpoint>(*this, id);
+  auto endpoint = std::make_unique<SimEndpoint>(*this, id);
+  return frames_ != nullptr ? frames_->open_endpoint(id, std::move(endpoint)) : std::move(endpoint);
 }
 
 std::unique_ptr<Heartbeats> SimFabric::open_heartbeats(ReplicaId id) {
+  if (frames_ != nullptr) return frames_->open_heartbeats(id);
   return std::make_unique<SimHeartbeats>(*this, id);
 }
 
@@ -100,6 +106,7 @@ void SimFabric::land_now(ReplicaId from, ReplicaId to, const std::function<bool(
 }
 
 Offset SimFabric::on_its_way(ReplicaId from) const {
+  if (frames_ != nullptr) return frames_->on_its_way(from);
   Offset first{UINT64_MAX};
   for (const auto& [id, attachment] : attachments_) {
     if (attachment.from != from) continue;

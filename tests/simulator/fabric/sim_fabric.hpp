@@ -45,6 +45,15 @@ struct SimOptions {
   uint32_t flip_permille = 0;          // lines that arrive with a flipped bit (S17)
   bool death_notices = true;           // the kernel reports dead peers
   bool dead_memory_readable = true;    // the memory of a dead process can still be read
+  // The real message fabric instead of simulated adapters (sim_frames.hpp). Its frames also take
+  // `land_ns_max`, and are late and repeated as lines are.
+  bool frames = false;
+  uint32_t frame_bytes = 1472;
+  uint32_t frame_gbit_per_s = 25;
+  uint64_t frame_ns = 1'000;                // the shortest way
+  uint64_t frame_queue_ns_max = 1'000'000;  // a switch drops frames that would wait longer
+  uint32_t frame_loss_permille = 0;
+  uint32_t frame_flip_permille = 0;
 };
 
 struct SimCounters {
@@ -60,6 +69,7 @@ struct SimCounters {
 };
 
 class SimEndpoint;
+class SimFrames;
 class SimHeartbeats;
 
 class SimFabric {
@@ -111,9 +121,11 @@ class SimFabric {
   const SimCounters& counters() const { return counters_; }
   uint64_t trace() const { return trace_; }
   SimOptions& options() { return options_; }
+  SimFrames* frames() { return frames_.get(); }  // null without SimOptions::frames
 
  private:
   friend class SimEndpoint;
+  friend class SimFrames;
   friend class SimHeartbeats;
 
   struct Event {
@@ -238,6 +250,7 @@ class SimFabric {
   std::vector<uint32_t> free_lines_;
   SimCounters counters_;
   Hook hook_;
+  std::unique_ptr<SimFrames> frames_;
 };
 
 }  // namespace caisson::transport::sim

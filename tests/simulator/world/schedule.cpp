@@ -183,6 +183,11 @@ Schedule draw_schedule(uint64_t seed) {
   draw_actions(day, random);
   draw_put_back(day, Random(seed * 17 + 3));
   draw_made_anew(day, Random(seed * 19 + 7));
+  if (seed >= kFramesSeedFirst) {
+    day.world.fabric.frames = true;
+    day.world.fabric.frame_loss_permille = static_cast<uint32_t>(random.below(100));
+    day.world.fabric.frame_flip_permille = static_cast<uint32_t>(random.below(10));
+  }
   sort_by_time(day);
   return day;
 }

@@ -73,6 +73,9 @@ struct Schedule {
   std::vector<Action> actions;  // in the order of their times
 };
 
+// The days of this seed and all later ones run on the message fabric.
+inline constexpr uint64_t kFramesSeedFirst = 1'000'000'000'000;
+
 // Draws the day of `seed`: its classes of faults, how likely each one is, and when it strikes.
 Schedule draw_schedule(uint64_t seed);
 

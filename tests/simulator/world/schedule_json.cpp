@@ -28,6 +28,9 @@ void each_of_fabric(Options& o, F f) {
   f("flip_permille", o.flip_permille);
   f("death_notices", o.death_notices);
   f("dead_memory_readable", o.dead_memory_readable);
+  f("frames", o.frames);
+  f("frame_loss_permille", o.frame_loss_permille);
+  f("frame_flip_permille", o.frame_flip_permille);
 }
 
 template <class Options, class F>

@@ -5,6 +5,7 @@
 
 #include "core/control/wire.hpp"
 #include "core/log/superblock_format.hpp"
+#include "tests/simulator/fabric/sim_frames.hpp"
 #include "tests/simulator/world/client.hpp"
 
 namespace caisson::simtest {
@@ -75,6 +76,8 @@ World::World(const WorldOptions& options) : options_(options), random_(options.s
   fabric_ = std::make_unique<SimFabric>(options.fabric, random_.next());
   fabric_->run_until(now_ns_);
   fabric_->set_hook([this](ReplicaId id, std::string_view call) { pass(id, call); });
+  if (auto* frames = fabric_->frames())
+    frames->turns = [this](ReplicaId id) { return machine(id.value).turns(); };
   for (uint8_t id = 1; id <= options.replicas + options.spares; ++id) {
     machines_.push_back(std::make_unique<Machine>());
     Machine& m = *machines_.back();
@@ -270,8 +273,9 @@ void World::turn(uint8_t id, uint64_t life) {
   ++counters_.turns;
   m.clock_seen_ns = std::max(m.clock_seen_ns, local_now(m));
   const bool lived = inside(m, [&] {
+    if (auto* frames = fabric_->frames()) work = frames->serve(m.id);
     m.detector->poll(local_now(m));
-    work = m.replica->poll(local_now(m));
+    work += m.replica->poll(local_now(m));
   });
   if (!lived) return;
   if (now_ns_ - m.marked_ns >= kMarkEveryNs) {

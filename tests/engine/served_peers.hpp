@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A call of an inline engine does not return until its peers have answered, but a test has only one
+// thread for all engines. So whenever one of them looks for frames, this serves the frames of all,
+// as RDMA adapters would. It runs no other part of an engine.
+#pragma once
+
+#include <list>
+
+#include "core/engine/engine_impl.hpp"
+#include "core/engine/fault_hooks.hpp"
+
+namespace caisson::engine_test {
+
+class ServedPeers final : private engine::FaultHooks {
+ public:
+  using Engines = std::vector<std::unique_ptr<Engine>>;
+  explicit ServedPeers(const Engines& engines) : engines_(engines) {}
+
+  Result<std::unique_ptr<Engine>> open(const EngineOptions& options) {
+    engine::FaultHooks& before = engine::fault_hooks();
+    engine::set_fault_hooks(*this);
+    auto opened = Engine::open(options);
+    engine::set_fault_hooks(before);
+    return opened;
+  }
+
+ private:
+  using Carrier = transport::message::Carrier;
+  struct Serving final : Carrier {
+    Serving(ServedPeers& all, Carrier& made) : peers(all), inner(made) {}
+    uint64_t address() const override { return inner.address(); }
+    size_t frame_bytes_max() const override { return inner.frame_bytes_max(); }
+    std::byte* reserve(transport::message::Destination to, size_t bytes) override {
+      return inner.reserve(to, bytes);
+    }
+    void flush() override { inner.flush(); }
+    size_t receive(
+        std::span<transport::message::Bytes, transport::message::kBurstFrames> out) override {
+      peers.serve_all_but(*this);
+      return inner.receive(out);
+    }
+    ServedPeers& peers;
+    Carrier& inner;
+  };
+
+  Carrier& carrier(Carrier& made) override { return carriers_.emplace_back(*this, made); }
+  void serve_all_but(const Carrier& own) {
+    if (std::exchange(serving_, true)) return;
+    for (const auto& each : engines_) {
+      if (each == nullptr || engine::EngineAccess::of(*each).closed()) continue;
+      auto& dispatcher = *engine::EngineAccess::of(*each).adapter()->dispatcher(0);
+      if (&dispatcher.carrier() != &own) dispatcher.serve();
+    }
+    serving_ = false;
+  }
+
+  const Engines& engines_;
+  std::list<Serving> carriers_;
+  bool serving_ = false;
+};
+
+}  // namespace caisson::engine_test
