@@ -2,6 +2,7 @@
 // How the regions of a replica are created: all of them or none, and never a second time (P17).
 #include <sys/random.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "core/config/config.hpp"
@@ -70,7 +71,10 @@ Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) 
   if (const auto checked = check(wanted); !checked) return checked;
   const EngineOptions options = completed(wanted);
   if (const auto made = make_directory(options.directory); !made) return made;
-  if (const auto place = pmem::expect_place_for_regions(options.directory); !place) return place;
+  // If all regions lie on devices, no file of the directory is ever mapped.
+  if (std::ranges::any_of(options.logs, [](const LogOptions& log) { return log.device.empty(); })) {
+    if (auto place = pmem::expect_place_for_regions(options.directory); !place) return place;
+  }
   auto lock = NodeLock::take(options.directory);
   if (!lock) return tl::unexpected(lock.error());
   if (creation == Creation::joining || !voters_of(options).has(options.replica)) {

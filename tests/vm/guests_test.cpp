@@ -131,7 +131,7 @@ class Guests : public testing::Test {
     }
     cluster_ =
         std::make_unique<GuestCluster>(static_cast<int>(number_from("CAISSON_GUEST_MTU", 1500)));
-    cluster_->await_leader();
+    ASSERT_NE(cluster_->await_leader(), 0);
     load_ = std::make_unique<Load>(*cluster_);
     cluster_->await_progress();
   }
