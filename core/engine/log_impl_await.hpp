@@ -9,11 +9,13 @@ namespace caisson::engine {
 template <class Done>
 Code LogImpl::await(Done&& done, uint64_t deadline_ns) const {
   Waiter waiter(poller_.waiting_room(), deadline_ns);
-  for (;;) {
+  for (uint64_t worked_ns = 0;;) {
     if (done()) return Code::ok;
     if (closed()) return done() ? Code::ok : Code::closed;
     if (poller_.runs_inline()) {
-      if (poller_.turn() == 0) give_way();
+      const bool worked = poller_.turn() != 0;
+      if (worked || worked_ns == 0) worked_ns = poller_.now_ns();
+      if (!worked && !poller_.spins_for_frames(poller_.now_ns() - worked_ns)) give_way();
       if (poller_.now_ns() >= deadline_ns) return done() ? Code::ok : Code::timed_out;
     } else if (!waiter.step()) {
       return done() ? Code::ok : Code::timed_out;

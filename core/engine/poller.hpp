@@ -142,6 +142,11 @@ class Poller {
 
   // ---- Poller's thread ----
   uint32_t turn();
+  // True if a call that has waited so long keeps its core. With frames every append waits, and
+  // would otherwise make a system call.
+  bool spins_for_frames(uint64_t idle_ns) const {
+    return dispatcher_ != nullptr && (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
+  }
   // The time of this turn. It never goes back, even if a processor's counter does.
   uint64_t now_ns() const { return now_ns_; }
   uint64_t look_at_clock() {

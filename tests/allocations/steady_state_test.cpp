@@ -87,7 +87,13 @@ void surround(Cluster& cluster, Log& log, Position appended, uint64_t count) {
 
 template <bool OnDpdk>
 void measure_inline(Measured& measured, int result_fd) {
-  Cluster cluster({.runs_inline = true, .ring_bytes = kRingBytes, .on_dpdk = OnDpdk});
+  Cluster cluster({.runs_inline = true,
+                   .ring_bytes = kRingBytes,
+                   .adjust =
+                       [](EngineOptions& options) {
+                         if (OnDpdk) options.idle = Idle::busy;
+                       },
+                   .on_dpdk = OnDpdk});
   cluster.start();
   const int leader = cluster.leader();
   if (leader == 0) return fail_with(measured, "no leader");

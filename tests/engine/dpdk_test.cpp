@@ -22,6 +22,7 @@ TEST_F(Dpdk_R54, LogsOfTwoPollersGoOnAfterEachEngineIsClosedAndOpened) {
                        },
                    .on_dpdk = true});
   ASSERT_NO_FATAL_FAILURE(cluster.start());
+  for (const char* const log : {"one", "two"}) ASSERT_NE(cluster.leader(log), 0);
   std::vector<std::string> entries;
   for (int id = 1; id <= 3; ++id) {
     cluster.engine(id).close();  // this alone has to free the ports

@@ -12,6 +12,12 @@ constexpr uint32_t kProbesMax = 200;
 // A commit cell waits so long for a write that takes it along.
 constexpr uint64_t kCommitWaitNs = 10'000;
 
+// Large entries were stored past the caches, so the next piece is fetched while this one is signed.
+constexpr size_t kPrefetchBytes = 1408;
+void prefetch(Bytes bytes) {
+  for (size_t at = 0; at < bytes.size(); at += kCacheLineBytes) __builtin_prefetch(&bytes[at]);
+}
+
 }  // namespace
 
 Code MessageEndpoint::attach(ReplicaId target, const Grant& grant, Offset from) {
@@ -89,6 +95,8 @@ void MessageEndpoint::send_writes(Peer& peer) {
   if (write == nullptr) return;
   // One burst at a time, so that the other targets and the answers do not wait for a whole window.
   for (size_t count = 1; write != nullptr; ++count) {
+    if (write->bytes == peer.connection.piece_bytes())
+      prefetch(ring_at(write->at + write->bytes, kPrefetchBytes));
     const uint64_t number = peer.connection.send(peer.write_key,
                                                  {.kind = Kind::write,
                                                   .with_commit = write->with_commit,
