@@ -66,7 +66,9 @@ void examine_pci_port(std::vector<Finding>& findings, const fs::path& device) {
   const std::string driver = driver_of(device);
   if (driver.starts_with("mlx"))
     return findings.push_back(
-        {subject, Level::ok, "DPDK shares it with the kernel's driver " + driver, ""});
+        {subject, Level::note,
+         "it stays with the driver " + driver + ", but DPDK takes its traffic",
+         "use a port that neither your login nor the control links need"});
   const bool iommu = is_there(device / "iommu_group");
   findings.push_back(
       {"IOMMU of " + address, iommu ? Level::ok : Level::note,

@@ -86,7 +86,10 @@ class Poller {
     direct_handler_ = &handler;
   }
   // This poller serves the frames of its peers in every turn. Null: the fabric has none.
-  void serve(transport::message::Dispatcher* dispatcher) { dispatcher_ = dispatcher; }
+  void serve(transport::message::Dispatcher* dispatcher) {
+    dispatcher_ = dispatcher;
+    if (dispatcher != nullptr) dispatcher->while_waiting = [this] { heartbeats_->beat(); };
+  }
   // Peers can wake this poller, and are woken by it, through the node's postbox.
   void sleep_by(transport::Postbox& postbox) { postbox_ = &postbox; }
   // This poller drives `exchange` as long as it runs.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The DPDK ports of a cluster on this machine. CAISSON_TEST_DPDK names the driver: memif, which
-// needs no set-up, or af_packet or af_xdp inside scripts/ethernet. CAISSON_TEST_MTU: 1500 unless
+// needs no set-up, or af_packet inside scripts/ethernet. CAISSON_TEST_MTU: 1500 unless
 // given.
 #pragma once
 

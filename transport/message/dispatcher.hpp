@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <vector>
 
 #include "transport/message/frame_format.hpp"
@@ -31,6 +32,9 @@ class Dispatcher {
 
   // Serves the frames that have arrived. Returns how many of them were work.
   uint32_t serve();
+  // Called while the poller waits for an answer. Its heartbeat has to go on, or one dead peer would
+  // make the others suspect this node.
+  std::function<void()> while_waiting = [] {};
 
   Carrier& carrier() const { return carrier_; }
   Platform& platform() const { return platform_; }

@@ -153,6 +153,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   Offset stored_end_;                     // of our own stores and claims in this term
   std::optional<Offset> own_completion_;  // not reported yet
   mutable Question question_;
+  mutable ReplicaSet once_silent_;  // attend() asks these peers while they are silent
 
   struct Counts {
     Count writes, repeated, forged, revoked, unreachable, broken, reads_late, sessions;

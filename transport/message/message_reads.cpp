@@ -6,7 +6,8 @@ namespace caisson::transport::message {
 
 namespace {
 
-// A poller waits so many round trips for an answer, and repeats its question so often in each.
+// A poller waits so many round trips for an answer, and repeats its question so often in the first
+// one.
 constexpr uint64_t kPatienceRoundTrips = 20;
 constexpr uint64_t kQuestionsPerRoundTrip = 4;
 
@@ -26,19 +27,26 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
                static_cast<uint32_t>((uint64_t{1} << frames) - 1),
                at,
                into};
-  uint64_t asked = 0;
+  uint64_t waited_ns = 0, pause_ns = options_.round_trip_ns / kQuestionsPerRoundTrip;
+  uint32_t missing = question_.wanted;
   for (uint64_t ask_at_ns = 0; question_.wanted != 0; dispatcher_.serve()) {
     if (dispatcher_.look_at_clock() < ask_at_ns) {
+      dispatcher_.while_waiting();
       dispatcher_.platform().pause();
       continue;
     }
-    if (++asked > kPatienceRoundTrips * kQuestionsPerRoundTrip) {
+    if (waited_ns >= kPatienceRoundTrips * options_.round_trip_ns) {
       ++counts_.reads_late;
       peer.heard.silent = true;
+      once_silent_.add(peer.connection.peer());
       question_.wanted = 0;
       return false;
     }
-    ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns / kQuestionsPerRoundTrip;
+    if (waited_ns >= options_.round_trip_ns) pause_ns = options_.round_trip_ns;
+    waited_ns += pause_ns;
+    ask_at_ns = dispatcher_.now_ns() + pause_ns;
+    // While pieces arrive, a repetition would only make a slow link carry them twice.
+    if (std::exchange(missing, question_.wanted) != question_.wanted) continue;
     const ReadPart part{static_cast<uint32_t>(into.size()), question_.wanted};
     peer.connection.send(peer.connection.key(),
                          {.kind = kind, .sequence = question_.nonce, .at = at.value},

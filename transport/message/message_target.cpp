@@ -122,6 +122,9 @@ void MessageEndpoint::publish_promise(Term promised, uint64_t birth) {
 }
 
 uint32_t MessageEndpoint::attend() {
+  for_each(once_silent_, [&](ReplicaId id) {
+    if (Peer& peer = *peer_of(id); peer.heard.silent) ask_in_passing(peer);
+  });
   if (in_.writer != nullptr && tell_at_ns_ != 0 && dispatcher_.look_at_clock() >= tell_at_ns_) {
     tell_at_ns_ = 0;
     send_standing(*in_.writer, 0);

@@ -3,6 +3,7 @@
 
 #include <rte_dev.h>
 #include <rte_flow.h>
+#include <rte_malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -38,6 +39,14 @@ uint16_t first_port_of(const std::string& device) {
     if (rte_eth_dev_info_get(id, &info) == 0 && device == rte_dev_name(info.device)) break;
   }
   return id;
+}
+
+// DPDK aborts the process if it has no memory for its table of ports.
+bool has_room_for_tables() {
+  void* const room =
+      rte_malloc_socket(nullptr, size_t{1} << 20, 0, static_cast<int>(rte_socket_id()));
+  rte_free(room);
+  return room != nullptr;
 }
 
 }  // namespace
@@ -76,10 +85,10 @@ Result<void> Port::configure(const DeviceOptions& options, rte_mempool* pool) {
   // pollers.
   const uint32_t wanted = is_memif(name_) ? 1 : options.pollers;
   queues_ = std::min({static_cast<uint16_t>(wanted), info_.max_rx_queues, info_.max_tx_queues});
-  if (is_af_packet(name_) && queues_ < info_.max_rx_queues) {
+  if (name_.starts_with("net_af_") && queues_ < info_.max_rx_queues) {
     return fail(Code::invalid, "the DPDK port " + name_ +
                                    " has more queues than this node has pollers, so packets would "
-                                   "go unread: leave out qpairs");
+                                   "go unread: leave out qpairs and queue_count");
   }
   shared_ = queues_ < options.pollers || is_memif(name_);
   locks_ = std::vector<Lock>(queues_);
@@ -87,6 +96,9 @@ Result<void> Port::configure(const DeviceOptions& options, rte_mempool* pool) {
   conf.rxmode.mtu = is_memif(name_) || is_af_packet(name_) ? RTE_ETHER_MTU : options.dpdk.mtu;
   int error = rte_eth_dev_configure(id_, queues_, queues_, &conf);
   if (error != 0) return refused("refuses its configuration", error);
+  // Some drivers, such as ENA's, pass the MTU to the adapter only in this call.
+  if (conf.rxmode.mtu > RTE_ETHER_MTU)
+    (void)rte_eth_dev_set_mtu(id_, static_cast<uint16_t>(conf.rxmode.mtu));
   uint16_t receiving = kDescriptors, sending = kDescriptors;
   error = rte_eth_dev_adjust_nb_rx_tx_desc(id_, &receiving, &sending);
   const auto node = static_cast<unsigned>(pool->socket_id);
@@ -105,6 +117,8 @@ Result<void> Port::open(const std::string& port, const DeviceOptions& options, r
   // The keeper comes first, because a memif server accepts clients as soon as it is probed.
   const bool client = is_memif(port) && port_argument(port, "role") != "server";
   name_ = port_name(port);
+  if (!has_room_for_tables())
+    return refused("finds no huge page on NUMA node " + std::to_string(rte_socket_id()), -ENOMEM);
   if (const int error = is_memif(port) ? runtime_.memif().add(*this, port) : 0; error != 0) {
     return refused("gets no socket", error);
   }

@@ -7,12 +7,14 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <vector>
 
 #include "pmem/own_thread.hpp"
+#include "transport/dpdk/device.hpp"
 
 namespace caisson::transport::dpdk {
 
@@ -20,9 +22,9 @@ namespace {
 
 constexpr size_t kNotedBytesMax = 600;
 
-bool has_huge_pages() {
+bool has_huge_pages(const std::filesystem::path& sizes = "/sys/kernel/mm/hugepages") {
   std::error_code error;
-  for (const auto& size : std::filesystem::directory_iterator("/sys/kernel/mm/hugepages", error)) {
+  for (const auto& size : std::filesystem::directory_iterator(sizes, error)) {
     for (const char* const file : {"free_hugepages", "nr_overcommit_hugepages"}) {
       uint64_t pages = 0;
       if (std::ifstream(size.path() / file) >> pages && pages > 0) return true;
@@ -31,11 +33,35 @@ bool has_huge_pages() {
   return false;
 }
 
+// DPDK puts its own tables on the NUMA node of its main core, so that node needs huge pages.
+int main_core() {
+  cpu_set_t allowed;
+  if (sched_getaffinity(0, sizeof allowed, &allowed) != 0) return sched_getcpu();
+  std::error_code error;
+  for (const auto& node : std::filesystem::directory_iterator("/sys/devices/system/node", error)) {
+    if (!has_huge_pages(node.path() / "hugepages")) continue;
+    for (size_t core = 0; core < CPU_SETSIZE; ++core) {
+      if (CPU_ISSET(core, &allowed) &&
+          std::filesystem::exists(node.path() / ("cpu" + std::to_string(core)), error)) {
+        return static_cast<int>(core);
+      }
+    }
+  }
+  return sched_getcpu();
+}
+
+// Such a port needs physical addresses. DPDK cannot know that, because it starts without ports.
+bool is_bound_to_uio(const std::string& port) {
+  std::error_code error;
+  return std::filesystem::exists("/sys/bus/pci/devices/" + pci_address(port) + "/uio", error);
+}
+
 std::vector<std::string> eal_arguments(const DpdkOptions& options) {
   // The allow list names no adapter, so DPDK takes only the ports that a node asks for.
   std::vector<std::string> words{"caisson", "--no-telemetry", "--log-level=*:error",
                                  "--allow=ffff:ff:1f.7",
-                                 "--lcores=0@" + std::to_string(sched_getcpu())};
+                                 "--lcores=0@" + std::to_string(main_core())};
+  if (std::ranges::any_of(options.ports, is_bound_to_uio)) words.emplace_back("--iova-mode=pa");
   if (options.huge_pages) {
     words.emplace_back("--in-memory");
   } else {
