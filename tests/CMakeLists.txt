@@ -61,7 +61,10 @@ foreach(area IN LISTS areas)
     endif()
     # The tests themselves are compiled with -O1, because that saves more time than they need to run. For the
     # same reason, a sanitizer gets them unoptimised.
-    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1> $<$<BOOL:${CAISSON_SANITIZE}>:-O0>)
+    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
+    if(CAISSON_SANITIZE)
+      target_compile_options(test_${area} PRIVATE -O0)
+    endif()
     set(alone FALSE)
     if(area IN_LIST areas_alone)
       set(alone TRUE)

@@ -43,7 +43,7 @@ class Mailbox {
       mail->next_ = top;
     } while (!top_.compare_exchange_weak(top, mail.get(), std::memory_order_seq_cst,
                                          std::memory_order_relaxed));
-    mail.release();
+    mail.release();  // NOLINT(bugprone-unused-return-value): the list owns it now
     bed_.wake();
     return true;
   }
