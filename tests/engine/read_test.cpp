@@ -122,16 +122,19 @@ TEST_P(Reads, SurviveManyWrapsOnEveryReplica) {
   // Trims up to the oldest completion that is left, once every replica has applied it. A trim up to
   // the tail would always be refused, because some replica is behind.
   std::deque<Position> ends;
+  const auto read_and_trim = [&] {
+    read_all();
+    std::array<Completion, 64> done;
+    const size_t n = appender->completions(done);
+    for (size_t k = 0; k < n; ++k) EXPECT_EQ(done[k].code, Code::ok);
+    if (n != 0) ends.push_back(done[n - 1].position);
+    if (!ends.empty() && log().trim(ends.front()) == Code::ok) ends.pop_front();
+  };
   while (bytes < 8u << 20) {
     std::string text = std::to_string(appended + 1);
     text.resize(text.size() + 1 + random() % 4000, 'x');
     ASSERT_TRUE(cluster.until([&] {
-      read_all();
-      std::array<Completion, 64> done;
-      const size_t n = appender->completions(done);
-      for (size_t k = 0; k < n; ++k) EXPECT_EQ(done[k].code, Code::ok);
-      if (n != 0) ends.push_back(done[n - 1].position);
-      if (!ends.empty() && log().trim(ends.front()) == Code::ok) ends.pop_front();
+      read_and_trim();
       return HasFailure() || appender->append_async(bytes_of(text), appended) == Code::ok;
     })) << "after "
         << appended;
@@ -140,7 +143,7 @@ TEST_P(Reads, SurviveManyWrapsOnEveryReplica) {
     bytes += text.size();
   }
   ASSERT_TRUE(cluster.until([&] {
-    read_all();
+    read_and_trim();  // the last appends may still wait for room
     return HasFatalFailure() || seen == std::array{appended, appended, appended};
   })) << seen[0]
       << ' ' << seen[1] << ' ' << seen[2] << " of " << appended;
