@@ -228,7 +228,10 @@ TEST_F(Messages_R54, HeartbeatNeedsFullFramesBothDirectionsAndAGenuineTag) {
   fabric.set_cut(kB, kA, true);
   EXPECT_FALSE(advances());
   const uint64_t last = a->read(kB).counter;
-  inject_each_flip(kA, seen.back());
+  Frame forged = seen.back();  // of B, with a later echo
+  forged[offsetof(message::Header, at) + 6] = std::byte{1};
+  network().inject(kA, forged);
+  run();
   EXPECT_EQ(a->read(kB).counter, last);
 }
 
