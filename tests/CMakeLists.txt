@@ -60,9 +60,9 @@ foreach(area IN LISTS areas)
       add_dependencies(test_${area} caisson_dpdk)
     endif()
     # The tests themselves are compiled with -O1, because that saves more time than they need to run. For the
-    # same reason, a sanitizer gets them unoptimised.
+    # same reason, a sanitizer gets the quick ones unoptimised.
     target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
-    if(CAISSON_SANITIZE)
+    if(CAISSON_SANITIZE AND area MATCHES "^(core|wire|config|pmem|transport)$")
       target_compile_options(test_${area} PRIVATE -O0)
     endif()
     set(alone FALSE)

@@ -231,10 +231,11 @@ TEST(Open, StatusNamesWhatRunsWhere) {
   ASSERT_FALSE(HasFatalFailure());
   ASSERT_NE(cluster.leader(), 0);
   const std::string status = cluster.engine(1).status_json();
-  for (const char* key :
-       {"\"persistence\":\"emulated\"",
-        why_not_one_machine() != nullptr ? "\"fabric\":\"verbs\"" : "\"fabric\":\"shm\"",
-        "\"pollers\"", "\"numa_node\"", "\"links\"", "\"committed\"", "\"name\":\"main\""}) {
+  const char* const fabric = cluster.shape().on_dpdk            ? R"("fabric":"dpdk")"
+                             : why_not_one_machine() != nullptr ? R"("fabric":"verbs")"
+                                                                : R"("fabric":"shm")";
+  for (const char* key : {"\"persistence\":\"emulated\"", fabric, "\"pollers\"", "\"numa_node\"",
+                          "\"links\"", "\"committed\"", "\"name\":\"main\""}) {
     EXPECT_NE(status.find(key), std::string::npos) << key << " in " << status;
   }
 }
@@ -243,6 +244,7 @@ TEST(Open, StatusNamesWhatRunsWhere) {
 TEST(Open, APollersPriorityIsGivenOrRefused) {
   Shape shape;
   shape.adjust = [](EngineOptions& options) { options.poller_priority = 1; };
+  shape.on_dpdk = false;  // DPDK does not survive the fork below
   Cluster cluster(shape);
   cluster.create_all();
   ASSERT_FALSE(HasFatalFailure());
