@@ -158,14 +158,25 @@ bool FileRegion::presence_ended(const ProcessIdentity& writer) const {
   return pmem::presence_ended(file_.fd(), writer);
 }
 
-Code FileRegion::maintain(std::span<const Drained> drained) {
+Code FileRegion::take_back(std::span<const Drained> drained) {
   if (!writable_) return Code::denied;
   const size_t released = std::erase_if(
       manifest_.tainted, [&](const TaintedSlot& each) { return !still_written(each, drained); });
-  if (released > 0) {
-    if (const Code code = write_manifest(); code != Code::ok) return code;
-  }
+  return released > 0 ? write_manifest() : Code::ok;
+}
+
+Code FileRegion::maintain(std::span<const Drained> drained) {
+  if (const Code code = take_back(drained); code != Code::ok) return code;
   return prepare_spares(spare_target_);
+}
+
+// Only the fabric knows which writers have mapped the new slots. So the file does not grow here for
+// old slots that the first maintain() may take back.
+Code FileRegion::prepare_first_spares() {
+  if (const Code code = take_back({}); code != Code::ok) return code;
+  const size_t free = manifest_.free_slots(slots_in_file()).size();
+  return prepare_spares(manifest_.tainted.empty() ? spare_target_
+                                                  : std::min<size_t>(free, spare_target_));
 }
 
 Code FileRegion::prepare_spares(size_t wanted) {

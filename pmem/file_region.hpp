@@ -146,6 +146,8 @@ class FileRegion final : public Region {
   // next rehome(). Grows the file if it has too few free slots. Call it off the critical path.
   // Code::no_space if there is no room for the spare slots.
   [[nodiscard]] Code maintain(std::span<const Drained> drained = {});
+  // Only takes back the old slots.
+  [[nodiscard]] Code take_back(std::span<const Drained> drained);
 
   size_t spare_slots_ready() const { return prepared_ ? prepared_->size() : 0; }
 
@@ -164,6 +166,7 @@ class FileRegion final : public Region {
   void take_ownership();
   void forget_the_gone(const ProcessIdentity& before, const ProcessIdentity& now);
   [[nodiscard]] Code write_manifest();
+  [[nodiscard]] Code prepare_first_spares();
   [[nodiscard]] Code prepare_spares(size_t wanted);
   bool still_written(const TaintedSlot& tainted, std::span<const Drained> drained) const;
   uint64_t slots_in_file() const;

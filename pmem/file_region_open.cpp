@@ -256,7 +256,8 @@ Result<std::unique_ptr<FileRegion>> FileRegion::attach(BackingFile file, Persist
   region->prepared_ = std::make_unique<PreparedSlots>(slots);
   // A region without spare slots is complete, so no_space does not keep it closed. But its next
   // revocation has to find room first, and fails if there is none.
-  if (const Code code = region->maintain(); code != Code::ok && code != Code::no_space) {
+  if (const Code code = region->prepare_first_spares();
+      code != Code::ok && code != Code::no_space) {
     return tl::unexpected(os_error("cannot prepare spare slots of", region->path(), errno));
   }
   return region;

@@ -188,6 +188,31 @@ TEST_F(ShmEndpointTest, MaintenanceTakesOrphansBackOnceTheirWriterHasFollowed) {
   }
 }
 
+TEST_F(ShmEndpointTest, RevocationsWithoutMaintenanceLetTheFileKeepItsSize) {
+  const auto bytes = filled(64, 11);
+  const auto before = std::filesystem::file_size(b_->region->path());
+  for (int round = 0; round < 20; ++round) {
+    lead();
+    a_->endpoint.fan_out(both_, Offset{0}, bytes.data(), 64);
+  }
+  EXPECT_EQ(std::filesystem::file_size(b_->region->path()), before);
+}
+
+TEST_F(ShmEndpointTest, RestartBeforeMaintenanceLetsTheFileKeepItsSize) {
+  const auto bytes = filled(64, 11);
+  const std::string path = b_->region->path();
+  const auto before = std::filesystem::file_size(path);
+  for (int round = 0; round < 4; ++round) {
+    lead();
+    a_->endpoint.fan_out(both_, Offset{0}, bytes.data(), 64);
+  }
+  b_.reset();
+  const auto again = pmem::FileRegion::open(path, pmem::PersistenceChoice::emulated);
+  ASSERT_TRUE(again) << again.error().message;
+  EXPECT_EQ((*again)->manifest().tainted.size(), 3u);
+  EXPECT_EQ(std::filesystem::file_size(path), before);
+}
+
 RC_GTEST_FIXTURE_PROP(ShmEndpointTest, RingsAgreeWhateverTheSizesAndAlignments,
                       (const std::vector<uint16_t>& sizes, uint8_t skew)) {
   lead();

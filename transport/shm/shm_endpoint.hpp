@@ -147,6 +147,7 @@ class BasicShmEndpoint final : public Endpoint {
   bool granted_writer_gone() const;
   void outwait_light_writers();
   [[nodiscard]] Code rehome_allowances();
+  std::vector<pmem::Drained> drained_writers();
   void watch_writer(size_t writer);
 
   pmem::FileRegion& region_;

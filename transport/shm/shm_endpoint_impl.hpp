@@ -457,6 +457,11 @@ Code BasicShmEndpoint<Probe>::rehome_allowances() {
     writers.push_back(writer);
     if (held_presence(id, writer)) present.push_back(writer);
   }
+  // Elections in quick succession leave no time for maintain(). A file never shrinks, so old slots
+  // are used before it grows.
+  if (region_.spare_slots_ready() < segments.list().size()) {
+    if (const Code code = region_.take_back(drained_writers()); code != Code::ok) return code;
+  }
   return region_.rehome(segments.list(), writers, present);
 }
 
@@ -507,16 +512,21 @@ void BasicShmEndpoint<Probe>::watch_writer(size_t writer) {
 }
 
 template <class Probe>
-Code BasicShmEndpoint<Probe>::maintain() {
+std::vector<pmem::Drained> BasicShmEndpoint<Probe>::drained_writers() {
   std::vector<pmem::Drained> drained;
   for (size_t id = 0; id < kWriters; ++id) {
     const WriterLine& line = own_control().writers[id].line;
     const uint64_t through = load_word(line.drained_through);
     const pmem::ProcessIdentity writer = read_process(line.process);
     if (writer.known()) drained.push_back({writer, through});
-    watch_writer(id);
   }
-  const Code code = region_.maintain(drained);
+  return drained;
+}
+
+template <class Probe>
+Code BasicShmEndpoint<Probe>::maintain() {
+  for (size_t id = 0; id < kWriters; ++id) watch_writer(id);
+  const Code code = region_.maintain(drained_writers());
   for (uint8_t id = 0; id <= kReplicaIdMax; ++id) {
     // A failure is no error here, because the peer may not have started yet.
     if (!peers_[id].path.empty()) (void)warm(ReplicaId{id});
