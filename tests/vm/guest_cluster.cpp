@@ -124,10 +124,13 @@ void GuestCluster::kill_node(int n, const std::string& signal) const {
        "pkill -" + signal + " -x caisson; while pgrep -x caisson >/dev/null; do sleep 0.1; done"});
 }
 
-bool GuestCluster::takes_itself_for_leader(int n) const {
-  const std::string said = machines({"do", text(n), "/build/bin/caisson", "status", "--json",
-                                     "--dir", "/out/cluster", "--replica", text(n)});
-  return said.find("\"role\":\"leader\"") != std::string::npos;
+bool GuestCluster::denies_leading(int n) const {
+  // The command fails if the log has no leader, or if the emulated machine is too slow for it.
+  const std::string said = machines(
+      {"do", text(n), "sh", "-c",
+       "/build/bin/caisson status --json --dir /out/cluster --replica " + text(n) + " || true"});
+  return said.find(R"("role":)") != std::string::npos &&
+         said.find(R"("role":"leader")") == std::string::npos;
 }
 
 void GuestCluster::power_on(int n) const {

@@ -27,9 +27,9 @@ class GuestCluster {
   // The node's process in machine n.
   void start_node(int n, const Arguments& more = {}) const;
   void kill_node(int n, const std::string& signal = "KILL") const;
-  // Whether the node of machine n takes itself for the leader. The question is asked on its own
+  // True if the node of machine n answers that it does not lead. The question is asked on its own
   // machine, because the node may be cut off from the others.
-  bool takes_itself_for_leader(int n) const;
+  bool denies_leading(int n) const;
   // Machine and node.
   void power_off(int n) const { machines({"off", std::to_string(n)}); }
   void power_on(int n) const;

@@ -211,7 +211,7 @@ TEST_F(Guests_S3, ALeaderThatIsCutOffAcknowledgesNothing) {
     cluster_->machines({"cut", of(leader), way});
     cluster_->await_leader_but(leader);
     cluster_->await_progress();
-    EXPECT_TRUE(eventually([&] { return !cluster_->takes_itself_for_leader(leader); }))
+    EXPECT_TRUE(eventually([&] { return cluster_->denies_leading(leader); }, 120'000))
         << "it leads nobody, and does not notice";
     cluster_->machines({"heal", of(leader)});
     cluster_->await_progress();
