@@ -51,6 +51,8 @@ std::string_view kind_name(uint8_t kind) {
     case log::Kind::session: return "session";
     case log::Kind::checkpoint: return "checkpoint";
     case log::Kind::receipt: return "receipt";
+    case log::Kind::name: return "name";
+    case log::Kind::repeat: return "repeat";
   }
   return "unknown";
 }

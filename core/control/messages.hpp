@@ -47,6 +47,7 @@ struct Seal {
   Term last;
   log::Remembered remembered{};   // what the sender knows of the receiver's region (P27)
   Contradiction contradiction{};  // what the receiver holds and the sender's log lacks
+  bool reads_names = true;        // false: the sender is of a release without named requests (R49)
 };
 
 // A term's first position; a list of them names every (term, position) of a log (P14).
@@ -78,6 +79,7 @@ struct SealReply {
   // turns out to diverge from this one earlier.
   std::optional<transport::Grant> grant;
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
+  bool reads_names = true;       // as in a Seal
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in
@@ -106,7 +108,8 @@ struct Hello {
   Term promised;
   Incarnation incarnation;
   uint64_t birth = 0;
-  uint64_t region_id = 0;  // as in a SealReply
+  uint64_t region_id = 0;   // as in a SealReply
+  bool reads_names = true;  // as in a Seal
 };
 
 // The leader has trimmed entries that the receiver needs next: "start over after `base`, where

@@ -66,6 +66,7 @@ void put(const Seal& message, pb::Envelope& envelope) {
   out.set_nonce(message.nonce);
   out.set_view(message.view.value);
   out.set_last(message.last.value);
+  out.set_reads_names(message.reads_names);
   put_remembered(message.remembered, out);
   out.set_contradiction_from(message.contradiction.from.value);
   out.set_contradiction_through(message.contradiction.through.value);
@@ -85,6 +86,7 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_committed(message.committed.value);
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
+  out.set_reads_names(message.reads_names);
   put(message.view, *out.mutable_view());
   put_remembered(message.remembered, out);
   for (const Epoch& epoch : message.epochs) {
@@ -124,6 +126,7 @@ void put(const Hello& message, pb::Envelope& envelope) {
   out.set_incarnation(message.incarnation.value);
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
+  out.set_reads_names(message.reads_names);
 }
 
 void put(const Rebase& message, pb::Envelope& envelope) {
@@ -245,6 +248,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.committed = Position{in.committed()};
   out.birth = in.birth();
   out.region_id = in.region_id();
+  out.reads_names = in.reads_names();
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
   out.view = std::move(*view);
@@ -267,7 +271,8 @@ Result<Message> get(const pb::Seal& in) {
                       View{in.view()},
                       Term{in.last()},
                       remembered_of(in.remembered()),
-                      {Position{in.contradiction_from()}, Position{in.contradiction_through()}}});
+                      {Position{in.contradiction_from()}, Position{in.contradiction_through()}},
+                      in.reads_names()});
 }
 
 Result<Message> get(const pb::GrantRequest& in) {
@@ -319,7 +324,7 @@ Result<Message> message_of(const pb::Envelope& in) {
     case pb::Envelope::kGrantReply: return get(in.grant_reply());
     case pb::Envelope::kHello:
       return checked(Hello{Term{in.hello().promised()}, Incarnation{in.hello().incarnation()},
-                           in.hello().birth(), in.hello().region_id()});
+                           in.hello().birth(), in.hello().region_id(), in.hello().reads_names()});
     case pb::Envelope::kFenced:
       return checked(Fenced{Term{in.fenced().promised()}, in.fenced().holder()});
     case pb::Envelope::kRebase: return get(in.rebase());

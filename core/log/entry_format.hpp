@@ -38,9 +38,11 @@ enum class Kind : uint8_t {
   session = 5,     // a stream's new incarnation; payload: SessionPayload
   checkpoint = 6,  // a part of the stream table; payload: checkpoint_format.hpp
   receipt = 7,     // the client has taken its apologies; payload: ReceiptPayload
+  name = 8,        // the next entry has this name; payload: name_format.hpp
+  repeat = 9,      // a client has repeated a named request; payload: name_format.hpp
 };
 inline constexpr uint8_t kKindFirst = 1;
-inline constexpr uint8_t kKindLast = 7;
+inline constexpr uint8_t kKindLast = 9;
 
 // Marks the last entry of a batch. A log is adopted, and commits, only up to such an entry (P10).
 inline constexpr uint8_t kFlagBatchEnd = 0x01;

@@ -37,6 +37,7 @@ void LogState::reset(const Cursor& trim, const ViewRun& view) {
   checkpoint_ = Position{0};
   pending_last_ = kNoPosition;
   streams_.clear();
+  names_.reset(trim.position);
   for (uint64_t i = 0; i <= index_mask_; ++i)
     index_[i].position.store(0, std::memory_order_relaxed);
   committed_end_.store(trim.end.value, std::memory_order_release);
@@ -80,6 +81,8 @@ void LogState::take_own(const EntryHeader& header) {
     case Kind::view: return open_view(header);
     case Kind::checkpoint: return open_checkpoint(header);
     case Kind::receipt: return open_receipt(header);
+    case Kind::name: return open_name(header);
+    case Kind::repeat: return open_repeat(header);
     default: return;
   }
 }
@@ -96,6 +99,7 @@ void LogState::open_checkpoint(const EntryHeader& header) {
     pending_first_ = Position{header.position};
   }
   streams_.take_over(part);
+  names_.take_over(Position{header.position}, part);
   pending_last_ = Position{header.position};
 }
 
@@ -121,6 +125,20 @@ void LogState::open_receipt(const EntryHeader& header) {
   if (bytes.size() != sizeof receipt) return;
   std::memcpy(&receipt, bytes.data(), sizeof receipt);
   streams_.apply_receipt(header, receipt);
+}
+
+void LogState::open_name(const EntryHeader& header) {
+  // During a scan the commit mark lags, and the table would keep every name of the ring.
+  names_.forget(std::max(committed(), commit_hint(header)));
+  names_.apply(Position{header.position}, payload(ring_, tail_.end, header));
+}
+
+void LogState::open_repeat(const EntryHeader& header) {
+  RepeatPayload repeated{};
+  const auto bytes = payload(ring_, tail_.end, header);
+  if (bytes.size() != sizeof repeated) return;
+  std::memcpy(&repeated, bytes.data(), sizeof repeated);
+  streams_.apply(header, repeated.payload_crc);
 }
 
 void LogState::open_view(const EntryHeader& header) {
@@ -153,6 +171,7 @@ void LogState::truncate(const Cursor& keep) {
   }
   while (!terms_.empty() && terms_.back().first > keep.position) terms_.pop_back();
   streams_.rollback(keep.position);
+  names_.rollback(keep.position);
 }
 
 void LogState::commit(Position p, Offset end) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "caisson/types.hpp"
+#include "core/log/name_table.hpp"
 #include "core/log/ring.hpp"
 #include "core/log/stream_table.hpp"
 #include "core/log/view_format.hpp"
@@ -95,6 +96,8 @@ class LogState {
   bool checkpoint_pending() const { return pending_last_ != kNoPosition; }
   StreamTable& streams() { return streams_; }
   const StreamTable& streams() const { return streams_; }
+  NameTable& names() { return names_; }
+  const NameTable& names() const { return names_; }
   const Ring& ring() const { return ring_; }
   Offset window_end() const { return trim_.end + ring_.bytes(); }
 
@@ -131,6 +134,8 @@ class LogState {
   void take_own(const EntryHeader& header);
   void open_session(const EntryHeader& header);
   void open_receipt(const EntryHeader& header);
+  void open_name(const EntryHeader& header);
+  void open_repeat(const EntryHeader& header);
   void open_view(const EntryHeader& header);
   void open_checkpoint(const EntryHeader& header);
   void settle_checkpoint();
@@ -157,6 +162,7 @@ class LogState {
   std::atomic<uint64_t> trimmed_{0};
   std::atomic<uint64_t> trim_turn_{0};     // odd while the words below change
   std::atomic<uint64_t> trim_words_[3]{};  // end, term, chain of the trim cursor
+  NameTable names_;
 };
 
 // The commit mark in `header`, from when the entry was written; 0 if it has none.

@@ -46,6 +46,7 @@ struct Context {
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).
   std::array<log::Remembered, kReplicaIdMax + 1> remembered{};
+  ReplicaSet reads_names{};  // the peers that said last that they read named requests (R49)
 
   // The region id under which the view in force names this region, or else the one in the
   // superblock.

@@ -9,7 +9,9 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
+#include <unordered_map>
 #include <vector>
 
 #include "caisson/types.hpp"
@@ -46,6 +48,8 @@ class Leader {
 
   // ---- Appending; see Replica ----
   [[nodiscard]] Code submit(const Submission& submission);
+  [[nodiscard]] Code submit_named(const Submission& submission, std::string_view name);
+  ReplicaSet without_names() const;  // see ReplicaStatus
   [[nodiscard]] Code submit_batch(const Submission& batch, const Payloads& payloads);
   [[nodiscard]] Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes);
   [[nodiscard]] Code open_stream(const StreamOpening& opening, uint64_t tag);
@@ -56,7 +60,12 @@ class Leader {
   Position trimmable();
   [[nodiscard]] Code trim(Position p, ReplicaId* held_by);
   void flush();
-  size_t take(std::span<Resolution> out) { return queue_.take(out, marks_, term_); }
+  size_t take(std::span<Resolution> out) {
+    const size_t count = queue_.take(out, marks_, term_);
+    if (!answers_.empty()) [[unlikely]]
+      answer_repeats(out.first(count));
+    return count;
+  }
   [[nodiscard]] Code submit_now(const Submission& submission, uint64_t now_ns, Position& done);
   AppendQueue& queue() { return queue_; }
   Position replicated() const { return replicated_; }
@@ -176,6 +185,15 @@ class Leader {
   void rebase(ReplicaId id, Peer& peer, uint64_t now_ns);
   Term grant_along(ReplicaId id) const;
 
+  // leader_names.cpp
+  uint64_t headroom(bool with_names) const;
+  Code expect_names_readable() const;
+  std::optional<Token> answer_at(Position at, std::string_view name);
+  Code retry_named(const Submission& submission, std::string_view name, uint32_t crc);
+  Code write_first(const Submission& submission, std::string_view name);
+  void write_request(log::Kind kind, const Submission& s, std::span<const std::byte> payload);
+  void answer_repeats(std::span<Resolution> resolved);
+
   // leader_pace.cpp
   void keep_in_step(ReplicaId id, Peer& peer, uint64_t now_ns);
   void judge_pace(ReplicaId id, Peer& peer, uint64_t now_ns);
@@ -227,7 +245,7 @@ class Leader {
   AppendQueue queue_;
   alignas(kCacheLineBytes) std::byte staging_[kStagingBytes];
   std::vector<Record> records_;  // there are at most as many batches as outstanding appends
-  const uint64_t headroom_bytes_;
+  uint64_t headroom_bytes_ = 0;
   const uint64_t run_payload_max_;  // longer payloads are written by write_entry()
 
   bool active_ = false;
@@ -274,6 +292,9 @@ class Leader {
   // the queue, and this leader's state. Every other operation ends such a run.
   EntryIdentity run_next_;
   uint32_t run_left_ = 0;
+
+  std::unordered_map<uint64_t, Token> answers_;  // by tag: of named requests that are repeated
+  uint64_t begun_ns_ = 0;
 
   bool claim_open_ = false;
   Claim claim_;

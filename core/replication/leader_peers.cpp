@@ -65,6 +65,10 @@ void Leader::on_seal_reply(ReplicaId from, const control::SealReply& reply, uint
   unseal(from, peer, now_ns + c_.options.retry_ns);
   const History theirs{reply.trim, reply.tail, reply.epochs};
   if (!consistent(theirs)) return;
+  if (c_.state.names().used() && !reply.reads_names) {
+    peer.refused = Code::wrong_version;
+    return refused(from, peer, now_ns);
+  }
   if (reply.persistence == Persistence::none) {  // it cannot persist, so its copies must not count
     peer.phase = Phase::lost;
     peer.retry_ns = now_ns + 20 * c_.options.retry_ns;

@@ -34,15 +34,20 @@ Leader::Holder Leader::holder() const {
   return holding;
 }
 
-// Appends a checkpoint of the stream table. too_large: the table is full, and no stream in it can
-// be forgotten.
+// Appends a checkpoint of the stream table and the names. too_large: the table is full, and no
+// stream in it can be forgotten.
 Code Leader::write_checkpoint() {
   const log::StreamTable& streams = c_.state.streams();
   const size_t part_bytes = std::min<size_t>(kCheckpointPartBytes, c_.options.entry_bytes_max);
   const size_t left_out =
       streams.carry(c_.state.committed(), part_bytes, checkpoint_bytes_max() / 2, checkpoint_);
   if (streams.full() && left_out == 0) return Code::too_large;
-  return append_own(log::Kind::checkpoint, checkpoint_.payloads());
+  const auto of_streams = checkpoint_.payloads();
+  const auto of_names = c_.state.names().carry(c_.state.tail().position, of_streams.back());
+  if (of_names.empty()) return append_own(log::Kind::checkpoint, of_streams);
+  std::vector parts(of_streams.begin(), of_streams.end());
+  parts.insert(parts.end(), of_names.begin(), of_names.end());
+  return append_own(log::Kind::checkpoint, parts);
 }
 
 Position Leader::trimmable() {

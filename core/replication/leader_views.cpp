@@ -103,6 +103,8 @@ Code Leader::change_members(const MemberChange& change) {
     if (now.members().has(id) && there) return;
     // A replica is admitted only after its `Hello`, because the region id in it counts from now on.
     if (births_[id.value] == 0) code = Code::not_found;
+    if (code == Code::ok && c_.state.names().used() && !c_.reads_names.has(id))
+      code = Code::wrong_version;
     next.births[id.value] = births_[id.value];
   });
   if (code != Code::ok) return code;

@@ -20,6 +20,14 @@ Code validate_options(const ReplicaOptions& options, uint64_t ring_bytes) {
 
 }  // namespace
 
+ReplicaOptions completed(ReplicaOptions options, uint64_t ring_bytes) {
+  if (options.unvalidated_bytes_max == 0) options.unvalidated_bytes_max = ring_bytes / 2;
+  if (options.standby_bounds.bytes == 0) options.standby_bounds.bytes = ring_bytes / 4;
+  if (options.cursor_persist_bytes == 0) options.cursor_persist_bytes = ring_bytes / 16;
+  if (options.name_entries == 0) options.name_entries = log::default_name_entries(ring_bytes);
+  return options;
+}
+
 Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pmem::Region& region) {
   if (validate_options(options, region.geometry().ring_bytes) != Code::ok) {
     return fail(Code::invalid,

@@ -9,6 +9,9 @@
 
 namespace caisson::replication {
 
+// Fills in the values that a 0 stands for.
+ReplicaOptions completed(ReplicaOptions options, uint64_t ring_bytes);
+
 // Returns the region's superblock. The errors are those of Replica::open().
 Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pmem::Region& region);
 

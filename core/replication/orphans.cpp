@@ -37,6 +37,16 @@ void judge(OrphanEntry& entry, uint32_t payload_crc, const log::LogState& log, P
   entry.again = known.position;
 }
 
+// Any client may have repeated a named request.
+void judge(OrphanEntry& entry, const log::Named& named, const log::LogState& log,
+           Position committed) {
+  const log::NameRecord* const known = log.names().find(named.name, log.tail().position);
+  if (known == nullptr || known->position > committed.value) return;
+  const bool same = known->payload_crc64 == named.record.payload_crc64;
+  entry.fate = same ? OrphanFate::present : OrphanFate::replaced;
+  entry.again = Position{known->position};
+}
+
 uint64_t mix(uint64_t hash, uint64_t word) {
   hash = (hash ^ word) * 0x9e3779b97f4a7c15u;
   hash = (hash ^ (hash >> 32)) * 0xd6e8feb86659fd93u;
@@ -62,6 +72,7 @@ OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
   page.next = from;
   page.damaged = record.damaged;
   uint64_t bytes = 0;
+  std::optional<log::Named> named;  // of the next entry, which stays on the same page
   while (!page.damaged && page.next.end < record.end()) {
     log::EntryHeader header;
     uint32_t payload_crc = 0;
@@ -69,8 +80,9 @@ OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
       page.damaged = true;
       break;
     }
-    if (!page.entries.empty() && (page.entries.size() >= limits.entries_max ||
-                                  bytes + header.payload_bytes > limits.bytes_max)) {
+    if (!named && !page.entries.empty() &&
+        (page.entries.size() >= limits.entries_max ||
+         bytes + header.payload_bytes > limits.bytes_max)) {
       return page;
     }
     OrphanEntry& entry = page.entries.emplace_back();
@@ -81,12 +93,16 @@ OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
     entry.identity = {header.client, header.incarnation, header.sequence};
     entry.payload_bytes = header.payload_bytes;
     judge(entry, payload_crc, log, committed);
+    if (named) judge(entry, *named, log, committed);
+    const auto payload = record.bytes.subspan(
+        page.next.end - Offset{record.slot.offset} + log::kHeaderBytes, header.payload_bytes);
+    auto rest = payload;
+    named =
+        header.kind == static_cast<uint8_t>(log::Kind::name) ? log::take_name(rest) : std::nullopt;
     // Payloads that are left out count towards the limit, too, because their checksums were
     // computed.
     bytes += header.payload_bytes;
     if (limits.payloads == OrphanPayloads::copied) {
-      const auto payload = record.bytes.subspan(
-          page.next.end - Offset{record.slot.offset} + log::kHeaderBytes, header.payload_bytes);
       entry.payload.assign(payload.begin(), payload.end());
     }
     page.next = {Position{header.position}, page.next.end + log::entry_bytes(header.payload_bytes),

@@ -16,13 +16,6 @@ namespace caisson::replication {
 
 namespace {
 
-ReplicaOptions completed(ReplicaOptions options, uint64_t ring_bytes) {
-  if (options.unvalidated_bytes_max == 0) options.unvalidated_bytes_max = ring_bytes / 2;
-  if (options.standby_bounds.bytes == 0) options.standby_bounds.bytes = ring_bytes / 4;
-  if (options.cursor_persist_bytes == 0) options.cursor_persist_bytes = ring_bytes / 16;
-  return options;
-}
-
 class ReplicaImpl final : public Replica {
  public:
   ReplicaImpl(const ReplicaOptions& options, const log::Superblock& superblock,
@@ -53,6 +46,9 @@ class ReplicaImpl final : public Replica {
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
 
   Code submit(const Submission& s) override { return leader_.submit(s); }
+  Code submit_named(const Submission& s, std::string_view name) override {
+    return leader_.submit_named(s, name);
+  }
   Code submit_now(const Submission& s, uint64_t now_ns, Position& done) override {
     return leader_.submit_now(s, steady(now_ns), done);
   }
@@ -416,6 +412,7 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   if (closed_ || poisoned() || !somebody || from == c_.options.self) return;
   now_ns = steady(now_ns);
   learn(c_.remembered[from.value], message);
+  learn(c_.reads_names, from, message);
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
@@ -594,6 +591,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.tail_end = c_.state.tail().end;
   s.incarnation = c_.durable.superblock().incarnation;
   s.birth = c_.birth();
+  s.without_names = leader_.without_names();
   s.region_id = c_.durable.superblock().region_id;
   s.replaced = replaced_ && c_.birth() == 0;
   s.base_wanted = follower_.granted() ? Position{0} : base_wanted_;

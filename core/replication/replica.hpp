@@ -142,6 +142,8 @@ struct ReplicaStatus {
   bool stuck = false;
   Code stuck_by = Code::ok;  // while stuck: the result of the revocation
   ScrubStatus scrub;
+  // Named requests are refused because these members have not said that they read them.
+  ReplicaSet without_names;
 };
 
 // The lag of a standby, as its leader knows it. The real lag is never greater.
@@ -199,6 +201,10 @@ class Replica {
   // broken_stream, aged_out, identity_reused. A duplicate of a known identity is taken, too, and
   // resolves to the original position.
   [[nodiscard]] virtual Code submit(const Submission& submission) = 0;
+  // As submit(), for a single entry with a name (R49). If the log remembers the name, the request
+  // resolves to the position of the first one. identity_reused: that one has other bytes ·
+  // no_space: the table of names is full · unsupported: see ReplicaStatus::without_names.
+  [[nodiscard]] virtual Code submit_named(const Submission& submission, std::string_view name) = 0;
   // As submit(). If the level is reached now, `done` is its position, and no Resolution follows.
   [[nodiscard]] virtual Code submit_now(const Submission&, uint64_t now_ns, Position& done) = 0;
   // Takes one atomic batch (P10): `batch` has the identity of the first entry, and no payload. It

@@ -50,6 +50,8 @@ struct ReplicaOptions {
   // `held` if `standby_refuses`, else `again` (R14).
   StandbyBounds standby_bounds;
   bool standby_refuses = false;
+  uint64_t name_entries =
+      0;  // a name is remembered for so many entries; 0: log::default_name_entries()
   // Values of the region that are remembered outside of it (P27); incarnation 0: none.
   log::Remembered remembered;
 };

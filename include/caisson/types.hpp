@@ -248,5 +248,6 @@ inline tl::unexpected<Error> fail(Code code, std::string message) {
 }
 
 inline constexpr size_t kCacheLineBytes = 64;
+inline constexpr size_t kRequestNameBytesMax = 64;  // of a named request (AppendOptions::name)
 
 }  // namespace caisson

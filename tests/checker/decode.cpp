@@ -128,11 +128,12 @@ bool entry_value(std::string_view text, Value& value) {
   value.kind = Kind::data;
   if (words.place(value.id)) return words.word(":") && words.digest(value.digest) && words.ended();
   value.id = {};
-  for (const Kind kind :
-       {Kind::noop, Kind::view, Kind::term, Kind::session, Kind::checkpoint, Kind::receipt}) {
+  for (const Kind kind : {Kind::noop, Kind::view, Kind::term, Kind::session, Kind::checkpoint,
+                          Kind::receipt, Kind::name, Kind::repeat}) {
     Words rest(text);
     if (!rest.word(name(kind)) || !rest.word(":")) continue;
     value.kind = kind;
+    if (kind == Kind::repeat && !(rest.place(value.id) && rest.word(":"))) return false;
     if (kind == Kind::session) {
       if (!rest.stream(value.id) || !rest.word(":")) return false;
       value.resumes = rest.word("resumed:");

@@ -122,7 +122,8 @@ void Judge::judge_streams() {
     due = position + 1;
     const Value& value = shown.value;
     hidden = hidden || value.kind == Kind::hidden;
-    if (value.kind != Kind::data && value.kind != Kind::session) continue;
+    if (value.kind != Kind::data && value.kind != Kind::session && value.kind != Kind::repeat)
+      continue;
     Stream& stream = streams.try_emplace(value.id.client, Stream{0, 0, 1}).first->second;
     const bool unsure = stream.known_since != known_since;
     stream.known_since = known_since;
@@ -134,7 +135,7 @@ void Judge::judge_streams() {
       if (!value.resumes) stream.sequence = 0;
       continue;
     }
-    if (places_.at(value.id) != position) continue;  // I5 has named it
+    if (value.kind == Kind::data && places_.at(value.id) != position) continue;  // I5 has named it
     const bool later = value.id.incarnation > stream.incarnation;
     const uint64_t sequence = value.id.sequence;
     const bool fits =

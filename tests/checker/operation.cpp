@@ -8,9 +8,9 @@
 namespace caisson::checker {
 
 std::string_view name(Kind kind) {
-  static constexpr std::array<std::string_view, 11> kNames = {
-      "hidden",     "data",    "noop",   "view",   "term", "session",
-      "checkpoint", "receipt", "digest", "stream", "place"};
+  static constexpr std::array<std::string_view, 13> kNames = {
+      "hidden",  "data", "noop",   "view",   "term",   "session", "checkpoint",
+      "receipt", "name", "repeat", "digest", "stream", "place"};
   return kNames[static_cast<size_t>(kind)];
 }
 

@@ -48,6 +48,8 @@ enum class Kind : uint8_t {
   session,  // a new incarnation begins: `id`
   checkpoint,
   receipt,
+  name,
+  repeat,  // a named request that was in the log already; it uses up `id`
   digest,  // of a state
   stream,  // a client in its incarnation: `id`
   place,   // … and a sequence

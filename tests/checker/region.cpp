@@ -166,9 +166,9 @@ struct Cursor {
   uint32_t chain = 0;
 };
 
-constexpr std::array<Kind, 8> kKinds = {Kind::hidden,     Kind::data,   Kind::noop,
-                                        Kind::view,       Kind::term,   Kind::session,
-                                        Kind::checkpoint, Kind::receipt};
+constexpr std::array<Kind, 10> kKinds = {
+    Kind::hidden,  Kind::data,       Kind::noop,    Kind::view, Kind::term,
+    Kind::session, Kind::checkpoint, Kind::receipt, Kind::name, Kind::repeat};
 
 bool decode_view(const Bytes& payload, ImageView& view) {
   constexpr size_t kMemberBytes = 16;
@@ -245,7 +245,7 @@ class Walk {
     entry.value.digest = digest.value();
     const Id id{load<uint64_t>(header_, 40), load<uint32_t>(header_, 56),
                 load<uint64_t>(header_, 48)};
-    if (kind == Kind::data) entry.value.id = id;
+    if (kind == Kind::data || kind == Kind::repeat) entry.value.id = id;
     if (kind == Kind::session) {
       entry.value.id = {id.client, id.incarnation, 0};
       entry.value.resumes = payload_.size() >= 16 && load<uint32_t>(payload_, 12) != 0;

@@ -52,6 +52,7 @@ enum class What : uint8_t {
 inline constexpr uint8_t kDataKind = 1;
 inline constexpr uint8_t kViewKind = 3;
 inline constexpr uint8_t kSessionKind = 5;
+inline constexpr uint8_t kRepeatKind = 9;
 // As the durability levels, restated.
 inline constexpr uint8_t kVolatile = 0;
 inline constexpr uint8_t kLocal = 1;

@@ -14,8 +14,8 @@ using Json = nlohmann::ordered_json;
 
 constexpr std::array<const char*, 5> kLevels = {"volatile", "local", "replicated", "persisted",
                                                 "all"};
-constexpr std::array<const char*, 8> kKinds = {"",     "data",    "noop",       "view",
-                                               "term", "session", "checkpoint", "receipt"};
+constexpr std::array<const char*, 10> kKinds = {
+    "", "data", "noop", "view", "term", "session", "checkpoint", "receipt", "name", "repeat"};
 
 std::string hex(uint64_t digest) {
   static constexpr char kHex[] = "0123456789abcdef";
@@ -35,6 +35,7 @@ std::string value_of(const Event& e) { return place_of(e) + ":" + hex(e.digest);
 std::string entry_of(const Event& e) {
   if (e.kind == kDataKind) return value_of(e);
   std::string text = std::string(kKinds.at(e.kind)) + ":";
+  if (e.kind == kRepeatKind) text += place_of(e) + ":";
   if (e.kind == kSessionKind) text += stream_of(e) + (e.group != 0 ? ":resumed:" : ":anew:");
   return text + hex(e.digest);
 }

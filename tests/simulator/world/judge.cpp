@@ -300,7 +300,7 @@ class Judge {
         stream = {e.id.incarnation, e.group != 0 ? stream.sequence : 0};
         continue;
       }
-      if (e.kind != kDataKind) continue;
+      if (e.kind != kDataKind && e.kind != kRepeatKind) continue;
       if (!seen.insert(e.id).second) {
         violated("I5", spell(e.id) + " is committed twice, again at " + std::to_string(position));
         continue;

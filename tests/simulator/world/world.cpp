@@ -27,12 +27,17 @@ control::Message as_of_old(control::Message message) {
   if (auto* seal = std::get_if<control::Seal>(&message)) {
     seal->remembered = {};
     seal->contradiction = {};
+    seal->reads_names = false;
   }
   if (auto* reply = std::get_if<control::SealReply>(&message)) {
     reply->region_id = 0;
+    reply->reads_names = false;
     reply->remembered = {};
   }
-  if (auto* hello = std::get_if<control::Hello>(&message)) hello->region_id = 0;
+  if (auto* hello = std::get_if<control::Hello>(&message)) {
+    hello->region_id = 0;
+    hello->reads_names = false;
+  }
   return message;
 }
 
@@ -197,6 +202,7 @@ replication::ReplicaOptions World::replica_options(ReplicaId id) const {
   o.outstanding_max = 1024;
   o.streams_max = 64;
   o.stream_window = 128;
+  o.name_entries = options_.name_entries;
   o.cursor_persist_bytes =
       options_.cursor_persist_bytes != 0 ? options_.cursor_persist_bytes : options_.ring_bytes / 16;
   o.cursor_persist_idle_ns = options_.cursor_persist_idle_ns;

@@ -68,6 +68,7 @@ struct WorldOptions {
   uint64_t scrub_bytes_per_s = 100'000'000;
   StandbyBounds standby;
   bool standby_refuses = false;
+  uint64_t name_entries = 0;
   // Turns of a machine's poller.
   uint64_t turn_ns = 4 * kUs;
   uint64_t idle_turn_ns = 12 * kUs;

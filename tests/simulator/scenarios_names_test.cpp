@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Named requests (R49) under failovers, trims and restarts.
+#include <gtest/gtest.h>
+
+#include "tests/simulator/script.hpp"
+
+namespace caisson::simtest {
+namespace {
+
+// A stream of named requests. The payload of each is its name, unless the test says otherwise.
+class NamedStream {
+ public:
+  using Answer = std::shared_ptr<replication::Resolution>;  // not_yet: none so far
+  NamedStream(World& world, uint64_t client) : world_(world), client_(client) {}
+
+  // Sends the next request of the stream, or the last one again if that was not acknowledged.
+  Answer send(uint8_t id, const std::string& name, const std::string& more = {},
+              Durability level = Durability::persisted) {
+    if (last_ != nullptr && last_->code == Code::ok) ++sequence_;
+    last_ = std::make_shared<replication::Resolution>(
+        replication::Resolution{0, Code::not_leader, {}, {}});
+    if (id == 0 || !world_.machine(id).turns()) return last_;
+    const std::string payload = name + more;
+    const replication::Submission s{
+        {client_, 1, sequence_},
+        std::as_bytes(std::span(payload)),
+        level,
+        world_.new_tag([answer = last_](const replication::Resolution& r) { *answer = r; })};
+    Machine& m = world_.machine(id);
+    world_.inside(m, [&] { last_->code = m.replica->submit_named(s, name); });
+    if (last_->code != Code::ok) return last_;
+    world_.record(
+        {.what = What::submit, .id = {client_, 1, sequence_}, .digest = digest_of(s.payload)});
+    last_->code = Code::not_yet;
+    return last_;
+  }
+  // Sends a request to the leader until the answer is definite.
+  replication::Resolution ask(const std::string& name, const std::string& more = {}) {
+    for (int attempt = 0; attempt < 200; ++attempt) {
+      const Answer answer = send(world_.leader(), name, more);
+      world_.run_until([&] { return answer->code != Code::not_yet; }, 3 * kMs);
+      const Code code = answer->code;
+      if (code == Code::ok || code >= Code::invalid) return *answer;
+      last_.reset();
+      world_.run_for(kMs / 2);
+    }
+    world_.breach("LIVE", "the request " + name + " is not answered");
+    return {0, Code::timed_out, {}, {}};
+  }
+  // The answer to the last request is lost on its way.
+  void lose_answer() { last_.reset(); }
+
+ private:
+  World& world_;
+  const uint64_t client_;
+  uint64_t sequence_ = 1;
+  Answer last_;
+};
+
+WorldOptions world_of_names(uint64_t seed, uint64_t name_entries = 1'000'000) {
+  WorldOptions options = quiet_world(seed);
+  options.trims = false;
+  options.name_entries = name_entries;
+  return options;
+}
+
+void require_of_names(World& world, bool holds, const std::string& what) {
+  if (!holds) world.breach("R49", what);
+}
+
+void trim_names_through(World& world, Position through) {
+  const bool done = world.run_until(
+      [&] {
+        if (world.leader() == 0) return false;
+        Machine& leader = world.machine(world.leader());
+        world.inside(leader, [&] { (void)leader.replica->trim(through, nullptr); });
+        return std::ranges::all_of(world.ids(), [&](uint8_t id) {
+          return world.machine(id).replica->log().trimmed() >= through;
+        });
+      },
+      60 * kMs);
+  if (!done) world.breach("LIVE", "the log is not trimmed");
+}
+
+void strike_names(World& world, Script& script) {
+  const uint8_t leader = script.await_leader();
+  if (leader == 0) return;
+  world.run_for(world.random().below(20 * kUs));
+  switch (world.random().below(8)) {
+    case 0: world.kill(leader); break;
+    case 1: world.power_cut_all(); break;
+    case 2:
+      world.isolate(leader);
+      script.await_successor(leader);
+      break;
+    case 3:
+      return trim_names_through(world, Position{world.committed_max() - world.random().below(3)});
+    default: return;
+  }
+  world.heal();
+}
+
+TEST(Names_R49, EveryClientGetsTheFirstPositionWhateverFails) {
+  const Outcome sum = over_seeds(1, kSanitized ? 5 : 40, [](uint64_t seed) {
+    World world(world_of_names(seed));
+    Script script(world);
+    script.await_service();
+    std::array streams{NamedStream(world, 7), NamedStream(world, 8)};
+    std::map<std::string, Token> firsts;
+    for (int i = 0; i < 60; ++i) {
+      const std::string name = "order-" + std::to_string(world.random().below(30));
+      for (NamedStream& stream : streams) stream.send(world.leader(), name);
+      strike_names(world, script);
+      if (world.random().below(2) == 0) script.await_service();
+      for (NamedStream& stream : streams) {
+        stream.lose_answer();
+        const auto done = stream.ask(name);
+        const Token first = firsts.try_emplace(name, Token{done.term, done.position}).first->second;
+        require_of_names(world, done.code == Code::ok && first == Token{done.term, done.position},
+                         name + " has two answers");
+      }
+    }
+    world.run_for(kMs);
+    for (const auto& [name, first] : firsts) {
+      std::set<Token> places;
+      for (const Event& e : world.history()) {
+        if (e.what == What::expose && e.digest == digest_of(std::as_bytes(std::span(name))))
+          places.insert({Term{e.term}, Position{e.position}});
+      }
+      require_of_names(world, places == std::set{first},
+                       name + " is not in the log once, where it was answered");
+    }
+    return conclude(world);
+  });
+  EXPECT_GT(sum.elections, 50u);
+}
+
+TEST(Names_R49, SuffixThatIsCutOffTakesItsNamesBack) {
+  over_seeds(1, 10, [](uint64_t seed) {
+    World world(world_of_names(seed));
+    Script script(world);
+    const uint8_t old = script.await_service();
+    NamedStream(world, 6).ask("before");
+    world.isolate(old);
+    const auto first = NamedStream(world, 7).send(old, "lost", "", Durability::local);
+    const auto second = NamedStream(world, 8).send(old, "lost");
+    const auto other = NamedStream(world, 9).send(old, "lost", "!");
+    script.await_successor(old);
+    require_of_names(world, first->code == Code::ok && second->code != Code::ok,
+                     "a repeat does not wait for its own level");
+    require_of_names(world, other->code == Code::again,
+                     "other bytes are refused before the first request is committed");
+    script.reconnect(old);
+    world.run_for(10 * kMs);
+    require_of_names(world, second->code == Code::not_appended,
+                     "a repeat does not share the fate of the first request");
+    // Without a restart, which would read the table from the log again.
+    world.run_until([&] { return world.hand_over(old) == Code::ok; }, 20 * kMs);
+    require_of_names(world, world.run_until([&] { return world.leader() == old; }, 20 * kMs),
+                     "the old leader does not lead again");
+    require_of_names(world, NamedStream(world, 10).ask("lost", "?").code == Code::ok,
+                     "a lost name is still taken");
+    return conclude(world);
+  });
+}
+
+TEST(Names_R49, FullTableRefusesNewNamesAndKeepsEachForItsEntries) {
+  constexpr uint64_t kEntries = 200;
+  World world(world_of_names(1, kEntries));
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  NamedStream stream(world, 7);
+  const Position first = stream.ask("0").position;
+  for (uint64_t i = 1; i < log::names_max(world.options().ring_bytes); ++i)
+    ASSERT_EQ(stream.ask(std::to_string(i)).code, Code::ok);
+  EXPECT_EQ(stream.ask("new").code, Code::no_space);
+  EXPECT_EQ(stream.ask("0", "other bytes").code, Code::identity_reused);
+  while (script.tail_position(leader) < first + kEntries)
+    ASSERT_TRUE(script.append_acknowledged(leader));
+  EXPECT_EQ(stream.ask("new").code, Code::no_space);
+  EXPECT_EQ(stream.ask("0").position, first);
+  stream.lose_answer();
+  EXPECT_EQ(stream.ask("0").position, first)
+      << "a retry gets its answer also after the name is forgotten";
+  EXPECT_GT(stream.ask("0", "other bytes").position, first + kEntries);
+  expect_sound(conclude(world), 1);
+}
+
+TEST(Names_R49, DefaultNeverFillsTheTableAndAFullRingCanBeTrimmed) {
+  World world(world_of_names(1, 0));
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  NamedStream stream(world, 7);
+  int laps = 0;
+  for (int i = 100'000; laps < 3 && !HasFailure(); ++i) {
+    const auto answer =
+        stream.send(leader, std::string(kRequestNameBytesMax - 6, 'n') + std::to_string(i));
+    world.run_until([&] { return answer->code != Code::not_yet; }, 3 * kMs);
+    if (answer->code == Code::ok) continue;
+    EXPECT_EQ(answer->code, Code::again);
+    trim_names_through(world, Position{world.committed_max()});
+    ++laps;
+  }
+  expect_sound(conclude(world), 1);
+}
+
+TEST(Names_R49, NoNameReachesANodeThatCannotReadIt) {
+  WorldOptions options = world_of_names(1);
+  options.spares = 1;
+  World world(options);
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  const auto follower = static_cast<uint8_t>(leader % 3 + 1);
+  const auto restart = [&](uint8_t id, bool old) {
+    world.kill(id);
+    world.machine(id).old_release = old;
+    world.start(id);
+    world.run_for(10 * kMs);
+  };
+  NamedStream stream(world, 7);
+  restart(follower, true);
+  require_of_names(world, stream.ask("a").code == Code::unsupported,
+                   "a name is written to an old member");
+  EXPECT_EQ(world.machine(leader).replica->status().without_names, just(ReplicaId{follower}));
+  restart(follower, false);
+  EXPECT_EQ(stream.ask("a").code, Code::ok);
+  restart(4, true);
+  require_of_names(world, world.change({.learn = just(ReplicaId{4})}) == Code::wrong_version,
+                   "an old node is admitted");
+  restart(follower, true);
+  const Position later = stream.ask("b").position;
+  world.run_for(kMs);
+  require_of_names(world, script.tail_position(follower) < later, "an old node is written to");
+  restart(follower, false);
+  expect_sound(conclude(world), 1);
+}
+
+}  // namespace
+}  // namespace caisson::simtest
