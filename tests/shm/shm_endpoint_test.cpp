@@ -188,6 +188,23 @@ TEST_F(ShmEndpointTest, MaintenanceTakesOrphansBackOnceTheirWriterHasFollowed) {
   }
 }
 
+TEST(ShmEndpointStart, SlotsComeBackFromAWriterThatStartedBeforeItsTarget) {
+  const ScratchDirectory directory;
+  create_regions(directory);
+  Replica writer(directory, kA);
+  ASSERT_TRUE(writer.endpoint.warm(kB));
+  Replica target(directory, kB);
+  const auto grant = target.endpoint.grant(kA, Term{1});
+  ASSERT_TRUE(grant);
+  ASSERT_EQ(writer.endpoint.attach(kB, *grant, Offset{0}), Code::ok);
+  writer.endpoint.fan_out(set_of({kB}), Offset{0}, filled(64, 11).data(), 64);
+  ASSERT_EQ(target.endpoint.revoke_all(), Code::ok);
+  ASSERT_EQ(target.region->manifest().tainted.size(), 1u);
+  ASSERT_TRUE(writer.endpoint.warm(kB));
+  ASSERT_EQ(target.endpoint.maintain(), Code::ok);
+  EXPECT_TRUE(target.region->manifest().tainted.empty());
+}
+
 TEST_F(ShmEndpointTest, RevocationsWithoutMaintenanceLetTheFileKeepItsSize) {
   const auto bytes = filled(64, 11);
   const auto before = std::filesystem::file_size(b_->region->path());

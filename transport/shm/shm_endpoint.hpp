@@ -119,6 +119,7 @@ class BasicShmEndpoint final : public Endpoint {
     std::unique_ptr<pmem::PeerMapping> mapping;
     pmem::ProcessIdentity process;  // the target's, when standing_of() last looked at its file
     bool stale = false;             // that file had been replaced by then
+    bool introduced = false;        // see introduce()
     TargetCell last_cell;           // the last complete cell that target_cell() read
   };
 
@@ -128,6 +129,7 @@ class BasicShmEndpoint final : public Endpoint {
   Control& own_control() const { return control_of(region_.control()); }
   Peer* mapped_peer(ReplicaId target) const;
   Result<void> open_peer(Peer& peer);
+  void introduce(Peer& peer);
   [[nodiscard]] Code follow(ReplicaId target);
 
   // Places [at, at + n) in every target's ring, and in our own if `own`.

@@ -214,8 +214,18 @@ Result<void> BasicShmEndpoint<Probe>::open_peer(Peer& peer) {
   peer.mapping = std::move(*mapping);
   peer.process = {};
   peer.stale = false;
+  introduce(peer);
+  return {};
+}
+
+// Tells a peer which process writes for this replica. Without that, the peer could never free the
+// slots that it has taken from this writer.
+template <class Probe>
+void BasicShmEndpoint<Probe>::introduce(Peer& peer) {
   const bool present = peer.mapping->hold_presence(process_);
   Control& control = control_of(peer.mapping->control());
+  // A peer that has not started yet will clear its control cells.
+  peer.introduced = load_word(control.header.magic) == kControlMagic;
   WriterLine& line = control.writers[self_.value].line;
   // The line may still name a thread of this replica's last process. It is cleared before this
   // process writes its identity beside it.
@@ -226,7 +236,6 @@ Result<void> BasicShmEndpoint<Probe>::open_peer(Peer& peer) {
   // identity here (writer_gone), or this process finds the grant closed.
   pmem::full_fence();
   store_word(line.drained_through, peer.mapping->manifest_generation());
-  return {};
 }
 
 // Maps the new slots of segments that a peer has re-homed, and tells the peer. All earlier stores
@@ -244,6 +253,7 @@ Code BasicShmEndpoint<Probe>::follow(ReplicaId target) {
     return code;
   }
   WriterLine& line = control_of(peer.mapping->control()).writers[self_.value].line;
+  if (!peer.introduced || !read_process(line.process).known()) introduce(peer);
   store_word(line.drained_through, peer.mapping->manifest_generation());
   return Code::ok;
 }
