@@ -9,7 +9,7 @@ namespace {
 // A target is given up after so many probes, which come at least once in a round trip. A count is
 // used instead of a time, so that a pause of this process is not blamed on the target.
 constexpr uint32_t kProbesMax = 200;
-// A commit cell waits so long for a write that takes it along.
+// A commit cell waits at least so long for a write that takes it along.
 constexpr uint64_t kCommitWaitNs = 10'000;
 
 // Large entries were stored past the caches, so the next piece is fetched while this one is signed.

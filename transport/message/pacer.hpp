@@ -19,6 +19,7 @@ class Pacer {
   void on_answer(uint32_t frames, uint64_t round_trip_ns, uint64_t now_ns);
   void on_loss(uint64_t now_ns);
 
+  uint64_t round_trip_ns() const { return smooth_ns_; }
   // A frame that a later one has overtaken counts as lost at this age (RACK, RFC 8985).
   uint64_t loss_age_ns() const { return latest_ns_ + least_ns_ / 4; }
   // The time to wait for an answer after so many unanswered probes.
