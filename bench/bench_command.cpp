@@ -240,6 +240,7 @@ void add_bench(Commands& commands) {
   CLI::App* group = commands.app.add_subcommand("bench", "measure this machine");
   group->require_subcommand(1);
   add_bench_append(commands, *group);
+  add_bench_client(commands, *group);
   add_bench_cluster(commands, *group);
   add_bench_failover(commands, *group);
   add_bench_idle(commands, *group);

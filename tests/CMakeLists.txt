@@ -26,12 +26,13 @@ set(layers_wire caisson_engine caisson_messages caisson_engine_messages)
 set(layers_config caisson_engine)
 set(layers_links caisson_engine caisson_engine_messages)
 set(layers_engine caisson_engine)
+set(layers_client caisson_engine)
 set(layers_embedding caisson_engine)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
 
 # These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
-set(areas_alone engine embedding cli process allocations)
+set(areas_alone engine client embedding cli process allocations)
 
 set(test_environment
   "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
@@ -62,7 +63,7 @@ foreach(area IN LISTS areas)
     # The tests themselves are compiled with -O1, because that saves more time than they need to run. For the
     # same reason, a sanitizer gets the quick ones unoptimised.
     target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
-    if(CAISSON_SANITIZE AND area MATCHES "^(core|wire|config|pmem|transport)$")
+    if(CAISSON_SANITIZE AND area MATCHES "^(core|wire|config|pmem|transport|client)$")
       target_compile_options(test_${area} PRIVATE -O0)
     endif()
     set(alone FALSE)

@@ -37,10 +37,11 @@ std::filesystem::path home_of_data(std::filesystem::path directory) {
 Exit run_doctor(const DoctorOptions& options, bool json) {
   const bool by_hand = !options.configuration.empty();
   const auto cluster =
-      by_hand ? load_cluster_of_node(options.configuration) : load_cluster(options.directory);
+      by_hand ? load_cluster_of_file(options.configuration) : load_cluster(options.directory);
   if (by_hand && !cluster) return report(cluster.error(), json);
-  const std::filesystem::path directory(by_hand ? home_of_data(cluster->node->directory)
-                                                : std::filesystem::path(options.directory));
+  const bool has_data = by_hand && !cluster->node->directory.empty();  // a client has none
+  const std::filesystem::path directory(has_data ? home_of_data(cluster->node->directory)
+                                                 : std::filesystem::path(options.directory));
   std::error_code error;
   if (!std::filesystem::is_directory(directory, error)) {
     return report({Code::not_found, "'" + options.directory +

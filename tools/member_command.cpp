@@ -174,6 +174,11 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
                [&who](ReplicaId id) { who = id; });
       return unheard(cluster, log, who);
     }
+    case Code::wrong_version:
+      message +=
+          "the log has named requests, which the release of the new replica cannot read: upgrade "
+          "it";
+      break;
     case Code::exists:
       message += goal.anew().empty()
                      ? "a voter cannot become a learner: remove it first"

@@ -12,7 +12,6 @@
 #include "core/engine/engine_impl.hpp"
 #include "core/links/links.hpp"
 #include "core/links/open_files.hpp"
-#include "core/server/node_server.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
@@ -84,9 +83,14 @@ Exit check_node(const EngineOptions& options, bool json) {
 Exit run_node(const NodeOptions& options, bool json) {
   engine::raise_open_files();
   const sigset_t signals = hold_back_signals();
-  const auto engine_options = engine::load_config(options.configuration);
+  auto engine_options = engine::load_config(options.configuration);
   if (!engine_options) return report(engine_options.error(), json);
   if (options.check) return check_node(*engine_options, json);
+  if (engine_options->inline_poller)
+    return report({Code::unsupported,
+                   "an inline poller needs an application that runs it: set poller.inline = false"},
+                  json);
+  engine_options->server.enabled = true;
   const std::filesystem::path data = engine_options->directory;
   if (options.create) {
     // Checked before anything is made, because --create is refused once regions exist.
@@ -100,12 +104,9 @@ Exit run_node(const NodeOptions& options, bool json) {
   }
   auto engine = Engine::open(*engine_options);
   if (!engine) return report(with_missing_right(engine.error(), data, Right::write), json);
-  auto server = engine::NodeServer::start(**engine);
-  if (!server) return report(server.error(), json);
   say_ready(*engine_options, json);
   await_end(signals, options.with_parent,
             [&engine] { engine::EngineAccess::of(**engine).refresh(); });
-  server->reset();
   (*engine)->close();
   return Exit::ok;
 }

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "bench/bench_command.hpp"
+#include "bench/client_peers.hpp"
 #include "bench/load_node.hpp"
 #include "bench/system_call_tracer.hpp"
 #include "bench/system_calls.hpp"
@@ -40,6 +41,7 @@ Exit run_version(const NoOptions&, bool json) {
 // the help.
 std::optional<int> run_hidden(int argc, const char* const* argv) {
   if (argc == 4 && argv[1] == bench::kLoadCommand) return bench::run_load_node(argv[2], argv[3]);
+  if (argc == 3 && argv[1] == bench::kTlsEchoCommand) return bench::run_tls_echo(argv[2]);
   if (const auto host = run_bench_host(argc, argv)) return host;
   if (argc != 3 || argv[1] != bench::kTraceCommand) return std::nullopt;
   int process = 0;

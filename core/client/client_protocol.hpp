@@ -31,8 +31,9 @@
 #include <variant>
 #include <vector>
 
-#include "caisson/orphans.hpp"
+#include "caisson/log.hpp"
 #include "caisson/types.hpp"
+#include "core/client/event_source.hpp"
 #include "core/log/entry_format.hpp"
 #include "core/log/ring.hpp"
 
@@ -63,6 +64,7 @@ struct LeaderHint {
 
 struct OpenLog {
   std::string name;
+  bool watch = false;  // answer again with each new LogDetails::condition, until cancelled
   bool operator==(const OpenLog&) const = default;
 };
 struct OpenStream {
@@ -91,6 +93,11 @@ struct Append {
   uint64_t timeout_us = kForever;  // after that answered timed_out; the outcome is then open
   bool atomic = false;             // committed and delivered all or none (P10)
   std::vector<std::string> payloads;
+  // Instead of `payloads`: all of them in one piece, which saves an allocation for each.
+  std::vector<uint32_t> lengths{};
+  std::string packed{};
+  View view{};  // these two as in AppendOptions
+  std::string name{};
   bool operator==(const Append&) const = default;
 };
 struct Read {
@@ -102,6 +109,8 @@ struct Read {
       kBatchBytesMax / 2;   // per Entries, as kBatchBytesMax counts; 1 … kBatchBytesMax
   uint64_t timeout_us = 0;  // how long to wait for the first entry that is not there yet
   bool follow = false;      // go on until cancelled, or until `to` is reached
+  bool views = false;       // send views, too
+  bool progress = false;    // answer at once, and whenever `next` moves, also without entries
   bool operator==(const Read&) const = default;
 };
 struct Trim {
@@ -165,6 +174,18 @@ struct Request {
 
 // ---- Replies -----------------------------------------------------------------------------------
 
+struct LogDetails {
+  // False: the node is of release 460d687. It sends no details, and ignores OpenLog::watch, the
+  // last two fields of a Read, and the last four of an Append.
+  bool known = false;
+  uint64_t batch_bytes_max = 0;  // ring bytes of an atomic Append
+  Marks marks;
+  Members members;
+  std::vector<StandbyLag> standbys;
+  std::vector<LeaderHint> nodes;  // the id and address of every node
+  LogCondition condition;
+  bool operator==(const LogDetails&) const = default;
+};
 struct LogOpened {
   uint64_t log = 0;  // names the log in later messages
   uint64_t entry_bytes_max = 0;
@@ -173,6 +194,7 @@ struct LogOpened {
   Term term;
   Position committed;
   Position trimmed;
+  LogDetails details{};
   bool operator==(const LogOpened&) const = default;
 };
 struct StreamOpened {
@@ -196,6 +218,7 @@ struct AppendResult {
   uint32_t incarnation = 0;
   std::vector<AppendOutcome> outcomes;  // of any of the request's entries, each once, in any order
   LeaderHint hint;
+  std::string message{};  // about the first refusal, if its code does not say everything
   bool operator==(const AppendResult&) const = default;
 };
 struct ReadEntry {
@@ -219,12 +242,16 @@ struct Trimmed {
   Code code = Code::ok;  // ok · held · not_leader …
   ReplicaId holder;  // if held: the replica that still needs entries (0: a reader at the leader)
   Position trimmed;
+  std::string reader{};  // these two as in TrimHolder
+  uint64_t expires_in_ns = 0;
+  Position trimmable{};  // only in the answer to a Trim through 0
   bool operator==(const Trimmed&) const = default;
 };
 struct Waited {
   uint64_t log = 0;
   Code code = Code::ok;  // ok · timed_out
   Position committed;
+  Term term{};  // of the entry that was waited for; 0: not known
   bool operator==(const Waited&) const = default;
 };
 struct TailIs {
@@ -241,6 +268,7 @@ struct StatusIs {
 struct Done {  // to ChangeMembers, HandOver, TakeApologies and DiscardOrphans
   uint64_t log = 0;
   Code code = Code::ok;
+  bool settled = false;  // after ChangeMembers: the change is complete
   bool operator==(const Done&) const = default;
 };
 struct OrphanRecords {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Shared by the two halves of the client protocol's codec, and by nothing else.
+// Shared by the parts of the client protocol's codec, and by nothing else.
 #pragma once
 
 #include <optional>
@@ -21,6 +21,12 @@ inline std::optional<ReplicaId> replica_or_none(uint32_t number) {
   if (number > kReplicaIdMax) return std::nullopt;
   return ReplicaId{static_cast<uint8_t>(number)};
 }
+
+inline constexpr size_t kHostBytesMax = 255;
+void put_hint(const LeaderHint& hint, pb::LeaderHint& out);
+Result<LeaderHint> hint_of(const pb::LeaderHint& in);
+void put_details(const LogDetails& details, pb::LogDetails& out);
+Result<LogDetails> details_of(const pb::LogDetails& in);
 
 // Checks the fields that every message begins with, and parses the rest with `body_of`.
 template <class Out, class Pb, class BodyOf>

@@ -8,7 +8,6 @@
 namespace caisson::engine::client {
 namespace {
 
-constexpr size_t kHostBytesMax = 255;
 // A varint takes at most 10 bytes, 5 for 32 bits; a tag 1.
 constexpr size_t kEntryPbBytesMax = 2 * 11 + 2 + 11 + 6 + 11 + (1 + 5) + (1 + 5);
 constexpr size_t kRunPbBytesMax = 10 + 5 + 5 + 10 + 10;
@@ -20,13 +19,6 @@ static_assert(kStatusBytesMax + 1024 <= kFrameBytesMax, "a status fits a frame")
 
 // ---- Values to protobuf ------------------------------------------------------------------------
 
-void put(const LeaderHint& hint, pb::LeaderHint& out) {
-  out.set_leader(hint.leader.value);
-  out.set_term(hint.term.value);
-  out.set_host(hint.host.substr(0, kHostBytesMax));
-  out.set_port(hint.port);
-}
-
 void put(const LogOpened& body, pb::Reply& out) {
   pb::LogOpened& to = *out.mutable_log_opened();
   to.set_log(body.log);
@@ -36,6 +28,7 @@ void put(const LogOpened& body, pb::Reply& out) {
   to.set_term(body.term.value);
   to.set_committed(body.committed.value);
   to.set_trimmed(body.trimmed.value);
+  if (body.details.known) put_details(body.details, *to.mutable_details());
 }
 
 void put(const StreamOpened& body, pb::Reply& out) {
@@ -79,7 +72,8 @@ void put(const AppendResult& body, pb::Reply& out) {
     to.add_terms(first.term.value);
     i += count;
   }
-  put(body.hint, *to.mutable_hint());
+  if (!body.message.empty()) to.set_message(body.message.substr(0, kErrorTextBytesMax));
+  put_hint(body.hint, *to.mutable_hint());
 }
 
 void put(const Entries& body, pb::Reply& out) {
@@ -143,6 +137,7 @@ void put(const OrphanEntries& body, pb::Reply& out) {
 }
 void put(const Done& body, pb::Reply& out) {
   out.mutable_done()->set_log(body.log);
+  out.mutable_done()->set_settled(body.settled);
   out.mutable_done()->set_code(control::code_to_wire(body.code));
 }
 void put(const Trimmed& body, pb::Reply& out) {
@@ -150,11 +145,15 @@ void put(const Trimmed& body, pb::Reply& out) {
   to.set_log(body.log);
   to.set_code(control::code_to_wire(body.code));
   to.set_holder(body.holder.value);
+  to.set_reader(body.reader);
+  to.set_expires_in_ns(body.expires_in_ns);
+  to.set_trimmable(body.trimmable.value);
   to.set_trimmed(body.trimmed.value);
 }
 
 void put(const Waited& body, pb::Reply& out) {
   pb::Waited& to = *out.mutable_waited();
+  to.set_term(body.term.value);
   to.set_log(body.log);
   to.set_code(control::code_to_wire(body.code));
   to.set_committed(body.committed.value);
@@ -174,25 +173,19 @@ void put(const Failed& body, pb::Reply& out) {
   pb::Failed& to = *out.mutable_failed();
   to.set_code(control::code_to_wire(body.code));
   to.set_message(body.message.substr(0, kErrorTextBytesMax));
-  put(body.hint, *to.mutable_hint());
+  put_hint(body.hint, *to.mutable_hint());
 }
 
 // ---- Protobuf to values ------------------------------------------------------------------------
 
-Result<LeaderHint> get(pb::LeaderHint& in) {
-  const auto leader = replica_or_none(in.leader());
-  if (!leader || in.port() > UINT16_MAX || in.host().size() > kHostBytesMax) {
-    return refuse("a leader hint is out of range");
-  }
-  return LeaderHint{*leader, Term{in.term()}, std::move(*in.mutable_host()),
-                    static_cast<uint16_t>(in.port())};
-}
-
 Result<ReplyBody> get(const pb::LogOpened& in) {
   const auto leader = replica_or_none(in.leader());
   if (!leader) return refuse("LogOpened.leader is no replica id");
+  auto details = in.has_details() ? details_of(in.details()) : LogDetails{};
+  if (!details) return tl::unexpected(details.error());
   return ReplyBody{LogOpened{in.log(), in.entry_bytes_max(), in.outstanding_max(), *leader,
-                             Term{in.term()}, Position{in.committed()}, Position{in.trimmed()}}};
+                             Term{in.term()}, Position{in.committed()}, Position{in.trimmed()},
+                             std::move(*details)}};
 }
 
 // True if every entry of a run has a sequence and a position of its own.
@@ -208,7 +201,8 @@ Result<ReplyBody> get(pb::AppendResult& in) {
       in.terms_size() != runs) {
     return refuse("AppendResult's lists differ in length");
   }
-  AppendResult out{in.log(), in.client(), in.incarnation(), {}, {}};
+  AppendResult out{in.log(), in.client(), in.incarnation(), {}, {}, in.message()};
+  if (out.message.size() > kErrorTextBytesMax) return refuse("AppendResult.message is too long");
   for (int i = 0; i < runs; ++i) {
     const auto code = control::code_from_wire(in.codes(i));
     if (!code) return refuse("AppendResult.codes holds an unknown code");
@@ -218,9 +212,10 @@ Result<ReplyBody> get(pb::AppendResult& in) {
       return refuse("AppendResult holds more than 8192 outcomes");
     }
     if (!run_fits(first, count)) return refuse("AppendResult holds an impossible run");
+    if (i == 0) out.outcomes.reserve(count);
     for (uint32_t k = 0; k < count; ++k) out.outcomes.push_back(in_run(first, k));
   }
-  auto hint = get(*in.mutable_hint());
+  auto hint = hint_of(in.hint());
   if (!hint) return tl::unexpected(std::move(hint.error()));
   out.hint = std::move(*hint);
   return ReplyBody{std::move(out)};
@@ -253,19 +248,21 @@ Result<ReplyBody> get(const pb::Trimmed& in) {
   const auto code = control::code_from_wire(in.code());
   const auto holder = replica_or_none(in.holder());
   if (!code || !holder) return refuse("Trimmed holds an unknown code or replica");
-  return ReplyBody{Trimmed{in.log(), *code, *holder, Position{in.trimmed()}}};
+  if (in.reader().size() > kErrorTextBytesMax) return refuse("Trimmed.reader is too long");
+  return ReplyBody{Trimmed{in.log(), *code, *holder, Position{in.trimmed()}, in.reader(),
+                           in.expires_in_ns(), Position{in.trimmable()}}};
 }
 
 Result<ReplyBody> get(const pb::Done& in) {
   const auto code = control::code_from_wire(in.code());
   if (!code) return refuse("Done.code is unknown");
-  return ReplyBody{Done{in.log(), *code}};
+  return ReplyBody{Done{in.log(), *code, in.settled()}};
 }
 
 Result<ReplyBody> get(const pb::Waited& in) {
   const auto code = control::code_from_wire(in.code());
   if (!code) return refuse("Waited.code is unknown");
-  return ReplyBody{Waited{in.log(), *code, Position{in.committed()}}};
+  return ReplyBody{Waited{in.log(), *code, Position{in.committed()}, Term{in.term()}}};
 }
 
 Result<ReplyBody> get(const pb::OrphanRecords& in) {
@@ -336,7 +333,7 @@ Result<ReplyBody> get(pb::Failed& in) {
   const auto code = control::code_from_wire(in.code());
   if (!code || *code == Code::ok) return refuse("Failed.code is unknown, or no failure");
   if (in.message().size() > kErrorTextBytesMax) return refuse("Failed.message is too long");
-  auto hint = get(*in.mutable_hint());
+  auto hint = hint_of(in.hint());
   if (!hint) return tl::unexpected(std::move(hint.error()));
   return ReplyBody{Failed{*code, std::move(*in.mutable_message()), std::move(*hint)}};
 }

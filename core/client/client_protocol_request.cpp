@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <exception>
+#include <numeric>
 
 #include "caisson/reads.hpp"
 #include "core/client/client_protocol_pb.hpp"
@@ -14,7 +15,10 @@ static_assert(kBatchBytesMax + kBatchEntriesMax * 4 + 1024 <= kFrameBytesMax,
 
 // ---- Values to protobuf ------------------------------------------------------------------------
 
-void put(const OpenLog& body, pb::Request& out) { out.mutable_open_log()->set_name(body.name); }
+void put(const OpenLog& body, pb::Request& out) {
+  out.mutable_open_log()->set_name(body.name);
+  out.mutable_open_log()->set_watch(body.watch);
+}
 
 void put(const OpenStream& body, pb::Request& out) {
   pb::OpenStream& to = *out.mutable_open_stream();
@@ -43,6 +47,10 @@ void put(const Append& body, pb::Request& out) {
   to.set_atomic(body.atomic);
   to.mutable_payloads()->Reserve(static_cast<int>(body.payloads.size()));
   for (const std::string& payload : body.payloads) to.add_payloads(payload);
+  to.mutable_lengths()->Add(body.lengths.begin(), body.lengths.end());
+  to.set_packed(body.packed);
+  to.set_view(body.view.value);
+  if (!body.name.empty()) to.set_name(body.name);
 }
 
 void put(const Read& body, pb::Request& out) {
@@ -54,6 +62,8 @@ void put(const Read& body, pb::Request& out) {
   to.set_bytes_max(body.bytes_max);
   to.set_timeout_us(body.timeout_us);
   to.set_follow(body.follow);
+  to.set_views(body.views);
+  to.set_progress(body.progress);
 }
 
 void put(const Trim& body, pb::Request& out) {
@@ -110,7 +120,7 @@ Result<RequestBody> get(pb::OpenLog& in) {
   if (in.name().empty() || in.name().size() > kLogNameBytesMax) {
     return refuse("OpenLog.name is not 1 to 64 bytes long");
   }
-  return RequestBody{OpenLog{std::move(*in.mutable_name())}};
+  return RequestBody{OpenLog{std::move(*in.mutable_name()), in.watch()}};
 }
 
 Result<RequestBody> get(const pb::OpenStream& in) {
@@ -127,7 +137,14 @@ Result<RequestBody> get(const pb::TakeApologies& in) {
 
 Result<RequestBody> get(pb::Append& in) {
   if (in.client() == 0) return refuse("Append.client is 0");
-  const size_t count = static_cast<size_t>(in.payloads_size());
+  const size_t count = static_cast<size_t>(std::max(in.payloads_size(), in.lengths_size()));
+  if ((in.payloads_size() != 0 && in.lengths_size() != 0) ||
+      std::accumulate(in.lengths().begin(), in.lengths().end(), uint64_t{0}) !=
+          in.packed().size()) {
+    return refuse("Append.lengths do not fit its payloads");
+  }
+  if (in.name().size() > (count == 1 ? kRequestNameBytesMax : 0))
+    return refuse("Append.name is too long, or names several payloads");
   if (count == 0 || count > kBatchEntriesMax) return refuse("Append holds not 1 to 8192 payloads");
   if (in.first_sequence() == 0 || in.first_sequence() > ~uint64_t{0} - count) {
     return refuse("Append.first_sequence leaves no room for its payloads");
@@ -136,8 +153,8 @@ Result<RequestBody> get(pb::Append& in) {
     return refuse("Append.durability is unknown");
   }
   Append out;
-  size_t bytes = 0;
-  out.payloads.reserve(count);
+  size_t bytes = in.packed().size();
+  out.payloads.reserve(static_cast<size_t>(in.payloads_size()));
   for (std::string& payload : *in.mutable_payloads()) {
     bytes += payload.size();
     out.payloads.push_back(std::move(payload));
@@ -150,6 +167,10 @@ Result<RequestBody> get(pb::Append& in) {
   out.durability = static_cast<Durability>(in.durability());
   out.timeout_us = in.timeout_us();
   out.atomic = in.atomic();
+  out.lengths.assign(in.lengths().begin(), in.lengths().end());
+  out.packed = std::move(*in.mutable_packed());
+  out.view = View{in.view()};
+  out.name = in.name();
   return RequestBody{std::move(out)};
 }
 
@@ -163,7 +184,7 @@ Result<RequestBody> get(const pb::Read& in) {
     return refuse("Read.bytes_max is not 1 to 1048576");
   }
   return RequestBody{Read{in.log(), Position{in.from()}, Position{in.to()}, in.entries_max(),
-                          in.bytes_max(), in.timeout_us(), in.follow()}};
+                          in.bytes_max(), in.timeout_us(), in.follow(), in.views(), in.progress()}};
 }
 
 Result<RequestBody> get(const pb::ChangeMembers& in) {

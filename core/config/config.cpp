@@ -127,6 +127,10 @@ void write_logs(std::ostream& out, const EngineOptions& options) {
     if (lag.entries != 0) out << "standby_lag_entries = " << lag.entries << "\n";
     if (lag.ms != 0) out << "standby_lag_ms = " << lag.ms << "\n";
     if (log.voters_min != 0) out << "voters_min = " << log.voters_min << "\n";
+    if (log.name_entries != 0) out << "name_entries = " << log.name_entries << "\n";
+    write_words(out, "readers", log.rights.readers);
+    write_words(out, "appenders", log.rights.appenders);
+    write_words(out, "operators", log.rights.operators);
   }
 }
 
@@ -267,7 +271,17 @@ uint64_t standby_lag_bytes_of(const LogOptions& log) {
   return log.standby_lag.bytes != 0 ? log.standby_lag.bytes : log.ring_bytes / 4;
 }
 
-Result<EngineOptions> load_config(const std::filesystem::path& path) try {
+std::filesystem::path base_of(const std::filesystem::path& path) {
+  std::error_code ignored;  // without a current directory, relative paths stay as they are
+  return std::filesystem::absolute(path, ignored).parent_path();
+}
+
+Result<EngineOptions> load_config(const std::filesystem::path& path) {
+  return read_config_file(path).and_then(
+      [&](const std::string& text) { return parse_config(text, path.string(), base_of(path)); });
+}
+
+Result<std::string> read_config_file(const std::filesystem::path& path) try {
   std::ifstream file(path, std::ios::binary);
   if (!file) {
     const int error = errno;
@@ -277,9 +291,9 @@ Result<EngineOptions> load_config(const std::filesystem::path& path) try {
     }
     return fail(error == EACCES ? Code::denied : Code::io, what + "; make it readable");
   }
-  const std::string text{std::istreambuf_iterator<char>(file), {}};
+  std::string text{std::istreambuf_iterator<char>(file), {}};
   if (file.bad()) return fail(Code::io, path.string() + ": reading failed; is it a file?");
-  return parse_config(text, path.string(), std::filesystem::absolute(path).parent_path());
+  return text;
 } catch (const std::exception& error) {
   return fail(Code::io, path.string() + ": " + error.what());
 }
@@ -290,6 +304,11 @@ std::string to_toml(const EngineOptions& options) {
   write_node(out, options);
   write_logs(out, options);
   write_poller(out, options);
+  // Release 460d687 does not know this table.
+  if (options.server.enabled || options.server.clients_max != ServerOptions{}.clients_max) {
+    out << "\n[server]\nenabled = " << (options.server.enabled ? "true" : "false")
+        << "\nclients_max = " << options.server.clients_max << "\n";
+  }
   out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us
       << "\nlink_hint_us = " << options.link_hint_us
       << "\nround_trip_us = " << options.round_trip_us << "\n\n[logging]\n";

@@ -56,6 +56,9 @@ inline constexpr uint64_t kSuspectUsMax = 60'000'000;
 inline constexpr uint64_t kRoundTripUsMin = 100;
 inline constexpr uint64_t kRoundTripUsMax = 10'000'000;
 inline constexpr uint64_t kStateBytesPerSecondMin = 64 * kKiB;
+inline constexpr size_t kClientNameBytesMax = 64;
+inline constexpr uint32_t kClientsMax = 65'536;
+inline constexpr uint64_t kNameEntriesMax = uint64_t{1} << 48;
 inline constexpr size_t kConfigBytesMax = size_t{1} << 20;
 
 using ClusterUuid = std::array<uint8_t, 16>;
@@ -74,6 +77,8 @@ std::string_view name(StandbyPolicy policy);
 
 // 1 to 64 of a-z 0-9 - _, of which the first is a letter or digit.
 bool log_name_allowed(std::string_view text);
+// 1 to 64 of A-Z a-z 0-9 - _ . @
+bool client_name_allowed(std::string_view name);
 
 // The values that a 0 in LogOptions stands for.
 uint64_t segment_bytes_of(const LogOptions& log);
@@ -91,6 +96,10 @@ Result<EngineOptions> parse_config(std::string_view text, std::string_view sourc
 // parse_config(), and not_found, denied, io.
 Result<EngineOptions> load_config(const std::filesystem::path& path);
 
+// The steps of load_config().
+Result<std::string> read_config_file(const std::filesystem::path& path);
+std::filesystem::path base_of(const std::filesystem::path& path);
+
 // A rule that does not hold: the key it is about ("log[0].ring_bytes"), and a sentence that says
 // what was found, what is allowed, and the cure.
 struct Violation {
@@ -106,6 +115,9 @@ std::optional<Violation> find_violation(const EngineOptions& options);
 class Table;
 void read_dpdk(Table& table, DpdkOptions& dpdk);
 std::optional<Violation> find_dpdk_violation(const EngineOptions& options);
+// The same for [tls], which clients have, too.
+void read_tls(Table& table, TlsOptions& tls);
+std::optional<Violation> find_tls_violation(const TlsOptions& tls);
 Result<void> check(const EngineOptions& options);
 
 // Text that parse_config() reads back as the same options. Precondition: check() is ok.

@@ -71,13 +71,6 @@ void read_peer(Table& table, EngineOptions& options) {
   options.peers.push_back(std::move(peer));
 }
 
-void read_tls(Table& table, EngineOptions& options) {
-  table.flag("enabled", options.tls.enabled);
-  table.path("ca", options.tls.ca_file);
-  table.path("certificate", options.tls.certificate_file);
-  table.path("key", options.tls.key_file);
-}
-
 void read_log(Table& table, EngineOptions& options) {
   LogOptions log;
   if (!table.text("name", log.name)) table.missing("name", "name the log, for example \"main\"");
@@ -104,6 +97,10 @@ void read_log(Table& table, EngineOptions& options) {
   table.bytes("standby_lag_bytes", log.standby_lag.bytes);
   table.number("standby_lag_entries", log.standby_lag.entries, 1, kStandbyLagEntriesMax);
   table.number("standby_lag_ms", log.standby_lag.ms, 1, kStandbyLagMsMax);
+  table.number("name_entries", log.name_entries, 1, kNameEntriesMax);
+  table.words("readers", log.rights.readers, R"(["alice"])");
+  table.words("appenders", log.rights.appenders, R"(["alice"])");
+  table.words("operators", log.rights.operators, R"(["alice"])");
   options.logs.push_back(std::move(log));
 }
 
@@ -152,13 +149,23 @@ void read_logging(Table& table, EngineOptions& options) {
 }
 
 void read_all(Table& root, EngineOptions& options) {
+  if (root.has("client") && !root.has("node")) {
+    root.find("client");
+    return root.findings().refuse("client",
+                                  "this is the file of a client, but the files of a replica are "
+                                  "needed: name the file of a node, on its machine");
+  }
   with_table(root, "cluster", [&](Table& table) { read_cluster(table, options); });
   with_table(root, "node", [&](Table& table) { read_node(table, options); });
   with_table(root, "verbs", [&](Table& table) { read_verbs(table, options.verbs); });
   with_table(root, "dpdk", [&](Table& table) { read_dpdk(table, options.dpdk); });
   for_each_table(root, "peer", kPeersMax, [&](Table& table) { read_peer(table, options); });
-  with_table(root, "tls", [&](Table& table) { read_tls(table, options); });
+  with_table(root, "tls", [&](Table& table) { read_tls(table, options.tls); });
   for_each_table(root, "log", kLogsMax, [&](Table& table) { read_log(table, options); });
+  with_table(root, "server", [&](Table& table) {
+    table.flag("enabled", options.server.enabled);
+    table.number("clients_max", options.server.clients_max, 1, kClientsMax);
+  });
   with_table(root, "poller", [&](Table& table) { read_poller(table, options); });
   with_table(root, "failure_detection",
              [&](Table& table) { read_failure_detection(table, options); });
@@ -176,6 +183,13 @@ void fill_listen(EngineOptions& options) {
 }
 
 }  // namespace
+
+void read_tls(Table& table, TlsOptions& tls) {
+  table.flag("enabled", tls.enabled);
+  table.path("ca", tls.ca_file);
+  table.path("certificate", tls.certificate_file);
+  table.path("key", tls.key_file);
+}
 
 void read_dpdk(Table& table, DpdkOptions& dpdk) {
   table.words("ports", dpdk.ports, R"(["0000:3b:00.0"])");

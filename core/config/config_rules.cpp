@@ -451,6 +451,32 @@ Found check_state(const EngineOptions& options) {
                                             bytes_text(kStateBytesPerSecondMin));
 }
 
+Found check_service(const EngineOptions& options) {
+  if (options.server.clients_max == 0 || options.server.clients_max > kClientsMax) {
+    return violation("server.clients_max", std::to_string(options.server.clients_max) +
+                                               " is not allowed: use 1 to " +
+                                               std::to_string(kClientsMax));
+  }
+  for (size_t i = 0; i < options.logs.size(); ++i) {
+    const LogOptions& log = options.logs[i];
+    const std::string table = "log[" + std::to_string(i) + "].";
+    if (log.name_entries > kNameEntriesMax)
+      return violation(table + "name_entries",
+                       "is too large: use at most " + std::to_string(kNameEntriesMax));
+    for (const auto& [key, names] : {std::pair{"readers", &log.rights.readers},
+                                     {"appenders", &log.rights.appenders},
+                                     {"operators", &log.rights.operators}}) {
+      const auto bad = std::ranges::find_if(
+          *names, [](const auto& name) { return name != "*" && !client_name_allowed(name); });
+      if (bad == names->end()) continue;
+      return violation(table + key,
+                       "name " + std::to_string(bad - names->begin() + 1) +
+                           " is no client name: use \"*\", or 1 to 64 of A-Z a-z 0-9 - _ . @");
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool log_name_allowed(std::string_view text) {
@@ -459,6 +485,16 @@ bool log_name_allowed(std::string_view text) {
          std::all_of(text.begin(), text.end(),
                      [&](char c) { return plain(c) || c == '-' || c == '_'; });
 }
+
+bool client_name_allowed(std::string_view name) {
+  return !name.empty() && name.size() <= kClientNameBytesMax &&
+         std::all_of(name.begin(), name.end(), [](char c) {
+           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                  c == '-' || c == '_' || c == '.' || c == '@';
+         });
+}
+
+std::optional<Violation> find_tls_violation(const TlsOptions& tls) { return check_tls(tls); }
 
 std::optional<Violation> find_violation(const EngineOptions& options) {
   if (auto found = check_kinds(options)) return found;
@@ -472,6 +508,7 @@ std::optional<Violation> find_violation(const EngineOptions& options) {
   if (auto found = check_poller(options)) return found;
   if (auto found = check_failure_detection(options)) return found;
   if (auto found = check_state(options)) return found;
+  if (auto found = check_service(options)) return found;
   return check_logging(options);
 }
 

@@ -89,6 +89,8 @@ class Table {
     return path_.empty() ? std::string(name) : path_ + '.' + std::string(name);
   }
 
+  // Unlike find(), this does not make the key a known one.
+  bool has(std::string_view name) const { return table_.contains(name); }
   const toml::node* find(std::string_view name) {
     known_.push_back(name);
     const toml::node* node = table_.get(name);

@@ -1,23 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/appender_impl.hpp"
 
-#include <sys/random.h>
-
 #include <algorithm>
 #include <bit>
 
 #include "core/engine/log_impl_await.hpp"
-#include "core/log/anonymous_client.hpp"
 
 namespace caisson::engine {
 
 namespace {
-
-uint64_t random_client() {
-  uint64_t random = 0;
-  if (getrandom(&random, sizeof random, 0) != sizeof random) random = Clock::instance().now_ns();
-  return log::anonymous_client(random);
-}
 
 std::string cannot_open(const LogImpl& log, Code code, const AppenderOptions& options) {
   std::string why = "cannot open a stream on log '" + log.name() + "': ";
@@ -206,10 +197,37 @@ inline Code AppenderImpl::take(std::span<const std::byte> payload, uint64_t tag,
   return Code::ok;
 }
 
+Code AppenderImpl::take_named(std::span<const std::byte> payload, std::string_view name,
+                              uint64_t tag, const How& how) {
+  if (payload.size() > log_.entry_bytes_max()) return Code::too_large;
+  if (const Code code = closed_or(ready()); code != Code::ok) return code;
+  const size_t bytes = payload.size() + name.size();
+  if (!lane_->fits(1, inline_ ? 0 : Lane::ring_bytes_of(bytes))) return Code::again;
+  LaneRecord named = record(tag, how, next_sequence_, bytes);
+  if (inline_) {
+    const Code code = log_.replica().submit_named(
+        {named.identity, payload, how.level, LogImpl::tag_of(*lane_, lane_->next_ticket()), true,
+         true, how.view},
+        name);
+    if (code != Code::ok) return code;
+    lane_->admit(tag, how.deadline_ns, next_sequence_, true);
+  } else {
+    if (log_.leading() == Term{}) return Code::not_leader;
+    named.end_with_name(name.size());
+    lane_->push(named, payload, name);
+    lane_->publish();
+    poller_.wake_sleeper();
+  }
+  took(1);
+  return Code::ok;
+}
+
 Code AppenderImpl::append_async(std::span<const std::byte> payload, uint64_t tag,
                                 const AppendOptions& options) {
   if (full()) [[unlikely]]
     return closed_or(Code::again);
+  if (!options.name.empty()) [[unlikely]]
+    return take_named(payload, options.name, tag, how(options));
   return take(payload, tag, how(options));
 }
 
@@ -304,7 +322,7 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
 size_t AppenderImpl::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
   size_t count = 0;
   const auto taken = [&] { return out.empty() || (count = completions(out)) != 0; };
-  (void)log_.await(taken, deadline_ns(timeout_ns));
+  (void)log_.await(taken, clock_.deadline_ns(timeout_ns));
   return count;
 }
 
@@ -316,7 +334,8 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
   How how = this->how(options);
   how.waits = true;
   Completion done{0, Code::again, {}, {}};
-  Code code = take(payload, 0, how, &done);
+  const bool named = !options.name.empty();
+  Code code = named ? take_named(payload, options.name, 0, how) : take(payload, 0, how, &done);
   if (done.code == Code::ok) [[likely]] {
     // The usual case with an inline poller: the entry is placed, persisted and counted at once.
     if (appends_++ % kAppendsPerLook == 0 && poller_.look_at_clock() - turned_ns_ >= kTurnEveryNs)
@@ -331,7 +350,7 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
     // meanwhile are kept apart, and need none of this room.
     const Code waited = log_.await(
         [&] {
-          code = take(payload, 0, how);
+          code = named ? take_named(payload, options.name, 0, how) : take(payload, 0, how);
           if (code != Code::again) return true;
           while (const LaneCompletion* const other = pop()) keep(*other);
           return false;

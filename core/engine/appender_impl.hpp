@@ -8,45 +8,43 @@
 #include <vector>
 
 #include "caisson/caisson.hpp"
+#include "core/client/handles.hpp"
 #include "core/engine/lane.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/poller.hpp"
-#include "core/threads/one_caller.hpp"
 
 namespace caisson::engine {
 
-// The most outstanding appends of one stream. The log remembers this many for retries (R30).
-inline constexpr uint32_t kStreamWindow = 1024;
-// The most entries of one atomic batch: see Replica::reserve.
-inline constexpr uint32_t kBatchEntriesMax = kStreamWindow / 4;
-
-class AppenderImpl {
+class AppenderImpl final : public AnyAppender {
  public:
   static Result<std::unique_ptr<AppenderImpl>> open(LogImpl& log, const AppenderOptions& options);
-  ~AppenderImpl();
+  ~AppenderImpl() override;
   AppenderImpl(const AppenderImpl&) = delete;
   AppenderImpl& operator=(const AppenderImpl&) = delete;
 
-  Code append_async(std::span<const std::byte> payload, uint64_t tag, const AppendOptions& options);
+  Code append_async(std::span<const std::byte> payload, uint64_t tag,
+                    const AppendOptions& options) override;
   Code append_batch_async(std::span<const std::span<const std::byte>> payloads, uint64_t tag,
-                          const AppendOptions& options);
-  Completion append(std::span<const std::byte> payload, const AppendOptions& options);
-  size_t completions(std::span<Completion> out);
-  size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns);
-  Code flush(uint64_t timeout_ns);
-  Code make_durable(uint64_t deadline_ns);
-  uint64_t deadline_ns(uint64_t timeout_ns) const {
-    return timeout_ns == kNoDeadline ? kNever : clock_.deadline_ns(timeout_ns);
+                          const AppendOptions& options) override;
+  Completion append(std::span<const std::byte> payload, const AppendOptions& options) override;
+  size_t completions(std::span<Completion> out) override;
+  size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) override;
+  Code flush(uint64_t timeout_ns) override;
+  Code make_durable(uint64_t deadline_ns) override;
+  EntryIdentity last_identity() const override {
+    return {client_, incarnation_, next_sequence_ - 1};
   }
-  EntryIdentity last_identity() const { return {client_, incarnation_, next_sequence_ - 1}; }
-  EntryIdentity acknowledged() const { return {client_, incarnation_, lane_->acknowledged()}; }
-  const std::vector<Apology>& apologies() const { return apologies_; }
-  Code take_apologies(Position through, uint64_t timeout_ns);
+  EntryIdentity acknowledged() const override {
+    return {client_, incarnation_, lane_->acknowledged()};
+  }
+  const std::vector<Apology>& apologies() const override { return apologies_; }
+  Code take_apologies(Position through, uint64_t timeout_ns) override;
+  std::string explain(Code code) const override { return log_.why_refused(code); }
+  AppenderImpl* local() override { return this; }
 
   Result<replication::Claim> claim(uint32_t payload_bytes);
   Code submit(uint64_t number, uint32_t payload_bytes, uint64_t tag, const AppendOptions& options);
   void abandon(uint64_t number);
-  OneCaller& caller() { return caller_; }
 
  private:
   AppenderImpl(LogImpl& log, uint64_t client, uint32_t outstanding_max);
@@ -78,6 +76,8 @@ class AppenderImpl {
                                    Completion* now = nullptr);
   [[gnu::always_inline]] Code take_inline(std::span<const std::byte> payload, uint64_t tag,
                                           const How& how, Completion* now);
+  Code take_named(std::span<const std::byte> payload, std::string_view name, uint64_t tag,
+                  const How& how);
   Code take_batch_inline(std::span<const std::span<const std::byte>> payloads, uint64_t tag,
                          const How& how);
   Code ready();
@@ -112,7 +112,6 @@ class AppenderImpl {
     to.term = from.term;
   }
 
-  OneCaller caller_;
   LogImpl& log_;
   Poller& poller_;
   const Clock& clock_;

@@ -194,6 +194,7 @@ Result<void> EngineImpl::make_pollers() {
     pollers_.push_back(std::make_unique<Poller>(
         poller, std::make_unique<BeatGate>(*heartbeats_, beats_arrived_, i, count)));
     pollers_.back()->sleep_by(*postbox_);
+    pollers_.back()->report_suspicions_of(first_poller());
     if (adapter_ != nullptr) pollers_.back()->serve(adapter_->dispatcher(i));
     housekeeper_->watch(pollers_.back()->events());
     pollers_.back()->outgoing().set_carrier(
@@ -226,6 +227,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   replica.seed = random_seed();
   set_pace(replica, options_.round_trip_us);
   replica.auto_apply = log.auto_apply;
+  replica.name_entries = log.name_entries;
   replica.entry_bytes_max = log.entry_bytes_max;
   replica.outstanding_max = log.outstanding_max;
   replica.catch_up_bytes_per_s = log.catch_up_bytes_per_s;
@@ -280,6 +282,11 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
 }
 
 Result<void> EngineImpl::open_logs() {
+  const std::function<void()> turn = [this] {
+    if (poll() == 0) give_way();
+  };
+  forwarding_ = std::make_unique<ClientContext>(client_beside(options_),
+                                                options_.inline_poller ? turn : nullptr);
   for (size_t i = 0; i < options_.logs.size(); ++i) {
     Poller& poller = *pollers_[i % pollers_.size()];
     auto parts = open_parts(options_.logs[i], poller);
@@ -288,7 +295,8 @@ Result<void> EngineImpl::open_logs() {
                                               options_.replica, poller, std::move(*parts)));
     poller.add(*logs_.back());
     introduce(logs_.back()->endpoint(), options_.logs[i].id, poller);
-    handles_.push_back(std::unique_ptr<Log>(new Log(logs_.back().get())));
+    at_leader_.push_back(std::make_unique<RemoteLog>(*forwarding_, options_.logs[i].name));
+    handles_.push_back(std::unique_ptr<Log>(new Log(logs_.back().get(), at_leader_.back().get())));
     const PollerSeat& seat = placement_.seats[i % pollers_.size()];
     const int core_node = seat.numa_node;
     const pmem::Region& region = logs_.back()->region();
@@ -383,6 +391,8 @@ EngineImpl::~EngineImpl() {
 void EngineImpl::close() {
   const std::lock_guard lock(closing_);
   if (closed_.exchange(true, std::memory_order_acq_rel)) return;
+  if (forwarding_ != nullptr) forwarding_->close();
+  server_.reset();
   if (courier_ != nullptr) courier_->stop();
   for (const auto& poller : pollers_) poller->stop();
   sender_.store(nullptr, std::memory_order_release);
@@ -600,7 +610,10 @@ std::string EngineImpl::status_json() const {
     logs.push_back(std::move(status));
   }
   nlohmann::json links = nlohmann::json::object();
+  nlohmann::json peers = nlohmann::json::array();
   for (const PeerOptions& peer : options_.peers) {
+    peers.push_back(
+        {{"id", peer.id.value}, {"host", peer.host}, {"port", peer.port}, {"spare", peer.spare}});
     if (peer.id == options_.replica) continue;
     links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";
   }
@@ -623,6 +636,7 @@ std::string EngineImpl::status_json() const {
                                {"warning", placement_.warning},
                                {"pollers", pollers},
                                {"links", links},
+                               {"peers", peers},
                                {"problems", neighbours_->problems()},
                                {"express",
                                 {{"sent", direct_messages_->sent()},

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "caisson/caisson.hpp"
+#include "core/client/remote_log.hpp"
 #include "core/control/wire.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_housekeeper.hpp"
@@ -63,6 +64,13 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer
   // being called.
   void set_client_acceptor(ClientAcceptor* acceptor);
+  // Ends `server` when the engine closes.
+  void keep(std::unique_ptr<ClientAcceptor> server) { server_ = std::move(server); }
+  void on_links_thread(uint64_t after_ns, std::function<void()> job) {
+    links_->later(after_ns, std::move(job));
+  }
+  Poller& first_poller() const { return *pollers_.front(); }
+  ReplicaSet suspected() const { return first_poller().suspected_by_node(); }
   void report(const Error& error) {
     if (housekeeper_ != nullptr) housekeeper_->problem(error);
   }
@@ -132,6 +140,9 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   std::atomic<bool> refresh_{false};
   std::unique_ptr<StateCourier> courier_;
   std::unique_ptr<Links> links_;
+  std::unique_ptr<ClientContext> forwarding_;
+  std::vector<std::unique_ptr<RemoteLog>> at_leader_;  // by index of logs_
+  std::unique_ptr<ClientAcceptor> server_;
   std::mutex acceptor_mutex_;
   ClientAcceptor* acceptor_ = nullptr;  // guarded by acceptor_mutex_
   std::mutex closing_;

@@ -46,8 +46,9 @@ bool Lane::ring_fits(uint64_t ring_bytes) {
   return write_at_ + lost + ring_bytes - consumed_seen_ <= ring_bytes_;
 }
 
-uint32_t Lane::push(const LaneRecord& record, std::span<const std::byte> payload) {
-  const uint64_t bytes = ring_bytes_of(payload.size());
+uint32_t Lane::push(const LaneRecord& record, std::span<const std::byte> payload,
+                    std::string_view name) {
+  const uint64_t bytes = ring_bytes_of(payload.size() + name.size());
   if (next_lap(write_at_) - write_at_ < bytes) {
     record_at(write_at_)->flags = LaneRecord::kPad;
     write_at_ = next_lap(write_at_);
@@ -55,6 +56,7 @@ uint32_t Lane::push(const LaneRecord& record, std::span<const std::byte> payload
   LaneRecord* const at = record_at(write_at_);
   *at = record;
   if (!payload.empty()) std::memcpy(at + 1, payload.data(), payload.size());
+  name.copy(reinterpret_cast<char*>(at + 1) + payload.size(), name.size());
   write_at_ += bytes;
   if ((record.flags & LaneRecord::kReports) != 0) ++unfinished_;
   return static_cast<uint32_t>(next_ticket_++);

@@ -37,6 +37,12 @@ struct LaneRecord {
   // The producer waits for this entry. If the log has no room for it before its deadline, the entry
   // is taken back as if it had never been pushed, and completes as `again`.
   static constexpr uint8_t kOffer = 32;
+  // The payload ends with the name of the request, and batch_payload_bytes is the name's length.
+  static constexpr uint8_t kNamed = 64;
+  void end_with_name(size_t name_bytes) {
+    flags |= kNamed;
+    batch_payload_bytes = name_bytes;
+  }
 
   uint64_t tag = 0;  // of its completion
   uint64_t deadline_ns = kNever;
@@ -82,7 +88,8 @@ class Lane {
   // The most ring bytes that one batch may take, so that it fits at every position of the ring.
   uint64_t batch_ring_bytes_max() const { return ring_bytes_ / 2; }
   // Precondition: fits. Visible to the poller with the next publish(). Returns the ticket.
-  uint32_t push(const LaneRecord& record, std::span<const std::byte> payload);
+  uint32_t push(const LaneRecord& record, std::span<const std::byte> payload,
+                std::string_view name = {});
   void publish() { submitted_.store(write_at_, std::memory_order_release); }
 
   // The next completion, or nullptr. Valid until the producer submits again.

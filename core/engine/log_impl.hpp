@@ -14,6 +14,7 @@
 
 #include "caisson/caisson.hpp"
 #include "core/control/messages.hpp"
+#include "core/engine/condition_journal.hpp"
 #include "core/engine/engine_events.hpp"
 #include "core/engine/lane.hpp"
 #include "core/engine/memory_mark.hpp"
@@ -44,9 +45,6 @@ class Upkeep {
   // readers stays mapped. False: the peers' access could not be ended, so the lock stays.
   virtual bool release() = 0;
 };
-
-// Converts a view for the API.
-Members members_of(const log::Membership& membership, Position position, bool committed);
 
 // The leader's followers, as it last published them.
 struct Followers {
@@ -104,6 +102,10 @@ class LogImpl {
   replication::ReplicaStatus published() const { return status_.load(); }
   Leadership leadership() const;
   Marks marks() const;
+  Position tail() const { return state_.committed(); }
+  const ConditionJournal& conditions() const { return conditions_; }
+  Result<std::unique_ptr<EventSource>> events() const;
+  std::string why_refused(Code code) const;  // an append
   std::string status_json() const;
 
   Code read(Position position, std::vector<std::byte>& out, Token* token) const;
@@ -118,8 +120,10 @@ class LogImpl {
   std::string why_unread(Code code) const;
   // Waits until a leader is known. If that is this replica, waits until it serves.
   Code await_leader(uint64_t deadline_ns) const;
-  // held: `holder` says which replica or reader needs the entries.
-  Code trim(Position position, TrimHolder& holder);
+  // held: `holder` says which replica or reader needs the entries · again: a checkpoint was not
+  // committed in time.
+  Code trim(Position position, TrimHolder& holder, uint64_t patience_ns = kTrimPatienceNs);
+  static constexpr uint64_t kTrimPatienceNs = 1'000'000'000;
   Position trimmable();
   Code mark_applied(Position position);
   // See Replica::mark_installed.
@@ -165,8 +169,6 @@ class LogImpl {
     bool taken = false;  // the replica has taken it, and its resolution follows
   };
   void open_stream(Opening opening);
-  // Attaches the lane to this log. Waits for the poller.
-  Code attach(std::shared_ptr<Lane> lane);
   void attach_here(std::shared_ptr<Lane> lane);  // poller's thread
   // The producer has ended. Its submitted appends go on, and the lane ends when all are resolved.
   void detach(std::shared_ptr<Lane> lane);
@@ -183,6 +185,7 @@ class LogImpl {
   uint32_t turn(uint64_t now_ns);
   // See Replica::calm().
   bool calm();
+  void note_condition();
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
     if (!closed()) replica_->on_message(from, message, now_ns);
   }
@@ -204,7 +207,6 @@ class LogImpl {
   static constexpr uint32_t kTurnsPerPublication = 32;
   static constexpr uint64_t kPublicationNs = 10'000'000;
   static constexpr uint64_t kHoldsNs = 1'000'000;
-  static constexpr uint64_t kTrimPatienceNs = 1'000'000'000;
   static constexpr uint64_t kTrimLookNs = 1'000'000;
   static constexpr uint64_t kChangeLookNs = 20'000'000;
   // Upkeep runs this long after a revocation, so that it does not delay the election.
@@ -224,6 +226,8 @@ class LogImpl {
   uint32_t serve_lanes(uint64_t now_ns);
   uint32_t drain(Lane& lane);
   bool submit_front(Lane& lane, const LaneRecord& record);
+  Code submit_named(const Lane& lane, const LaneRecord& record);
+  Code recognise(const Lane& lane, const LaneRecord& record, Code refusal);
   void refuse_front(Lane& lane, const LaneRecord& record, Code code);
   uint32_t resolve();
   void resolve_opening(const replication::Resolution& resolution);
@@ -274,6 +278,7 @@ class LogImpl {
   uint64_t applied_seen_ = 0;
   replication::ReplicaStatus last_status_;
   ReplicaSet slow_;                       // as last reported
+  ReplicaSet at_bound_;                   // standbys, as last seen
   control::Contradiction contradiction_;  // as last reported, of this replica
   // Whether a follower takes this leader's writes, and since when. Valid for the term that is led.
   struct Connection {
@@ -293,6 +298,7 @@ class LogImpl {
   std::atomic<bool> closed_{false};
   Published<replication::ReplicaStatus> status_;
   Published<Followers> followers_;
+  ConditionJournal conditions_;
 
   // Written by others, read by the poller.
   alignas(kCacheLineBytes) std::atomic<uint64_t> applied_wish_{0};

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "core/client/handles.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/log_impl_await.hpp"
+#include "core/log/view_entry.hpp"
 
 namespace caisson::engine {
 
@@ -29,6 +31,10 @@ Leadership LogImpl::leadership() const {
   // The status also names this replica when it is elected but does not serve yet, or no longer
   // serves.
   return {now.leader == self_ ? ReplicaId{} : now.leader, now.term, false};
+}
+
+std::string LogImpl::why_refused(Code code) const {
+  return engine::why_refused(name(), code, entry_bytes_max(), published().without_names);
 }
 
 Marks LogImpl::marks() const {
@@ -83,6 +89,7 @@ std::string LogImpl::status_json() const {
       {"elections", now.elections},
       {"repairs", now.repairs},
       {"faults", now.faults},
+      {"has_names", now.has_names},
       {"stuck", now.stuck},
       {"forgot", now.forgot},
       {"contradiction", json_of(now.contradiction)},
@@ -149,12 +156,12 @@ Position LogImpl::trimmable() {
   return through;
 }
 
-Code LogImpl::trim(Position position, TrimHolder& holder) {
+Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) {
   holder = {};
   Code code = Code::closed;
   ReplicaId held_by;
   bool held_here = false;
-  const uint64_t deadline_ns = poller_.clock().deadline_ns(kTrimPatienceNs);
+  const uint64_t deadline_ns = poller_.clock().deadline_ns(patience_ns);
   do {
     code = Code::closed;
     const bool ran = poller_.call([&](uint64_t now_ns) {
@@ -166,7 +173,7 @@ Code LogImpl::trim(Position position, TrimHolder& holder) {
       held_here = held_by == self_ && reader < position;
     });
     if (!ran) return Code::closed;
-    if (code != Code::again) break;
+    if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
     (void)await([&] { return state_.trimmed() >= position; }, look_again_ns);
@@ -199,22 +206,6 @@ nlohmann::json LogImpl::readers_json() const {
 }
 
 // ---- Members ----
-
-Members members_of(const log::Membership& membership, Position position, bool committed) {
-  const auto voters = static_cast<uint32_t>(membership.voters.count());
-  return {membership.view,
-          position,
-          committed,
-          membership.voters,
-          membership.outgoing,
-          membership.learners,
-          membership.joining,
-          membership.leaving,
-          membership.quorum.commits(voters),
-          membership.quorum.elects(voters),
-          membership.standbys,
-          membership.standby_bounds};
-}
 
 Members LogImpl::members() const {
   const replication::ReplicaStatus now = status();

@@ -133,10 +133,13 @@ bool LogImpl::submit_front(Lane& lane, const LaneRecord& record) {
     code =
         replica_->reserve(record.identity.client, record.batch_count, record.batch_payload_bytes);
   const bool batch_end = (record.flags & LaneRecord::kBatchEnd) != 0;
-  if (code == Code::ok) {
+  if ((record.flags & LaneRecord::kNamed) != 0) [[unlikely]] {
+    code = submit_named(lane, record);
+  } else if (code == Code::ok) {
     code = replica_->submit({record.identity, Lane::payload(record), record.level,
                              tag_of(lane, lane.front_ticket()), batch_end, true, record.view});
   }
+  if (code != Code::ok && foreign) code = recognise(lane, record, code);
   if (code == Code::again) return false;
   if (code != Code::ok) {
     refuse_front(lane, record, code);
@@ -148,13 +151,33 @@ bool LogImpl::submit_front(Lane& lane, const LaneRecord& record) {
   return true;
 }
 
+Code LogImpl::submit_named(const Lane& lane, const LaneRecord& record) {
+  const auto name = Lane::payload(record).last(record.batch_payload_bytes);
+  return replica_->submit_named(
+      {record.identity, Lane::payload(record).first(record.payload_bytes - name.size()),
+       record.level, tag_of(lane, lane.front_ticket()), true, true, record.view},
+      {reinterpret_cast<const char*>(name.data()), name.size()});
+}
+
+// A client may send an entry again that the log holds. Neither a full ring nor a new view must keep
+// it from its answer.
+Code LogImpl::recognise(const Lane& lane, const LaneRecord& record, Code refusal) {
+  const bool unjudged =
+      refusal == Code::again || refusal == Code::held || refusal == Code::wrong_view;
+  if (!unjudged || (record.flags & LaneRecord::kNamed) != 0) return refusal;
+  const Code code = replica_->recognise(
+      {record.identity, Lane::payload(record), record.level, tag_of(lane, lane.front_ticket())});
+  return code == Code::not_found ? refusal : code;
+}
+
 void LogImpl::refuse_front(Lane& lane, const LaneRecord& record, Code code) {
   open_batch_ = nullptr;
   if ((record.flags & LaneRecord::kForeign) == 0) {
     // The refusal is final for this stream, because the entry is in no log. A later entry of the
     // stream would leave a gap.
     if (code == Code::not_leader) code = Code::not_appended;
-    lane.broken = code;
+    // A name is refused for reasons of its own, which later entries do not share.
+    lane.broken = (record.flags & LaneRecord::kNamed) != 0 ? Code::not_appended : code;
   }
   lane.resolve(lane.front_ticket(), code, {}, {});
   lane.drop_front();
@@ -179,16 +202,6 @@ uint32_t LogImpl::resolve() {
 }
 
 // ---- Lanes ----
-
-Code LogImpl::attach(std::shared_ptr<Lane> lane) {
-  bool taken = false;
-  const bool ran = poller_.call([&](uint64_t) {
-    if (closed_.load(std::memory_order_relaxed)) return;
-    attach_here(std::move(lane));
-    taken = true;
-  });
-  return ran && taken ? Code::ok : Code::closed;
-}
 
 void LogImpl::attach_here(std::shared_ptr<Lane> lane) {
   const auto free = std::find(lanes_.begin(), lanes_.end(), nullptr);
@@ -336,6 +349,7 @@ void LogImpl::publish_now(uint64_t now_ns) {
   }
   report_changes(last_status_, status);
   last_status_ = status;
+  note_condition();
 }
 
 void LogImpl::report_changes(const replication::ReplicaStatus& before,
@@ -386,7 +400,9 @@ void LogImpl::report_changes(const replication::ReplicaStatus& before,
 
 void LogImpl::report_pace(const Followers& followers) {
   ReplicaSet slow;
+  at_bound_ = {};
   for (uint32_t i = 0; i < followers.count; ++i) {
+    if (followers.all[i].lag.at_bound) at_bound_.add(followers.all[i].id);
     if (followers.all[i].slow) slow.add(followers.all[i].id);
   }
   const auto put = [&](ReplicaSet whom, Event::Kind kind) {

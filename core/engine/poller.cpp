@@ -170,6 +170,8 @@ uint32_t Poller::turn() {
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
   stirred_ |= work != 0;
+  if (guest_) [[unlikely]]
+    guest_();
   return work;
 }
 
@@ -255,6 +257,7 @@ void Poller::report_suspicions() {
     event.evidence = detector_.evidence(peer);
     events_.put(event);
   }
+  for (LogImpl* const log : logs_) log->note_condition();
 }
 
 void Poller::run() {

@@ -97,6 +97,10 @@ class Poller {
     exchanges_.push_back(std::move(exchange));
     return *exchanges_.back();
   }
+  // Applications get the suspicions of the node's first poller, so that all logs report the same.
+  void report_suspicions_of(const Poller& first) { first_ = &first; }
+  // An inline poller runs `guest` at the end of each turn. Null: nothing.
+  void host(std::function<void()> guest) { guest_ = std::move(guest); }
   // Messages of its logs to other nodes. They are sent on the poller's thread.
   MessageBatcher& outgoing() { return outgoing_; }
   Result<void> start();
@@ -113,6 +117,7 @@ class Poller {
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
   const std::vector<LogImpl*>& logs() const { return logs_; }
+  ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
   void on_link(ReplicaId peer, bool up);
   // Ends a sleep of the poller, because there is work in memory that it reads in every turn.
   void hint() { mailbox_.hint(); }
@@ -177,7 +182,7 @@ class Poller {
   const uint64_t detection_interval_ns_;
   uint64_t now_ns_ = 0;
   uint64_t detect_at_ns_ = 0;
-  uint64_t suspected_bits_ = 0;
+  std::function<void()> guest_;
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;
@@ -197,6 +202,8 @@ class Poller {
   // Written by the application's thread if inline, else by the thread that calls stop().
   bool closed_ = false;
   std::atomic<bool> stop_{false};
+  const Poller* first_ = this;
+  std::atomic<uint64_t> suspected_bits_{0};
   std::atomic<int> running_on_{-1};
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};

@@ -5,26 +5,27 @@
 #include <optional>
 
 #include "caisson/caisson.hpp"
+#include "core/client/handles.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/speculative_reader.hpp"
-#include "core/threads/one_caller.hpp"
 
 namespace caisson::engine {
 
-class SubscriptionImpl {
+class SubscriptionImpl final : public AnySubscription {
  public:
   // from 0: the oldest entry that the log still holds.
   static Result<std::unique_ptr<SubscriptionImpl>> open(LogImpl& log, Position from,
                                                         const SubscribeOptions& options);
-  ~SubscriptionImpl() { log_.holds().give_back(hold_); }
+  ~SubscriptionImpl() override { log_.holds().give_back(hold_); }
   SubscriptionImpl(const SubscriptionImpl&) = delete;
   SubscriptionImpl& operator=(const SubscriptionImpl&) = delete;
 
-  Code next(Entry& out);
-  Code next_wait(Entry& out, uint64_t timeout_ns);
-  Code flush(uint64_t timeout_ns);
-  Position passed() const { return speculative_ ? speculative_->last() : before_.position; }
-  OneCaller& caller() { return caller_; }
+  Code next(Entry& out) override;
+  Code next_wait(Entry& out, uint64_t timeout_ns) override;
+  Code flush(uint64_t timeout_ns) override;
+  Position passed() const override {
+    return speculative_ ? speculative_->last() : before_.position;
+  }
 
  private:
   SubscriptionImpl(LogImpl& log, ReaderHolds::Seat& hold, Position from,
@@ -42,7 +43,6 @@ class SubscriptionImpl {
   Code next_speculative(Entry& out);
   bool something_new() const;
 
-  OneCaller caller_;
   LogImpl& log_;
   ReaderHolds::Seat& hold_;
   const SubscribeOptions options_;

@@ -22,6 +22,8 @@
 #include <system_error>
 #include <utility>
 
+#include "core/links/utc.hpp"
+
 namespace caisson::engine {
 namespace {
 

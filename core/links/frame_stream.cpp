@@ -26,8 +26,7 @@ uint32_t load_length(const char* at) {
 }
 
 void set_option(int fd, int level, int option, int value) {
-  // A failure is ignored, because frames arrive without these options, too. The options only reveal
-  // a dead host sooner.
+  // A failure is ignored, because frames arrive without these options, too.
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
 }
 
@@ -157,11 +156,15 @@ void FrameStream::pump() {
     return;
   }
   writing_ = true;
-  const auto done = [self = shared_from_this(), queue = queue_](const asio::error_code& error,
-                                                                size_t) {
+  // Each TLS record is written by itself, and would wake the reader.
+  const bool corked = ssl_ && in_flight_.size() > SSL3_RT_MAX_PLAIN_LENGTH;
+  if (corked) set_option(socket_.native_handle(), IPPROTO_TCP, TCP_CORK, 1);
+  const auto done = [self = shared_from_this(), queue = queue_, corked](
+                        const asio::error_code& error, size_t) {
     self->writing_ = false;
     const bool drained = queue->written(std::exchange(self->in_flight_, {}).size());
     if (self->closed_) return;
+    if (corked) set_option(self->socket_.native_handle(), IPPROTO_TCP, TCP_CORK, 0);
     if (error) {
       const auto ssl = self->ssl_ ? self->ssl_->native_handle() : nullptr;
       return self->fail_with(explain(error, ssl, self->who_));

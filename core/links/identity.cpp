@@ -23,14 +23,6 @@ Identity Identity::of_command_at(const Identity& node) {
   return of_client(node.cluster, "node-" + std::to_string(node.node.value));
 }
 
-bool client_name_allowed(std::string_view name) {
-  return !name.empty() && name.size() <= kClientNameBytesMax &&
-         std::all_of(name.begin(), name.end(), [](char c) {
-           return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                  c == '-' || c == '_' || c == '.' || c == '@';
-         });
-}
-
 std::string to_uri(const Identity& identity) {
   const std::string start = std::string(kScheme) + to_hex(identity.cluster);
   if (identity.role == PeerRole::node)

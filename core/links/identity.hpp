@@ -29,9 +29,6 @@ struct Identity {
   static Identity of_command_at(const Identity& node);
 };
 
-inline constexpr size_t kClientNameBytesMax = 64;
-bool client_name_allowed(std::string_view name);
-
 std::string to_uri(const Identity& identity);
 std::optional<Identity> parse_identity(std::string_view uri);
 

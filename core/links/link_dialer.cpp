@@ -108,7 +108,10 @@ void Dial::on_stream_frame(std::string frame) {
   if (!welcome) return finish(fail(welcome.error().code, who_ + ": " + welcome.error().message));
   if (welcome->code != Code::ok) {
     if (options_.no_clients != nullptr) *options_.no_clients = welcome->no_clients;
-    return finish(fail(welcome->code, who_ + " refuses: " + welcome->message));
+    return finish(fail(
+        welcome->code,
+        who_ + " refuses: " + welcome->message +
+            (welcome->no_clients ? ", or set server.enabled = true in its configuration" : "")));
   }
   const Identity& node = welcome->self;
   if (node.cluster != options_.self.cluster ||

@@ -146,6 +146,15 @@ std::optional<Error> explain_alert(int reason, SSL* ssl, const std::string& who)
 
 }  // namespace
 
+TlsOptions with_absolute_paths(TlsOptions options) {
+  for (std::string* const path : {&options.ca_file, &options.certificate_file, &options.key_file}) {
+    std::error_code error;
+    const auto absolute = std::filesystem::absolute(*path, error);
+    if (options.enabled && !path->empty() && !error) *path = absolute.string();
+  }
+  return options;
+}
+
 Result<TlsContext> make_tls_context(const TlsOptions& options) {
   if (!options.enabled) return TlsContext{};
   for (const std::string* path : {&options.ca_file, &options.certificate_file, &options.key_file}) {
@@ -160,6 +169,8 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_verify(native, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_verify_depth(native, 1);
+  // The other end has the authority's certificate. Sending it makes a handshake much slower.
+  SSL_CTX_set_mode(native, SSL_MODE_NO_AUTO_CHAIN);
   // The shorter key comes first, because neither can be guessed, and the shorter one is faster.
   SSL_CTX_set_ciphersuites(native,
                            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
@@ -278,7 +289,10 @@ Error explain(const asio::error_code& error, SSL* ssl, const std::string& who) {
   if (error == asio::error::host_unreachable || error == asio::error::network_unreachable) {
     return Error{Code::closed, who + " cannot be reached: check the address and the network"};
   }
-  if (error == asio::error::host_not_found || error == asio::error::host_not_found_try_again) {
+  if (error == asio::error::host_not_found_try_again) {
+    return Error{Code::closed, who + ": no such host for now: check the name, and the name server"};
+  }
+  if (error == asio::error::host_not_found) {
     return Error{Code::not_found, who + ": no such host: check the name"};
   }
   return Error{Code::closed, who + " hung up (" + error.message() + ")"};

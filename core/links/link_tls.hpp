@@ -17,6 +17,9 @@ namespace caisson::engine {
 
 using TlsContext = std::shared_ptr<asio::ssl::context>;
 
+// The files are read again while a program runs, and the program may change its directory.
+TlsOptions with_absolute_paths(TlsOptions options);
+
 // Null where TLS is not enabled. not_found, denied, invalid, io: the message names the file and the
 // cure.
 Result<TlsContext> make_tls_context(const TlsOptions& options);

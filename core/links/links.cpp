@@ -20,7 +20,8 @@ namespace caisson::engine {
 namespace {
 
 // Limit of connections that have not said who they are. Beyond it the oldest one is closed, so that
-// strangers who hold connections open cannot keep peers out.
+// strangers who hold connections open cannot keep peers out. A node that takes many clients has a
+// higher limit, because they all come at once after a failover.
 constexpr size_t kIncomingMax = 64;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
@@ -247,7 +248,7 @@ void Links::Impl::on_accepted(asio::ip::tcp::socket socket) {
   stream->configure(0);
   const auto incoming = std::make_shared<Incoming>(*this, stream);
   incoming_.push_back(incoming);
-  if (incoming_.size() > kIncomingMax) {
+  if (incoming_.size() > std::max(kIncomingMax, options.clients_max / 4)) {
     incoming_.front()->stop();
     incoming_.pop_front();
   }
@@ -283,14 +284,9 @@ LinksOptions links_options(const EngineOptions& options) {
   out.self = options.replica;
   out.listen_host = options.listen_host;
   out.listen_port = options.listen_port;
-  out.tls = options.tls;
-  // Makes the paths absolute: the files are read again while the program runs, and the program may
-  // change its directory.
-  for (std::string* const path : {&out.tls.ca_file, &out.tls.certificate_file, &out.tls.key_file}) {
-    std::error_code error;
-    const auto absolute = std::filesystem::absolute(*path, error);
-    if (out.tls.enabled && !path->empty() && !error) *path = absolute.string();
-  }
+  out.tls = with_absolute_paths(options.tls);
+  out.clients_max = std::min<uint64_t>(options.server.clients_max,
+                                       std::max<uint64_t>(out.clients_max, open_files().limit / 2));
   for (const PeerOptions& peer : options.peers) {
     if (peer.id != options.replica) out.peers.push_back({peer.id, peer.host, peer.port});
   }
@@ -336,6 +332,12 @@ Result<void> Links::reload_certificates() { return impl_->load_certificates(true
 std::optional<CertificateEnds> Links::certificate_ends() const {
   const TlsContext context = impl_->tls();
   return context ? engine::certificate_ends(context->native_handle()) : std::nullopt;
+}
+void Links::later(uint64_t after_ns, std::function<void()> job) {
+  if (after_ns == 0) return asio::post(impl_->io, std::move(job));
+  const auto timer =
+      std::make_shared<asio::steady_timer>(impl_->io, std::chrono::nanoseconds(after_ns));
+  timer->async_wait([timer, job = std::move(job)](const asio::error_code&) { job(); });
 }
 uint16_t Links::port() const { return impl_->port; }
 void Links::stop() { impl_->stop(); }

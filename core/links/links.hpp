@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,7 +45,7 @@ struct LinksOptions {
   size_t peer_queue_bytes_max = size_t{8} << 20;  // then the oldest frames are dropped
   size_t client_queue_bytes_max = size_t{8}
                                   << 20;  // then send() answers `again`, and reading pauses
-  size_t clients_max = 256;               // connections, those still greeting included
+  size_t clients_max = 256;               // connections; a quarter as many may be greeting
   uint32_t backoff_min_ms = 5;
   uint32_t backoff_max_ms = 500;
   uint32_t greeting_timeout_ms = 5'000;  // from accept, or connect, to an authorised link
@@ -62,6 +63,8 @@ class ClientChannel {
   // closed · too_large.
   [[nodiscard]] virtual Code send(std::string frame) = 0;
   virtual size_t queued_bytes() const = 0;
+  // True if the client has shown the certificate of a node. Without TLS: if it has named itself so.
+  virtual bool of_node() const = 0;
   // While paused no further frame is read, and the client's sends meet TCP's back-pressure. A frame
   // or two that had already been read may still arrive.
   virtual void pause_reading(bool paused) = 0;
@@ -124,6 +127,9 @@ class Links {
   Result<void> reload_certificates();
   // The ends of the certificates in force; nothing without TLS. Any thread.
   std::optional<CertificateEnds> certificate_ends() const;
+
+  // Runs `job` on the links thread after so long, unless the links stop first. Links thread only.
+  void later(uint64_t after_ns, std::function<void()> job);
 
   uint16_t port() const;
   void stop();  // any thread but the links thread; no callback after it returns

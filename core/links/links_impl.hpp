@@ -101,11 +101,13 @@ class ClientSession;
 // The owner of a ClientHandler holds this channel. It outlives the session, and even the Links.
 class ClientChannelImpl : public ClientChannel {
  public:
-  ClientChannelImpl(asio::io_context& io, size_t queue_bytes_max)
-      : queue_(std::make_shared<FrameQueue>(queue_bytes_max, FrameQueue::Overflow::refuse)),
+  ClientChannelImpl(asio::io_context& io, size_t queue_bytes_max, bool of_node)
+      : of_node_(of_node),
+        queue_(std::make_shared<FrameQueue>(queue_bytes_max, FrameQueue::Overflow::refuse)),
         io_(&io) {}
 
   Code send(std::string frame) override;
+  bool of_node() const override { return of_node_; }
   size_t queued_bytes() const override { return queue_->bytes(); }
   void pause_reading(bool paused) override;
   void close() override;
@@ -119,6 +121,7 @@ class ClientChannelImpl : public ClientChannel {
   template <class Work>
   void post(Work work);
 
+  const bool of_node_;
   const std::shared_ptr<FrameQueue> queue_;
   std::mutex mutex_;
   // Guarded by mutex_.

@@ -179,7 +179,9 @@ void Incoming::on_stream_frame(std::string frame) {
   const bool client = greeting->self.role == PeerRole::client;
   if (client && welcome.code == Code::ok && links_.sessions.size() >= links_.options.clients_max) {
     welcome.code = Code::again;
-    welcome.message = "too many clients are connected: try another node, or later";
+    welcome.message =
+        "too many clients are connected: try later, or raise server.clients_max and the limit on "
+        "open files";
   }
   if (client && welcome.code == Code::ok && !take_client(greeting->self.client, welcome)) {
     welcome.code = Code::denied;
@@ -203,8 +205,10 @@ void Incoming::on_stream_frame(std::string frame) {
 
 // True: a session has taken over the stream.
 bool Incoming::take_client(const std::string& name, const Welcome& welcome) {
-  const auto channel =
-      std::make_shared<ClientChannelImpl>(links_.io, links_.options.client_queue_bytes_max);
+  const bool of_node =
+      certificate_ ? certificate_->role == PeerRole::node : name.starts_with("node-");
+  const auto channel = std::make_shared<ClientChannelImpl>(
+      links_.io, links_.options.client_queue_bytes_max, of_node);
   const auto session = std::make_shared<ClientSession>(links_, name, stream_, channel);
   channel->attach(session);
   channel->queue()->push(encode(welcome));
@@ -262,7 +266,15 @@ Code ClientChannelImpl::send(std::string frame) {
       return Code::again;
     case FrameQueue::Push::queued_wake: break;
   }
-  post([](ClientSession& session) { session.pump(); });
+  std::unique_lock lock(mutex_);
+  const auto here =
+      io_ != nullptr && io_->get_executor().running_in_this_thread() ? session_.lock() : nullptr;
+  lock.unlock();
+  if (here) {
+    here->pump();
+  } else {
+    post([](ClientSession& session) { session.pump(); });
+  }
   return Code::ok;
 }
 

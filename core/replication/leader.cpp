@@ -221,6 +221,12 @@ Code Leader::repeat(const Submission& s) {
   return Code::exists;
 }
 
+Code Leader::recognise(const Submission& s) {
+  if (!serving() || c_.state.streams().is_next(s.identity)) return Code::not_found;
+  const Code code = repeat(s);
+  return code == Code::exists ? Code::ok : code == Code::stale_stream ? code : Code::not_found;
+}
+
 // Makes all checks of a submission. exists: an earlier append of the same entry resolves it.
 Code Leader::begin_run(const Submission& s) {
   if (const Code code = admit(s.payload.size(), 1); code != Code::ok) {

@@ -50,6 +50,8 @@ class Leader {
   [[nodiscard]] Code submit(const Submission& submission);
   [[nodiscard]] Code submit_named(const Submission& submission, std::string_view name);
   ReplicaSet without_names() const;  // see ReplicaStatus
+  bool heeds(ReplicaId from, const control::Message& message) const;
+  [[nodiscard]] Code recognise(const Submission& submission);
   [[nodiscard]] Code submit_batch(const Submission& batch, const Payloads& payloads);
   [[nodiscard]] Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes);
   [[nodiscard]] Code open_stream(const StreamOpening& opening, uint64_t tag);

@@ -9,6 +9,21 @@
 
 namespace caisson::replication {
 
+namespace {
+
+bool same_request(const log::NameRecord& first, const Submission& s) {
+  return first.payload_bytes == s.payload.size() && first.payload_crc64 == log::crc64_of(s.payload);
+}
+
+// The answer to a repeat does not name its own entry. So its client could not wait for that entry
+// later (Appender::make_durable).
+Submission at_least_persisted(Submission s) {
+  s.level = std::max(s.level, Durability::persisted);
+  return s;
+}
+
+}  // namespace
+
 // Room for two checkpoints of the names, as there is for the streams.
 uint64_t Leader::headroom(bool with_names) const {
   return kHeadroomBytes + checkpoint_bytes_max() * (with_names ? 2 : 1);
@@ -21,6 +36,14 @@ ReplicaSet Leader::without_names() const {
   if (c_.state.names().used()) return {};
   return (c_.membership().members() | c_.state.possible_voters()) - c_.reads_names -
          just(c_.options.self);
+}
+
+// A node that was taken back to a release without names must neither lead nor vote. A leader still
+// takes its reply, to report it.
+bool Leader::heeds(ReplicaId from, const control::Message& message) const {
+  if (!c_.state.names().used() || c_.reads_names.has(from)) return true;
+  return !std::holds_alternative<control::Seal>(message) &&
+         (active_ || !std::holds_alternative<control::SealReply>(message));
 }
 
 Code Leader::expect_names_readable() const {
@@ -50,10 +73,17 @@ std::optional<Token> Leader::answer_at(Position at, std::string_view name) {
 // As repeat(), for a request that its own stream sends again.
 Code Leader::retry_named(const Submission& s, std::string_view name, uint32_t crc) {
   const auto verdict = c_.state.streams().judge(s.identity, crc, c_.state.tail().position);
+  // A checkpoint keeps only a few entries of each stream, but every name.
+  const log::NameRecord* const first = c_.state.names().find(name, c_.state.tail().position);
+  if (verdict.code == Code::aged_out && first != nullptr &&
+      first->position <= c_.state.trimmed().value && same_request(*first, s)) {
+    queue_.push_ready({s.tag, Code::ok, Position{first->position}, Term{first->term}});
+    return Code::exists;
+  }
   if (verdict.code != Code::exists) return repeat(s);
   const auto answer = answer_at(verdict.position, name);
   if (!answer) return Code::aged_out;
-  const Code code = repeat(s);
+  const Code code = repeat(at_least_persisted(s));
   if (code == Code::exists) answers_[s.tag] = *answer;
   return code;
 }
@@ -83,7 +113,12 @@ Code Leader::write_first(const Submission& s, std::string_view name) {
       record);
   const Offset end =
       tail.end + log::entry_bytes(record.size()) + log::entry_bytes(s.payload.size());
-  if (!room_for(end, headroom(true))) return Code::again;
+  // The first name needs more room than other appends. It is refused, because they would wait
+  // behind it.
+  if (!room_for(end, headroom(true)))
+    return c_.state.names().used() || end + headroom(true) <= c_.state.window_end()
+               ? Code::again
+               : Code::no_space;
   if (const Code code = admit_end(end, 2); code != Code::ok) return code;
   if (std::exchange(headroom_bytes_, headroom(true)) != headroom(true)) limit_ = Offset{0};
   log::EntryHeader header = next_header(log::Kind::name, record.size(), false);
@@ -108,14 +143,13 @@ Code Leader::submit_named(const Submission& s, std::string_view name) {
   if (!window_open(s.identity.client, 1)) return Code::again;
   const log::NameRecord* const first = c_.state.names().find(name, c_.state.tail().position);
   if (first == nullptr) return write_first(s, name);
-  if (first->payload_bytes != s.payload.size() ||
-      first->payload_crc64 != log::crc64_of(s.payload)) {
+  if (!same_request(*first, s)) {
     // The name is free again if the first request is lost.
     return first->position > c_.state.committed().value ? Code::again : Code::identity_reused;
   }
   const log::RepeatPayload repeated{first->position, first->term, crc, 0};
   answers_[s.tag] = {Term{first->term}, Position{first->position}};
-  write_request(log::Kind::repeat, s, std::as_bytes(std::span(&repeated, 1)));
+  write_request(log::Kind::repeat, at_least_persisted(s), std::as_bytes(std::span(&repeated, 1)));
   return Code::ok;
 }
 

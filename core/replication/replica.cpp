@@ -49,6 +49,7 @@ class ReplicaImpl final : public Replica {
   Code submit_named(const Submission& s, std::string_view name) override {
     return leader_.submit_named(s, name);
   }
+  Code recognise(const Submission& s) override { return leader_.recognise(s); }
   Code submit_now(const Submission& s, uint64_t now_ns, Position& done) override {
     return leader_.submit_now(s, steady(now_ns), done);
   }
@@ -413,6 +414,7 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   now_ns = steady(now_ns);
   learn(c_.remembered[from.value], message);
   learn(c_.reads_names, from, message);
+  if (!leader_.heeds(from, message)) return;
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
@@ -592,6 +594,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.incarnation = c_.durable.superblock().incarnation;
   s.birth = c_.birth();
   s.without_names = leader_.without_names();
+  s.has_names = c_.state.names().used();
   s.region_id = c_.durable.superblock().region_id;
   s.replaced = replaced_ && c_.birth() == 0;
   s.base_wanted = follower_.granted() ? Position{0} : base_wanted_;

@@ -144,6 +144,7 @@ struct ReplicaStatus {
   ScrubStatus scrub;
   // Named requests are refused because these members have not said that they read them.
   ReplicaSet without_names;
+  bool has_names = false;  // the log has had a named request
 };
 
 // The lag of a standby, as its leader knows it. The real lag is never greater.
@@ -205,6 +206,9 @@ class Replica {
   // resolves to the position of the first one. identity_reused: that one has other bytes ·
   // no_space: the table of names is full · unsupported: see ReplicaStatus::without_names.
   [[nodiscard]] virtual Code submit_named(const Submission& submission, std::string_view name) = 0;
+  // For an entry that submit() has no room for, or refuses for its view. ok: it is a retry, and is
+  // taken · stale_stream · not_found: the answer of submit() stands.
+  [[nodiscard]] virtual Code recognise(const Submission& submission) = 0;
   // As submit(). If the level is reached now, `done` is its position, and no Resolution follows.
   [[nodiscard]] virtual Code submit_now(const Submission&, uint64_t now_ns, Position& done) = 0;
   // Takes one atomic batch (P10): `batch` has the identity of the first entry, and no payload. It

@@ -25,17 +25,19 @@ constexpr std::chrono::nanoseconds kLongRest = std::chrono::microseconds(500);
 }  // namespace
 
 NodeServer::NodeServer(EngineImpl& engine)
-    : engine_(engine), bell_(std::make_shared<ServerBell>()) {}
+    : engine_(engine),
+      bell_(std::make_shared<ServerBell>()),
+      appends_(std::make_shared<AppendService>(engine)) {}
 
 Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
   EngineImpl& impl = EngineAccess::of(engine);
-  if (impl.options().inline_poller) {
-    return fail(Code::unsupported,
-                "an inline engine serves no clients: open it with pollers (inline_poller = false)");
-  }
   std::unique_ptr<NodeServer> server(new NodeServer(impl));
   try {
-    server->thread_ = pmem::own_thread("caisson-server", [raw = server.get()] { raw->run(); });
+    if (impl.options().inline_poller) {
+      impl.first_poller().host([raw = server.get()] { raw->turn_inline(); });
+    } else {
+      server->thread_ = pmem::own_thread("caisson-server", [raw = server.get()] { raw->run(); });
+    }
   } catch (const std::system_error& error) {
     return fail(Code::io, std::string("cannot start the server thread: ") + error.what());
   }
@@ -48,12 +50,16 @@ NodeServer::~NodeServer() {
   stop_.store(true, std::memory_order_release);
   bell_->ring();
   if (thread_.joinable()) thread_.join();
+  if (engine_.options().inline_poller) engine_.first_poller().host(nullptr);
+  appends_->stop();
+  for (const auto& session : sessions_) session->end();
+  for (const auto& session : arrived_) session->end();
 }
 
 std::shared_ptr<ClientHandler> NodeServer::on_client(const std::string& name,
                                                      std::shared_ptr<ClientChannel> channel) {
-  auto session =
-      std::make_shared<ServerSession>(engine_, bell_, "client " + name, std::move(channel));
+  auto session = std::make_shared<ServerSession>(
+      engine_, bell_, appends_, std::make_shared<Caller>(engine_, name, std::move(channel)));
   {
     const std::lock_guard lock(mutex_);
     arrived_.push_back(session);
@@ -62,37 +68,46 @@ std::shared_ptr<ClientHandler> NodeServer::on_client(const std::string& name,
   return session;
 }
 
+bool NodeServer::turn() {
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto& session : arrived_) sessions_.push_back(std::move(session));
+    arrived_.clear();
+  }
+  bool worked = false;
+  waiting_ = false;
+  std::erase_if(sessions_, [&](const auto& session) {
+    worked |= session->turn();
+    waiting_ |= session->waiting();
+    return session->over();
+  });
+  return worked;
+}
+
+void NodeServer::turn_inline() {
+  const uint64_t now_ns = engine_.first_poller().now_ns();
+  if (!bell_->take() && now_ns < due_ns_) return;
+  const bool worked = turn();
+  due_ns_ = worked ? 0 : waiting_ ? now_ns + kNapNs : kNever;
+}
+
 void NodeServer::run() {
   prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
   prefer_short_turns();
   uint64_t idle_since_ns = Clock::instance().now_ns();
   while (!stop_.load(std::memory_order_acquire)) {
-    {
-      const std::lock_guard lock(mutex_);
-      for (auto& session : arrived_) sessions_.push_back(std::move(session));
-      arrived_.clear();
-    }
-    bool worked = false;
-    bool waiting = false;
-    std::erase_if(sessions_, [&](const auto& session) {
-      worked |= session->turn();
-      waiting |= session->waiting();
-      return session->over();
-    });
+    const bool worked = turn();
     const uint64_t now_ns = Clock::instance().now_ns();
     if (worked) idle_since_ns = now_ns;
-    if (!worked) rest(now_ns - idle_since_ns, waiting);
+    if (!worked) rest(now_ns - idle_since_ns);
   }
-  for (const auto& session : sessions_) session->end();
-  const std::lock_guard lock(mutex_);
-  for (const auto& session : arrived_) session->end();
 }
 
 // Pollers wake no other thread, so this one looks for their answers. Everything else wakes it.
-void NodeServer::rest(uint64_t idle_ns, bool waiting) {
-  if (waiting && idle_ns < kGiveWayNs) return give_way();
-  if (waiting && idle_ns < kNapsNs) return nap();
-  bell_->wait(waiting ? kLongRest : std::chrono::nanoseconds(0));
+void NodeServer::rest(uint64_t idle_ns) {
+  if (waiting_ && idle_ns < kGiveWayNs) return give_way();
+  if (waiting_ && idle_ns < kNapsNs) return nap();
+  bell_->wait(waiting_ ? kLongRest : std::chrono::nanoseconds(0));
 }
 
 }  // namespace caisson::engine

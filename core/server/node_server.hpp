@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Serves the clients of a node, beside its engine. Clients come over the links. Their appends
-// travel to the pollers through lanes, like those of any application, and the answers go back as
-// they become ready. The server has a thread of its own. It never waits for a poller at a lock, and
-// no poller ever wakes it.
+// Serves the clients of a node, beside its engine. Clients come over the links. Their appends go to
+// the AppendService. For the other requests the server has a thread of its own, which no poller
+// ever wakes. With an inline poller it runs at the end of that poller's turns instead.
 #pragma once
 
 #include <atomic>
@@ -19,13 +18,13 @@
 
 namespace caisson::engine {
 
+class AppendService;
 class ServerBell;
 class ServerSession;
 
 class NodeServer final : public ClientAcceptor {
  public:
-  // Serves until this object ends, which must be before the engine closes. unsupported: an inline
-  // engine runs on its application's thread, and serves no clients.
+  // Serves until this object ends, which must be before the engine closes.
   static Result<std::unique_ptr<NodeServer>> start(Engine& engine);
   ~NodeServer() override;
   NodeServer(const NodeServer&) = delete;
@@ -37,14 +36,19 @@ class NodeServer final : public ClientAcceptor {
  private:
   explicit NodeServer(EngineImpl& engine);
   void run();
-  void rest(uint64_t idle_ns, bool waiting);
+  bool turn();  // true: there was work
+  void turn_inline();
+  void rest(uint64_t idle_ns);
 
   EngineImpl& engine_;
   const std::shared_ptr<ServerBell> bell_;
+  const std::shared_ptr<AppendService> appends_;
   std::mutex mutex_;
   std::vector<std::shared_ptr<ServerSession>> arrived_;  // guarded by mutex_
   std::atomic<bool> stop_{false};
   std::vector<std::shared_ptr<ServerSession>> sessions_;  // the server thread's
+  bool waiting_ = false;                                  // a session has to look for answers
+  uint64_t due_ns_ = 0;                                   // of the next inline turn
   std::thread thread_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "core/log/view_entry.hpp"
 #include "core/server/node_server_session.hpp"
 
 namespace caisson::engine {
@@ -14,6 +15,13 @@ constexpr size_t kEnvelopeBytes = 1024;
 
 size_t encoded_bytes(size_t payload_bytes, size_t entries) {
   return payload_bytes + entries * client::kEntryOverheadBytes + kEnvelopeBytes;
+}
+
+bool wanted(const client::Read& asked, const log::EntryView& entry) {
+  const auto kind = static_cast<log::Kind>(entry.header.kind);
+  if (kind != log::Kind::view || !asked.views) return kind == log::Kind::data;
+  const auto view = log::decode_view(entry.payload);
+  return view && !log::names_regions(entry.header, *view);
 }
 
 }  // namespace
@@ -36,11 +44,11 @@ bool ServerSession::check_tails() {
            if (!tail.outcome->done.load(std::memory_order_acquire)) return false;
            const replication::ReadPoint& point = tail.outcome->point;
            if (point.code == Code::ok) {
-             reply(tail.request, client::TailIs{tail.log->options().id, point.position,
-                                                tail.log->leadership().term, true});
+             caller_->reply(tail.request, client::TailIs{tail.log->options().id, point.position,
+                                                         tail.log->leadership().term, true});
            } else {
-             fail_request(tail.request, point.code, tail.log->why_unread(point.code),
-                          hint_of(*tail.log));
+             caller_->fail(tail.request, point.code, tail.log->why_unread(point.code),
+                           caller_->hint_of(*tail.log));
            }
            return true;
          }) != 0;
@@ -58,8 +66,7 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
         reading.found ? state.read_next(reading.before, view) : state.read(reading.next, view);
     if (reading.log->poisoned()) return Code::damaged;
     if (code != Code::ok) return code;
-    const bool data = view.header.kind == static_cast<uint8_t>(log::Kind::data);
-    if (data) {
+    if (wanted(reading.asked, view)) {
       const size_t with_it = payload_bytes + view.payload.size();
       const size_t count = entries.entries.size() + 1;
       if (count > 1 &&
@@ -69,6 +76,7 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
       client::ReadEntry entry;
       entry.position = view.cursor.position;
       entry.term = Term{view.header.term};
+      entry.kind = static_cast<log::Kind>(view.header.kind);
       entry.identity = {view.header.client, view.header.incarnation, view.header.sequence};
       entry.payload.assign(reinterpret_cast<const char*>(view.payload.data()), view.payload.size());
       // Orders the copy before the look at the trim point. Bytes are reused only after the trim
@@ -87,13 +95,14 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
 }
 
 bool ServerSession::advance(Reading& reading) {
-  if (congested()) return false;
+  if (caller_->congested()) return false;
   if (reading.seat != nullptr) {
     reading.seat->move(Position{std::max(reading.next.value, uint64_t{1}) - 1});
     if (!reading.seat->renew(Clock::instance().now_ns() + kReaderTtlNs)) reading.seat.reset();
   }
   client::Entries entries;
   entries.log = reading.asked.log;
+  const Position from = reading.next;
   const Code code = reading.log->closed() ? Code::closed : gather(reading, entries);
   entries.next = reading.next;
   entries.committed = reading.log->state().committed();
@@ -112,7 +121,7 @@ bool ServerSession::advance(Reading& reading) {
                 "at the status of this one"
               : "; this replica's copy of the entry is corrupt: read another replica";
     }
-    fail_request(reading.request, code, std::move(message));
+    caller_->fail(reading.request, code, std::move(message));
     reading.done = true;
     return true;
   }
@@ -121,10 +130,11 @@ bool ServerSession::advance(Reading& reading) {
                    ((reading.asked.to.value == 0 && (reading.sent || !entries.entries.empty())) ||
                     Clock::instance().now_ns() >= reading.deadline_ns);
   entries.last = reached || dry;
-  if (entries.entries.empty() && !entries.last) return false;
+  const bool progress = reading.asked.progress && (!reading.sent || reading.next != from);
+  if (entries.entries.empty() && !entries.last && !progress) return false;
   reading.sent = true;
   reading.done = entries.last;
-  reply(reading.request, std::move(entries));
+  caller_->reply(reading.request, std::move(entries));
   return true;
 }
 

@@ -17,28 +17,34 @@ constexpr uint64_t kOpenStreamTimeoutUs = 10'000'000;
 }  // namespace
 
 ServerSession::ServerSession(EngineImpl& engine, std::shared_ptr<ServerBell> bell,
-                             std::string client, std::shared_ptr<ClientChannel> channel)
+                             std::shared_ptr<AppendService> appends, std::shared_ptr<Caller> caller)
     : engine_(engine),
       bell_(std::move(bell)),
-      client_(std::move(client)),
-      channel_(std::move(channel)) {}
+      appends_(std::move(appends)),
+      caller_(std::move(caller)) {}
 
 // ---- Links thread ----
 
 void ServerSession::on_frame(std::string frame) {
-  bool pause = false;
+  if (deaf_) return;
+  auto request = client::decode_request(std::as_bytes(std::span(frame)));
+  if (!request) {
+    deaf_ = true;
+    return caller_->fail(0, request.error().code, request.error().message);
+  }
+  const size_t bytes = frame.size() + sizeof(Arrived);
+  caller_->hold(bytes);
+  if (auto* const append = std::get_if<client::Append>(&request->body))
+    return appends_->take(caller_, request->id, std::move(*append), bytes);
   {
     const std::lock_guard lock(mutex_);
-    inbox_bytes_ += frame.size();
-    inbox_.push_back(std::move(frame));
-    pause = !paused_ && inbox_bytes_ > kInboxBytesMax;
-    paused_ |= pause;
+    inbox_.push_back({std::move(*request), bytes});
   }
-  if (pause) channel_->pause_reading(true);
   bell_->ring();
 }
 
 void ServerSession::on_closed(const Error&) {
+  appends_->forget(*caller_);
   hung_up_.store(true, std::memory_order_release);
   bell_->ring();
 }
@@ -53,111 +59,81 @@ bool ServerSession::turn() {
   }
   bool worked = false;
   // Answers come first, because each one makes room for new requests.
-  if (!congested()) {
-    for (const auto& feed : feeds_) worked |= collect(*feed);
+  if (!caller_->congested()) {
+    worked |= check_watches();
     worked |= check_openings();
     worked |= check_waits();
+    worked |= std::erase_if(trims_, [&](const Wait& trim) { return try_trim(trim); }) != 0;
     worked |= check_tails();
     for (Reading& reading : readings_) worked |= advance(reading);
     std::erase_if(readings_, [](const Reading& reading) { return reading.done; });
   }
-  worked |= push_arriving();
-  worked |= take_frames();
-  return worked;
+  return take_requests() || worked;
 }
 
 bool ServerSession::waiting() const {
-  return !over_ && (arriving_ || !appends_.empty() || !openings_.empty() || !readings_.empty() ||
-                    !waits_.empty() || !tails_.empty() || congested());
+  const std::lock_guard lock(mutex_);
+  return !over_ && (!inbox_.empty() || !watches_.empty() || !openings_.empty() ||
+                    !readings_.empty() || !waits_.empty() || !trims_.empty() || !tails_.empty());
 }
 
 void ServerSession::end() {
   if (over_) return;
   over_ = true;
-  for (const auto& feed : feeds_) feed->log->detach(feed->lane);
-  feeds_.clear();
   readings_.clear();
-  channel_->close();
+  caller_->hang_up();
 }
 
-std::optional<std::string> ServerSession::next_frame() {
-  bool resume = false;
-  std::optional<std::string> frame;
-  {
-    const std::lock_guard lock(mutex_);
-    if (inbox_.empty()) return std::nullopt;
-    frame = std::move(inbox_.front());
+bool ServerSession::take_requests() {
+  for (bool worked = false;; worked = true) {
+    std::unique_lock lock(mutex_);
+    if (inbox_.empty() || caller_->congested()) return worked;
+    const Arrived next = std::move(inbox_.front());
     inbox_.pop_front();
-    inbox_bytes_ -= frame->size();
-    resume = paused_ && inbox_bytes_ < kInboxBytesMax / 4;
-    if (resume) paused_ = false;
+    lock.unlock();
+    caller_->release(next.held_bytes);
+    std::visit(
+        [&]<class Body>(const Body& body) {
+          if constexpr (!std::is_same_v<Body, client::Append>) handle(next.request.id, body);
+        },
+        next.request.body);
   }
-  if (resume) channel_->pause_reading(false);
-  return frame;
-}
-
-// An Append that waits for room in its lane holds back the later requests of the client.
-bool ServerSession::take_frames() {
-  bool worked = false;
-  while (!arriving_ && !congested()) {
-    const auto frame = next_frame();
-    if (!frame) break;
-    worked = true;
-    if (!deaf_) handle(*frame);
-  }
-  return worked;
-}
-
-void ServerSession::handle(std::string_view frame) {
-  auto request = client::decode_request(std::as_bytes(std::span(frame)));
-  if (!request) {
-    deaf_ = true;
-    return fail_request(0, request.error().code, request.error().message);
-  }
-  std::visit([&](auto& body) { handle(request->id, body); }, request->body);
-}
-
-LogImpl* ServerSession::find_log(uint64_t request, uint64_t log_id) {
-  for (const auto& log : engine_.logs()) {
-    if (log->options().id == log_id) return log.get();
-  }
-  fail_request(
-      request, Code::not_found,
-      "this node has no log with the number " + std::to_string(log_id) + ": open it by name first");
-  return nullptr;
 }
 
 bool ServerSession::crowded(uint64_t request) {
-  if (openings_.size() + readings_.size() + waits_.size() + tails_.size() < kRequestsMax) {
+  if (openings_.size() + readings_.size() + waits_.size() + trims_.size() + tails_.size() +
+          watches_.size() <
+      kRequestsMax) {
     return false;
   }
-  fail_request(request, Code::again,
-               "too many reads and waits are under way on this connection; at most " +
-                   std::to_string(kRequestsMax));
+  caller_->fail(request, Code::again,
+                "too many reads and waits are under way on this connection; at most " +
+                    std::to_string(kRequestsMax));
   return true;
 }
 
-client::LeaderHint ServerSession::hint_of(const LogImpl& log) const {
-  const Leadership known = log.leadership();
-  client::LeaderHint hint{known.leader, known.term, {}, 0};
-  for (const PeerOptions& peer : engine_.options().peers) {
-    if (peer.id != known.leader) continue;
-    hint.host = peer.host;
-    hint.port = peer.port;
+client::LogOpened ServerSession::describe(const LogImpl& log) const {
+  const Leadership leadership = log.leadership();
+  client::LogDetails details{
+      true, batch_bytes_max(log),      log.marks(), log.members(), log.standbys(),
+      {},   log.conditions().present()};
+  for (const PeerOptions& peer : engine_.options().peers)
+    details.nodes.push_back({peer.id, {}, peer.host, peer.port});
+  return {log.options().id, log.entry_bytes_max(),   kOutstandingMax,       leadership.leader,
+          leadership.term,  log.state().committed(), log.state().trimmed(), std::move(details)};
+}
+
+bool ServerSession::check_watches() {
+  bool worked = false;
+  for (Watch& watch : watches_) {
+    LogCondition condition;
+    if (!watch.log->conditions().read(watch.next, condition)) continue;
+    client::LogOpened now = describe(*watch.log);
+    now.details.condition = condition;
+    caller_->reply(watch.request, std::move(now));
+    worked = true;
   }
-  return hint;
-}
-
-void ServerSession::reply(uint64_t id, client::ReplyBody body) {
-  // The result does not matter: callers have checked congested(), so there is room, and on_closed()
-  // follows if the channel has closed.
-  (void)channel_->send(client::encode(client::Reply{id, std::move(body)}));
-}
-
-void ServerSession::fail_request(uint64_t id, Code code, std::string message,
-                                 client::LeaderHint hint) {
-  message.resize(std::min(message.size(), client::kErrorTextBytesMax));
-  reply(id, client::Failed{code, std::move(message), std::move(hint)});
+  return worked;
 }
 
 void ServerSession::handle(uint64_t id, const client::OpenLog& request) {
@@ -165,23 +141,22 @@ void ServerSession::handle(uint64_t id, const client::OpenLog& request) {
   if (log == nullptr) {
     std::string known;
     for (const auto& each : engine_.logs()) known += (known.empty() ? "" : ", ") + each->name();
-    return fail_request(id, Code::not_found,
-                        "there is no log '" + request.name + "'; this cluster has: " + known);
+    return caller_->fail(id, Code::not_found,
+                         "there is no log '" + request.name + "'; this cluster has: " + known);
   }
-  const Leadership leadership = log->leadership();
-  reply(id, client::LogOpened{log->options().id, log->entry_bytes_max(), kLaneEntries,
-                              leadership.leader, leadership.term, log->state().committed(),
-                              log->state().trimmed()});
+  if (caller_->find_log(id, log->options().id, Right::any) == nullptr) return;
+  if (!request.watch) return caller_->reply(id, describe(*log));
+  if (!crowded(id)) watches_.push_back({id, log, log->conditions().latest()});
 }
 
 void ServerSession::handle(uint64_t id, const client::OpenStream& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::append);
   if (log == nullptr || crowded(id)) return;
   ask_stream(id, request, Position{0}, *log);
 }
 
 void ServerSession::handle(uint64_t id, const client::TakeApologies& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::append);
   if (log == nullptr || crowded(id)) return;
   client::OpenStream of;
   of.log = request.log;
@@ -212,23 +187,24 @@ bool ServerSession::check_openings() {
            const Code code = opening.outcome->code;
            replication::OpenedStream& opened = opening.outcome->opened;
            if (opening.taking && code == Code::ok) {
-             reply(opening.request, client::Done{opening.asked.log, code});
+             caller_->reply(opening.request, client::Done{opening.asked.log, code});
            } else if (code == Code::ok) {
-             reply(opening.request,
-                   client::StreamOpened{opening.asked.log, opening.asked.client, opened.incarnation,
-                                        opened.last_sequence, std::move(opened.apologies)});
+             caller_->reply(
+                 opening.request,
+                 client::StreamOpened{opening.asked.log, opening.asked.client, opened.incarnation,
+                                      opened.last_sequence, std::move(opened.apologies)});
            } else {
-             fail_request(opening.request, code,
-                          "cannot open a stream on log '" + opening.log->name() +
-                              "': " + std::string(caisson::name(code)),
-                          hint_of(*opening.log));
+             caller_->fail(opening.request, code,
+                           "cannot open a stream on log '" + opening.log->name() +
+                               "': " + std::string(caisson::name(code)),
+                           caller_->hint_of(*opening.log));
            }
            return true;
          }) != 0;
 }
 
 void ServerSession::handle(uint64_t id, const client::Read& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::read);
   if (log == nullptr || crowded(id)) return;
   Reading reading;
   reading.request = id;
@@ -239,74 +215,90 @@ void ServerSession::handle(uint64_t id, const client::Read& request) {
   // A log has a limited number of seats, each of which keeps entries from being trimmed. A reader
   // without a seat gets an error if its entries are trimmed.
   const Position before{std::max(request.from.value, uint64_t{1}) - 1};
-  ReaderHolds::Seat* const seat =
-      log->holds().take(before, client_, Clock::instance().now_ns() + kReaderTtlNs);
+  ReaderHolds::Seat* const seat = log->holds().take(before, "client " + caller_->name(),
+                                                    Clock::instance().now_ns() + kReaderTtlNs);
   reading.seat = {seat, {&log->holds()}};
   readings_.push_back(std::move(reading));
 }
 
 void ServerSession::handle(uint64_t id, const client::Trim& request) {
-  LogImpl* const log = find_log(id, request.log);
-  if (log == nullptr) return;
-  TrimHolder holder;
-  const Code code = log->trim(request.through, holder);
-  if (code == Code::not_leader) {
-    return fail_request(id, code, "only the leader trims", hint_of(*log));
-  }
-  reply(id, client::Trimmed{request.log, code, holder.replica, log->state().trimmed()});
+  LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
+  if (log == nullptr || crowded(id)) return;
+  trims_.push_back(
+      {id, log, request.through, Clock::instance().deadline_ns(LogImpl::kTrimPatienceNs)});
 }
 
-void ServerSession::answer_done(uint64_t id, const LogImpl& log, uint64_t log_id, Code code) {
+// True: the request has its answer.
+bool ServerSession::try_trim(const Wait& trim) {
+  LogImpl& log = *trim.log;
+  TrimHolder holder;
+  const Code code = log.trim(trim.position, holder, 0);
+  if (code == Code::again && Clock::instance().now_ns() < trim.deadline_ns) return false;
   if (code == Code::not_leader) {
-    return fail_request(id, code, "only the leader can do that", hint_of(log));
+    caller_->fail(trim.request, code, "only the leader trims", caller_->hint_of(log));
+    return true;
   }
-  reply(id, client::Done{log_id, code});
+  caller_->reply(trim.request,
+                 client::Trimmed{log.options().id, code, holder.replica, log.state().trimmed(),
+                                 holder.reader, holder.expires_in_ns,
+                                 trim.position == Position{} ? log.trimmable() : Position{}});
+  return true;
+}
+
+void ServerSession::answer_done(uint64_t id, const LogImpl& log, uint64_t log_id, Code code,
+                                bool settled) {
+  if (code == Code::not_leader) {
+    return caller_->fail(id, code, "only the leader can do that", caller_->hint_of(log));
+  }
+  caller_->reply(id, client::Done{log_id, code, settled});
 }
 
 void ServerSession::handle(uint64_t id, const client::ChangeMembers& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr) return;
   const MemberChange change{request.add, request.learn, request.remove, request.view,
                             request.standby};
-  answer_done(id, *log, request.log, log->change_members(change));
+  bool settled = false;
+  const Code code = log->change_members(change, &settled);
+  answer_done(id, *log, request.log, code, settled);
 }
 
 void ServerSession::handle(uint64_t id, const client::HandOver& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr) return;
   answer_done(id, *log, request.log, log->hand_over(request.to));
 }
 
 void ServerSession::handle(uint64_t id, const client::OrphansOf& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr) return;
   if (request.record == 0) {
     client::OrphanRecords records{request.log, {}};
     const Code code = log->orphan_records(records.all);
-    if (code != Code::ok) return fail_request(id, code, "the log is closed");
-    return reply(id, std::move(records));
+    if (code != Code::ok) return caller_->fail(id, code, "the log is closed");
+    return caller_->reply(id, std::move(records));
   }
   replication::OrphanPageLimits limits;
   if (request.payloads) limits.payloads = OrphanPayloads::copied;
   replication::OrphanPage page;
   const Code code = log->orphan_page(request.record, request.from, limits, page);
   if (code != Code::ok) {
-    return fail_request(id, code,
-                        "record " + std::to_string(request.record) + " of log '" + log->name() +
-                            "' is not here: it was resubmitted or discarded, or never was");
+    return caller_->fail(id, code,
+                         "record " + std::to_string(request.record) + " of log '" + log->name() +
+                             "' is not here: it was resubmitted or discarded, or never was");
   }
-  reply(id, client::OrphanEntries{request.log, request.record, std::move(page.entries), page.next,
-                                  page.last, page.damaged});
+  caller_->reply(id, client::OrphanEntries{request.log, request.record, std::move(page.entries),
+                                           page.next, page.last, page.damaged});
 }
 
 void ServerSession::handle(uint64_t id, const client::DiscardOrphans& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr) return;
   answer_done(id, *log, request.log, log->discard_orphans(request.record));
 }
 
 void ServerSession::handle(uint64_t id, const client::WaitFor& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::any);
   if (log == nullptr || crowded(id)) return;
   waits_.push_back({id, log, request.position, deadline_after_us(request.timeout_us)});
 }
@@ -326,24 +318,36 @@ bool ServerSession::check_waits() {
                return false;
              }
            }
-           reply(wait.request, client::Waited{wait.log->options().id, code, committed});
+           log::EntryView entry;  // its term stays 0 if the entry cannot be read
+           (void)wait.log->state().read(wait.position, entry);
+           caller_->reply(wait.request, client::Waited{wait.log->options().id, code, committed,
+                                                       Term{entry.header.term}});
            return true;
          }) != 0;
 }
 
 void ServerSession::handle(uint64_t id, const client::Tail& request) {
-  LogImpl* const log = find_log(id, request.log);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::any);
   if (log == nullptr) return;
   if (request.path != 0) return make_sure(id, request, *log);
-  reply(id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});
+  caller_->reply(
+      id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});
 }
 
 void ServerSession::handle(uint64_t id, const client::Status&) {
-  reply(id, client::StatusIs{engine_.status_json()});
+  if (std::ranges::none_of(engine_.logs(),
+                           [&](const auto& log) { return caller_->may(*log, Right::any); })) {
+    return caller_->fail(id, Code::denied,
+                         "client " + caller_->name() +
+                             " may use no log: add it to readers, appenders or operators of a "
+                             "[[log]] on every node");
+  }
+  caller_->reply(id, client::StatusIs{engine_.status_json()});
 }
 
 void ServerSession::handle(uint64_t id, const client::Cancel&) {
   std::erase_if(readings_, [&](const Reading& reading) { return reading.request == id; });
+  std::erase_if(watches_, [&](const Watch& watch) { return watch.request == id; });
   std::erase_if(waits_, [&](const Wait& wait) { return wait.request == id; });
   std::erase_if(tails_, [&](const TailWait& tail) { return tail.request == id; });
 }

@@ -13,6 +13,7 @@
 namespace caisson {
 
 namespace engine {
+class AnyAppender;
 class AppenderImpl;
 }  // namespace engine
 
@@ -28,6 +29,13 @@ struct AppendOptions {
   // retry with the same sequence number never appends twice (R30).
   uint64_t timeout_ns = kNoDeadline;
   View view{};  // not 0: wrong_view unless this view is in force when the append is taken (R34)
+  // Names the request, with up to kRequestNameBytesMax of any bytes, such as an order number (R49).
+  // While the log remembers the name (LogOptions::name_entries), another append with it completes
+  // with the position of the first one, through any stream. Readers see the payload once. The
+  // completion may also be identity_reused: the first one has other bytes · no_space: the table of
+  // names is full · unsupported: a member is of an older release; Appender::explain() names it. A
+  // batch or a claim with a name is `unsupported`.
+  std::string_view name{};
 };
 
 // How an append ended.
@@ -43,7 +51,7 @@ struct AppendOptions {
 //                   closed            the engine closed before the decision
 //   timed_out     The time passed first (AppendOptions::timeout_ns). No completion follows.
 //   closed        The engine closed first. This process does not learn the outcome.
-//   stale_stream, broken_stream, aged_out, identity_reused, wrong_view
+//   stale_stream, broken_stream, aged_out, identity_reused, wrong_view, no_space, unsupported
 //                 The append was refused, and nothing was appended.
 struct Completion {
   uint64_t tag = 0;
@@ -159,11 +167,14 @@ class Appender {
   // not_leader · timed_out: repeat the call · closed.
   [[nodiscard]] Code take_apologies(Position through, uint64_t timeout_ns = kNoDeadline);
 
+  // The cause and the remedy of a code that an append has just ended with, for people.
+  std::string explain(Code code) const;
+
  private:
   friend class Log;
   friend Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns);
-  explicit Appender(std::unique_ptr<engine::AppenderImpl> impl);
-  std::unique_ptr<engine::AppenderImpl> impl_;
+  explicit Appender(std::unique_ptr<engine::AnyAppender> impl);
+  std::unique_ptr<engine::AnyAppender> impl_;
 };
 
 // make_durable() for streams of several logs that one thread uses. Returns the first code that is
@@ -182,13 +193,24 @@ struct AppenderOptions {
   // stream · held: eight apologies wait; call Appender::take_apologies() first.
   EntryIdentity told{};
   // Outstanding appends of this stream: at most 1024, because the log recognises a repeated append
-  // only among so many latest ones.
+  // only among so many latest ones. With `forward`, and of a Client, at most 65,536; those beyond
+  // 1024 wait in this process.
   uint32_t outstanding_max = 1024;
   // true: Log::appender() waits until this replica leads. The stream is then open as soon as the
   // new leader takes appends.
   bool await_leadership = false;
   // How long Log::appender() may wait in total; then it returns Code::timed_out.
   uint64_t timeout_ns = 10'000'000'000;
+  // true: the stream can be opened on any replica, and follows the lead (R48). Its appends go over
+  // a connection to the leader, also if that is this replica, so every voter needs
+  // ServerOptions::enabled. The streams of a Client are always of this kind:
+  //  - An append is sent again, in order and under the same identity, until its outcome is known.
+  //    This goes on after timed_out, which is also the answer of append() to a full log.
+  //  - not_leader: the outcome cannot be found out any more. Open the stream again with `resume`.
+  //  - If an append is refused after a failover, the stream goes on in a new incarnation.
+  //  - A batch has at most 1 MiB. claim() is `unsupported`.
+  //  - The destructor waits up to 1 s for outstanding appends, and then drops them.
+  bool forward = false;
 };
 
 }  // namespace caisson

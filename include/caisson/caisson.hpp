@@ -30,6 +30,8 @@
 #include <string_view>
 
 #include "caisson/appender.hpp"
+#include "caisson/client.hpp"
+#include "caisson/events.hpp"
 #include "caisson/hold.hpp"
 #include "caisson/log.hpp"
 #include "caisson/members.hpp"
@@ -83,6 +85,10 @@ class Engine {
 
   // Waits until this replica knows a leader for every log. ok or timed_out.
   [[nodiscard]] Code wait_ready(uint64_t timeout_ns);
+
+  // The nodes that the failure detector of this engine suspects now (R27). A suspected node may
+  // still run. Log::events() reports the changes.
+  ReplicaSet suspected() const;
 
   // The state of this node as a JSON object: cores, NUMA nodes, persistence, fabric, logs (R36,
   // P22).

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One log, as an application sees it. See caisson.hpp for threads and fork.
+// One log, as an application sees it. See caisson.hpp for threads and fork, and client.hpp for
+// the log of a client.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "caisson/appender.hpp"
+#include "caisson/events.hpp"
 #include "caisson/hold.hpp"
 #include "caisson/members.hpp"
 #include "caisson/orphans.hpp"
@@ -21,8 +23,10 @@ namespace caisson {
 namespace engine {
 class EngineImpl;
 class LogImpl;
+class RemoteLog;
 }  // namespace engine
 
+class Client;
 class Engine;
 
 // The leader, as this replica knows it.
@@ -42,15 +46,16 @@ struct Marks {
   Position delivered;
   Position applied;
   Position trimmed;
+  bool operator==(const Marks&) const = default;
 };
 
 class Log {
  public:
   const std::string& name() const;
 
-  // Opens a stream, on the leader only. It first allocates memory for `outstanding_max` appends,
-  // also if it then fails. not_leader · timed_out · no_quorum · closed · AppenderOptions names
-  // more.
+  // Opens a stream, on the leader only, unless AppenderOptions::forward is set. It first allocates
+  // memory for `outstanding_max` appends, also if it then fails. not_leader · timed_out · no_quorum
+  // · closed · AppenderOptions names more.
   Result<std::unique_ptr<Appender>> appender(const AppenderOptions& options = {});
 
   // Copies the payload of a committed entry into `out`, which is resized. Errors: not_yet: the
@@ -75,6 +80,9 @@ class Log {
   // has. trimmed · closed · too_large: 1024 subscriptions and holds exist already.
   Result<std::unique_ptr<Subscription>> subscribe(Position from,
                                                   const SubscribeOptions& options = {});
+
+  // Reports changes of the leader, the view, and the health of the replicas. closed.
+  Result<std::unique_ptr<Events>> events();
 
   // Waits until this replica knows that `position` is committed.
   [[nodiscard]] Code wait_for(Position position, uint64_t timeout_ns) const;
@@ -114,6 +122,7 @@ class Log {
   //  - invalid: no voter would be left, or a standby is not a learner.
   //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show the
   //  progress.
+  //  - wrong_version: the log has named requests, which the node to be added cannot read.
   //  - wrong_view.
   [[nodiscard]] Code change_members(const MemberChange& change, uint64_t timeout_ns);
 
@@ -142,8 +151,12 @@ class Log {
  private:
   friend class Engine;
   friend class engine::EngineImpl;
-  explicit Log(engine::LogImpl* impl) : impl_(impl) {}
-  engine::LogImpl* impl_;
+  friend class Client;
+  Log(engine::LogImpl* impl, engine::RemoteLog* remote) : impl_(impl), remote_(remote) {}
+  template <class Call>
+  auto at_log(Call call) const;
+  engine::LogImpl* impl_;      // null in a client
+  engine::RemoteLog* remote_;  // the way to the leader
 };
 
 }  // namespace caisson

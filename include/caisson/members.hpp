@@ -31,6 +31,7 @@ struct Members {
   uint32_t election_quorum = 0;    // so many votes elect a leader (R17)
   ReplicaSet standbys;             // the learners whose lag is bounded
   StandbyBounds standby_bounds{};  // the bounds of that lag
+  bool operator==(const Members&) const = default;
   constexpr bool settled() const {
     return committed && outgoing.empty() && joining.empty() && leaving.empty();
   }
@@ -46,6 +47,7 @@ struct StandbyLag {
   uint64_t ms = 0;  // the age of the oldest entry that it lacks; UINT64_MAX: an earlier leader
                     // appended that entry
   bool at_bound = false;  // appends wait for it, or are refused
+  bool operator==(const StandbyLag&) const = default;
 };
 
 // A change of the members (R25). A new voter gets its vote only once it has caught up.

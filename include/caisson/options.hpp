@@ -118,6 +118,23 @@ struct TlsOptions {
   std::string key_file;
 };
 
+// The clients that may use a log, by the names in their certificates; "*" is every client. If all
+// three lists are empty, every client may do everything. The certificate of a node has all rights.
+struct LogRights {
+  std::vector<std::string> readers{};
+  std::vector<std::string> appenders{};
+  std::vector<std::string> operators{};  // read, append, trim, change members and lead, salvage
+  bool operator==(const LogRights&) const = default;
+};
+
+// Service for clients, the command line, and appenders that forward. They come to the port of the
+// control links. With an inline poller, they are served only while the application runs the engine.
+struct ServerOptions {
+  bool enabled = false;  // `caisson node` serves in any case
+  // Connections. Of more than 256, a node takes only as many as half of its limit on open files.
+  uint32_t clients_max = 4096;
+};
+
 struct LogOptions {
   std::string name;                   // [a-z0-9_-]{1,64}
   uint64_t id = 0;                    // the same on every replica; 1 …
@@ -153,6 +170,11 @@ struct LogOptions {
   // ring.
   StandbyBounds standby_lag;
   StandbyPolicy standby_policy = StandbyPolicy::stall;
+  // The name of a request is remembered for so many entries after it (R49). A named request counts
+  // as two. The table holds one name for each 4 KiB of the ring, and at most 131,072. 0: the most
+  // entries with which the table cannot fill up.
+  uint64_t name_entries = 0;
+  LogRights rights{};
 };
 
 struct EngineOptions {
@@ -201,6 +223,7 @@ struct EngineOptions {
   std::string log_file;            // empty: standard error
 
   DpdkOptions dpdk{};  // with FabricKind::dpdk
+  ServerOptions server{};
 };
 
 }  // namespace caisson

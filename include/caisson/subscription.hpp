@@ -8,13 +8,14 @@
 #include <span>
 #include <string>
 
+#include "caisson/appender.hpp"
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson {
 
 namespace engine {
-class SubscriptionImpl;
+class AnySubscription;
 }  // namespace engine
 
 class Log;
@@ -75,8 +76,8 @@ class Subscription {
 
  private:
   friend class Log;
-  explicit Subscription(std::unique_ptr<engine::SubscriptionImpl> impl);
-  std::unique_ptr<engine::SubscriptionImpl> impl_;
+  explicit Subscription(std::unique_ptr<engine::AnySubscription> impl);
+  std::unique_ptr<engine::AnySubscription> impl_;
 };
 
 }  // namespace caisson

@@ -204,8 +204,8 @@ enum class Code : uint8_t {
   // The client is new, or the log has forgotten it or the entry (R30). Open the stream without
   // `resume`.
   aged_out,
-  // The log holds other bytes under this client and sequence number (R30). Append under another
-  // client.
+  // The log holds other bytes under this client and sequence number (R30), or under this name
+  // (R49). Append under another client, or name.
   identity_reused,
   // A right is missing, or the identity is not authorised (R41). Grant the right that the message
   // names.
@@ -221,7 +221,8 @@ enum class Code : uint8_t {
   // The region or both of its superblock slots are missing (P17), or the region is an older copy of
   // itself (P27). See docs/operations.md: a replica has lost its region.
   amnesia,
-  // The device or the file system is full. Free some space.
+  // The device or the file system is full. Free some space. Of an append: the table of names is
+  // full (LogOptions::name_entries).
   no_space,
   // The operating system reported a failure. See the message.
   io,

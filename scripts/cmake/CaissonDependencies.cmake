@@ -17,7 +17,6 @@ include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(ibv_wr_flush infiniband/verbs.h CAISSON_HAVE_RDMA_FLUSH)
 
 # These libraries are header-only. The tree uses them, and users of the installed library do not need them.
-find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_path(CAISSON_ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_path(CAISSON_TOML_INCLUDE_DIR toml++/toml.h REQUIRED)

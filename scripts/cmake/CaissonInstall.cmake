@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs the public headers, one archive, the program, a CMake package and a pkg-config file. The archive holds the
-# very objects that the tree's own programs link.
+# Installs the public headers, one archive, the C library, the program, a CMake package and pkg-config files. The
+# archive holds the very objects that the tree's own programs link.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -21,11 +21,21 @@ target_link_libraries(caisson
   PRIVATE PkgConfig::libpmem2 PkgConfig::libpmem PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs
           PkgConfig::librdmacm OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf spdlog::spdlog)
 
+# The C interface exports only the functions of caisson.h. It is never unloaded, because it installs a signal handler.
+add_library(caisson_c SHARED core/c/c_api.cpp)
+add_library(caisson::c ALIAS caisson_c)
+target_include_directories(caisson_c INTERFACE
+  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+target_link_libraries(caisson_c PRIVATE caisson $<BUILD_INTERFACE:caisson_flags>)
+target_link_options(caisson_c PRIVATE LINKER:--version-script=${PROJECT_SOURCE_DIR}/core/c/exports.map LINKER:-z,nodelete)
+set_target_properties(caisson_c PROPERTIES OUTPUT_NAME caisson-c EXPORT_NAME c SOVERSION 1
+  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib EXCLUDE_FROM_ALL $<NOT:$<BOOL:${CAISSON_INSTALL}>>)
+
 if(NOT CAISSON_INSTALL)
   return()
 endif()
 install(DIRECTORY include/caisson DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(TARGETS caisson EXPORT CaissonTargets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
+install(TARGETS caisson caisson_c EXPORT CaissonTargets)
 if(TARGET caisson_dpdk)
   install(TARGETS caisson_dpdk LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endif()
@@ -43,5 +53,7 @@ install(FILES ${PROJECT_BINARY_DIR}/CaissonConfig.cmake
 # Relative, so that an installed tree may be moved.
 file(RELATIVE_PATH CAISSON_PREFIX_FROM_PC
   ${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
-configure_file(scripts/cmake/caisson.pc.in caisson.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/caisson.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+foreach(file caisson.pc caisson-c.pc)
+  configure_file(scripts/cmake/${file}.in ${file} @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+endforeach()

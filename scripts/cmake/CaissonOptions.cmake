@@ -32,7 +32,7 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 # Most of a file's compile time goes into the headers that it shares with its neighbours, so up to eight files of a
 # target are compiled as one. Names in unnamed namespaces have to differ within a target for that.
 # -DCMAKE_UNITY_BUILD=OFF compiles each file for itself.
-if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_UNITY_BUILD)
+if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
 

@@ -222,15 +222,5 @@ TEST_F(Server, EndsWithClientsStillThere) {
   EXPECT_EQ(again.ask<client::LogOpened>(client::OpenLog{"main"}).log, 1u);
 }
 
-TEST(ServerOf, AnInlineEngineServesNoClients) {
-  Cluster cluster({.runs_inline = true});
-  cluster.create_all();
-  cluster.open(1);
-  ASSERT_FALSE(HasFatalFailure());
-  const auto server = engine::NodeServer::start(cluster.engine(1));
-  ASSERT_FALSE(server);
-  EXPECT_EQ(server.error().code, Code::unsupported);
-}
-
 }  // namespace
 }  // namespace caisson::engine_test

@@ -249,6 +249,22 @@ TEST_F(ServerRequests, AppendsToAFullLogWaitAndAreMadeOnceInOrder) {
   EXPECT_TRUE(std::ranges::is_sorted(done, {}, [](const auto& each) { return each.second; }));
 }
 
+TEST_F(ServerRequests, RetryIsRecognisedInAnotherViewAndInAFullLog) {
+  Connection connection(*cluster, leader);
+  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const std::string payload(100 << 10, 'p');
+  client::Append batch = append(stream.incarnation, 1, {payload, payload});
+  batch.atomic = true;
+  const auto first = connection.ask<client::AppendResult>(batch).outcomes;
+  ASSERT_EQ(first.at(1).code, Code::ok);
+  batch.view = View{99};
+  EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
+  const auto filler = cluster->appender(leader);
+  while (filler->append(bytes_of(payload), {.timeout_ns = kSecondNs / 2}).code == Code::ok) {
+  }
+  EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
+}
+
 TEST_F(ServerRequests, ClientThatTakesNoAnswersHoldsUpNoOtherClient) {
   Connection writer(*cluster, leader);
   const auto stream = writer.ask<client::StreamOpened>(client::OpenStream{1, 77, false});

@@ -83,6 +83,7 @@ class PointsChannel final : public ClientChannel {
     return under_->send(std::move(frame));
   }
   size_t queued_bytes() const override { return under_->queued_bytes(); }
+  bool of_node() const override { return under_->of_node(); }
   void pause_reading(bool paused) override { under_->pause_reading(paused); }
   void close() override { under_->close(); }
 

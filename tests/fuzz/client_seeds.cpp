@@ -12,6 +12,11 @@ void client_seeds(const AddSeed& add) {
   append.incarnation = 1;
   append.first_sequence = 7;
   append.payloads = {"one", "", "three"};
+  client::Append named = append;
+  named.payloads.clear();
+  named.lengths = {3};
+  named.packed = "one";
+  named.name = "order";
   client::Read read;
   read.log = 1;
   read.from = Position{1};
@@ -20,6 +25,7 @@ void client_seeds(const AddSeed& add) {
       client::OpenStream{1, 42, true, 2, 90},
       client::TakeApologies{1, 42, Position{8}},
       append,
+      named,
       read,
       client::Trim{1, Position{5}},
       client::ChangeMembers{1, {0b10000}, {}, {0b10}, View{2}, {}},
@@ -44,6 +50,14 @@ void client_seeds(const AddSeed& add) {
       client::OrphanRecords{1, {{record}, 1 << 20, 1 << 19, false}},
       client::OrphanEntries{1, 2, {orphan}, {Position{4}, Offset{768}, Term{257}, 98}, true, false},
       client::LogOpened{1, 1 << 20, 1024, ReplicaId{1}, Term{257}, Position{9}, Position{2}},
+      client::LogOpened{1,
+                        9,
+                        1024,
+                        ReplicaId{1},
+                        Term{257},
+                        {},
+                        {},
+                        {true, 9, {}, {}, {StandbyLag{}}, {hint}, {}}},
       client::StreamOpened{1, 42, 3, 99, {{2, 80, 90, Position{8}}}},
       client::AppendResult{1, 42, 3, {{7, Code::ok, Position{10}, Term{257}}}, hint},
       client::Entries{1, {entry}, Position{5}, Position{9}, true},

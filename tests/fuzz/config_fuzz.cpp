@@ -4,13 +4,19 @@
 #include <string>
 #include <string_view>
 
-#include "core/config/config.hpp"
+#include "core/config/client_config.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace caisson;
   using caisson::fuzz::require;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
+  if (engine::is_client_config(text)) {
+    const auto client = engine::parse_client_config(text, "fuzz.toml", "/base");
+    require(client ? !engine::find_violation(*client)
+                   : client.error().message.find_first_of("\n\r\x1b") == std::string::npos,
+            "a client's file keeps the rules, or is refused on one plain line");
+  }
   const auto parsed = engine::parse_config(text, "fuzz.toml", "/base");
   if (!parsed) {
     require(parsed.error().code != Code::ok && parsed.error().code != Code::internal,

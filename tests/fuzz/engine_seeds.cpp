@@ -10,6 +10,8 @@
 namespace caisson::fuzz {
 
 void config_seeds(const AddSeed& add) {
+  add("[client]\naddresses = ['a:1', '[::1]:2']\ntimeout_ms = 5\n[tls]\nca = 'a'\ncertificate = "
+      "'b'\nkey = 'c'\n");
   EngineOptions options;
   options.cluster.fill(0x5a);
   options.replica = ReplicaId{1};

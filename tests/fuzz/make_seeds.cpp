@@ -37,6 +37,7 @@ int main(int argc, char** argv) {
   } all[] = {
       {"entry_fuzz", caisson::fuzz::entry_seeds},
       {"ring_fuzz", caisson::fuzz::ring_seeds},
+      {"names_fuzz", caisson::fuzz::names_seeds},
       {"superblock_fuzz", caisson::fuzz::superblock_seeds},
       {"slot_fuzz", caisson::fuzz::slot_seeds},
       {"manifest_fuzz", caisson::fuzz::manifest_seeds},

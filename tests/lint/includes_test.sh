@@ -24,8 +24,8 @@ allowed() {
     core/client/*)
       echo '^((caisson|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/*)
-      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
-    core/server/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
+      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
+    core/server/* | core/api/* | core/c/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
     recipes/* | examples/*) echo '^caisson/' ;;
     tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;

@@ -3,7 +3,7 @@
 # An installed caisson serves a program outside of the tree, through CMake and through pkg-config.
 set -euo pipefail
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+trap '"$CAISSON_PROGRAM" cluster stop --dir "$work/readme/try" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cmake --install "$CAISSON_BUILD_DIR" --prefix "$work/prefix" >"$work/install.log"
 
 # The consumer links objects that may carry a sanitizer: it is built with the same compiler and flags.
@@ -47,15 +47,16 @@ pc=$(find "$work/prefix" -name caisson.pc)
 make -C "$work/by-pkg-config" CXX="$compiler" CXXFLAGS="$flags" PKG_CONFIG_PATH="$(dirname "$pc")"
 run_consumer by-pkg-config/consumer
 
-echo "== the program and the commands of the README"
+echo "== the programs and the commands of the README"
 mkdir "$work/readme"
-sed -n '/^```cpp$/,/^```$/{/^```/d; p}' "$CAISSON_SOURCE_DIR/README.md" >"$work/readme/first.cpp"
-sed -n '/^g++ .* first\.cpp/,/^```$/{/^```/d; p}' "$CAISSON_SOURCE_DIR/README.md" |
+awk -v to="$work/readme/" '/^```/ { file = $0 != "```cpp" ? "" : ++n == 1 ? "hello.cpp" : "first.cpp"; next }
+  file != "" { print >(to file) }' "$CAISSON_SOURCE_DIR/README.md"
+sed -n '/^g++ /,/^```$/{/^```/d; p}' "$CAISSON_SOURCE_DIR/README.md" |
   sed "s|^g++ |$compiler $flags |" >"$work/readme/commands"
 said=$(cd "$work/readme" && PATH=$work/prefix/bin:$PATH PKG_CONFIG_PATH=$(dirname "$pc") \
-  bash -euo pipefail commands 2>errors | grep -c '^hello$') || true
-if [[ $said != 3 ]]; then
-  echo "three replicas should each print hello; $said did" >&2
+  bash -euo pipefail commands 2>errors | grep -cE '^(hello|ok at position [0-9]+)$') || true
+if [[ $said != 4 ]]; then
+  echo "the client and three replicas should each print a line; $said did" >&2
   cat "$work/readme/errors" >&2
   exit 1
 fi

@@ -20,6 +20,10 @@ class NamedStream {
     last_ = std::make_shared<replication::Resolution>(
         replication::Resolution{0, Code::not_leader, {}, {}});
     if (id == 0 || !world_.machine(id).turns()) return last_;
+    // Like a real client, it shuns a deposed leader, to which the stream would seem to have a gap.
+    const Term term = world_.machine(id).replica->status().promised;
+    if (term < latest_) return last_;
+    latest_ = term;
     const std::string payload = name + more;
     const replication::Submission s{
         {client_, 1, sequence_},
@@ -54,6 +58,7 @@ class NamedStream {
   World& world_;
   const uint64_t client_;
   uint64_t sequence_ = 1;
+  Term latest_;
   Answer last_;
 };
 
@@ -117,7 +122,9 @@ TEST(Names_R49, EveryClientGetsTheFirstPositionWhateverFails) {
         const auto done = stream.ask(name);
         const Token first = firsts.try_emplace(name, Token{done.term, done.position}).first->second;
         require_of_names(world, done.code == Code::ok && first == Token{done.term, done.position},
-                         name + " has two answers");
+                         name + " has two answers: " + std::string(caisson::name(done.code)) +
+                             " at " + std::to_string(done.position.value) + ", first at " +
+                             std::to_string(first.position.value));
       }
     }
     world.run_for(kMs);
@@ -175,8 +182,7 @@ TEST(Names_R49, FullTableRefusesNewNamesAndKeepsEachForItsEntries) {
     ASSERT_EQ(stream.ask(std::to_string(i)).code, Code::ok);
   EXPECT_EQ(stream.ask("new").code, Code::no_space);
   EXPECT_EQ(stream.ask("0", "other bytes").code, Code::identity_reused);
-  while (script.tail_position(leader) < first + kEntries)
-    ASSERT_TRUE(script.append_acknowledged(leader));
+  while (script.tail_position(leader) < first + kEntries) ASSERT_EQ(stream.ask("1").code, Code::ok);
   EXPECT_EQ(stream.ask("new").code, Code::no_space);
   EXPECT_EQ(stream.ask("0").position, first);
   stream.lose_answer();
@@ -231,6 +237,18 @@ TEST(Names_R49, NoNameReachesANodeThatCannotReadIt) {
   const Position later = stream.ask("b").position;
   world.run_for(kMs);
   require_of_names(world, script.tail_position(follower) < later, "an old node is written to");
+  // The third voter has no quorum without the old node, and must not promise it anything either.
+  const auto third = static_cast<uint8_t>(follower % 3 + 1);
+  world.kill(leader);
+  require_of_names(world,
+                   !world.run_until(
+                       [&] {
+                         const auto status = world.machine(third).replica->status();
+                         return status.promised.value % 256 == follower ||
+                                status.role == replication::Role::attaching;
+                       },
+                       20 * kMs),
+                   "an old node takes part in an election");
   restart(follower, false);
   expect_sound(conclude(world), 1);
 }

@@ -244,7 +244,8 @@ TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
     const int leader = cluster_->await_leader();
     const int member = any_but(leader);
     SCOPED_TRACE("round " + std::to_string(round) + ", member " + of(member));
-    const Outcome removed = (*cluster_)({"member", "remove", "--replica", of(member)});
+    const Outcome removed =
+        (*cluster_)({"member", "remove", "--replica", of(member), "--timeout", "120"});
     EXPECT_EQ(removed.exit, 0) << removed.errors;
     cluster_->await_progress();
     // It comes back with nothing, as every former member does.
@@ -252,7 +253,7 @@ TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
     Outcome added;
     EXPECT_TRUE(eventually(
         [&] {
-          added = (*cluster_)({"member", "add", "--replica", of(member)});
+          added = (*cluster_)({"member", "add", "--replica", of(member), "--timeout", "120"});
           return added.exit == 0;
         },
         60'000))

@@ -352,7 +352,7 @@ TEST(ClientProtocol, RefusesOtherRepliesOutOfRange) {
   expect_reply_refused(
       entries, [&](pb::Reply& raw) { second(raw)->set_kind(0); }, "kind");
   expect_reply_refused(
-      entries, [&](pb::Reply& raw) { second(raw)->set_kind(9); }, "kind");
+      entries, [&](pb::Reply& raw) { second(raw)->set_kind(log::kKindLast + 1); }, "kind");
   expect_reply_refused(
       entries, [&](pb::Reply& raw) { second(raw)->set_position(1); }, "ascend");
   expect_reply_refused(

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "core/config/client_config.hpp"
 #include "core/control/wire_code.hpp"
 #include "pmem/shell_word.hpp"
 #include "tools/shared/files.hpp"
@@ -190,6 +191,7 @@ std::string quorum_text(const LogOptions& log) {
 
 // The process that has locked a data directory.
 std::optional<ProcessId> owner_of(const std::filesystem::path& data) {
+  if (data.empty()) return std::nullopt;
   const std::filesystem::path path = data / "lock";
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return std::nullopt;
@@ -212,6 +214,7 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file) {
   cluster.node_file = error ? file : absolute.lexically_normal();
   cluster.directory = cluster.node_file.parent_path();
   cluster.uuid = node->cluster;
+  cluster.client_name = engine::client_beside(*node).name;
   cluster.fabric = node->fabric;
   cluster.persistence = node->persistence;
   for (const PeerOptions& peer : node->peers) {

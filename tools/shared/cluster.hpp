@@ -4,6 +4,7 @@
 //   cluster.json           identity, replicas with their ports, logs; written last
 //   authority.crt .key     the cluster's certificate authority
 //   client.crt .key        what the command line shows the nodes
+//   client.toml            configuration of a client with that certificate
 //   replica-N/node.toml    configuration
 //   replica-N/node.crt .key    certificate
 //   replica-N/data/        regions
@@ -44,9 +45,10 @@ struct Cluster {
   std::filesystem::path directory;
   // For nodes that `cluster start` did not make: the configuration file of the node on this
   // machine, and its content. Of the other nodes only the addresses are known, and the directories
-  // if they are on this machine.
+  // if they are on this machine. The file of a client counts as that of a node without a replica.
   std::filesystem::path node_file;
   std::optional<EngineOptions> node;
+  std::string client_name = "cli";  // only without TLS
   engine::ClusterUuid uuid{};
   FabricKind fabric = FabricKind::shm;
   PersistenceMode persistence = PersistenceMode::emulated;
@@ -59,6 +61,7 @@ struct Cluster {
   std::filesystem::path configuration(ReplicaId id) const;
   std::filesystem::path data(ReplicaId id) const;  // empty: not known
   std::filesystem::path output(ReplicaId id) const { return home(id) / "log"; }
+  std::filesystem::path client_file() const { return directory / "client.toml"; }
   std::filesystem::path pid_file(ReplicaId id) const { return home(id) / "pid"; }
   // not_found: the message lists those that exist.
   Result<const ClusterReplica*> replica(ReplicaId id) const;
@@ -80,6 +83,7 @@ struct ClusterShape {
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default
   uint32_t poller_priority = 0;
+  std::optional<uint64_t> spin_us;
   // Makes a replica's regions. Empty function: they are created empty.
   std::function<Result<void>(const EngineOptions&)> make_regions;
 };
@@ -90,6 +94,9 @@ bool cluster_exists(const std::filesystem::path& directory);
 Result<Cluster> load_cluster(const std::filesystem::path& directory);
 // The cluster of a node that was made by hand, found from the node's configuration file.
 Result<Cluster> load_cluster_of_node(const std::filesystem::path& file);
+// The same from the file of a node or of a client. For a client, a node has to answer.
+Result<Cluster> load_cluster_of_file(const std::filesystem::path& file);
+Result<void> write_client_file(const Cluster& cluster);
 // Makes directories, certificates, configurations and regions, and starts nothing. exists,
 // no_space, denied, invalid, io: everything made before the failure is removed again.
 Result<Cluster> create_cluster(const ClusterShape& shape);

@@ -39,7 +39,8 @@ fs::path making_file(const fs::path& directory) { return directory / "making"; }
 
 // The files below the directory of a cluster, apart from cluster.json.
 std::vector<std::string> parts_of(const ClusterShape& shape) {
-  std::vector<std::string> names{"authority.crt", "authority.key", "client.crt", "client.key"};
+  std::vector<std::string> names{"authority.crt", "authority.key", "client.crt", "client.key",
+                                 "client.toml"};
   for (uint32_t i = 1; i <= shape.replicas + shape.spares; ++i) {
     names.push_back("replica-" + std::to_string(i));
   }
@@ -213,6 +214,7 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.listen_port = self.port;
   options.persistence = cluster.persistence;
   options.idle = shape.idle;
+  options.spin_us = shape.spin_us.value_or(options.spin_us);
   options.poller_priority = shape.poller_priority;
   if (index < shape.cores.size()) options.poller_cores = shape.cores[index];
   if (shape.suspect_after_us != 0) options.suspect_after_us = shape.suspect_after_us;
@@ -360,6 +362,8 @@ Result<Cluster> create_cluster(const ClusterShape& shape) {
   for (size_t i = 0; made && i < cluster->replicas.size(); ++i) {
     made = create_replica(*cluster, shape, i, scaffold);
   }
+  if (made) scaffold.note(cluster->client_file());
+  if (made) made = write_client_file(*cluster);
   if (made) made = save_cluster(*cluster);
   if (!made) return tl::unexpected(made.error());
   scaffold.keep();

@@ -14,7 +14,8 @@ namespace {
 using std::chrono::milliseconds;
 
 // A node that neither answers nor hangs up must not hold up the search. It may be stopped, or its
-// host may be gone.
+// host may be gone. It may also be slow or far away, so each round in which a node is late doubles
+// this time.
 constexpr milliseconds kProbeTimeout{300};
 constexpr milliseconds kSearchPause{1};
 constexpr milliseconds kSearchPauseMax{100};
@@ -42,6 +43,7 @@ Result<std::unique_ptr<NodeLink>> NodeLink::connect(const Cluster& cluster, Repl
   options.cluster = cluster.uuid;
   options.expected_node = id;
   options.tls = cluster.client_tls();
+  options.name = cluster.client_name;
   options.beside_node = cluster.node.has_value();
   options.timeout = timeout;
   options.no_clients = no_clients;
@@ -132,14 +134,16 @@ void NodeLinks::warm_up() {
 }
 
 // Returns the link if this node says that it leads. Otherwise remembers the leader that it names.
-NodeLink* NodeLinks::try_leader(Slot& place) {
+NodeLink* NodeLinks::try_leader(Slot& place, milliseconds patience) {
   place.refusal.reset();
-  const auto link = node(place.id, kProbeTimeout);
+  const auto link = node(place.id, patience);
   if (!link) {
+    place.late = link.error().code == Code::timed_out;
     if (lasting(link.error().code)) place.refusal = link.error();
     return nullptr;
   }
-  const auto opened = (*link)->open_log(log_name_, kProbeTimeout);
+  const auto opened = (*link)->open_log(log_name_, patience);
+  place.late = !opened && opened.error().code == Code::timed_out;
   if (!opened) {
     place.problem = opened.error().message;
     place.link.reset();
@@ -173,14 +177,19 @@ NodeLinks::Slot* NodeLinks::next_to_ask(ReplicaSet asked) {
 
 Result<NodeLink*> NodeLinks::leader(Clock::time_point deadline) {
   const auto started = Clock::now();
-  for (;;) {
+  for (milliseconds patience = kProbeTimeout;;) {
     ReplicaSet asked;
     while (Slot* const place = next_to_ask(asked)) {
       asked.add(place->id);
-      if (NodeLink* const link = try_leader(*place)) return link;
+      if (NodeLink* const link = try_leader(*place, patience)) return link;
     }
     if (refused_by_all()) return tl::unexpected(*slots_.front().refusal);
     if (Clock::now() >= deadline) return tl::unexpected(unreachable());
+    if (std::ranges::any_of(slots_, &Slot::late)) {
+      const auto share =
+          std::chrono::duration_cast<milliseconds>(deadline - Clock::now()) / std::ssize(slots_);
+      patience = std::clamp(std::min(2 * patience, share), kProbeTimeout, kCallTimeout);
+    }
     std::this_thread::sleep_for(next_pause(Clock::now() - started, kSearchPause, kSearchPauseMax));
   }
 }

@@ -95,10 +95,11 @@ class NodeLinks {
     std::unique_ptr<NodeLink> link;
     std::string problem;
     std::optional<Error> refusal;  // the last error that will not pass by itself
+    bool late = false;             // it did not answer its last question in time
   };
   Slot* slot(ReplicaId id);
   Slot* next_to_ask(ReplicaSet asked);
-  NodeLink* try_leader(Slot& slot);
+  NodeLink* try_leader(Slot& place, std::chrono::milliseconds patience);
   Error unreachable() const;
   bool refused_by_all() const;
 

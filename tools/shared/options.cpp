@@ -25,9 +25,8 @@ CLI::Option* add_directory(CLI::App* command, std::string& directory,
 void add_cluster_choice(CLI::App* command, LogChoice& choice) {
   CLI::Option* const directory = add_directory(command, choice.directory)->required(false);
   command
-      ->add_option(
-          "--config", choice.configuration,
-          "instead of --dir: the configuration file of a node that `caisson node --create` made")
+      ->add_option("--config", choice.configuration,
+                   "instead of --dir: the configuration file of a node or a client")
       ->type_name("FILE")
       ->excludes(directory);
   command->parse_complete_callback([&choice] {
@@ -43,7 +42,7 @@ std::string LogChoice::option() const {
 
 Result<Cluster> chosen_cluster(const LogChoice& choice) {
   return choice.configuration.empty() ? load_cluster(choice.directory)
-                                      : load_cluster_of_node(choice.configuration);
+                                      : load_cluster_of_file(choice.configuration);
 }
 
 CLI::Option* add_position(CLI::App* command, const std::string& name, uint64_t& position,

@@ -19,7 +19,7 @@ inline ReplicaId id_of(unsigned number) { return ReplicaId{static_cast<uint8_t>(
 // The chosen log and its cluster.
 struct LogChoice {
   std::string directory;      // of a cluster that `cluster start` made
-  std::string configuration;  // or the file of a node that was made by hand
+  std::string configuration;  // or the file of a node or a client
   std::string log;            // "": the first log
   bool given() const { return !directory.empty() || !configuration.empty(); }
   std::string option() const;  // the given option, for commands in messages

@@ -164,7 +164,8 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
       }
       // An application may run this replica in its own process.
       if (owner && no_clients) {
-        report.problem = "runs embedded in an application, which serves no clients";
+        report.problem =
+            "runs embedded in an application, which serves no clients; see server.enabled";
       }
       if (owner) report.process = owner;
     });
@@ -273,7 +274,8 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   if (status == nullptr) return "";
   // The part of the ring that the engine keeps free for its own entries, mainly checkpoints, and
   // for padding.
-  const uint64_t reserve_bytes = (64 << 10) + status->ring_bytes / 16;
+  const uint64_t reserve_bytes =
+      (64 << 10) + status->ring_bytes / (status->raw.value("has_names", false) ? 8 : 16);
   if (status->ring_bytes >= status->used_bytes + payload_bytes + reserve_bytes) return "";
   const Holder holder = holder_of(reports, log, *status);
   const bool held = holder.free <= status->marks.trimmed;

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "bench/client_peers.hpp"
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <openssl/ssl.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <thread>
+
+#include "core/links/link_tls.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::bench {
+
+namespace {
+
+constexpr int kPeerPatienceMs = 30'000;
+
+// A TCP socket on loopback.
+class LoopbackSocket {
+ public:
+  explicit LoopbackSocket(int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) : fd_(fd) {
+    const int on = 1;
+    setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    epoll_event readable{EPOLLIN, {}};
+    epoll_ctl(epoll_, EPOLL_CTL_ADD, fd_, &readable);
+  }
+  ~LoopbackSocket() {
+    close(fd_);
+    close(epoll_);
+  }
+  LoopbackSocket(const LoopbackSocket&) = delete;
+  LoopbackSocket& operator=(const LoopbackSocket&) = delete;
+
+  int fd() const { return fd_; }
+  // Returns the port; 0: failed.
+  uint16_t listen_anywhere() const {
+    sockaddr_in address = address_of(0);
+    socklen_t length = sizeof address;
+    auto* const any = reinterpret_cast<sockaddr*>(&address);
+    return bind(fd_, any, length) == 0 && listen(fd_, 1) == 0 && getsockname(fd_, any, &length) == 0
+               ? ntohs(address.sin_port)
+               : 0;
+  }
+  bool connect_to(uint16_t port) const {
+    const sockaddr_in address = address_of(port);
+    return connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+  }
+  bool await_bytes() const {
+    epoll_event event{};
+    return epoll_wait(epoll_, &event, 1, kPeerPatienceMs) == 1;
+  }
+
+ private:
+  static sockaddr_in address_of(uint16_t port) {
+    return {AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
+  }
+  const int fd_;
+  const int epoll_ = epoll_create1(EPOLL_CLOEXEC);
+};
+
+class PeerProcesses {
+ public:
+  PeerProcesses() = default;
+  ~PeerProcesses() {
+    for (const tools::Spawned& each : started_) {
+      (void)tools::send_signal(each.process, SIGKILL);
+      tools::wait_gone(each.process, kPeerPatienceMs);
+      close(each.output_fd);
+    }
+  }
+  PeerProcesses(const PeerProcesses&) = delete;
+  PeerProcesses& operator=(const PeerProcesses&) = delete;
+
+  Result<tools::Spawned> start(std::vector<std::string> arguments) {
+    auto spawned = tools::spawn({std::move(arguments), {}, false, {}});
+    if (spawned) started_.push_back(*spawned);
+    return spawned;
+  }
+
+ private:
+  std::vector<tools::Spawned> started_;
+};
+
+class EchoEnd {
+ public:
+  EchoEnd(const engine::TlsContext& context, const LoopbackSocket& socket)
+      : socket_(socket), ssl_(SSL_new(context->native_handle()), &SSL_free) {
+    SSL_set_fd(ssl_.get(), socket.fd());
+  }
+  bool shake_hands(int (*as)(SSL*)) {
+    const bool shaken = as(ssl_.get()) == 1;
+    SSL_set_read_ahead(ssl_.get(), 1);  // one system call reads a whole record
+    return shaken;
+  }
+  bool send() { return SSL_write(ssl_.get(), bytes_.data(), kClientPayloadBytes) > 0; }
+  bool receive() {
+    return socket_.await_bytes() && SSL_read(ssl_.get(), bytes_.data(), kClientPayloadBytes) > 0;
+  }
+
+ private:
+  const LoopbackSocket& socket_;
+  const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
+  std::array<char, kClientPayloadBytes> bytes_{};
+};
+
+struct TlsRoundTrip final : RoundTrip {
+  explicit TlsRoundTrip(const engine::TlsContext& context) : end(context, socket) {}
+  bool run() override { return end.send() && end.receive(); }
+  PeerProcesses processes;
+  LoopbackSocket socket;
+  EchoEnd end;
+};
+
+struct RedisRoundTrip final : RoundTrip {
+  // The answers are "$LENGTH", the id of the entry, and ":REPLICAS", each on a line.
+  bool run() override {
+    if (write(socket->fd(), request.data(), request.size()) != std::ssize(request)) return false;
+    for (answer.clear(); std::ranges::count(answer, '\n') < 3;) {
+      std::array<char, 256> bytes{};
+      const ssize_t count =
+          socket->await_bytes() ? read(socket->fd(), bytes.data(), bytes.size()) : 0;
+      if (count <= 0) return false;
+      answer.append(bytes.data(), static_cast<size_t>(count));
+      if (answer.front() != '$') return false;
+    }
+    return answer.ends_with(":1\r\n") || answer.ends_with(":2\r\n");
+  }
+  void wait_for(int replicas) {
+    request = "XADD log MAXLEN ~ 1000000 * d " + std::string(kClientPayloadBytes, 'x') +
+              "\r\nWAIT " + std::to_string(replicas) + " 20000\r\n";
+  }
+  PeerProcesses processes;
+  std::optional<LoopbackSocket> socket;
+  std::string request;
+  std::string answer;
+};
+
+}  // namespace
+
+int run_tls_echo(const std::string& node_file) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  const auto context = engine::load_config(node_file).and_then(
+      [](const EngineOptions& node) { return engine::make_tls_context(node.tls); });
+  if (!context || !*context) return 1;
+  const LoopbackSocket listening;
+  if (std::printf("%u\n", unsigned{listening.listen_anywhere()}) < 0 || std::fflush(stdout) != 0)
+    return 1;
+  const LoopbackSocket socket(accept4(listening.fd(), nullptr, nullptr, SOCK_CLOEXEC));
+  EchoEnd end(*context, socket);
+  for (bool open = end.shake_hands(SSL_accept); open;) open = end.receive() && end.send();
+  return 0;
+}
+
+Result<std::unique_ptr<RoundTrip>> start_tls_echo(const tools::Cluster& cluster) {
+  const auto context = engine::make_tls_context(cluster.client_tls());
+  if (!context) return tl::unexpected(context.error());
+  auto trip = std::make_unique<TlsRoundTrip>(*context);
+  const auto port = tools::own_program()
+                        .and_then([&](const std::string& program) {
+                          return trip->processes.start({program, std::string(kTlsEchoCommand),
+                                                        cluster.configuration(ReplicaId{1})});
+                        })
+                        .and_then([](const tools::Spawned& echo) {
+                          return tools::read_line(echo.output_fd, kPeerPatienceMs);
+                        });
+  if (!port) return tl::unexpected(port.error());
+  if (!trip->socket.connect_to(static_cast<uint16_t>(std::stoul(*port))) ||
+      !trip->end.shake_hands(SSL_connect)) {
+    return fail(Code::io, "no TLS connection to the process that returns the payload");
+  }
+  return trip;
+}
+
+Result<std::unique_ptr<RoundTrip>> start_redis(const std::string& program,
+                                               const std::filesystem::path& directory) {
+  auto trip = std::make_unique<RedisRoundTrip>();
+  std::vector<uint16_t> ports;
+  {
+    const std::array<LoopbackSocket, 3> free{LoopbackSocket(), LoopbackSocket(), LoopbackSocket()};
+    for (const LoopbackSocket& each : free) ports.push_back(each.listen_anywhere());
+  }
+  for (const uint16_t port : ports) {
+    const auto home = directory / ("redis-" + std::to_string(port));
+    std::vector<std::string> words{program,
+                                   "--port",
+                                   std::to_string(port),
+                                   "--bind",
+                                   "127.0.0.1",
+                                   "--dir",
+                                   home,
+                                   "--logfile",
+                                   "log",
+                                   "--save",
+                                   "",
+                                   "--appendonly",
+                                   "yes",
+                                   "--appendfsync",
+                                   "always",
+                                   "--auto-aof-rewrite-percentage",
+                                   "0",
+                                   "--repl-diskless-sync-delay",
+                                   "0"};
+    if (port != ports.front())
+      words.insert(words.end(), {"--replicaof", "127.0.0.1", std::to_string(ports.front())});
+    const auto started =
+        tools::make_directories(home).and_then([&] { return trip->processes.start(words); });
+    if (!started) return tl::unexpected(started.error());
+  }
+  trip->wait_for(2);
+  for (int attempt = 0; attempt < 100; ++attempt) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    // The first entry may be older than the replicas.
+    if (!trip->socket.emplace().connect_to(ports.front()) || !trip->run() || !trip->run()) continue;
+    trip->wait_for(1);
+    return trip;
+  }
+  return fail(Code::io,
+              "'" + program + "' does not answer as Redis does: name the program redis-server");
+}
+
+}  // namespace caisson::bench

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "bench/client_run.hpp"
+
+#include "bench/append_load.hpp"
+#include "bench/append_run.hpp"
+#include "bench/bench_cluster.hpp"
+#include "bench/client_peers.hpp"
+#include "bench/loaded_cluster.hpp"
+#include "bench/scratch_directory.hpp"
+#include "bench/ticks.hpp"
+#include "core/links/open_files.hpp"
+
+namespace caisson::bench {
+
+namespace {
+
+constexpr uint64_t kClientRingBytes = uint64_t{64} << 20;
+constexpr uint64_t kClientSliceNs = 100'000'000;
+constexpr uint64_t kClientTrimEvery = kClientRingBytes / 128 / 4;  // entries
+constexpr uint32_t kClientOutstanding = 4096;
+constexpr uint64_t kFilesOfClient = 6;  // three for its events, and a socket for each node
+
+// The pollers get the last cores, and leave at least half of all to the client and the links.
+void place_pollers(tools::ClusterShape& shape) {
+  const std::vector<int> cores = usable_cores();
+  const size_t theirs = cores.size() / 2;
+  if (theirs == 0) return;
+  for (size_t i = 0; i < shape.replicas; ++i)
+    shape.cores.push_back({cores[cores.size() - 1 - i % theirs]});
+  if (theirs < shape.replicas)
+    shape.spin_us = 0;  // a poller that spins would keep another one waiting
+}
+
+class ClientRun {
+ public:
+  explicit ClientRun(const ClientRunOptions& options)
+      : directory_(options.directory, "caisson-client"),
+        run_ns_(static_cast<uint64_t>(options.seconds * 1e9)) {
+    result_.options = options;
+  }
+  ~ClientRun() { remove_cluster(cluster_); }
+  ClientRun(const ClientRun&) = delete;
+  ClientRun& operator=(const ClientRun&) = delete;
+
+  Result<ClientRunResult> run(const std::function<void(const std::string&)>& progress) {
+    Result<void> done = directory_.make();
+    for (const auto& [title, step] : {std::pair{"the embedded appender", &ClientRun::time_embedded},
+                                      {"starting 3 replicas", &ClientRun::start},
+                                      {"pipelined", &ClientRun::time_pipelined},
+                                      {"one append at a time", &ClientRun::time_round_trips},
+                                      {"many clients", &ClientRun::time_crowd}}) {
+      progress(title);
+      if (done) done = (this->*step)();
+    }
+    return done.map([&] { return result_; });
+  }
+
+ private:
+  // As `caisson bench append --inflight 1024`.
+  Result<void> time_embedded() {
+    const std::vector<int> cores = usable_cores();
+    const auto cluster = BenchCluster::open(
+        {.directory = directory_.path() / "embedded", .ring_bytes = kClientRingBytes});
+    auto appender = cluster.and_then([](const auto& made) { return made->log().appender(); });
+    if (!appender) return tl::unexpected(appender.error());
+    Load load({kClientPayloadBytes, 1024, 1, Durability::persisted, kClientRingBytes},
+              (*cluster)->engine(), (*cluster)->log(), std::move(*appender));
+    const uint64_t begun_ns = monotonic_ns();
+    auto done = load.run_for(run_ns_, nullptr);
+    result_.embedded_per_s = rate_of(load.appended(), begun_ns);
+    pin_this_thread(cores);
+    return done;
+  }
+
+  Result<void> start() {
+    tools::ClusterShape shape;
+    shape.directory = directory_.path() / "cluster";
+    shape.ring_bytes = kClientRingBytes;
+    // A thousand threads may keep a poller from its core for long. A death is still noticed at
+    // once.
+    shape.suspect_after_us = 2'000'000;
+    if (!result_.options.unpinned) place_pollers(shape);
+    const auto made = tools::create_cluster(shape);
+    if (!made) return tl::unexpected(made.error());
+    cluster_ = *made;
+    for (const auto& replica : cluster_.replicas) {
+      const auto started = tools::start_replica(
+          cluster_, replica.id,
+          {{},
+           {"node", "--config", cluster_.configuration(replica.id), "--json", "--with-parent"}});
+      if (!started) return tl::unexpected(started.error());
+    }
+    return Client::connect(cluster_.client_file())
+        .and_then([&](std::unique_ptr<Client> client) {
+          client_ = std::move(client);
+          return client_->open_log(cluster_.logs.front().name);
+        })
+        .and_then([&](Log* log) {
+          log_ = log;
+          return log->appender({.outstanding_max = kClientOutstanding});
+        })
+        .map([&](std::unique_ptr<Appender> appender) { appender_ = std::move(appender); });
+  }
+
+  // The systems take turns, so that all meet the same noise.
+  Result<void> time_round_trips() {
+    const auto tls = start_tls_echo(cluster_);
+    if (!tls) return tl::unexpected(tls.error());
+    const auto redis = result_.options.redis.empty()
+                           ? nullptr
+                           : start_redis(result_.options.redis, directory_.path());
+    if (!redis) return tl::unexpected(redis.error());
+    Code code = Code::ok;
+    std::vector<std::function<bool()>> trips{
+        [&] {
+          return (code = appender_->append(payload_, {.timeout_ns = kStallNs}).code) == Code::ok;
+        },
+        [&] { return (*tls)->run(); }};
+    if (*redis) trips.emplace_back([&] { return (*redis)->run(); });
+    std::vector<std::vector<uint64_t>> times(trips.size());
+    for (uint64_t spent_ns = 0; spent_ns < run_ns_; spent_ns += kClientSliceNs) {
+      trim();
+      for (size_t i = 0; i < trips.size(); ++i) {
+        for (uint64_t now_ns = monotonic_ns(), end_ns = now_ns + kClientSliceNs; now_ns < end_ns;
+             now_ns = monotonic_ns()) {
+          if (!trips[i]())
+            return i == 0 ? fail(code, appender_->explain(code))
+                          : fail(Code::io, i == 1 ? "the TLS echo has ended" : "Redis has failed");
+          times[i].push_back(monotonic_ns() - now_ns);
+        }
+      }
+    }
+    result_.append = percentiles_of(times[0]);
+    result_.tls = percentiles_of(times[1]);
+    if (*redis) result_.redis = percentiles_of(times[2]);
+    return {};
+  }
+
+  Result<void> time_pipelined() {
+    std::vector<Completion> done(kClientOutstanding);
+    uint64_t submitted = 0;
+    uint64_t completed = 0;
+    const uint64_t begun_ns = monotonic_ns();
+    for (bool more = true; more || completed != submitted;
+         more = monotonic_ns() < begun_ns + run_ns_) {
+      for (; more && submitted - completed < kClientOutstanding; ++submitted) {
+        if (const Code code = appender_->append_async(payload_, submitted); code != Code::ok)
+          return fail(code, appender_->explain(code));
+      }
+      const size_t count = appender_->completions_wait(done, kStallNs);
+      if (count == 0) return fail(Code::timed_out, appender_->explain(Code::timed_out));
+      for (const Completion& each : std::span(done).first(count)) {
+        if (each.code != Code::ok) return fail(each.code, appender_->explain(each.code));
+        if (++completed % kClientTrimEvery == 0) trim();
+      }
+    }
+    result_.pipelined_per_s = rate_of(completed, begun_ns);
+    return {};
+  }
+
+  Result<void> time_crowd() {
+    const ClientRunOptions& options = result_.options;
+    return run_crowd(cluster_, *log_, options.clients, options.seconds, options.history)
+        .map([&](const CrowdResult& crowd) { result_.crowd = crowd; });
+  }
+
+  void trim() { (void)log_->trim(log_->trimmable()); }  // the next one makes up for a failure
+  static double rate_of(uint64_t count, uint64_t since_ns) {
+    return static_cast<double>(count) * 1e9 / static_cast<double>(monotonic_ns() - since_ns);
+  }
+
+  ScratchDirectory directory_;
+  const uint64_t run_ns_;
+  const std::array<std::byte, kClientPayloadBytes> payload_{};
+  tools::Cluster cluster_;
+  std::unique_ptr<Client> client_;
+  Log* log_ = nullptr;
+  std::unique_ptr<Appender> appender_;
+  ClientRunResult result_;
+};
+
+}  // namespace
+
+Result<ClientRunResult> run_client(const ClientRunOptions& options,
+                                   const std::function<void(const std::string&)>& progress) {
+  engine::raise_open_files();
+  if (const uint64_t needed = kFilesOfClient * (options.clients + 10);
+      engine::open_files().left < needed) {
+    return fail(Code::too_large, std::to_string(options.clients) + " clients need " +
+                                     std::to_string(needed) + " open files: lower --clients, or " +
+                                     engine::kOpenFilesCure);
+  }
+  return ClientRun(options).run(progress);
+}
+
+nlohmann::ordered_json to_json(const ClientRunResult& result) {
+  return {{"ok", true},
+          {"benchmark", "client"},
+          {"cpu", processor_name()},
+          {"payload_bytes", kClientPayloadBytes},
+          {"seconds", result.options.seconds},
+          {"pinned", !result.options.unpinned},
+          {"append", latency_json(result.append)},
+          {"tls_round_trip", latency_json(result.tls)},
+          {"redis", result.redis ? latency_json(*result.redis) : nullptr},
+          {"pipelined_appends_per_s", result.pipelined_per_s},
+          {"embedded_appends_per_s", result.embedded_per_s},
+          {"crowd",
+           {{"clients", result.options.clients},
+            {"appends_per_s", result.crowd.appends_per_s},
+            {"slowest_of_mean", result.crowd.slowest_of_mean},
+            {"failover_s", result.crowd.failover_s},
+            {"verified_entries", result.crowd.verified}}}};
+}
+
+}  // namespace caisson::bench

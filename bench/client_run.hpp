@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// `caisson bench client`: appends through the client library to three nodes of this machine (R48).
+#pragma once
+
+#include "bench/client_crowd.hpp"
+#include "bench/samples.hpp"
+
+namespace caisson::bench {
+
+struct ClientRunOptions {
+  std::filesystem::path directory;
+  double seconds = 3;  // of each measurement
+  uint32_t clients = 1000;
+  bool unpinned = false;  // the nodes choose where their pollers run
+  std::string redis;      // the program; empty: Redis is not measured
+  std::string history;
+};
+
+struct ClientRunResult {
+  ClientRunOptions options;
+  Percentiles append;
+  Percentiles tls;
+  std::optional<Percentiles> redis;
+  double pipelined_per_s = 0;
+  double embedded_per_s = 0;
+  CrowdResult crowd;
+};
+
+Result<ClientRunResult> run_client(const ClientRunOptions& options,
+                                   const std::function<void(const std::string&)>& progress);
+nlohmann::ordered_json to_json(const ClientRunResult& result);
+
+}  // namespace caisson::bench

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/client/append_window.hpp"
+
+#include <bit>
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kWindowBytesMax = uint64_t{16} << 20;
+// A node stops reading at 4 MiB. It would then not answer whether it still leads.
+constexpr uint64_t kUnderWayBytesMax = uint64_t{2} << 20;
+// Several messages are under way at a time, so that client, server and poller all have work.
+constexpr uint64_t kMessageEntries = kStreamWindow / 2;
+constexpr uint64_t kMessageBytes = uint64_t{128} << 10;
+
+}  // namespace
+
+AppendWindow::AppendWindow(uint32_t entries_max)
+    : entries_max_(entries_max), slots_(std::bit_ceil(entries_max)) {}
+
+bool AppendWindow::fits(size_t entries, bool is_awaited) const {
+  return refused_ == 0 && next_ - first_ + entries <= entries_max_ &&
+         (is_awaited || unreported_ + completed.size() < entries_max_) &&
+         (empty() || bytes_from_ + bytes_.size() - slot(first_).at < kWindowBytesMax);
+}
+
+void AppendWindow::add(Payloads payloads, std::optional<uint64_t> tag, const AppendOptions& options,
+                       uint64_t deadline_ns) {
+  // The window changes only after the last allocation, which may fail.
+  uint64_t at = bytes_from_ + bytes_.size();
+  size_t needed = bytes_.size() + options.name.size();
+  for (const auto payload : payloads) needed += payload.size();
+  if (needed > bytes_.capacity()) bytes_.reserve(2 * needed);
+  auto left = static_cast<uint16_t>(payloads.size());
+  for (const auto payload : payloads) {
+    slot(next_++) = {tag.value_or(0),
+                     deadline_ns,
+                     at,
+                     options.view,
+                     static_cast<uint32_t>(payload.size()),
+                     left--,
+                     static_cast<uint8_t>(options.name.size()),
+                     options.durability};
+    bytes_.append(reinterpret_cast<const char*>(payload.data()), payload.size());
+    at += payload.size();
+  }
+  if (!options.name.empty()) bytes_.append(options.name);
+  slot(next_ - 1).report = tag ? Report::by_tag : Report::to_caller;
+  ++unreported_;
+  deadline_ns_ = std::min(deadline_ns_, deadline_ns);
+}
+
+void AppendWindow::report(Slot& of, Code code, Token token) {
+  if (of.report == Report::none) return;
+  const Completion completion{of.tag, code, token.position, token.term};
+  if (of.report == Report::by_tag) {
+    completed.push_back(completion);
+  } else {
+    awaited = completion;
+  }
+  of.report = Report::none;
+  --unreported_;
+}
+
+void AppendWindow::expire(uint64_t now_ns) {
+  if (now_ns < deadline_ns_) return;
+  deadline_ns_ = kNoDeadline;
+  for (uint64_t sequence = first_; sequence != next_; ++sequence) {
+    Slot& each = slot(sequence);
+    if (each.deadline_ns <= now_ns) report(each, Code::timed_out, {});
+    if (each.report != Report::none) deadline_ns_ = std::min(deadline_ns_, each.deadline_ns);
+  }
+}
+
+bool AppendWindow::worth_sending() const {
+  if (unsent_ == next_ || unsent_ + kMessageEntries > first_ + kStreamWindow) return false;
+  return unanswered_ == 0 || next_ - unsent_ >= kMessageEntries ||
+         bytes_from_ + bytes_.size() - slot(unsent_).at >= kMessageBytes;
+}
+
+// A message holds one batch, one named request, or single appends with the same options.
+uint64_t AppendWindow::message_end() const {
+  const Slot& head = slot(unsent_);
+  uint64_t end = unsent_ + head.batch;
+  if (head.batch > 1 || head.name_bytes != 0) return end;
+  for (const uint64_t most = std::min({next_, unsent_ + kMessageEntries, first_ + kStreamWindow});
+       end < most; ++end) {
+    const Slot& more = slot(end);
+    if (more.resolved || more.batch > 1 || more.name_bytes != 0 || more.level != head.level ||
+        more.view != head.view || more.at + more.bytes - head.at > kMessageBytes)
+      break;
+  }
+  return end;
+}
+
+std::optional<client::Append> AppendWindow::next_message() {
+  while (unsent_ != next_ && slot(unsent_).resolved) ++unsent_;
+  if (unsent_ == next_ || refused_ != 0) return std::nullopt;
+  const uint64_t end = message_end();
+  // The log would no longer recognise the oldest entry when it is sent again.
+  if (end > first_ + kStreamWindow) return std::nullopt;
+  const Slot& head = slot(unsent_);
+  if (head.at - slot(first_).at > kUnderWayBytesMax) return std::nullopt;
+  client::Append message;
+  message.first_sequence = unsent_;
+  message.durability = head.level;
+  message.view = head.view;
+  message.atomic = head.batch > 1;
+  message.packed.assign(bytes_, head.at - bytes_from_,
+                        slot(end - 1).at + slot(end - 1).bytes - head.at);
+  message.name.assign(bytes_, head.at - bytes_from_ + head.bytes, head.name_bytes);
+  message.lengths.reserve(end - unsent_);
+  for (; unsent_ != end; ++unsent_) message.lengths.push_back(slot(unsent_).bytes);
+  unanswered_ += message.lengths.size();
+  sent_end_ = std::max(sent_end_, end);
+  return message;
+}
+
+void AppendWindow::rewind() {
+  doubt_end_ = sent_end_;
+  unsent_ = first_;
+  unanswered_ = refused_ = 0;
+}
+
+void AppendWindow::drop_resolved() {
+  while (first_ != next_ && slot(first_).resolved) ++first_;
+  unsent_ = std::max(unsent_, first_);
+  const uint64_t unused = empty() ? bytes_.size() : slot(first_).at - bytes_from_;
+  if (!empty() && unused < std::max<uint64_t>(bytes_.size() / 4 * 3, kMessageBytes)) return;
+  bytes_.erase(0, unused);
+  bytes_from_ += unused;
+}
+
+void AppendWindow::answer(const client::AppendOutcome& outcome, Term led) {
+  const uint64_t sequence = outcome.sequence;
+  if (sequence < first_ || sequence >= unsent_ || slot(sequence).resolved || unanswered_ == 0)
+    return;
+  Slot& of = slot(sequence);
+  --unanswered_;
+  if (outcome.code == Code::ok) {
+    const Token token{outcome.term, outcome.position};
+    if (of.report != Report::none) acknowledged_ = std::max(acknowledged_, sequence);
+    // A leader that serves has committed the entries of earlier terms.
+    if (of.level < Durability::persisted && token.term >= led) {
+      weakest_ = std::max(weakest_, token);
+    } else if (sequence == acknowledged_) {
+      weakest_ = {};
+    }
+    report(of, Code::ok, token);
+  } else if (outcome.code == Code::aged_out && sequence < doubt_end_) {
+    report(of, Code::not_leader, {});  // the log may have held this entry, and trimmed it
+  } else {
+    if (refused_ == 0 || sequence < refused_) {
+      refused_ = sequence;
+      refusal_ = outcome.code;
+    }
+    return;
+  }
+  of.resolved = true;
+  if (sequence == first_) drop_resolved();
+}
+
+void AppendWindow::settle(uint64_t last) {
+  sent_end_ = std::min(sent_end_, last + 1);
+  rewind();
+}
+
+void AppendWindow::refuse_all(Code code, Code doubt) {
+  for (uint64_t sequence = first_; sequence != next_; ++sequence) {
+    report(slot(sequence), sequence < doubt_end_ ? doubt : code, {});
+    if (sequence == refused_ && slot(sequence).name_bytes != 0) code = Code::not_appended;
+  }
+  begin_after(first_ - 1);
+  unanswered_ = refused_ = 0;
+  drop_resolved();
+}
+
+}  // namespace caisson::engine

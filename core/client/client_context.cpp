@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/client/client_context.hpp"
+
+#include "core/links/link_tls.hpp"
+#include "pmem/own_thread.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr size_t kKnownNodesMax = 4 * kAddressesMax;
+
+}  // namespace
+
+ClientContext::ClientContext(ClientOptions options, std::function<void()> meanwhile)
+    : options_(std::move(options)), meanwhile_(std::move(meanwhile)) {
+  options_.tls = with_absolute_paths(options_.tls);
+  for (const std::string& text : options_.addresses) {
+    if (const auto address = parse_address(text)) learn({*address, {}});
+  }
+}
+
+ClientContext::~ClientContext() {
+  {
+    const std::lock_guard lock(pump_mutex_);
+    ending_ = true;
+  }
+  pump_wanted_.notify_one();
+  if (pump_.joinable()) pump_.join();
+}
+
+Result<ClientContext::Credentials> ClientContext::read_credentials() const {
+  const auto tls = make_tls_context(options_.tls);
+  if (!tls) return tl::unexpected(tls.error());
+  if (!*tls) return Credentials{nullptr, Identity::of_client(options_.cluster, options_.name)};
+  const auto own = own_identity(options_.tls, **tls);
+  if (!own) return tl::unexpected(own.error());
+  // A renewed certificate must not lead open streams to another cluster.
+  const ClusterUuid cluster = credentials_ ? credentials_->self.cluster : options_.cluster;
+  if (cluster != ClusterUuid{} && cluster != own->cluster) {
+    return fail(Code::wrong_cluster, options_.tls.certificate_file + ": made for cluster " +
+                                         to_hex(own->cluster) + ", not for " + to_hex(cluster) +
+                                         ": correct cluster.uuid, or the certificate");
+  }
+  return Credentials{*tls, own->role == PeerRole::node ? Identity::of_command_at(*own) : *own};
+}
+
+Result<ClientContext::Credentials> ClientContext::credentials() {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::filesystem::file_time_type> written;
+  for (const std::string* const file :
+       {&options_.tls.ca_file, &options_.tls.certificate_file, &options_.tls.key_file}) {
+    std::error_code ignored;  // reading the file reports it
+    written.push_back(std::filesystem::last_write_time(*file, ignored));
+  }
+  if (credentials_ && written == written_) return *credentials_;
+  auto read = read_credentials();
+  if (read) {
+    credentials_ = *read;
+    written_ = written;
+  }
+  return credentials_ ? *credentials_ : read;
+}
+
+std::vector<ClientContext::KnownNode> ClientContext::nodes() const {
+  const std::lock_guard lock(mutex_);
+  return nodes_;
+}
+
+void ClientContext::learn(const KnownNode& node) {
+  const std::lock_guard lock(mutex_);
+  const auto known = std::ranges::find(nodes_, node.address, &KnownNode::address);
+  if (known != nodes_.end()) {
+    known->id = node.id;
+  } else if (nodes_.size() < kKnownNodesMax) {
+    nodes_.push_back(node);
+  }
+}
+
+void ClientContext::start_pumping(Pumped& pumped) {
+  const std::lock_guard lock(pump_mutex_);
+  if (!pump_.joinable()) pump_ = pmem::own_thread("caisson-client", [this] { pump_all(); });
+  pumped_.push_back(&pumped);
+  pump_wanted_.notify_one();
+}
+
+void ClientContext::stop_pumping(Pumped& pumped) {
+  const std::lock_guard lock(pump_mutex_);
+  std::erase(pumped_, &pumped);
+}
+
+void ClientContext::pump_all() {
+  std::unique_lock lock(pump_mutex_);
+  while (!ending_) {
+    pump_wanted_.wait(lock, [this] { return ending_ || !pumped_.empty(); });
+    pump_wanted_.wait_for(lock, std::chrono::milliseconds(1), [this] { return ending_; });
+    std::erase_if(pumped_, [](Pumped* each) { return !each->pump(); });
+  }
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The parts that all connections of one client share: its certificate, the nodes that it knows, and
+// a thread that sends for appenders whose application is busy elsewhere. Any thread.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "core/client/client_protocol.hpp"
+#include "core/config/client_config.hpp"
+#include "core/links/identity.hpp"
+
+namespace asio::ssl {
+class context;
+}  // namespace asio::ssl
+
+namespace caisson::engine {
+
+class Pumped {
+ public:
+  virtual ~Pumped() = default;
+  // Called every millisecond, and must not wait. False: no more calls are needed.
+  virtual bool pump() = 0;
+};
+
+class ClientContext {
+ public:
+  // Precondition: the options break no rule. A call that waits runs `meanwhile` instead of
+  // sleeping.
+  explicit ClientContext(ClientOptions options, std::function<void()> meanwhile = nullptr);
+  ~ClientContext();
+  ClientContext(const ClientContext&) = delete;
+  ClientContext& operator=(const ClientContext&) = delete;
+
+  struct Credentials {
+    std::shared_ptr<asio::ssl::context> tls;  // null without TLS
+    Identity self;
+  };
+  // Reads the files again if they have changed. If they are faulty now, the old ones stay.
+  Result<Credentials> credentials();
+
+  struct KnownNode {
+    NodeAddress address;
+    ReplicaId id;  // 0: not known yet
+  };
+  // The list only grows.
+  std::vector<KnownNode> nodes() const;
+  void learn(const KnownNode& node);
+
+  void start_pumping(Pumped& pumped);
+  // Returns only once `pumped` is no longer being called.
+  void stop_pumping(Pumped& pumped);
+
+  uint64_t timeout_ns() const { return options_.timeout_ns; }
+  const std::function<void()>& meanwhile() const { return meanwhile_; }
+  void close() { closed_.store(true); }
+  bool closed() const { return closed_.load(); }
+
+ private:
+  Result<Credentials> read_credentials() const;
+  void pump_all();
+
+  ClientOptions options_;
+  const std::function<void()> meanwhile_;
+  std::atomic<bool> closed_{false};
+
+  mutable std::mutex mutex_;  // guards the next three
+  std::optional<Credentials> credentials_;
+  std::vector<std::filesystem::file_time_type> written_;  // of the files, when they were read
+  std::vector<KnownNode> nodes_;
+
+  std::mutex pump_mutex_;  // guards the rest
+  std::condition_variable pump_wanted_;
+  std::vector<Pumped*> pumped_;
+  bool ending_ = false;
+  std::thread pump_;  // starts when it is first needed
+};
+
+}  // namespace caisson::engine

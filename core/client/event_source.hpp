@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Events are the differences between one condition of a log and the next.
+#pragma once
+
+#include <deque>
+
+#include "caisson/events.hpp"
+
+namespace caisson::engine {
+
+struct LogCondition {
+  ReplicaId leader;  // 0: none is known
+  Term term;         // of that leader
+  View view;         // the last committed one
+  ReplicaSet suspected;
+  ReplicaSet slow;
+  ReplicaSet at_bound;
+  bool operator==(const LogCondition&) const = default;
+};
+
+class EventSource {
+ public:
+  virtual ~EventSource() = default;
+  // timed_out · closed, or another code of await_condition().
+  Code next(LogEvent& out, uint64_t timeout_ns);
+
+ protected:
+  // The next condition; at first the present one.
+  virtual Code await_condition(LogCondition& out, uint64_t deadline_ns) = 0;
+
+ private:
+  void compare(const LogCondition& now);
+
+  LogCondition known_;
+  std::deque<LogEvent> ready_;
+};
+
+}  // namespace caisson::engine

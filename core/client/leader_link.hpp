@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A client's connection that follows the leader of one log. It finds the leader, notices when that
+// node dies, falls silent or loses the lead, and finds the next one. Nothing runs in the
+// background. One thread at a time.
+#pragma once
+
+#include "core/client/client_context.hpp"
+
+namespace caisson::engine {
+
+// The latest leader that any connection to a log has met. Any thread.
+class KnownLeader {
+ public:
+  void note(Term term) {
+    uint64_t known = term_.load();
+    while (known < term.value && !term_.compare_exchange_weak(known, term.value)) {
+    }
+  }
+  Term term() const { return Term{term_.load()}; }
+  ReplicaId id() const { return ReplicaId{static_cast<uint8_t>(term_.load())}; }  // see Term
+
+ private:
+  std::atomic<uint64_t> term_{0};
+};
+
+enum class Needs : uint8_t {
+  leader,
+  any_node,  // a follower will do if no leader is found at once
+};
+
+class LeaderLink {
+ public:
+  // Without the name of a log, the link takes the first node that accepts this client.
+  LeaderLink(ClientContext& context, std::string log, KnownLeader& known);
+  ~LeaderLink();
+  LeaderLink(const LeaderLink&) = delete;
+  LeaderLink& operator=(const LeaderLink&) = delete;
+
+  // Sends, receives and searches. Returns when something has happened, or by the deadline.
+  void run(uint64_t deadline_ns);
+
+  // Not 0: requests can be sent. The number changes with the connection. Requests that were sent
+  // under an earlier one get no more replies.
+  uint64_t connection(Needs needs) const;
+  // These three need a connection.
+  ReplicaId node() const;
+  const client::LogOpened& opened() const;
+  uint64_t send(client::RequestBody body);  // returns the id of the request
+
+  std::optional<client::Reply> receive();
+  // The caller has waited for nothing so far, so the node's silence means nothing.
+  void begin_waiting();
+  // Asks the node whether it still leads, unless it has said so lately. A deposed leader still
+  // answers reads.
+  void recheck();
+  // Ends the connection, because its node cannot serve the caller.
+  void give_up(const Error& why);
+
+  // True if waiting is of no use: the client is closed, or every node refuses it.
+  bool hopeless() const;
+  // The reason for having no connection, with the answer of each node.
+  Error failure() const;
+
+ private:
+  class Impl;
+  const std::unique_ptr<Impl> impl_;
+};
+
+// True if another node, or the same one later, may give a better answer than this.
+bool passes_with_the_lead(Code code);
+
+}  // namespace caisson::engine

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/client/remote_appender.hpp"
+
+#include "core/threads/clock.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kLingerNs = 1'000'000'000;
+constexpr uint64_t kReopenPauseNs = 50'000'000;
+
+// A node of release 460d687 takes each payload as a field of its own.
+void unpack(client::Append& message) {
+  size_t at = 0;
+  for (const uint32_t length : message.lengths)
+    message.payloads.push_back(message.packed.substr(std::exchange(at, at + length), length));
+  message.lengths.clear();
+  message.packed.clear();
+}
+
+}  // namespace
+
+RemoteAppender::RemoteAppender(RemoteLog& log, const AppenderOptions& options)
+    : log_(log),
+      client_(options.client != 0 ? options.client : random_client()),
+      outstanding_max_(options.outstanding_max),
+      link_(log.take_link()),
+      opening_(
+          Opening{{0, client_, options.resume, options.told.incarnation, options.told.sequence}}),
+      window_(options.outstanding_max) {}
+
+RemoteAppender::~RemoteAppender() {
+  log_.context().stop_pumping(*this);
+  drive_until(Clock::instance().deadline_ns(kLingerNs), [&] { return window_.empty(); });
+}
+
+Result<std::unique_ptr<AnyAppender>> RemoteAppender::open(RemoteLog& log,
+                                                          const AppenderOptions& options) {
+  if (options.outstanding_max == 0 || options.outstanding_max > AppendWindow::kEntriesMax) {
+    return fail(Code::invalid, "AppenderOptions::outstanding_max is " +
+                                   std::to_string(options.outstanding_max) + "; allowed are 1 to " +
+                                   std::to_string(AppendWindow::kEntriesMax));
+  }
+  auto appender = std::make_unique<RemoteAppender>(log, options);
+  if (!appender->drive_until(Clock::instance().deadline_ns(options.timeout_ns),
+                             [&] { return !appender->opening_; })) {
+    if (appender->link_->connection(Needs::leader) == 0)
+      return tl::unexpected(appender->link_->failure());
+    return fail(Code::timed_out,
+                "cannot open a stream on log '" + log.name() +
+                    "' in time: the log may be full, or lack a quorum; see caisson status");
+  }
+  if (appender->ended_ != Code::ok) return tl::unexpected(appender->refused_);
+  return appender;
+}
+
+// ---- The connection ----
+
+void RemoteAppender::send() {
+  const uint64_t connection = link_->connection(Needs::leader);
+  if (connection == 0) return;
+  if (std::exchange(connection_, connection) != connection) {
+    limits_ = link_->opened();
+    window_.rewind();
+    if (opening_) opening_->id = 0;
+  }
+  if (opening_) {
+    if (opening_->id != 0 || Clock::instance().now_ns() < opening_->due_ns) return;
+    opening_->id = link_->send(opening_->request);
+    ++opening_->unanswered;
+    return;
+  }
+  while (auto message = window_.next_message()) {
+    message->client = client_;
+    message->incarnation = incarnation_;
+    if (!limits_.details.known) unpack(*message);
+    if (limits_.details.known || (message->name.empty() && message->view == View{})) {
+      link_->send(std::move(*message));
+      continue;
+    }
+    // That node would ignore the name or the view.
+    refused_ = {Code::unsupported, "log '" + log_.name() + "': replica " +
+                                       std::to_string(link_->node().value) +
+                                       " leads, and its release takes no appends with a name or a "
+                                       "view from clients; upgrade it"};
+    for (size_t i = 0; i < message->payloads.size(); ++i)
+      window_.answer({message->first_sequence + i, Code::unsupported, {}, {}}, limits_.term);
+  }
+}
+
+void RemoteAppender::take(const client::AppendResult& result) {
+  if (result.incarnation != incarnation_) return;
+  Term term;
+  for (const client::AppendOutcome& outcome : result.outcomes) {
+    if (outcome.code == Code::ok) {
+      term = outcome.term;
+    } else if (passes_with_the_lead(outcome.code)) {
+      link_->give_up({Code::not_leader, "it has lost the lead"});
+      break;
+    } else if (outcome.code != Code::broken_stream && !result.message.empty()) {
+      refused_ = {outcome.code, result.message};
+    }
+    window_.answer(outcome, limits_.term);
+  }
+  log_.known_leader().note(term);
+}
+
+void RemoteAppender::take(const client::StreamOpened& opened) {
+  if (!opening_) return;
+  if (incarnation_ == 0) {
+    window_.begin_after(opened.last_sequence);
+    apologies_ = opened.apologies;
+  } else if (opened.incarnation > incarnation_ + opening_->unanswered) {
+    return end({Code::stale_stream, {}});
+  } else if (opened.last_sequence < window_.acknowledged()) {
+    return end({Code::broken_stream, {}});
+  } else {
+    window_.settle(opened.last_sequence);
+  }
+  incarnation_ = opened.incarnation;
+  opening_.reset();
+}
+
+void RemoteAppender::take(uint64_t id, const client::Failed& failed) {
+  if (passes_with_the_lead(failed.code) || failed.code == Code::timed_out)
+    return link_->give_up({failed.code, failed.message});
+  if (opening_ && opening_->id == id && incarnation_ != 0 && failed.code == Code::held) {
+    *opening_ = {opening_->request, 0, opening_->unanswered - 1,
+                 Clock::instance().deadline_ns(kReopenPauseNs)};
+    return;
+  }
+  end({failed.code, failed.message});
+}
+
+void RemoteAppender::end(const Error& why) {
+  if (!why.message.empty()) refused_ = why;
+  ended_ = why.code;
+  opening_.reset();
+  // Without an answer, an entry that was sent may be in the log.
+  if (window_.refusal() == Code::ok) window_.rewind();
+  const bool says_it = why.code == Code::closed || window_.refusal() == Code::broken_stream;
+  window_.refuse_all(why.code, says_it ? why.code : Code::not_leader);
+}
+
+void RemoteAppender::conclude(Code refusal) {
+  if (refusal == Code::stale_stream || refusal == Code::broken_stream || refusal == Code::aged_out)
+    return end({refusal, {}});
+  // An earlier connection may still deliver the refused entry. Its number can go to another entry
+  // only after a new incarnation has shut that connection out.
+  if (window_.in_doubt()) {
+    if (std::exchange(reopened_on_, connection_) == connection_) return end({refusal, {}});
+    opening_ = Opening{{0, client_, true}};
+  } else {
+    window_.refuse_all(refusal, refusal);
+  }
+}
+
+void RemoteAppender::drive(uint64_t deadline_ns) try {
+  driven_ = true;
+  if (ended_ != Code::ok) return;
+  if (link_->hopeless()) return end(link_->failure());
+  send();
+  const bool refused = !opening_ && window_.refusal() != Code::ok;
+  link_->run(refused ? 0 : std::min(deadline_ns, window_.next_deadline_ns()));
+  while (const auto reply = link_->receive()) {
+    if (const auto* const result = std::get_if<client::AppendResult>(&reply->body)) take(*result);
+    if (const auto* const opened = std::get_if<client::StreamOpened>(&reply->body)) take(*opened);
+    if (const auto* const failed = std::get_if<client::Failed>(&reply->body))
+      take(reply->id, *failed);
+  }
+  if (const Code refusal = window_.refusal(); refusal != Code::ok && !opening_) conclude(refusal);
+  send();
+  window_.expire(Clock::instance().now_ns());
+} catch (const std::exception& error) {  // the process is out of memory, or of open files
+  end({Code::io, error.what()});
+}
+
+template <class Done>
+bool RemoteAppender::drive_until(uint64_t deadline_ns, const Done& done) {
+  while (!done()) {
+    drive(deadline_ns);
+    if (ended_ != Code::ok || Clock::instance().now_ns() >= deadline_ns) return done();
+  }
+  return true;
+}
+
+void RemoteAppender::keep_going() try {
+  if (!pumped_) log_.context().start_pumping(*this);
+  pumped_ = true;
+} catch (const std::exception&) {
+  pumped_ = false;  // without a thread, the next call of the application sends
+}
+
+bool RemoteAppender::pump() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock || std::exchange(driven_, false)) return true;
+  drive(0);
+  driven_ = false;
+  pumped_ = !window_.empty();
+  return pumped_;
+}
+
+// ---- The application ----
+
+Code RemoteAppender::admit(AppendWindow::Payloads payloads) const {
+  if (log_.context().closed()) return Code::closed;
+  if (ended_ != Code::ok) return ended_;
+  if (payloads.empty()) return Code::invalid;
+  uint64_t bytes = 0;
+  for (const auto payload : payloads) {
+    if (payload.size() > limits_.entry_bytes_max) return Code::too_large;
+    bytes += log::entry_bytes(payload.size());
+  }
+  if (payloads.size() == 1) return Code::ok;
+  const uint64_t bytes_max =
+      limits_.details.known ? limits_.details.batch_bytes_max : limits_.entry_bytes_max;
+  const bool fits = payloads.size() <= std::min(kBatchEntriesMax, outstanding_max_) &&
+                    bytes <= std::min<uint64_t>(bytes_max, client::kBatchBytesMax);
+  return fits ? Code::ok : Code::too_large;
+}
+
+Code RemoteAppender::add(AppendWindow::Payloads payloads, std::optional<uint64_t> tag,
+                         const AppendOptions& options, uint64_t deadline_ns) try {
+  if (const Code code = admit(payloads); code != Code::ok) return code;
+  if (!window_.fits(payloads.size(), !tag)) return Code::again;
+  if (tag) keep_going();
+  if (window_.empty()) link_->begin_waiting();
+  window_.add(payloads, tag, options, deadline_ns);
+  return Code::ok;
+} catch (const std::exception&) {
+  return Code::no_space;
+}
+
+Code RemoteAppender::append_batch_async(AppendWindow::Payloads payloads, uint64_t tag,
+                                        const AppendOptions& options) {
+  const std::lock_guard lock(mutex_);
+  const Code code = add(payloads, tag, options, Clock::instance().deadline_ns(options.timeout_ns));
+  if (code == Code::again || (code == Code::ok && window_.worth_sending())) drive(0);
+  return code;
+}
+
+Completion RemoteAppender::append(std::span<const std::byte> payload,
+                                  const AppendOptions& options) {
+  const std::lock_guard lock(mutex_);
+  const uint64_t deadline_ns = Clock::instance().deadline_ns(options.timeout_ns);
+  Code code = Code::again;
+  drive_until(deadline_ns, [&] {
+    return (code = add({&payload, 1}, std::nullopt, options, deadline_ns)) != Code::again;
+  });
+  if (code != Code::ok) return {0, code, {}, {}};
+  drive_until(kNoDeadline, [&] { return window_.awaited.has_value(); });
+  if (!window_.empty()) keep_going();
+  return *std::exchange(window_.awaited, std::nullopt);
+}
+
+size_t RemoteAppender::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
+  const std::lock_guard lock(mutex_);
+  auto& completed = window_.completed;
+  // As with every appender of an inline engine, this call runs the engine.
+  if (log_.context().meanwhile()) log_.context().meanwhile()();
+  drive_until(Clock::instance().deadline_ns(timeout_ns),
+              [&] { return out.empty() || !completed.empty(); });
+  const size_t count = std::min(out.size(), completed.size());
+  const auto end = completed.begin() + static_cast<ptrdiff_t>(count);
+  std::copy(completed.begin(), end, out.begin());
+  completed.erase(completed.begin(), end);
+  return count;
+}
+
+Code RemoteAppender::flush(uint64_t timeout_ns) {
+  const std::lock_guard lock(mutex_);
+  return drive_until(Clock::instance().deadline_ns(timeout_ns),
+                     [&] { return window_.all_reported(); })
+             ? Code::ok
+             : Code::timed_out;
+}
+
+Code RemoteAppender::make_durable(uint64_t deadline_ns) try {
+  const std::lock_guard lock(mutex_);
+  if (!drive_until(deadline_ns, [&] { return window_.all_reported(); })) return Code::timed_out;
+  if (log_.context().closed()) return Code::closed;
+  if (window_.weakest() <= confirmed_) return Code::ok;
+  const Code code = log_.confirm(window_.weakest(), deadline_ns);
+  if (code == Code::ok) confirmed_ = window_.weakest();
+  return code;
+} catch (const std::exception&) {
+  return Code::io;
+}
+
+EntryIdentity RemoteAppender::last_identity() const {
+  const std::lock_guard lock(mutex_);
+  return {client_, incarnation_, window_.last()};
+}
+
+EntryIdentity RemoteAppender::acknowledged() const {
+  const std::lock_guard lock(mutex_);
+  return {client_, incarnation_, window_.acknowledged()};
+}
+
+Code RemoteAppender::take_apologies(Position through, uint64_t timeout_ns) {
+  if (apologies_.empty() || through < apologies_.front().noted) return Code::ok;
+  const auto done =
+      log_.call<client::Done>(client::TakeApologies{0, client_, through}, Needs::leader,
+                              Clock::instance().deadline_ns(timeout_ns));
+  if (!done) return done.error().code == Code::no_quorum ? Code::timed_out : done.error().code;
+  if (done->code == Code::ok)
+    std::erase_if(apologies_, [&](const Apology& each) { return each.noted <= through; });
+  return done->code;
+}
+
+std::string RemoteAppender::explain(Code code) const {
+  const std::lock_guard lock(mutex_);
+  if (code != Code::ok &&
+      (code == refused_.code ||
+       (code == Code::not_leader && ended_ != Code::ok && ended_ == refused_.code)))
+    return refused_.message;
+  if ((code == Code::timed_out || code == Code::again) && link_->connection(Needs::leader) == 0)
+    return link_->failure().message;
+  return why_refused(log_.name(), code, limits_.entry_bytes_max);
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/server/append_service.hpp"
+
+#include "core/client/handles.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint32_t kFeedEntries = 4096;
+constexpr uint32_t kIndexBits = 17;  // of a tag: the place of the entry in its request
+static_assert(client::kBatchEntriesMax < (1U << kIndexBits));
+
+// Pollers wake no thread, so the service looks for outcomes: without a pause for kEagerNs after its
+// last work, then with short pauses, and after kShortPausesNs with long ones.
+constexpr uint64_t kEagerNs = 100'000;
+constexpr uint64_t kShortPausesNs = 50'000'000;
+constexpr uint64_t kLongPauseNs = 1'000'000;
+// A part of a request's outcomes waits so long for the rest, because each reply wakes the client.
+constexpr uint64_t kGatherNs = 100'000;
+
+void pack(client::Append& request) {
+  for (const std::string& payload : std::exchange(request.payloads, {})) {
+    request.lengths.push_back(static_cast<uint32_t>(payload.size()));
+    request.packed += payload;
+  }
+}
+
+uint64_t lane_bytes_of(const client::Append& request) {
+  uint64_t bytes = 0;
+  for (const uint32_t length : request.lengths) bytes += Lane::ring_bytes_of(length);
+  return bytes;
+}
+
+// Empty: the request is within the limits.
+std::string excess_of(const client::Append& request, const LogImpl& log) {
+  if (const uint32_t longest = std::ranges::max(request.lengths); longest > log.entry_bytes_max()) {
+    return "an entry of " + std::to_string(longest) + " bytes: log '" + log.name() +
+           "' takes at most " + std::to_string(log.entry_bytes_max());
+  }
+  if (!request.atomic || (request.lengths.size() <= kBatchEntriesMax &&
+                          lane_bytes_of(request) <= batch_bytes_max(log)))
+    return {};
+  return "an atomic append of " + std::to_string(request.lengths.size()) + " entries and " +
+         std::to_string(lane_bytes_of(request)) + " bytes: at most " +
+         std::to_string(kBatchEntriesMax) + " entries, and " +
+         std::to_string(batch_bytes_max(log)) + " bytes";
+}
+
+}  // namespace
+
+uint64_t batch_bytes_max(const LogImpl& log) {
+  return std::min<uint64_t>(log.ring_bytes() / 4,
+                            client::kBatchBytesMax + kBatchEntriesMax * Lane::ring_bytes_of(1));
+}
+
+AppendService::Feed& AppendService::feed_of(const Sender& sender, LogImpl& log) {
+  const Caller* const owner = sender.apart ? sender.caller.get() : nullptr;
+  for (Feed& feed : feeds_) {
+    if (feed.log == &log && feed.owner == owner) return feed;
+  }
+  auto lane = std::make_shared<Lane>(kFeedEntries, batch_bytes_max(log));
+  if (!log.poller().mailbox().post_function(
+          [&log, lane](uint64_t) { log.closed() ? lane->close() : log.attach_here(lane); }))
+    lane->close();
+  return feeds_.emplace_back(Feed{&log, owner, std::move(lane)});
+}
+
+void AppendService::retire(const Feed& feed) {
+  feed.log->poller().mailbox().post_function([lane = feed.lane](uint64_t) { lane->orphan(); });
+}
+
+void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, client::Append request,
+                         size_t held_bytes) {
+  const std::lock_guard lock(mutex_);
+  if (stopped_) return;
+  LogImpl* const log = caller->find_log(id, request.log, Right::append);
+  if (log == nullptr) return caller->release(held_bytes);
+  pack(request);
+  request.atomic = request.atomic && request.lengths.size() > 1;
+  if (std::string excess = excess_of(request, *log); !excess.empty()) {
+    caller->fail(id, Code::too_large, std::move(excess));
+    return caller->release(held_bytes);
+  }
+  // In a lane, the name follows the payload.
+  request.packed += request.name;
+  request.lengths.back() += static_cast<uint32_t>(request.name.size());
+  const uint64_t deadline_ns = request.timeout_us > kNever / 1000
+                                   ? kNever
+                                   : Clock::instance().deadline_ns(request.timeout_us * 1000);
+  Sender& sender = senders_[caller.get()];
+  sender.caller = caller;
+  if (sender.arriving.empty()) waiting_.push_back(&sender);
+  sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
+  if (waiting_.size() == 1) push_waiting();
+  worked_ns_ = Clock::instance().now_ns();
+  schedule(0);
+}
+
+void AppendService::forget(const Caller& caller) {
+  const std::lock_guard lock(mutex_);
+  const auto found = senders_.find(&caller);
+  if (stopped_ || found == senders_.end()) return;
+  Sender* const sender = &found->second;
+  waiting_.remove(sender);
+  if (sender->pending != 0)
+    std::erase_if(pending_, [&](const auto& each) { return each.second.sender == sender; });
+  feeds_.remove_if([&](const Feed& feed) {
+    if (feed.owner == &caller) retire(feed);
+    return feed.owner == &caller;
+  });
+  senders_.erase(found);
+}
+
+void AppendService::stop() {
+  const std::lock_guard lock(mutex_);
+  stopped_ = true;
+  for (const Feed& feed : feeds_) retire(feed);
+}
+
+// ---- Into the lanes ----
+
+// Returns true if the lane has taken an entry.
+bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
+  const client::Append& request = arriving.request;
+  const size_t count = request.lengths.size();
+  Lane& lane = *feed.lane;
+  if (request.atomic && (lane.unfinished() + count > kFeedEntries ||
+                         !lane.fits(static_cast<uint32_t>(count), lane_bytes_of(request))))
+    return false;
+  const size_t before = arriving.next;
+  LaneRecord record;
+  record.deadline_ns = arriving.deadline_ns;
+  record.level = request.durability;
+  record.view = request.view;
+  for (size_t& i = arriving.next; i < count; ++i) {
+    const uint32_t length = request.lengths[i];
+    if (!request.atomic && !lane.fits(1, Lane::ring_bytes_of(length))) break;
+    record.tag = arriving.serial << kIndexBits | i;
+    record.identity = {request.client, request.incarnation, request.first_sequence + i};
+    record.payload_bytes = length;
+    record.flags = LaneRecord::kForeign | LaneRecord::kReports;
+    if (!request.atomic || i + 1 == count) record.flags |= LaneRecord::kBatchEnd;
+    record.batch_count = static_cast<uint16_t>(request.atomic && i == 0 ? count : 0);
+    record.batch_payload_bytes = request.packed.size();
+    if (!request.name.empty()) record.end_with_name(request.name.size());
+    lane.push(record, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
+    arriving.at += length;
+  }
+  if (arriving.next == before) return false;
+  lane.publish();
+  feed.log->poller().hint();
+  return true;
+}
+
+// Pushes the oldest request of `sender`, or a part of it.
+bool AppendService::push(Sender& sender) {
+  Arriving& arriving = sender.arriving.front();
+  const client::Append& request = arriving.request;
+  if (request.durability == Durability::all && !sender.apart) {
+    if (sender.pending != 0) return false;  // it would overtake the entries in the shared lane
+    sender.apart = true;
+  }
+  Feed& feed = feed_of(sender, *arriving.log);
+  if (feed.full || sender.caller->congested()) return false;
+  const size_t count = request.lengths.size();
+  if (arriving.serial == 0) {
+    serial_ = serial_ % ((uint64_t{1} << (64 - kIndexBits)) - 1) + 1;
+    arriving.serial = serial_;
+    pending_[serial_] = {&sender,
+                         arriving.id,
+                         {request.log, request.client, request.incarnation, {}, {}},
+                         request.first_sequence,
+                         std::vector<bool>(count),
+                         count,
+                         request.atomic};
+    ++sender.pending;
+  }
+  const bool pushed = push_entries(feed, arriving);
+  feed.full = arriving.next != count;
+  if (!feed.full) {
+    sender.caller->release(arriving.held_bytes);
+    sender.arriving.pop_front();
+  }
+  return pushed;
+}
+
+// The senders take turns, one request each.
+bool AppendService::push_waiting() {
+  for (Feed& feed : feeds_) feed.full = false;
+  bool worked = false;
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    Sender* const sender = *at;
+    if (!push(*sender)) {
+      ++at;
+      continue;
+    }
+    worked = true;
+    if (!sender->arriving.empty()) waiting_.push_back(sender);
+    at = waiting_.erase(at);
+  }
+  return worked;
+}
+
+// ---- Back to the clients ----
+
+bool AppendService::collect(Feed& feed) {
+  const uint64_t now_ns = Clock::instance().now_ns();
+  bool worked = false;
+  uint64_t serial = 0;
+  Pending* pending = nullptr;
+  while (const LaneCompletion* const done = feed.lane->pop()) {
+    worked = true;
+    if (std::exchange(serial, done->tag >> kIndexBits) != done->tag >> kIndexBits) {
+      const auto found = pending_.find(serial);
+      pending = found == pending_.end() ? nullptr : &found->second;
+    }
+    const size_t index = done->tag & ((uint64_t{1} << kIndexBits) - 1);
+    if (pending == nullptr || pending->told[index]) continue;
+    pending->told[index] = true;
+    auto& outcomes = pending->result.outcomes;
+    if (outcomes.empty()) outcomes.reserve(pending->untold);
+    --pending->untold;
+    outcomes.push_back({pending->first_sequence + index, done->code,
+                        done->code == Code::ok ? done->position : Position{}, done->term});
+    if (pending->atomic ? pending->untold == 0 : outcomes.size() == 1) {
+      feed.touched.push_back(serial);
+      pending->due_ns = now_ns + kGatherNs;
+    }
+  }
+  std::erase_if(feed.touched, [&](uint64_t each) {
+    const auto found = pending_.find(each);
+    if (found == pending_.end()) return true;
+    if (found->second.untold != 0 && now_ns < found->second.due_ns) return false;
+    answer(each, *feed.log);
+    return true;
+  });
+  return worked;
+}
+
+void AppendService::answer(uint64_t serial, const LogImpl& log) {
+  Pending& pending = pending_.at(serial);
+  auto outcomes = std::exchange(pending.result.outcomes, {});
+  client::AppendResult result = pending.result;
+  const Caller& caller = *pending.sender->caller;
+  const auto failed =
+      std::ranges::find_if(outcomes, [](const auto& each) { return each.code != Code::ok; });
+  if (failed != outcomes.end()) {
+    const client::AppendOutcome first = *failed;
+    result.hint = caller.hint_of(log);
+    if (first.code == Code::unsupported) result.message = log.why_refused(first.code);
+    // The entries of a batch share their fate.
+    for (client::AppendOutcome& each : outcomes) {
+      if (pending.atomic) each = {each.sequence, first.code, {}, first.term};
+    }
+  }
+  result.outcomes = std::move(outcomes);
+  caller.reply(pending.id, std::move(result));
+  if (pending.untold != 0) return;
+  --pending.sender->pending;
+  pending_.erase(serial);
+}
+
+void AppendService::schedule(uint64_t after_ns) {
+  bool& scheduled = scheduled_[after_ns != 0 ? 1 : 0];
+  if (std::exchange(scheduled, true)) return;
+  engine_.on_links_thread(after_ns, [self = shared_from_this(), &scheduled] {
+    const std::lock_guard lock(self->mutex_);
+    scheduled = false;
+    if (!self->stopped_) self->turn();
+  });
+}
+
+void AppendService::turn() {
+  bool worked = false;
+  for (Feed& feed : feeds_) worked |= collect(feed);
+  worked |= push_waiting();
+  if (pending_.empty() && waiting_.empty()) return;
+  const uint64_t now_ns = Clock::instance().now_ns();
+  if (worked) worked_ns_ = now_ns;
+  if (now_ns >= worked_ns_ + kEagerNs)
+    return schedule(now_ns < worked_ns_ + kShortPausesNs ? kNapNs : kLongPauseNs);
+  if (!worked) give_way();
+  schedule(0);
+}
+
+}  // namespace caisson::engine

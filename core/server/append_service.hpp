@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The appends of all clients of a node. They go into a lane with the identities that the clients
+// chose (R30), and their outcomes go back. This runs on the thread of the links and never blocks,
+// so an append passes only that thread and the poller.
+//
+// The clients of a log share one lane, so that a thousand of them cost the poller as little as one.
+// A client that appends at Durability::all gets its own, because such an append waits as long as a
+// voter is down, and a lane makes room in order.
+#pragma once
+
+#include <deque>
+#include <list>
+#include <unordered_map>
+
+#include "core/server/caller.hpp"
+
+namespace caisson::engine {
+
+// The most ring bytes of a client's atomic batch.
+uint64_t batch_bytes_max(const LogImpl& log);
+
+class AppendService : public std::enable_shared_from_this<AppendService> {
+ public:
+  explicit AppendService(EngineImpl& engine) : engine_(engine) {}
+
+  // `held_bytes` are released to the caller once the request is in a lane.
+  void take(const std::shared_ptr<Caller>& caller, uint64_t id, client::Append request,
+            size_t held_bytes);
+  // The connection has ended. Appends that are in a lane go on.
+  void forget(const Caller& caller);
+  // Any thread. After it, this object no longer touches the engine.
+  void stop();
+
+ private:
+  struct Feed {
+    LogImpl* log = nullptr;
+    const Caller* owner = nullptr;  // null: shared
+    std::shared_ptr<Lane> lane;
+    std::vector<uint64_t> touched{};  // serials with outcomes to send
+    bool full = false;  // in this round; later requests must not overtake one that is too large now
+  };
+  struct Arriving {  // a request that its lane has not taken as a whole yet
+    uint64_t id = 0;
+    LogImpl* log = nullptr;
+    client::Append request;
+    size_t held_bytes = 0;
+    uint64_t deadline_ns = kNever;
+    uint64_t serial = 0;  // of its Pending, once it has one
+    size_t next = 0;      // entry
+    size_t at = 0;        // of that entry in `request.packed`
+  };
+  struct Sender {
+    std::shared_ptr<Caller> caller;
+    std::deque<Arriving> arriving;
+    uint64_t pending = 0;
+    bool apart = false;  // it has lanes of its own
+  };
+  struct Pending {
+    Sender* sender = nullptr;
+    uint64_t id = 0;
+    client::AppendResult result;  // with the outcomes that are not sent yet
+    uint64_t first_sequence = 0;
+    std::vector<bool> told;  // by entry. A second outcome, after `indefinite`, is not reported.
+    size_t untold = 0;
+    bool atomic = false;
+    uint64_t due_ns = 0;  // of the outcomes that are not sent yet
+  };
+
+  Feed& feed_of(const Sender& sender, LogImpl& log);
+  bool push(Sender& sender);
+  bool push_entries(Feed& feed, Arriving& arriving);
+  bool push_waiting();
+  bool collect(Feed& feed);
+  void answer(uint64_t serial, const LogImpl& log);
+  void schedule(uint64_t after_ns);
+  void turn();
+  static void retire(const Feed& feed);
+
+  EngineImpl& engine_;
+  std::mutex mutex_;  // guards the rest; only stop() takes it on another thread
+  bool stopped_ = false;
+  std::list<Feed> feeds_;
+  std::unordered_map<const Caller*, Sender> senders_;
+  std::list<Sender*> waiting_;  // those with arriving requests, in the order of their turns
+  std::unordered_map<uint64_t, Pending> pending_;  // by serial
+  uint64_t serial_ = 0;
+  uint64_t worked_ns_ = 0;
+  std::array<bool, 2> scheduled_{};  // a turn at once; one after a pause
+};
+
+}  // namespace caisson::engine

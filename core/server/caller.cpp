@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/server/caller.hpp"
+
+namespace caisson::engine {
+
+bool Caller::may(const LogImpl& log, Right right) const {
+  const LogRights& rights = log.options().rights;
+  // A node can write to every ring, so limits on its commands would protect nothing.
+  if (rights == LogRights{} || channel_->of_node()) return true;
+  const auto listed = [&](const std::vector<std::string>& names) {
+    return std::ranges::any_of(
+        names, [&](const std::string& each) { return each == name_ || each == "*"; });
+  };
+  return listed(rights.operators) ||
+         ((right == Right::any || right == Right::read) && listed(rights.readers)) ||
+         ((right == Right::any || right == Right::append) && listed(rights.appenders));
+}
+
+LogImpl* Caller::find_log(uint64_t request, uint64_t log_id, Right right) const {
+  static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
+  static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
+                                    "operators"};
+  for (const auto& log : engine_.logs()) {
+    if (log->options().id != log_id) continue;
+    if (may(*log, right)) return log.get();
+    const auto index = static_cast<size_t>(right);
+    fail(request, Code::denied,
+         "client " + name_ + " may not " + kVerbs.at(index) + " log '" + log->name() +
+             "': add it to " + kKeys.at(index) + " of that [[log]] on every node");
+    return nullptr;
+  }
+  fail(
+      request, Code::not_found,
+      "this node has no log with the number " + std::to_string(log_id) + ": open it by name first");
+  return nullptr;
+}
+
+client::LeaderHint Caller::hint_of(const LogImpl& log) const {
+  const LogCondition known = log.conditions().present();
+  client::LeaderHint hint{known.leader, known.term, {}, 0};
+  for (const PeerOptions& peer : engine_.options().peers) {
+    if (peer.id != known.leader) continue;
+    hint.host = peer.host;
+    hint.port = peer.port;
+  }
+  return hint;
+}
+
+void Caller::reply(uint64_t id, client::ReplyBody body) const {
+  // A client would wait for ever for a reply that is dropped. It does notice the end of its
+  // connection.
+  if (channel_->send(client::encode(client::Reply{id, std::move(body)})) != Code::ok) hang_up();
+}
+
+void Caller::fail(uint64_t id, Code code, std::string message, client::LeaderHint hint) const {
+  reply(id, client::Failed{code, std::move(message), std::move(hint)});
+}
+
+void Caller::hold(size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  held_bytes_ += bytes;
+  if (held_bytes_ > kHeldBytesMax && !std::exchange(paused_, true)) channel_->pause_reading(true);
+}
+
+void Caller::release(size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  held_bytes_ -= bytes;
+  if (held_bytes_ < kHeldBytesMax / 4 && std::exchange(paused_, false))
+    channel_->pause_reading(false);
+}
+
+}  // namespace caisson::engine

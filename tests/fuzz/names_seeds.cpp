@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/log/checkpoint_format.hpp"
+#include "core/log/name_table.hpp"
+#include "tests/fuzz/seeds.hpp"
+
+namespace caisson::fuzz {
+
+void names_seeds(const AddSeed& add) {
+  log::NameTable table;
+  const auto add_bytes = [&](const std::vector<std::byte>& bytes) {
+    add({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+  };
+  for (const uint64_t position : {5U, 7U}) {
+    std::vector<std::byte> record;
+    log::put_name({{position, 257, 200, 9, 3, 1}, std::to_string(position)}, record);
+    table.apply(Position{position - 1}, record);
+    add_bytes(record);
+  }
+  add_bytes(
+      table.carry(Position{9}, std::array<std::byte, sizeof(log::CheckpointHeader)>{}).front());
+}
+
+}  // namespace caisson::fuzz

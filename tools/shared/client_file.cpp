@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The configuration file of a client, as commands read and write it.
+#include <nlohmann/json.hpp>
+
+#include "core/client/remote_log.hpp"
+#include "core/config/address.hpp"
+#include "tools/shared/cluster.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+// The answers of the cluster take the place of a node's file.
+Result<void> ask_for_shape(engine::ClientContext& context, Cluster& cluster) try {
+  engine::RemoteLog nodes(context, {});
+  const auto said = nodes.call<engine::client::StatusIs>(
+      engine::client::Status{}, engine::Needs::any_node, nodes.usual_deadline_ns());
+  if (!said) return tl::unexpected(said.error());
+  const auto status = nlohmann::json::parse(said->json);
+  if (!status.contains("peers")) {
+    return fail(Code::wrong_version, "replica " + status.at("replica").dump() +
+                                         " is of an older release, which does not name the other "
+                                         "nodes: upgrade it, or use the file of a node");
+  }
+  for (const FabricKind fabric : {FabricKind::verbs, FabricKind::dpdk}) {
+    if (status.at("fabric") == std::string(engine::name(fabric))) cluster.fabric = fabric;
+  }
+  if (status.at("persistence") == "real") cluster.persistence = PersistenceMode::real;
+  for (const auto& peer : status.at("peers")) {
+    cluster.replicas.push_back({ReplicaId{peer.at("id").get<uint8_t>()}, peer.at("host"),
+                                peer.at("port"), peer.at("spare")});
+  }
+  std::ranges::sort(cluster.replicas, {}, &ClusterReplica::id);
+  for (const auto& log : status.at("logs")) {
+    cluster.logs.push_back(
+        {log.at("name"), log.at("id"), log.at("ring_bytes"), log.at("entry_bytes_max")});
+  }
+  if (cluster.replicas.empty() || cluster.logs.empty())
+    return fail(Code::invalid, "a node names no replica or no log: is it caisson?");
+  return {};
+} catch (const nlohmann::json::exception& error) {
+  return fail(Code::invalid,
+              std::string("a node answered with a status of an unknown form: ") + error.what());
+}
+
+}  // namespace
+
+Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
+  const auto text = engine::read_config_file(file);
+  if (!text || !engine::is_client_config(*text)) return load_cluster_of_node(file);
+  const auto options = engine::parse_client_config(*text, file.string(), engine::base_of(file));
+  if (!options) return tl::unexpected(options.error());
+  engine::ClientContext context(*options);
+  const auto credentials = context.credentials();
+  if (!credentials) return tl::unexpected(credentials.error());
+  Cluster cluster;
+  cluster.directory = engine::base_of(file).lexically_normal();
+  cluster.node_file = cluster.directory / file.filename();
+  cluster.node.emplace().tls = options->tls;
+  cluster.node->cluster = cluster.uuid = credentials->self.cluster;
+  cluster.client_name = options->name;
+  return ask_for_shape(context, cluster).map([&] { return cluster; });
+}
+
+Result<void> write_client_file(const Cluster& cluster) {
+  std::string addresses;
+  for (const ClusterReplica& replica : cluster.replicas) {
+    addresses += (addresses.empty() ? "" : ", ") +
+                 nlohmann::json(engine::address_text(replica.host, replica.port)).dump();
+  }
+  return write_text(cluster.client_file(),
+                    "# A client of this cluster. Every key is explained in "
+                    "docs/configuration.md.\n\n[client]\naddresses = [" +
+                        addresses +
+                        "]\n\n[tls]\nca = \"authority.crt\"\ncertificate = \"client.crt\"\nkey = "
+                        "\"client.key\"\n");
+}
+
+}  // namespace caisson::tools
