@@ -104,8 +104,8 @@ class Endpoint : public Introducible {
  public:
   // ---- As target: our ring, opened to others ----
 
-  // Ends every grant given so far, of any term, with its rights to write, to read and to use
-  // atomics. After the return no byte from any of them can become visible in the ring, whatever the
+  // Ends every grant given so far, of any term. On some fabrics the old holder can still read the
+  // ring. After the return no byte from any of them can become visible in the ring, whatever the
   // old holder's processor or adapter still has queued (R19). Every byte that was placed before is
   // visible. The ring is also made persistent as it is, so that a later scan reads the same bytes
   // as a scan now (P2). May re-home parts of the ring (P5). After Code::io the replica cannot
@@ -141,8 +141,8 @@ class Endpoint : public Introducible {
   // Places n bytes at logical offset `at` in our own ring and in the ring of every target in
   // `targets`. `source` must not change before the return, and need not stay valid after it. For
   // one target, successive calls are contiguous and ascending. The bytes of a call may be placed in
-  // any order, but a completion reports a prefix, and only after complete_through() has named its
-  // end.
+  // any order, but a completion reports a prefix. It may end inside an entry, and need not come
+  // before complete_through() is called.
   virtual void fan_out(ReplicaSet targets, Offset at, const void* source, size_t n) = 0;
 
   // As fan_out for bytes that our own ring already holds (claims): persists them here, and places
