@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/client_crowd.hpp"
 
+#include <algorithm>
 #include <latch>
 #include <map>
 #include <mutex>
