@@ -21,22 +21,23 @@ struct Died {
   Death how;
 };
 
-// Without what release 460d687 neither says nor reads.
-control::Message as_of_old(control::Message message) {
+// Without what release 460d687 neither says nor reads. An old receiver keeps `reads_names`: it runs
+// today's code here, which would refuse a sender that a real old node obeys.
+control::Message as_of_old(control::Message message, bool from_old) {
   if (auto* fenced = std::get_if<control::Fenced>(&message)) fenced->holder = 0;
   if (auto* seal = std::get_if<control::Seal>(&message)) {
     seal->remembered = {};
     seal->contradiction = {};
-    seal->reads_names = false;
+    seal->reads_names = !from_old;
   }
   if (auto* reply = std::get_if<control::SealReply>(&message)) {
     reply->region_id = 0;
-    reply->reads_names = false;
+    reply->reads_names = !from_old;
     reply->remembered = {};
   }
   if (auto* hello = std::get_if<control::Hello>(&message)) {
     hello->region_id = 0;
-    hello->reads_names = false;
+    hello->reads_names = !from_old;
   }
   return message;
 }
@@ -571,9 +572,10 @@ void World::send(ReplicaId from, ReplicaId to, const control::Message& message) 
     ++counters_.messages_lost;
     return;
   }
-  const bool old = machine(from.value).old_release || machine(to.value).old_release;
-  const std::string bytes =
-      control::encode({identity_of(options_.seed), from, to, old ? as_of_old(message) : message});
+  const bool from_old = machine(from.value).old_release;
+  const bool old = from_old || machine(to.value).old_release;
+  const std::string bytes = control::encode(
+      {identity_of(options_.seed), from, to, old ? as_of_old(message, from_old) : message});
   const int copies = random_.permille(options_.message_twice_permille) ? 2 : 1;
   counters_.messages_twice += copies == 2;
   for (int i = 0; i < copies; ++i) {
