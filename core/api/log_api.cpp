@@ -102,6 +102,9 @@ Code Log::trim(Position position, ReplicaId* holder) {
 Code Log::trim(Position position, TrimHolder& holder) {
   return guarded_code(at_log([&](auto& log) { return log.trim(position, holder); }));
 }
+Code Log::trim_at_leader(Position position, TrimHolder& holder) {
+  return guarded_code([&] { return remote_->trim(position, holder); });
+}
 Position Log::trimmable() {
   return guarded_value(at_log([](auto& log) { return log.trimmable(); }));
 }

@@ -105,6 +105,9 @@ class Log {
   [[nodiscard]] Code trim(Position position, ReplicaId* holder = nullptr);
   // As above; `holder` also names the reader, and says when its hold expires.
   [[nodiscard]] Code trim(Position position, TrimHolder& holder);
+  // As above, on any replica. The call goes over a connection to the leader, which needs
+  // ServerOptions::enabled, and may also fail as the calls of a Client do.
+  [[nodiscard]] Code trim_at_leader(Position position, TrimHolder& holder);
   // Leader only: the highest position that trim() would accept now. 0: this replica does not lead.
   // trim(trimmable()) drops all entries that no voter and no reader needs.
   Position trimmable();
