@@ -40,6 +40,11 @@ find_program(CAISSON_CCACHE ccache)
 if(CAISSON_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CAISSON_CCACHE})
 endif()
+# The tree links some sixty programs, which takes GNU ld a minute.
+find_program(CAISSON_MOLD mold)
+if(CAISSON_MOLD AND PROJECT_IS_TOP_LEVEL)
+  add_link_options(-fuse-ld=mold)
+endif()
 # Assertions name their files from the root of the tree, so that copies of the tree share the cached objects.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
