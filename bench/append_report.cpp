@@ -74,6 +74,11 @@ double AppendRunResult::appends_per_s() const {
 double AppendRunResult::goodput() const {
   return appends_per_s() * static_cast<double>(options.payload_bytes);
 }
+std::optional<double> AppendRunResult::ratio_attainable() const {
+  if (!verified_per_s) return std::nullopt;
+  return ratio(appends_per_s(), std::min(floor[floor_rate].entries_per_s(), *verified_per_s / 2));
+}
+
 double AppendRunResult::floor_goodput() const {
   return variant_goodput(floor[floor_rate], options.payload_bytes);
 }
@@ -120,6 +125,8 @@ Json to_json(const AppendRunResult& result) {
           {"ratio_p50", ratio(result.engine.p50_ns, floor.p50_ns)},
           {"ratio_p99", ratio(result.engine.p99_ns, floor.p99_ns)},
           {"ratio_bytes", ratio(result.goodput(), result.floor_goodput())},
+          {"verified_per_s", optional_number(result.verified_per_s)},
+          {"ratio_attainable", optional_number(result.ratio_attainable())},
           {"syscalls_per_append", optional_number(result.system_calls_per_append)},
           {"syscalls_how", result.system_calls_how},
           {"syscalls_by_thread", result.system_calls_by_thread},

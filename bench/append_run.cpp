@@ -10,6 +10,7 @@
 
 #include "bench/allocations.hpp"
 #include "bench/append_load.hpp"
+#include "bench/scan_run.hpp"
 #include "bench/scratch_directory.hpp"
 #include "bench/ticks.hpp"
 #include "tools/shared/files.hpp"
@@ -43,6 +44,7 @@ class AppendMeasurement {
     if (done) done = verify();
     if (done) done = count_calls();
     if (done) done = stop_followers();
+    if (done) done = time_verification();
     if (done) done = save();
     if (!done) return tl::unexpected(done.error());
     finish();
@@ -176,6 +178,18 @@ class AppendMeasurement {
     result_.follower_cpu_while_stopped_s = cluster_->follower_cpu_seconds() - cpu_before;
     cluster_->signal_followers(SIGCONT);
     return done;
+  }
+
+  Result<void> time_verification() {
+    if (options().batch == 1) return {};
+    progress_("verifying entries on one core");
+    ScanRunOptions scan;
+    scan.directory = directory_.path();
+    scan.ring_bytes = std::min(options().ring_bytes, scan.ring_bytes);
+    scan.payload_bytes = options().payload_bytes;
+    return run_scan(scan).map([&](const ScanRunResult& scanned) {
+      result_.verified_per_s = scanned.scan_bytes_per_s / static_cast<double>(load_->entry_bytes());
+    });
   }
 
   Result<void> save() {

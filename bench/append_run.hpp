@@ -62,9 +62,14 @@ struct AppendRunResult {
   size_t floor_latency = 0;  // index of the variant with the lowest median
   size_t floor_rate = 0;     // … with the most entries a second
 
+  // Of batches: entries that one core verifies in a second, as `bench scan` measures it.
+  std::optional<double> verified_per_s;
+
   double appends_per_s() const;
   double goodput() const;  // payload bytes a second
   double floor_goodput() const;
+  // The share of the lower of two limits: the floor, and two followers that verify on one core.
+  std::optional<double> ratio_attainable() const;
 };
 
 // `progress` gets a line now and then.

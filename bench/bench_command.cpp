@@ -69,6 +69,10 @@ void print_append(const bench::AppendRunResult& result) {
   std::printf("  against the floor: p50 %.2fx, p99 %.2fx, goodput %.1f %%\n",
               result.engine.p50_ns / f.p50_ns, result.engine.p99_ns / f.p99_ns,
               result.floor_goodput() > 0 ? 100 * result.goodput() / result.floor_goodput() : 0.0);
+  if (const auto attainable = result.ratio_attainable()) {
+    std::printf("  one core verifies %s entries/s; against the floor or half of that: %.1f %%\n",
+                human_count(*result.verified_per_s).c_str(), 100 * *attainable);
+  }
   std::printf("  %.1f laps, %" PRIu64 " entries validated and delivered by every follower%s\n",
               result.laps, result.verified_entries, result.all_verified ? "" : " (NOT ALL)");
   const auto per_append = [](const std::optional<double>& value) {
@@ -247,6 +251,7 @@ void add_bench(Commands& commands) {
   add_bench_scan(commands, *group);
   add_bench_features(commands, *group);
   add_bench_load(commands, *group);
+  add_bench_recipes(commands, *group);
   add_bench_member(commands, *group);
   add_bench_reads(commands, *group);
   add_bench_revoke(commands, *group);

@@ -20,17 +20,6 @@ constexpr uint64_t kClientTrimEvery = kClientRingBytes / 128 / 4;  // entries
 constexpr uint32_t kClientOutstanding = 4096;
 constexpr uint64_t kFilesOfClient = 6;  // three for its events, and a socket for each node
 
-// The pollers get the last cores, and leave at least half of all to the client and the links.
-void place_pollers(tools::ClusterShape& shape) {
-  const std::vector<int> cores = usable_cores();
-  const size_t theirs = cores.size() / 2;
-  if (theirs == 0) return;
-  for (size_t i = 0; i < shape.replicas; ++i)
-    shape.cores.push_back({cores[cores.size() - 1 - i % theirs]});
-  if (theirs < shape.replicas)
-    shape.spin_us = 0;  // a poller that spins would keep another one waiting
-}
-
 class ClientRun {
  public:
   explicit ClientRun(const ClientRunOptions& options)
@@ -76,20 +65,8 @@ class ClientRun {
     tools::ClusterShape shape;
     shape.directory = directory_.path() / "cluster";
     shape.ring_bytes = kClientRingBytes;
-    // A thousand threads may keep a poller from its core for long. A death is still noticed at
-    // once.
-    shape.suspect_after_us = 2'000'000;
-    if (!result_.options.unpinned) place_pollers(shape);
-    const auto made = tools::create_cluster(shape);
-    if (!made) return tl::unexpected(made.error());
-    cluster_ = *made;
-    for (const auto& replica : cluster_.replicas) {
-      const auto started = tools::start_replica(
-          cluster_, replica.id,
-          {{},
-           {"node", "--config", cluster_.configuration(replica.id), "--json", "--with-parent"}});
-      if (!started) return tl::unexpected(started.error());
-    }
+    if (auto started = start_nodes(shape, !result_.options.unpinned, cluster_); !started)
+      return started;
     return Client::connect(cluster_.client_file())
         .and_then([&](std::unique_ptr<Client> client) {
           client_ = std::move(client);
@@ -179,7 +156,34 @@ class ClientRun {
   ClientRunResult result_;
 };
 
+// The pollers get the last cores, and leave at least half of all to the client and the links.
+void place_pollers(tools::ClusterShape& shape) {
+  const std::vector<int> cores = usable_cores();
+  const size_t theirs = cores.size() / 2;
+  if (theirs == 0) return;
+  for (size_t i = 0; i < shape.replicas; ++i)
+    shape.cores.push_back({cores[cores.size() - 1 - i % theirs]});
+  if (theirs < shape.replicas)
+    shape.spin_us = 0;  // a poller that spins would keep another one waiting
+}
+
 }  // namespace
+
+Result<void> start_nodes(tools::ClusterShape shape, bool pinned, tools::Cluster& cluster) {
+  // A thousand threads may keep a poller from its core for long. A death is still noticed at once.
+  shape.suspect_after_us = 2'000'000;
+  if (pinned) place_pollers(shape);
+  const auto made = tools::create_cluster(shape);
+  if (!made) return tl::unexpected(made.error());
+  cluster = *made;
+  for (const auto& replica : cluster.replicas) {
+    const auto started = tools::start_replica(
+        cluster, replica.id,
+        {{}, {"node", "--config", cluster.configuration(replica.id), "--json", "--with-parent"}});
+    if (!started) return tl::unexpected(started.error());
+  }
+  return {};
+}
 
 Result<ClientRunResult> run_client(const ClientRunOptions& options,
                                    const std::function<void(const std::string&)>& progress) {

@@ -26,6 +26,10 @@ struct ClientRunResult {
   CrowdResult crowd;
 };
 
+// Makes a cluster of nodes for clients, and starts it. The caller removes `cluster`, also after an
+// error. `pinned`: the pollers leave half of the cores to the clients and the links.
+Result<void> start_nodes(tools::ClusterShape shape, bool pinned, tools::Cluster& cluster);
+
 Result<ClientRunResult> run_client(const ClientRunOptions& options,
                                    const std::function<void(const std::string&)>& progress);
 nlohmann::ordered_json to_json(const ClientRunResult& result);

@@ -21,18 +21,21 @@ set(layers_log caisson_log)
 set(layers_replication caisson_test_support)
 set(layers_control caisson_test_support)
 set(layers_core caisson_test_support)
-set(layers_simulator caisson_test_support caisson_simulator)
+set(layers_simulator caisson_test_support caisson_simulator caisson_rules)
 set(layers_wire caisson_engine caisson_messages caisson_engine_messages)
 set(layers_config caisson_engine)
 set(layers_links caisson_engine caisson_engine_messages)
 set(layers_engine caisson_engine)
 set(layers_client caisson_engine)
+set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_engine)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
 
 # These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
-set(areas_alone engine client embedding cli process allocations)
+set(areas_alone engine client recipes embedding cli process allocations)
+
+set(areas_with_loops simulator shm allocations)
 
 set(test_environment
   "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
@@ -60,10 +63,10 @@ foreach(area IN LISTS areas)
     if(TARGET caisson_dpdk AND area MATCHES "^(transport|engine|cli|process|allocations|vm)$")
       add_dependencies(test_${area} caisson_dpdk)
     endif()
-    # The tests themselves are compiled with -O1, because that saves more time than they need to run. For the
-    # same reason, a sanitizer gets the quick ones unoptimised.
-    target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
-    if(CAISSON_SANITIZE AND area MATCHES "^(core|wire|config|pmem|transport|client)$")
+    # Optimising a test takes longer than running it, unless the test itself has long loops.
+    if(area IN_LIST areas_with_loops)
+      target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
+    elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
       target_compile_options(test_${area} PRIVATE -O0)
     endif()
     set(alone FALSE)

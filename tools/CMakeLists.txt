@@ -7,11 +7,11 @@ file(GLOB benchmarks CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/bench/*.cpp)
 file(GLOB commands CONFIGURE_DEPENDS *.cpp)
 list(FILTER commands EXCLUDE REGEX "/main\\.cpp$|/processor\\.cpp$")
 caisson_add_library(caisson_shared SOURCES ${shared}
-  PUBLIC caisson_engine CLI11::CLI11 nlohmann_json::nlohmann_json)
+  PUBLIC caisson_recipes CLI11::CLI11 nlohmann_json::nlohmann_json)
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/bench/allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop load_run paced_load
-  reads_run samples scan_run)
+  reads_run recipes_run samples scan_run)
 list(TRANSFORM timed REPLACE ".+" "${PROJECT_SOURCE_DIR}/bench/\\0.cpp")
 list(REMOVE_ITEM benchmarks ${timed})
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared)

@@ -1,80 +1,75 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Appends to a cluster of caisson as another program does: over a client's connection to the
-// leader's process.
-#include <algorithm>
+// Appends to a cluster of caisson through the client library, or puts into a map through it.
 #include <deque>
-#include <memory>
 
 #include "bench/peers/load.hpp"
-#include "caisson/version.hpp"
-#include "tools/shared/append_session.hpp"
-#include "tools/shared/options.hpp"
+#include "caisson/caisson.hpp"
+#include "caisson/recipes/map.hpp"
 
 namespace caisson::bench::peers {
 
 namespace {
 
-using std::chrono::microseconds;
+constexpr uint64_t kStallNs = 10'000'000'000;
+constexpr uint64_t kTrimEveryBytes = 32 << 20;
 
-constexpr microseconds kWait{100'000};
-
-// Trims acknowledged entries, as the application that owns a log does.
-class Trimmer {
- public:
-  Trimmer(const tools::Cluster& cluster, const tools::ClusterLog& log)
-      : links_(cluster, log.name), ring_bytes_(log.ring_bytes) {}
-
-  Result<void> behind(Position last, uint64_t entry_bytes) {
-    const uint64_t kept = ring_bytes_ / 4 / entry_bytes;
-    if (last.value < next_) return {};
-    next_ = last.value + kept / 2;
-    if (last.value <= kept) return {};
-    const auto link = links_.leader(tools::Clock::now() + tools::kCallTimeout);
-    if (!link) return tl::unexpected(link.error());
-    const auto trimmed = (*link)->call<tools::protocol::Trimmed>(
-        tools::protocol::Trim{(*link)->log(), Position{last.value - kept}}, tools::kCallTimeout);
-    if (!trimmed) return tl::unexpected(trimmed.error());
-    return {};  // if a follower still needs entries, a later trim drops them
-  }
-
- private:
-  tools::NodeLinks links_;
-  const uint64_t ring_bytes_;
-  uint64_t next_ = 0;
-};
-
-Result<std::string> run(const std::string& directory, Measurement& measurement) {
-  const auto cluster = tools::load_cluster(directory);
-  if (!cluster) return tl::unexpected(cluster.error());
-  const tools::ClusterLog& log = cluster->logs.front();
-  tools::AppendSessionOptions options;
-  options.log = log.name;
-  tools::AppendSession session(*cluster, options);
-  if (const auto opened = session.open(); !opened) return tl::unexpected(opened.error());
-  Trimmer trimmer(*cluster, log);
-
-  const LoadOptions& load = measurement.options();
-  const std::vector<char> payload = payload_of(load.size_bytes);
-  const uint64_t entry_bytes = load.size_bytes + 64;
-  std::deque<uint64_t> submitted_at;  // of those that are not acknowledged
-  uint64_t acknowledged = 0;
+Result<void> append(Log& log, std::span<const std::byte> payload, Measurement& measurement) {
+  const uint64_t outstanding = measurement.options().outstanding;
+  const auto appender = log.appender({.outstanding_max = static_cast<uint32_t>(outstanding)});
+  if (!appender) return tl::unexpected(appender.error());
+  uint64_t untrimmed_bytes = 0;
+  const auto finish = [&](Code code) -> Result<void> {
+    if (code != Code::ok) return fail(code, (*appender)->explain(code));
+    if ((untrimmed_bytes += payload.size() + 64) < kTrimEveryBytes) return {};
+    untrimmed_bytes = 0;
+    (void)log.trim(log.trimmable());  // the next one makes up for a failure
+    return {};
+  };
   measurement.begin();
+  if (outstanding == 1)
+    return measurement.run_calls([&] { return finish((*appender)->append(payload).code); });
+  std::vector<Completion> done(outstanding);
+  uint64_t open = 0;
   for (uint64_t now = ticks(); measurement.running(now);) {
-    while (submitted_at.size() < load.outstanding && session.has_room()) {
-      submitted_at.push_back(ticks());
-      session.push(std::as_bytes(std::span(payload)));
-    }
-    if (const auto turned = session.turn(kWait); !turned) return tl::unexpected(turned.error());
+    // The tag is the time of the submission.
+    while (open < outstanding && (*appender)->append_async(payload, now) == Code::ok) ++open;
+    const size_t count = (*appender)->completions_wait(done, kStallNs);
+    if (count == 0) return finish(Code::timed_out);
     now = ticks();
-    for (; acknowledged < session.acknowledged(); ++acknowledged) {
-      measurement.acknowledged(submitted_at.front(), now);
-      submitted_at.pop_front();
+    for (const Completion& each : std::span(done).first(count)) {
+      if (auto finished = finish(each.code); !finished) return finished;
+      measurement.acknowledged(each.tag, now);
     }
-    if (const auto done = trimmer.behind(session.last(), entry_bytes); !done) {
-      return tl::unexpected(done.error());
-    }
+    open -= count;
   }
-  return std::string(CAISSON_VERSION);
+  return {};
+}
+
+Result<void> put(Log& log, std::string_view value, Measurement& measurement) {
+  const uint64_t outstanding = measurement.options().outstanding;
+  auto map = recipes::Map::open(log);
+  if (!map) return tl::unexpected(map.error());
+  measurement.begin();
+  if (outstanding == 1) return measurement.run_calls([&] { return map->put("log", value); });
+  for (uint64_t since = ticks(); measurement.running(since);) {
+    for (uint64_t i = 0; i < outstanding; ++i) {
+      if (auto taken = map->put_async("log", value); !taken) return taken;
+    }
+    if (auto flushed = map->flush(); !flushed) return flushed;
+    const uint64_t now = ticks();
+    measurement.acknowledged(std::exchange(since, now), now, outstanding);
+  }
+  return {};
+}
+
+Result<std::string> run(const std::string& file, bool map, Measurement& measurement) {
+  const auto client = Client::connect(file);
+  const auto log = client.and_then([](const auto& made) { return made->open_log("main"); });
+  if (!log) return tl::unexpected(log.error());
+  const std::vector<char> payload = payload_of(measurement.options().size_bytes);
+  const auto done = map ? put(**log, {payload.data(), payload.size()}, measurement)
+                        : append(**log, std::as_bytes(std::span(payload)), measurement);
+  return done.map([] { return std::string(CAISSON_VERSION); });
 }
 
 }  // namespace
@@ -83,11 +78,14 @@ Result<std::string> run(const std::string& directory, Measurement& measurement) 
 
 int main(int argc, char** argv) {
   using namespace caisson::bench::peers;
-  std::string directory;
-  return run_load(argc, argv,
-                  {"Appends to a cluster of caisson over a client's connection.",
-                   [&](CLI::App& app) {
-                     app.add_option("--dir", directory, "of a running cluster")->required();
-                   },
-                   [&](Measurement& measurement) { return run(directory, measurement); }});
+  std::string file;
+  bool map = false;
+  return run_load(
+      argc, argv,
+      {"Appends to a cluster of caisson through the client library.",
+       [&](CLI::App& app) {
+         app.add_option("--config", file, "of a client of a running cluster")->required();
+         app.add_flag("--map", map, "put into a key-value map instead");
+       },
+       [&](Measurement& measurement) { return run(file, map, measurement); }});
 }

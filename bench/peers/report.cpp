@@ -23,7 +23,8 @@ constexpr uint64_t kLargeBytes = 65536;
 // The systems that the others are compared with, and the headings of these columns.
 constexpr std::array kOurs = {
     std::pair{"caisson", "caisson is faster: p50, appends/s"},
-    std::pair{"caisson-client", "caisson's client is faster: p50, appends/s"}};
+    std::pair{"caisson-client", "caisson's client is faster: p50, appends/s"},
+    std::pair{"caisson-map", "caisson's map is faster: p50, appends/s"}};
 
 struct Point {
   uint64_t size_bytes;

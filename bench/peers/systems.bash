@@ -6,25 +6,28 @@
 # home (an empty directory for this system), and the functions of processes.bash.
 # shellcheck shell=bash disable=SC2034,SC2154,SC2317
 
-names=(caisson caisson-client libraft redis etcd libpmemlog rocksdb)
+names=(caisson caisson-client caisson-map libraft redis etcd libpmemlog rocksdb)
 
 declare -A title=(
   [caisson]='caisson'
   [caisson-client]='caisson, as a client'
+  [caisson-map]='caisson, map of a client'
   [libraft]='libraft'
   [redis]='Redis'
   [etcd]='etcd'
   [libpmemlog]='libpmemlog'
   [rocksdb]='RocksDB'
 )
-declare -A copies=([caisson]=3 [caisson-client]=3 [libraft]=3 [redis]=3 [etcd]=3 [libpmemlog]=1 [rocksdb]=1)
+declare -A copies=([caisson]=3 [caisson-client]=3 [caisson-map]=3 [libraft]=3 [redis]=3 [etcd]=3 [libpmemlog]=1 [rocksdb]=1)
 declare -A timed_at=(
-  [caisson]='in the process' [caisson-client]='at the client' [libraft]='in the process'
+  [caisson]='in the process' [caisson-client]='at the client' [caisson-map]='at the client'
+  [libraft]='in the process'
   [redis]='at the client' [etcd]='at the client' [libpmemlog]='in the process' [rocksdb]='in the process'
 )
 declare -A how=(
   [caisson]='caisson bench append: three processes, shared memory, persisted by two of them; batches are atomic, of 16'
-  [caisson-client]='three processes; the client of the command line, over TLS on loopback'
+  [caisson-client]='three processes; the client library, over TLS on loopback'
+  [caisson-map]='Map::put through the client library, to one key like etcd; otherwise as the client'
   [libraft]='three processes, TCP on loopback; raft_apply in the leader; a snapshot every 512 MiB, 262144 entries at most'
   [redis]='XADD, then WAIT 1, in pipelines of hiredis; a primary and two replicas, appendfsync always'
   [etcd]='Put to the leader over gRPC; three members'
@@ -40,7 +43,12 @@ declare -A points=(
     65536 16 1 1'
   [caisson-client]='64 1 1 1
     64 64 1 1
-    64 512 1 1
+    64 4096 1 1
+    65536 4 1 1
+    65536 16 1 1'
+  [caisson-map]='64 1 1 1
+    64 64 1 1
+    64 1024 1 1
     65536 4 1 1
     65536 16 1 1'
   [libraft]='64 1 1 1
@@ -92,7 +100,9 @@ start_caisson-client() {
   cluster=$home/cluster  # the caller ends this cluster
   "$program" cluster start --dir "$cluster" --ring-bytes 256MiB >/dev/null
 }
-point_caisson-client() { load caisson-client "$@" --dir "$cluster"; }
+point_caisson-client() { load caisson-client "$@" --config "$cluster/client.toml"; }
+start_caisson-map() { start_caisson-client; }
+point_caisson-map() { point_caisson-client "$@" --map; }
 
 # The load generator is the leader, so each point has a cluster of its own.
 point_libraft() {

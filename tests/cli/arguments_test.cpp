@@ -110,6 +110,8 @@ TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
                                            {"bench", "features"},
                                            {"bench", "member"},
                                            {"bench", "transfer"},
+                                           {"bench", "recipes"},
+                                           {"transactions", "list"},
                                            {"cert", "make"},
                                            {"cert", "show"}};
   for (Arguments command : commands) {

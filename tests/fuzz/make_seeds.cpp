@@ -38,6 +38,7 @@ int main(int argc, char** argv) {
       {"entry_fuzz", caisson::fuzz::entry_seeds},
       {"ring_fuzz", caisson::fuzz::ring_seeds},
       {"names_fuzz", caisson::fuzz::names_seeds},
+      {"recipes_fuzz", caisson::fuzz::recipes_seeds},
       {"superblock_fuzz", caisson::fuzz::superblock_seeds},
       {"slot_fuzz", caisson::fuzz::slot_seeds},
       {"manifest_fuzz", caisson::fuzz::manifest_seeds},

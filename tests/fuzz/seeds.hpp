@@ -13,6 +13,7 @@ using AddSeed = std::function<void(std::string_view bytes)>;
 void entry_seeds(const AddSeed& add);
 void ring_seeds(const AddSeed& add);
 void names_seeds(const AddSeed& add);
+void recipes_seeds(const AddSeed& add);
 void superblock_seeds(const AddSeed& add);
 void slot_seeds(const AddSeed& add);
 void manifest_seeds(const AddSeed& add);

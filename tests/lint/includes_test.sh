@@ -26,7 +26,9 @@ allowed() {
     core/engine/*)
       echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
-    recipes/* | examples/*) echo '^caisson/' ;;
+    recipes/rules/*) echo '^(caisson|recipes/rules)/' ;;
+    recipes/*) echo '^(caisson|recipes)/' ;;
+    examples/*) echo '^(caisson|examples)/' ;;
     tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;
     tools/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench)/' ;;
@@ -106,6 +108,10 @@ sample tests/checker/a.cpp <<<'#include "tests/simulator/world/history.hpp"'
 caught '^tests/checker/a.cpp: '
 sample core/log/a.cpp <<<'#include "ring.hpp"'
 caught '^core/log/a.cpp: '
+sample recipes/a.cpp <<<'#include "core/engine/log_impl.hpp"'
+caught '^recipes/a.cpp: '
+sample recipes/rules/a.cpp <<<'#include "recipes/deadline.hpp"'
+caught '^recipes/rules/a.cpp: '
 sample examples/a/main.cpp <<<'#include "core/engine/node.hpp"'
 caught '^examples/a/main.cpp: '
 sample core/replication/a.cpp <<'E2'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The core is driven by poll(now) and by messages: under core/log, core/replication and core/control
-# nothing names a thread, a lock, a clock, a socket, a file, a random source or a sleep.
+# The core is driven by poll(now) and by messages: under core/log, core/replication, core/control and
+# recipes/rules nothing names a thread, a lock, a clock, a socket, a file, a random source or a sleep.
 source "$(dirname "$0")/lint.bash"
 
 headers='thread|mutex|shared_mutex|condition_variable|future|chrono|random|fstream|iostream|ostream|istream|sstream|filesystem|semaphore|latch|barrier|stop_token|cstdio|stdio\.h|ctime|time\.h|pthread\.h|unistd\.h|fcntl\.h|signal\.h|csignal|semaphore\.h|poll\.h|netdb\.h|sched\.h|x86intrin\.h|sys/[a-z]+\.h|linux/[a-z_]+\.h|netinet/[a-z]+\.h|arpa/[a-z]+\.h|asio[a-z/_.]*|openssl/[a-z]+\.h|spdlog/[a-z/_.]+'
@@ -15,7 +15,7 @@ check() {
   while IFS= read -r path; do
     without_comments "$path" | grep -nE "$pattern" |
       sed "s|^|$path:|; s|$|: the core owns no thread, lock, clock, socket, file or random source|"
-  done < <(files '^core/(log|replication|control)/.*\.(cpp|hpp|h|cc|c)$')
+  done < <(files '^(core/(log|replication|control)|recipes/rules)/.*\.(cpp|hpp|h|cc|c)$')
   return 0
 }
 

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "bench/recipes_run.hpp"
+
+#include "bench/append_load.hpp"
+#include "bench/append_run.hpp"
+#include "bench/bench_cluster.hpp"
+#include "bench/client_run.hpp"
+#include "bench/loaded_cluster.hpp"
+#include "bench/scratch_directory.hpp"
+#include "bench/ticks.hpp"
+#include "caisson/recipes/coordination.hpp"
+#include "caisson/recipes/map.hpp"
+
+namespace caisson::bench {
+
+namespace {
+
+constexpr uint64_t kRecipesRingBytes = uint64_t{64} << 20;
+constexpr uint64_t kRecipesTurnNs = 50'000'000;
+constexpr size_t kRecipesSamplesMax = 1u << 24;
+constexpr uint32_t kRecipesBatch = 16;
+
+// Repeats `call` for one turn. `between` is not timed.
+template <class Call, class Between>
+Result<void> time_turn(Samples& samples, const Call& call, const Between& between) {
+  const auto end = ticks() + static_cast<uint64_t>(kRecipesTurnNs * ticks_per_ns());
+  for (uint64_t now = 0; now < end;) {
+    const uint64_t since = ticks();
+    if (auto done = call(); !done) return tl::unexpected(done.error());
+    now = ticks();
+    samples.add(now - since);
+    if (auto done = between(); !done) return done;
+  }
+  return {};
+}
+template <class Call>
+Result<void> time_turn(Samples& samples, const Call& call) {
+  return time_turn(samples, call, [] { return Result<void>(); });
+}
+
+class RecipesRun {
+ public:
+  explicit RecipesRun(const RecipesRunOptions& options)
+      : directory_(options.directory, "caisson-recipes"),
+        turns_(1 + static_cast<uint64_t>(options.seconds * 1e9) / kRecipesTurnNs) {
+    result_.options = options;
+    for (uint32_t i = 0; i < options.keys; ++i) keys_.push_back("key-" + std::to_string(i));
+  }
+  ~RecipesRun() { remove_cluster(nodes_); }
+  RecipesRun(const RecipesRun&) = delete;
+  RecipesRun& operator=(const RecipesRun&) = delete;
+
+  Result<RecipesRunResult> run(const std::function<void(const std::string&)>& progress) {
+    progress("embedded");
+    Result<void> done = directory_.make().and_then([&] { return embedded(); });
+    pin_this_thread(cores_);
+    progress("through a client");
+    return done.and_then([&] { return through_client(); }).map([&] { return result_; });
+  }
+
+ private:
+  const std::string& next_key() {
+    if (++key_ == keys_.size()) key_ = 0;
+    return keys_[key_];
+  }
+
+  Result<std::unique_ptr<BenchCluster>> open_cluster(const char* name) {
+    pin_this_thread(cores_);
+    return BenchCluster::open({.directory = directory_.path() / name,
+                               .ring_bytes = kRecipesRingBytes,
+                               .suspect_after_us = 10'000'000});
+  }
+
+  // A map needs a log of its own, so two clusters take turns. The idle one sleeps.
+  Result<void> embedded() {
+    Samples appends(kRecipesSamplesMax), puts(kRecipesSamplesMax);
+    const auto bare = open_cluster("bare");
+    if (!bare) return tl::unexpected(bare.error());
+    const auto mapped = open_cluster("map");
+    auto map =
+        mapped.and_then([](const auto& cluster) { return recipes::Map::open(cluster->log()); });
+    if (!map) return tl::unexpected(map.error());
+    uint64_t put_count = 0, put_ns = 0;
+    for (const uint32_t batch : {1u, kRecipesBatch}) {
+      auto appender = (*bare)->log().appender();
+      if (!appender) return tl::unexpected(appender.error());
+      Load load(
+          {value_.size(), batch == 1 ? 1u : 1024u, batch, Durability::persisted, kRecipesRingBytes},
+          (*bare)->engine(), (*bare)->log(), std::move(*appender));
+      for (uint64_t turn = 0; turn < turns_; ++turn) {
+        auto done = load.run_for(kRecipesTurnNs, batch == 1 ? &appends : nullptr).and_then([&] {
+          if (batch != 1) return put_batches(*map, put_count, put_ns);
+          return time_turn(puts, [&] { return map->put(next_key(), value_); });
+        });
+        if (!done) return done;
+      }
+      result_.appends_per_s = static_cast<double>(load.appended()) * 1e9 * ticks_per_ns() /
+                              static_cast<double>(load.ticks_spent());
+    }
+    result_.append = appends.percentiles();
+    result_.put = puts.percentiles();
+    result_.puts_per_s = static_cast<double>(put_count) * 1e9 / static_cast<double>(put_ns);
+    return {};
+  }
+
+  // The time includes applying every put, the snapshots and the trims.
+  Result<void> put_batches(recipes::Map& map, uint64_t& count, uint64_t& spent_ns) {
+    const uint64_t begun_ns = monotonic_ns();
+    recipes::Transaction batch;
+    while (monotonic_ns() < begun_ns + kRecipesTurnNs) {
+      for (uint32_t outstanding = 0; outstanding < 1024; outstanding += kRecipesBatch) {
+        batch.clear();
+        for (uint32_t i = 0; i < kRecipesBatch; ++i) batch.put(next_key(), value_);
+        if (auto taken = map.transact_async(batch); !taken) return taken;
+      }
+      if (auto applied = map.poll(); !applied) return applied;
+      count += 1024;
+    }
+    auto synced = map.sync();
+    spent_ns += monotonic_ns() - begun_ns;
+    return synced;
+  }
+
+  Result<void> through_client() {
+    tools::ClusterShape shape;
+    shape.directory = directory_.path() / "nodes";
+    shape.logs = {"bare", "map", "locks"};
+    const auto client = start_nodes(shape, true, nodes_).and_then([&] {
+      return Client::connect(nodes_.client_file());
+    });
+    if (!client) return tl::unexpected(client.error());
+    const auto bare = (*client)->open_log("bare");
+    const auto appender = bare.and_then([](Log* log) { return log->appender(); });
+    if (!appender) return tl::unexpected(appender.error());
+    auto map =
+        (*client)->open_log("map").and_then([](Log* log) { return recipes::Map::open(*log); });
+    if (!map) return tl::unexpected(map.error());
+    auto locks = (*client)->open_log("locks").and_then(
+        [](Log* log) { return recipes::Coordinator::open(*log); });
+    if (!locks) return tl::unexpected(locks.error());
+    const auto session = locks->open_session(kNoDeadline);
+    if (!session) return tl::unexpected(session.error());
+    const auto append = [&]() -> Result<void> {
+      const Code code =
+          (*appender)->append(recipes::as_bytes(value_), {.timeout_ns = kStallNs}).code;
+      if (code != Code::ok) return fail(code, (*appender)->explain(code));
+      return {};
+    };
+    Samples appends(kRecipesSamplesMax), puts(kRecipesSamplesMax), grants(kRecipesSamplesMax);
+    for (uint64_t turn = 0; turn < turns_; ++turn) {
+      auto done = time_turn(appends, append);
+      (void)(*bare)->trim((*bare)->trimmable());  // the next one makes up for a failure
+      if (done) done = time_turn(puts, [&] { return map->put(next_key(), value_); });
+      if (done) {
+        done = time_turn(
+            grants, [&] { return locks->lock(*session, "lock", 0); },
+            [&] { return locks->unlock(*session, "lock"); });
+      }
+      if (!done) return done;
+    }
+    result_.client_append = appends.percentiles();
+    result_.client_put = puts.percentiles();
+    result_.lock = grants.percentiles();
+    return {};
+  }
+
+  ScratchDirectory directory_;
+  const uint64_t turns_;
+  const std::vector<int> cores_ = usable_cores();
+  const std::string value_ = std::string(64, 'v');
+  std::vector<std::string> keys_;
+  size_t key_ = 0;
+  tools::Cluster nodes_;
+  RecipesRunResult result_;
+};
+
+}  // namespace
+
+Result<RecipesRunResult> run_recipes(const RecipesRunOptions& options,
+                                     const std::function<void(const std::string&)>& progress) {
+  return RecipesRun(options).run(progress);
+}
+
+nlohmann::ordered_json to_json(const RecipesRunResult& result) {
+  return {{"ok", true},
+          {"benchmark", "recipes"},
+          {"cpu", processor_name()},
+          {"keys", result.options.keys},
+          {"seconds", result.options.seconds},
+          {"append", latency_json(result.append)},
+          {"put", latency_json(result.put)},
+          {"batched_appends_per_s", result.appends_per_s},
+          {"batched_puts_per_s", result.puts_per_s},
+          {"client_append", latency_json(result.client_append)},
+          {"client_put", latency_json(result.client_put)},
+          {"client_lock", latency_json(result.lock)}};
+}
+
+}  // namespace caisson::bench

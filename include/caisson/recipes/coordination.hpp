@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sessions, locks, elections, unique names, ephemeral entries and a registry of services, in one
+// log. Each of them has names of its own. state_machine.hpp lists the errors of every call.
+//
+// A lease does not stop its holder, which may be paused for any time. Only the token protects a
+// resource: send it with each request, and let the resource check it with a Fence.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "caisson/recipes/state_machine.hpp"
+
+namespace caisson::recipes {
+
+// Any handle may use a session. Calls with a session that has ended fail with `fenced`.
+using Session = Lease;
+
+struct Holder {
+  std::string value;
+  Token token;      // greater than that of every earlier holder
+  Session session;  // 0 for a claim
+  bool operator==(const Holder&) const = default;
+  auto fields() { return std::tie(value, token, session); }
+};
+using Holders = std::map<std::string, Holder>;
+
+// The check at a resource. Store `highest` atomically with the data that it protects.
+struct Fence {
+  Token highest;
+  [[nodiscard]] bool admit(Token token) {
+    if (token < highest) return false;
+    highest = token;
+    return true;
+  }
+};
+
+// After timed_out, every call but open_session() may simply be repeated.
+class Coordinator : public Handle {
+ public:
+  static Result<Coordinator> open(Log& log, const Options& options = {});
+
+  // The session ends once it was not renewed for `ttl_ns`. It then loses everything that it holds.
+  Result<Session> open_session(uint64_t ttl_ns);
+  Result<void> renew(Session session);
+  Result<void> close_session(Session session);
+
+  // Waits in the order of arrival, and renews the session meanwhile. A session that holds the lock
+  // gets its token again. busy: another session held the lock for all of `wait_ns`.
+  Result<Token> lock(Session session, std::string_view name, uint64_t wait_ns);
+  Result<void> unlock(Session session, std::string_view name);
+
+  // As lock() and unlock(). `value` tells the others how to reach the leader.
+  Result<Token> campaign(Session session, std::string_view election, std::string_view value,
+                         uint64_t wait_ns);
+  Result<void> resign(Session session, std::string_view election);
+  Result<std::optional<Holder>> leader(std::string_view election);
+  // Waits for a leader with a token above `after`. timed_out.
+  Result<Holder> await_leader(std::string_view election, Token after, uint64_t wait_ns);
+
+  // Gives the name to `owner` until release(). The owner may repeat the call, and gets the same
+  // token. exists: the name has another owner.
+  Result<Token> claim(std::string_view name, std::string_view owner);
+  Result<void> release(std::string_view name, std::string_view owner);
+  Result<std::optional<Holder>> claimant(std::string_view name);
+
+  // An entry that ends with its session. The session may change its value. exists: it belongs to
+  // another session.
+  Result<Token> set_ephemeral(Session session, std::string_view name, std::string_view value);
+  Result<void> erase_ephemeral(Session session, std::string_view name);
+  Result<Holders> ephemerals(std::string_view prefix);
+
+  // As the ephemeral entries. Holder::value is the address of an instance.
+  Result<Token> announce(Session session, std::string_view service, std::string_view instance,
+                         std::string_view address);
+  Result<void> withdraw(Session session, std::string_view service, std::string_view instance);
+  Result<Holders> instances(std::string_view service);
+  // Waits until the instances differ from `known`. timed_out.
+  Result<Holders> await_instances(std::string_view service, const Holders& known, uint64_t wait_ns);
+
+ private:
+  explicit Coordinator(Handle handle) : Handle(std::move(handle)) {}
+  Result<Token> queue_for(Session session, const std::string& key, std::string_view value,
+                          uint64_t wait_ns);
+  Result<Token> take(Session session, const std::string& key, std::string_view value);
+  Result<void> drop(Session session, const std::string& key, std::string_view value = {});
+  Result<std::optional<Holder>> holder(const std::string& key);
+};
+
+}  // namespace caisson::recipes

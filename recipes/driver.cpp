@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/driver.hpp"
+
+#include <sys/random.h>
+
+namespace caisson::recipes {
+
+namespace {
+
+// A node sends each entry to each subscription by itself, which slows single appends down. A client
+// that only writes therefore ends its subscription after so many of them.
+constexpr uint32_t kUnreadSendsMax = 64;
+constexpr int kExpiriesAtOnce = 64;
+
+uint64_t random_caller() {
+  uint64_t caller = 0;
+  if (getrandom(&caller, sizeof caller, 0) != sizeof caller) caller = steady_ns();
+  return caller | 1;
+}
+
+// The error of a wait that came before the command was taken.
+tl::unexpected<Error> not_taken(const Error& error) {
+  const bool passes =
+      error.code < Code::invalid && error.code != Code::closed && error.code != Code::trimmed;
+  return fail(passes ? Code::again : error.code, error.message);
+}
+
+}  // namespace
+
+Driver::Driver(Log& log, std::string_view kind, Machine& machine, Options options,
+               RingLimits limits)
+    : log_(log),
+      kind_(kind),
+      options_(std::move(options)),
+      embedded_(log.hold(Position{0}).has_value()),
+      self_(random_caller()),
+      replay_(machine, kind_, self_),
+      feed_(log, replay_),
+      sender_(log, self_),
+      room_(log, limits, machine, replay_, feed_, sender_),
+      timer_(static_cast<uint8_t>(self_ >> 59)) {}
+
+Result<void> Driver::start() {
+  if (auto synced = sync(); !synced || options_.name.empty()) return synced;
+  Deadline deadline(options_.timeout_ns);
+  return admit(options_.name, deadline)
+      .and_then([&] {
+        return send_and_follow({Record::Kind::attach, 0, 0, 0, options_.name}, deadline);
+      })
+      .map([&] { commands_ = replay_.own().number; });
+}
+
+Result<void> Driver::send_and_follow(const Record& record, Deadline& deadline) {
+  return sender_.make_ready(deadline)
+      .and_then([&] { return sender_.send(record, feed_.passed(), deadline); })
+      .and_then([&] { return feed_.follow_to(sender_.committed(), deadline); });
+}
+
+// Another recipe may take the empty log at the same time. The replay then refuses the log, before
+// this handle has appended a command.
+Result<void> Driver::declare(Deadline& deadline) {
+  if (auto synced = sync(); !synced || replay_.declared()) return synced;
+  return send_and_follow({Record::Kind::declare, 0, 0, 0, kind_}, deadline);
+}
+
+Result<void> Driver::admit(std::string_view command, Deadline& deadline) {
+  if (options_.read_only) [[unlikely]] {
+    return of_log(log_, {Code::denied, "this handle was opened with Options::read_only"});
+  }
+  if (command.size() > command_bytes_max()) [[unlikely]] {
+    return of_log(log_, {Code::too_large, "a command of " + std::to_string(command.size()) +
+                                              " bytes exceeds the limit of " +
+                                              std::to_string(command_bytes_max()) +
+                                              ": split it, or use a log with a larger ring"});
+  }
+  if (!replay_.declared()) [[unlikely]] {
+    if (auto declared = declare(deadline); !declared) return not_taken(declared.error());
+  }
+  if (term_ != replay_.term()) [[unlikely]] {
+    term_ = replay_.term();
+    sender_.reconsider();
+  }
+  if (auto room = room_.make(command, deadline); !room) return not_taken(room.error());
+  end_leases(deadline);
+  if (auto ready = sender_.make_ready(deadline); !ready) return not_taken(ready.error());
+  return {};
+}
+
+// A failure needs no report, because the timers of all handles go on.
+void Driver::end_leases(Deadline& deadline) {
+  Leases& leases = replay_.leases();
+  if (options_.read_only || (leases.running.empty() && leases.changed.empty())) return;
+  timer_.update(leases, replay_.term(), steady_ns());
+  if (timer_.next_due_ns() > steady_ns()) return;
+  if (!feed_.drain()) return;  // it may bring a renewal
+  timer_.update(leases, replay_.term(), steady_ns());
+  for (int count = 0; count < kExpiriesAtOnce; ++count) {
+    const auto proposal = timer_.take_due(leases, steady_ns());
+    if (!proposal || !sender_.make_ready(deadline)) break;
+    sender_.post(*proposal, feed_.passed());
+  }
+  if (sender_.flush(deadline)) (void)feed_.follow_to(sender_.committed(), deadline);
+}
+
+Record Driver::next_command(std::string_view command) {
+  return {Record::Kind::command, ++commands_, 0, options_.name.empty() ? 0u : 1u, command};
+}
+
+// The first attempt of an unnamed handle is always applied. Other commands may be refused, and
+// their caller has to hear of it.
+Result<void> Driver::settle(Deadline& deadline) {
+  const Position doubtful = options_.name.empty() ? sender_.repeated() : sender_.committed();
+  if (feed_.passed() < doubtful) {
+    if (auto followed = feed_.follow_to(doubtful, deadline); !followed) return followed;
+  }
+  const LastCommand& refused = replay_.own_refused();
+  if (std::exchange(reported_, refused.number) == refused.number) return {};
+  return of_log(log_, {refused.code, refused.answer});
+}
+
+Result<Answer> Driver::await_answer(Deadline& deadline) {
+  unread_sends_ = 0;
+  const auto done =
+      feed_.follow_to(sender_.committed(), deadline).and_then([&] { return settle(deadline); });
+  if (!done) return tl::unexpected(done.error());
+  const LastCommand& own = replay_.own();
+  if (own.number != commands_) {
+    return of_log(log_, {Code::aged_out,
+                         "this handle fell behind a trim, and the log has forgotten the answer to "
+                         "its command: look at the state, or give the handle an Options::name"});
+  }
+  if (own.code != Code::ok) return fail(own.code, own.answer);
+  return Answer{own.answer, own.token};
+}
+
+Result<Answer> Driver::submit(std::string_view command) {
+  Deadline deadline(options_.timeout_ns);
+  auto done = admit(command, deadline);
+  if (done) done = sender_.send(next_command(command), feed_.passed(), deadline);
+  if (!done) return tl::unexpected(done.error());
+  return await_answer(deadline);
+}
+
+Result<Answer> Driver::last_answer() {
+  if (commands_ == 0) return of_log(log_, {Code::not_found, "this handle has no command yet"});
+  Deadline deadline(options_.timeout_ns);
+  return sender_.flush(deadline).and_then([&] { return await_answer(deadline); });
+}
+
+Result<void> Driver::send(std::string_view command) {
+  Deadline deadline(options_.timeout_ns);
+  if (auto admitted = admit(command, deadline); !admitted) return admitted;
+  if (auto sent = sender_.send(next_command(command), feed_.passed(), deadline); !sent) return sent;
+  if (embedded_) {
+    if (auto drained = feed_.drain(); !drained) return drained;
+  } else if (++unread_sends_ == kUnreadSendsMax && options_.name.empty()) {
+    feed_.rest();
+    unread_sends_ = 0;
+  }
+  return settle(deadline);
+}
+
+Result<void> Driver::post(std::string_view command) {
+  Deadline deadline(options_.timeout_ns);
+  if (auto admitted = admit(command, deadline); !admitted) return admitted;
+  sender_.post(next_command(command), feed_.passed());
+  return {};
+}
+
+Result<void> Driver::flush() {
+  Deadline deadline(options_.timeout_ns);
+  return sender_.flush(deadline).and_then([&] { return settle(deadline); });
+}
+
+Result<void> Driver::sync() {
+  Deadline deadline(options_.timeout_ns);
+  unread_sends_ = 0;
+  end_leases(deadline);
+  if (auto flushed = sender_.flush(deadline); !flushed) return flushed;
+  auto point = log_.read_point(ReadPath::leader, deadline.left_ns());
+  // A replica that knows no leader says so before the time is up.
+  while (!point && point.error().code < Code::invalid && point.error().code != Code::closed &&
+         !deadline.passed()) {
+    pause(log_, deadline);
+    point = log_.read_point(ReadPath::leader, deadline.left_ns());
+  }
+  if (!point) return tl::unexpected(point.error());
+  if (auto followed = feed_.follow_to(*point, deadline); !followed) return followed;
+  end_leases(deadline);
+  return {};
+}
+
+Result<void> Driver::poll(uint64_t timeout_ns) {
+  Deadline deadline(options_.timeout_ns);
+  unread_sends_ = 0;
+  end_leases(deadline);
+  if (auto flushed = sender_.flush(deadline); !flushed) return flushed;
+  const uint64_t now_ns = steady_ns();
+  const uint64_t due_ns = replay_.leases().running.empty() ? kNoDeadline : timer_.next_due_ns();
+  if (auto drained = feed_.drain(std::min(timeout_ns, due_ns - std::min(due_ns, now_ns))); !drained)
+    return drained;
+  Deadline afterwards(options_.timeout_ns);
+  end_leases(afterwards);
+  if (!options_.read_only) room_.trim_if_cheap();
+  return {};
+}
+
+Result<void> Driver::snapshot() {
+  Deadline deadline(options_.timeout_ns);
+  if (options_.read_only) return admit({}, deadline);
+  return sync().and_then(
+      [&] { return replay_.declared() ? room_.snapshot(deadline) : Result<void>{}; });
+}
+
+}  // namespace caisson::recipes

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/feed.hpp"
+
+namespace caisson::recipes {
+
+namespace {
+
+// An idle handle must not keep the log from being trimmed. It loads a snapshot if it falls behind.
+constexpr uint64_t kFeedHoldNs = 200 * kMillisecondNs;
+// A wait also ends for the engine's own entries, which no subscription announces.
+constexpr uint64_t kFeedLookNs = kMillisecondNs;
+constexpr int kDrainEntriesMax = 4096;
+
+}  // namespace
+
+tl::unexpected<Error> of_log(const Log& log, const Error& error) {
+  return fail(error.code, "log '" + log.name() + "': " + error.message);
+}
+
+void Feed::rest() {
+  subscription_.reset();
+  has_ahead_ = false;
+}
+
+Result<void> Feed::subscribe() {
+  const SubscribeOptions options{.name = "recipe", .hold_ttl_ns = kFeedHoldNs};
+  auto subscription = log_.subscribe(read_ + 1, options);
+  if (!subscription && subscription.error().code == Code::trimmed) {
+    replay_.seek();
+    subscription = log_.subscribe(Position{0}, options);
+  }
+  if (!subscription) return tl::unexpected(subscription.error());
+  subscription_ = std::move(*subscription);
+  return {};
+}
+
+Result<bool> Feed::interrupted(Code code) {
+  if (code == Code::not_yet || code == Code::timed_out) {
+    const Position before = std::exchange(read_, std::max(read_, subscription_->passed()));
+    return read_ != before;
+  }
+  rest();
+  if (code == Code::trimmed) return true;  // the next step subscribes again
+  return of_log(log_, {code, "position " + std::to_string(read_.value + 1) +
+                                 " cannot be read: " + std::string(name(code))});
+}
+
+// A payload in the ring may be overwritten once the hold has expired, and a lost page reads as
+// zeros. Only the following next() reports either. So the machine gets a copy, after that call.
+Result<bool> Feed::step(uint64_t wait_ns) {
+  if (refused_) return tl::unexpected(*refused_);
+  if (subscription_ == nullptr) {
+    if (auto subscribed = subscribe(); !subscribed) return tl::unexpected(subscribed.error());
+  }
+  if (!has_ahead_) {
+    const Code code =
+        wait_ns == 0 ? subscription_->next(ahead_) : subscription_->next_wait(ahead_, wait_ns);
+    if (code != Code::ok) return interrupted(code);
+  }
+  Entry entry = ahead_;
+  entry.payload = as_bytes(copy_.assign(as_text(ahead_.payload)));
+  const Code code = subscription_->next(ahead_);
+  has_ahead_ = code == Code::ok;
+  if (!has_ahead_ && code != Code::not_yet) return interrupted(code);
+  if (const auto fed = replay_.feed(entry); !fed) {
+    refused_ = of_log(log_, fed.error()).value();
+    rest();
+    return tl::unexpected(*refused_);
+  }
+  read_ = has_ahead_ ? Position{ahead_.position.value - 1} : subscription_->passed();
+  return true;
+}
+
+Result<void> Feed::drain(uint64_t wait_ns) {
+  for (int count = 0; count < kDrainEntriesMax; ++count) {
+    const auto more = step(count == 0 ? wait_ns : 0);
+    if (!more) return tl::unexpected(more.error());
+    if (!*more || (!has_ahead_ && subscription_ != nullptr && !replay_.seeking())) break;
+  }
+  return {};
+}
+
+Result<void> Feed::follow_to(Position position, Deadline& deadline) {
+  Position end;  // of the log, after the search for a snapshot has begun
+  uint64_t wait_ns = 0;
+  while (passed() < position) {
+    if (subscription_ == nullptr) end = {};
+    const auto more = step(wait_ns);
+    if (!more) return tl::unexpected(more.error());
+    wait_ns = 0;
+    if (*more) continue;
+    if (replay_.seeking() && end != Position{} && read_ >= end) {
+      return of_log(log_, replay_.nothing_found());
+    }
+    if (replay_.seeking() && end == Position{}) {
+      const auto point = log_.read_point(ReadPath::leader, deadline.left_ns());
+      if (!point) return tl::unexpected(point.error());
+      end = *point;
+    } else if (wait_ns = std::min(kFeedLookNs, deadline.left_ns()); wait_ns == 0) {
+      return of_log(log_, {Code::timed_out, "position " + std::to_string(position.value) +
+                                                " has not arrived in time; see caisson status"});
+    }
+  }
+  return {};
+}
+
+}  // namespace caisson::recipes

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reads a log into a Replay, over trims and lost connections.
+#pragma once
+
+#include "recipes/deadline.hpp"
+#include "recipes/rules/replay.hpp"
+
+namespace caisson::recipes {
+
+// The error, with the name of the log in front of its message.
+tl::unexpected<Error> of_log(const Log& log, const Error& error);
+
+class Feed {
+ public:
+  Feed(Log& log, Replay& replay) : log_(log), replay_(replay) {}
+
+  // Every entry through here is applied. It is above Replay::applied() if the engine's own follow.
+  Position passed() const { return replay_.seeking() ? replay_.applied() : read_; }
+  // Applies the entries that have arrived, at most a few thousand. Waits up to `wait_ns` for the
+  // first one.
+  Result<void> drain(uint64_t wait_ns = 0);
+  Result<void> follow_to(Position position, Deadline& deadline);  // timed_out
+  // Ends the subscription until the next call.
+  void rest();
+
+ private:
+  Result<void> subscribe();
+  // False: no entry came.
+  Result<bool> step(uint64_t wait_ns);
+  Result<bool> interrupted(Code code);
+
+  Log& log_;
+  Replay& replay_;
+  std::unique_ptr<Subscription> subscription_;
+  Position read_;  // the replay has got all entries through here
+  Entry ahead_;    // delivered, and not fed yet
+  bool has_ahead_ = false;
+  std::string copy_;
+  std::optional<Error> refused_;  // by the replay, which then takes no further entry
+};
+
+}  // namespace caisson::recipes

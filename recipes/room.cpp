@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/room.hpp"
+
+#include <charconv>
+
+namespace caisson::recipes {
+
+namespace {
+
+// The author of a snapshot counts as dead if no part has come for so long. A wrong guess only
+// wastes room, because the parts of a superseded round do no harm.
+constexpr uint64_t kAbandonedNs = 2000 * kMillisecondNs;
+constexpr uint64_t kTrimPauseNs = 100 * kMillisecondNs;
+
+uint64_t number_in(std::string_view json, std::string_view key) {
+  uint64_t number = 0;
+  if (const size_t at = json.find(key); at != std::string_view::npos)
+    std::from_chars(json.data() + at + key.size(), json.data() + json.size(), number);
+  return number;
+}
+
+std::string why_not_trimmed(Code code, const TrimHolder& holder) {
+  if (code == Code::denied) {
+    return "this client may not trim it: make it an operator of the log, or let an operator's "
+           "handle call poll()";
+  }
+  if (code != Code::held)
+    return "its trim answers " + std::string(name(code)) + ": see caisson status";
+  if (holder.replica == ReplicaId{})
+    return "the reader '" + holder.reader +
+           "' keeps it from being trimmed: let it read on, or end it";
+  return "replica " + std::to_string(holder.replica.value) +
+         " keeps it from being trimmed: bring it up to date, or remove it";
+}
+
+}  // namespace
+
+Result<RingLimits> limits_of(const Log& log) {
+  const std::string status = log.status_json();
+  const RingLimits limits{number_in(status, "\"ring_bytes\":"),
+                          number_in(status, "\"entry_bytes_max\":")};
+  if (limits.ring_bytes == 0)
+    return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
+  if (limits.entry_bytes_max < 1024)
+    return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
+  return limits;
+}
+
+Result<void> Room::catch_up(Deadline& deadline) {
+  return sender_.flush(deadline).and_then(
+      [&] { return feed_.follow_to(sender_.committed(), deadline); });
+}
+
+bool Room::crowded() const {
+  const SnapshotRound& oldest =
+      trimmed_to_ == replay_.latest().position ? replay_.latest() : replay_.previous();
+  return replay_.log_bytes() - oldest.began_at >= limits_.ring_bytes / 2;
+}
+
+Result<void> Room::make(std::string_view command, Deadline& deadline) {
+  // A writer that reads no answers estimates the unread entries by the size of its own.
+  const Position known = std::max(sender_.committed(), feed_.passed());
+  const uint64_t unread = known - feed_.passed() + sender_.outstanding();
+  if (unread * ring_bytes_of(command.size()) >= limits_.ring_bytes / 64) {
+    if (auto done = catch_up(deadline); !done) return done;
+  }
+  if (auto fits = check_size(command, deadline); !fits) return fits;
+  const SnapshotRound& latest = replay_.latest();
+  const uint64_t due_at = latest.began_at + latest.written + limits_.ring_bytes / 16;
+  if (replay_.log_bytes() < std::max(due_at, next_try_at_) && !crowded()) return {};
+  for (;;) {
+    auto tried = try_snapshot(deadline);
+    next_try_at_ = replay_.log_bytes() + limits_.ring_bytes / 64;
+    if (!tried && tried.error().code != Code::held) return tried;
+    if (!crowded()) return {};
+    if (deadline.passed()) {
+      return tried ? of_log(log_, {Code::held, "its ring is half full: repeat the call"}) : tried;
+    }
+    if (auto drained = feed_.drain(std::min(5 * kMillisecondNs, deadline.left_ns())); !drained)
+      return drained;
+  }
+}
+
+// The state is assumed to grow by no more than the entries that lead to it. It is measured only
+// when it may have grown beyond its limit.
+Result<void> Room::check_size(std::string_view command, Deadline& deadline) {
+  const uint64_t limit = limits_.ring_bytes / 8;
+  const SnapshotRound& latest = replay_.latest();
+  if (latest.began_at > measured_at_) {
+    measured_at_ = latest.began_at;
+    state_bytes_ = latest.written;
+  }
+  if (state_bytes_ <= limit &&
+      state_bytes_ + replay_.log_bytes() - measured_at_ <= limit + limit / 2)
+    return {};
+  if (!machine_.may_grow(command)) return {};
+  if (auto done = catch_up(deadline).and_then([&] { return feed_.drain(); }); !done) return done;
+  if (std::exchange(measured_at_, replay_.log_bytes()) != replay_.log_bytes())
+    state_bytes_ = replay_.save().size();
+  if (state_bytes_ <= limit) return {};
+  return of_log(log_, {Code::no_space, "the state has " + std::to_string(state_bytes_) +
+                                           " bytes, and may have an eighth of the ring (" +
+                                           std::to_string(limit) +
+                                           "): remove some of it, or restore a backup into a "
+                                           "larger ring"});
+}
+
+Result<void> Room::trim() {
+  const Position snapshot = replay_.latest().position;
+  if (trimmed_to_ == snapshot) return {};
+  const Position through{snapshot.value - 1};
+  TrimHolder holder;
+  Code code = Code::ok;
+  if (log_.marks().trimmed < through) {
+    code = may_trim_ ? log_.trim(through, holder) : Code::denied;
+    if (code == Code::not_leader && sender_.forwards()) code = log_.trim_at_leader(through, holder);
+  }
+  may_trim_ = may_trim_ && code != Code::denied;
+  if (code != Code::ok) {
+    return of_log(log_, {code == Code::closed ? code : Code::held, why_not_trimmed(code, holder)});
+  }
+  trimmed_to_ = snapshot;
+  return {};
+}
+
+void Room::trim_if_cheap() {
+  if (!may_trim_ || trimmed_to_ == replay_.latest().position || steady_ns() < next_trim_ns_) return;
+  (void)trim();  // the next call tries again
+  next_trim_ns_ = steady_ns() + kTrimPauseNs;
+}
+
+bool Room::round_is_abandoned() {
+  const std::pair progress{replay_.round().number, replay_.round().written};
+  if (std::exchange(progress_, progress) != progress) progress_ns_ = steady_ns();
+  return steady_ns() - progress_ns_ >= kAbandonedNs;
+}
+
+// The ring holds at most two complete snapshots, because the next one waits for the trim.
+Result<void> Room::try_snapshot(Deadline& deadline) {
+  if (auto trimmed = trim(); !trimmed) return trimmed;
+  if (!replay_.round().complete && !round_is_abandoned()) {
+    return of_log(log_, {Code::held, "another handle is writing a snapshot: repeat the call"});
+  }
+  return write_snapshot(deadline);
+}
+
+Result<void> Room::write_snapshot(Deadline& deadline) {
+  const uint64_t round = replay_.round().number + 1;
+  auto done = sender_.make_ready(deadline);
+  if (!done) return done;
+  sender_.post({Record::Kind::snapshot, round}, feed_.passed());
+  if (done = catch_up(deadline); !done) return done;
+  const auto saved = replay_.take_won_snapshot();
+  if (!saved) return {};
+  // A large snapshot may take longer than a call. Each part has the time of one, because half a
+  // snapshot only wastes room.
+  for (size_t at = 0; at < saved->size(); at += record_bytes_max()) {
+    Deadline of_part = deadline.renewed();
+    if (done = sender_.make_ready(of_part); !done) return done;
+    const std::string_view part = std::string_view(*saved).substr(at, record_bytes_max());
+    done = sender_.send({Record::Kind::snapshot_part, round, at, saved->size(), part},
+                        feed_.passed(), of_part);
+    if (!done) return done;
+  }
+  deadline = deadline.renewed();
+  if (done = catch_up(deadline); done) (void)trim();  // the next snapshot insists on this trim
+  return done;
+}
+
+Result<void> Room::snapshot(Deadline& deadline) {
+  const Position wanted = replay_.applied();
+  for (;;) {
+    const bool written = replay_.latest().position > wanted;
+    auto tried = written ? trim() : try_snapshot(deadline);
+    if (tried ? written : tried.error().code != Code::held || deadline.passed()) return tried;
+    if (auto drained = feed_.drain(tried ? 0 : 5 * kMillisecondNs); !drained) return drained;
+  }
+}
+
+}  // namespace caisson::recipes

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps the ring of a recipe from filling up. A full ring would have no room for the snapshot that
+// allows the next trim, so commands wait long before that:
+//
+//   a 16th of the ring after the latest snapshot   a writer trims up to it, and writes the next one
+//   half of the ring after the last trim           commands wait
+//   a state of an 8th of the ring                  commands that may enlarge it are refused
+//
+// The state is measured before it can reach 3/16 of the ring. The other half of the ring therefore
+// holds the next snapshot, one whose author has died, and the commands that are on their way.
+#pragma once
+
+#include "recipes/feed.hpp"
+#include "recipes/sender.hpp"
+
+namespace caisson::recipes {
+
+struct RingLimits {
+  uint64_t ring_bytes = 0;
+  uint64_t entry_bytes_max = 0;
+};
+// no_quorum: no node answers.
+Result<RingLimits> limits_of(const Log& log);
+
+class Room {
+ public:
+  Room(Log& log, RingLimits limits, const Machine& machine, Replay& replay, Feed& feed,
+       Sender& sender)
+      : log_(log),
+        limits_(limits),
+        machine_(machine),
+        replay_(replay),
+        feed_(feed),
+        sender_(sender) {}
+
+  size_t record_bytes_max() const {
+    return std::min(limits_.ring_bytes / 256, limits_.entry_bytes_max - kRecordHeaderBytesMax);
+  }
+  // Returns once the command may be appended. no_space · held · the errors of Feed and Sender.
+  Result<void> make(std::string_view command, Deadline& deadline);
+  Result<void> snapshot(Deadline& deadline);
+  // For handles that only follow. The writers may lack the right to trim.
+  void trim_if_cheap();
+
+ private:
+  Result<void> catch_up(Deadline& deadline);
+  Result<void> check_size(std::string_view command, Deadline& deadline);
+  bool crowded() const;
+  Result<void> try_snapshot(Deadline& deadline);
+  Result<void> trim();
+  bool round_is_abandoned();
+  Result<void> write_snapshot(Deadline& deadline);
+
+  Log& log_;
+  const RingLimits limits_;
+  const Machine& machine_;
+  Replay& replay_;
+  Feed& feed_;
+  Sender& sender_;
+
+  Position trimmed_to_;        // the snapshot up to which the log is known to be trimmed
+  bool may_trim_ = true;       // false: this client lacks the right
+  uint64_t next_trim_ns_ = 0;  // of trim_if_cheap()
+  uint64_t next_try_at_ = 0;   // in Replay::log_bytes(), like the next one
+  uint64_t measured_at_ = 0;
+  uint64_t state_bytes_ = 0;
+  std::pair<uint64_t, uint64_t> progress_;  // of the round: its number, and the bytes written
+  uint64_t progress_ns_ = 0;
+};
+
+}  // namespace caisson::recipes

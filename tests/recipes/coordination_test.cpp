@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sessions, locks, elections, claims and the registry.
+#include "caisson/recipes/coordination.hpp"
+
+#include "tests/recipes/site.hpp"
+
+namespace caisson::recipes {
+namespace {
+
+TEST(Locks, WaitersGetTheLockInTheirOrderWithGrowingTokens) {
+  Site site;
+  Coordinator first = must(Coordinator::open(site.at_leader(), kPatient));
+  const Session holder = must(first.open_session(kLongNs));
+  const Token held = must(first.lock(holder, "disk", 0));
+  EXPECT_EQ(must(first.lock(holder, "disk", 0)), held);
+  expect_error(first.lock(must(first.open_session(kLongNs)), "disk", kMsNs), Code::busy,
+               "'disk' is held");
+
+  std::array<Token, 2> tokens;
+  std::vector<std::jthread> waiters;
+  for (Token& token : tokens) {
+    Coordinator next = must(Coordinator::open(site.of_client(), kPatient));
+    const Session session = must(next.open_session(kLongNs));
+    const Position before = next.applied();
+    waiters.emplace_back([&token, session, next = std::move(next)]() mutable {
+      token = must(next.lock(session, "disk", kPatienceNs));
+      must(next.close_session(session));
+    });
+    ASSERT_EQ(site.at_leader().wait_for(before + 1, kPatienceNs), Code::ok);
+  }
+  must(first.unlock(holder, "disk"));
+  waiters.clear();
+  EXPECT_LT(held, tokens[0]);
+  EXPECT_LT(tokens[0], tokens[1]);
+}
+
+TEST(Sessions, SilentSessionLosesItsLeadItsEntriesAndItsService) {
+  Site site;
+  Coordinator server = must(Coordinator::open(site.of_client(), kPatient));
+  Coordinator observer =
+      must(Coordinator::open(site.at_leader(), {.timeout_ns = kPatienceNs, .read_only = true}));
+  const Session lasting = must(server.open_session(kLongNs));
+  const Session brief = must(server.open_session(500 * kMsNs));
+  const Token led = must(server.campaign(brief, "web", "host-1", 0));
+  must(server.set_ephemeral(brief, "jobs/1", "runs"));
+  must(server.announce(brief, "web", "one", "10.0.0.1:80"));
+  must(server.announce(lasting, "web", "two", "10.0.0.2:80"));
+  must(server.announce(lasting, "we", "bthree", "another service"));
+  expect_error(server.set_ephemeral(lasting, "jobs/1", "mine"), Code::exists, "'runs'");
+  EXPECT_EQ(must(observer.leader("web")), (Holder{"host-1", led, brief}));
+  EXPECT_EQ(must(observer.ephemerals("jobs/")).at("jobs/1").value, "runs");
+  const Holders both = must(observer.instances("web"));
+  EXPECT_EQ(both.size(), 2u);
+
+  EXPECT_GT(must(server.campaign(lasting, "web", "host-2", kPatienceNs)), led);
+  EXPECT_EQ(must(observer.await_leader("web", led, kPatienceNs)).value, "host-2");
+  EXPECT_EQ(must(observer.await_instances("web", both, kPatienceNs)),
+            (Holders{{"two", both.at("two")}}));
+  EXPECT_TRUE(must(observer.ephemerals("")).empty());
+  expect_error(server.renew(brief), Code::fenced, "open a new one");
+  must(server.resign(lasting, "web"));
+  must(server.withdraw(lasting, "web", "two"));
+  EXPECT_FALSE(must(observer.leader("web")));
+  EXPECT_TRUE(must(observer.instances("web")).empty());
+}
+
+TEST(Claims, NameKeepsItsOwnerUntilTheOwnerReleasesIt) {
+  Site site;
+  Coordinator names = must(Coordinator::open(site.at_leader(), kPatient));
+  const Token token = must(names.claim("ada", "user 1"));
+  expect_error(names.claim("ada", "user 2"), Code::exists, "'user 1'");
+  must(names.release("ada", "user 2"));
+  EXPECT_EQ(must(names.claim("ada", "user 1")), token);
+  must(names.release("ada", "user 1"));
+  EXPECT_GT(must(names.claim("ada", "user 2")), token);
+  EXPECT_EQ(must(names.claimant("ada")).value().value, "user 2");
+}
+
+}  // namespace
+}  // namespace caisson::recipes
