@@ -106,11 +106,12 @@ struct Read {
   Position to;                  // … through here; 0: as far as there is
   uint32_t entries_max = 1024;  // per Entries; 1 … kBatchEntriesMax
   uint64_t bytes_max =
-      kBatchBytesMax / 2;   // per Entries, as kBatchBytesMax counts; 1 … kBatchBytesMax
-  uint64_t timeout_us = 0;  // how long to wait for the first entry that is not there yet
-  bool follow = false;      // go on until cancelled, or until `to` is reached
-  bool views = false;       // send views, too
-  bool progress = false;    // answer at once, and whenever `next` moves, also without entries
+      kBatchBytesMax / 2;    // per Entries, as kBatchBytesMax counts; 1 … kBatchBytesMax
+  uint64_t timeout_us = 0;   // how long to wait for the first entry that is not there yet
+  bool follow = false;       // go on until cancelled, or until `to` is reached
+  bool views = false;        // send views, too
+  bool progress = false;     // answer at once, and whenever `next` moves, also without entries
+  uint64_t hold_ttl_us = 0;  // for so long a congested reader holds the trim; 0, and at most: 10 s
   bool operator==(const Read&) const = default;
 };
 struct Trim {
@@ -176,7 +177,7 @@ struct Request {
 
 struct LogDetails {
   // False: the node is of release 460d687. It sends no details, and ignores OpenLog::watch, the
-  // last two fields of a Read, and the last four of an Append.
+  // last three fields of a Read, and the last four of an Append.
   bool known = false;
   uint64_t batch_bytes_max = 0;  // ring bytes of an atomic Append
   Marks marks;

@@ -64,6 +64,7 @@ void put(const Read& body, pb::Request& out) {
   to.set_follow(body.follow);
   to.set_views(body.views);
   to.set_progress(body.progress);
+  to.set_hold_ttl_us(body.hold_ttl_us);
 }
 
 void put(const Trim& body, pb::Request& out) {
@@ -184,7 +185,8 @@ Result<RequestBody> get(const pb::Read& in) {
     return refuse("Read.bytes_max is not 1 to 1048576");
   }
   return RequestBody{Read{in.log(), Position{in.from()}, Position{in.to()}, in.entries_max(),
-                          in.bytes_max(), in.timeout_us(), in.follow(), in.views(), in.progress()}};
+                          in.bytes_max(), in.timeout_us(), in.follow(), in.views(), in.progress(),
+                          in.hold_ttl_us()}};
 }
 
 Result<RequestBody> get(const pb::ChangeMembers& in) {

@@ -68,8 +68,11 @@ tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
 
 class RemoteSubscription final : public AnySubscription {
  public:
-  RemoteSubscription(RemoteLog& log, Position from, bool views)
-      : context_(log.context()), request_(log), views_(views) {
+  RemoteSubscription(RemoteLog& log, Position from, const SubscribeOptions& options)
+      : context_(log.context()),
+        request_(log),
+        views_(options.views),
+        hold_ttl_us_(options.hold_ttl_ns / 1000 + 1) {
     page_.next = from;
     passed_ = Position{from.value - 1};
   }
@@ -118,6 +121,7 @@ class RemoteSubscription final : public AnySubscription {
           read.from = page_.next;
           read.follow = read.progress = true;
           read.views = views_;
+          read.hold_ttl_us = hold_ttl_us_;
           return read;
         });
     if (!page) return tl::unexpected(page.error());
@@ -129,6 +133,7 @@ class RemoteSubscription final : public AnySubscription {
   ClientContext& context_;
   LastingRequest request_;
   const bool views_;
+  const uint64_t hold_ttl_us_;
   client::Entries page_;
   size_t taken_ = 0;  // of its entries
   Position passed_;
@@ -181,7 +186,7 @@ Result<std::unique_ptr<AnySubscription>> RemoteLog::subscribe(Position from,
     const auto now = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
     if (!now) return tl::unexpected(now.error());
     auto subscription = std::make_unique<RemoteSubscription>(
-        *this, from == Position{} ? now->trimmed + 1 : from, options.views);
+        *this, from == Position{} ? now->trimmed + 1 : from, options);
     const auto begun = subscription->begin(now->details.known, deadline_ns);
     if (begun) return subscription;
     // The oldest entry may have been trimmed meanwhile.

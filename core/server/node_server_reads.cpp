@@ -94,11 +94,16 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
   return Code::ok;
 }
 
+uint64_t ServerSession::hold_end_ns(const client::Read& asked) {
+  const uint64_t asked_ns = std::min(asked.hold_ttl_us, kReaderTtlNs / 1000) * 1000;
+  return Clock::instance().now_ns() + (asked_ns != 0 ? asked_ns : kReaderTtlNs);
+}
+
 bool ServerSession::advance(Reading& reading) {
   if (caller_->congested()) return false;
   if (reading.seat != nullptr) {
     reading.seat->move(Position{std::max(reading.next.value, uint64_t{1}) - 1});
-    if (!reading.seat->renew(Clock::instance().now_ns() + kReaderTtlNs)) reading.seat.reset();
+    if (!reading.seat->renew(hold_end_ns(reading.asked))) reading.seat.reset();
   }
   client::Entries entries;
   entries.log = reading.asked.log;

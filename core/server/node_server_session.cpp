@@ -215,8 +215,8 @@ void ServerSession::handle(uint64_t id, const client::Read& request) {
   // A log has a limited number of seats, each of which keeps entries from being trimmed. A reader
   // without a seat gets an error if its entries are trimmed.
   const Position before{std::max(request.from.value, uint64_t{1}) - 1};
-  ReaderHolds::Seat* const seat = log->holds().take(before, "client " + caller_->name(),
-                                                    Clock::instance().now_ns() + kReaderTtlNs);
+  ReaderHolds::Seat* const seat =
+      log->holds().take(before, "client " + caller_->name(), hold_end_ns(request));
   reading.seat = {seat, {&log->holds()}};
   readings_.push_back(std::move(reading));
 }

@@ -68,6 +68,7 @@ class ServerSession final : public ClientHandler {
   static constexpr uint32_t kOutstandingMax = 4096;
   static constexpr size_t kRequestsMax = 1024;  // reads, waits and openings under way
   static constexpr uint64_t kReaderTtlNs = 10'000'000'000;
+  static uint64_t hold_end_ns(const client::Read& asked);
 
   struct Arrived {
     client::Request request;

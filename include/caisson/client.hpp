@@ -9,7 +9,8 @@
 //  - tail(), marks(), members(), standbys(), leadership() and token() take a round trip. If no node
 //    answers, they return the last answer, without a leader.
 //  - A subscription delivers copies. It keeps only those entries from being trimmed that its node
-//    has yet to send, and only while it is read at least every 10 s.
+//    has yet to send, and only while it is read at least every 10 s, or hold_ttl_ns if that is
+//    less.
 //  - Calls that concern the memory of one replica answer `unsupported`: claim(), hold(),
 //    mark_applied(), orphans(), discard_orphans() and speculative subscriptions.
 //  - Every call may also fail as connect() does, or answer `denied` (LogOptions::rights).

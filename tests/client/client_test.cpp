@@ -164,6 +164,21 @@ TEST(Clients_R48, NamesLastAsConfiguredAndAFullTableRefusesOnlyNewOnes) {
   EXPECT_EQ(appender->append(bytes_of("x"), {.name = "0"}).token(), done[0].token());
 }
 
+// The entries are more than the sockets hold, so the node cannot send them all.
+TEST(Clients_R48, SubscriptionThatIsNotReadHoldsTheTrimOnlyForItsTime) {
+  Shape shape;
+  shape.ring_bytes = 64 << 20;
+  ServedCluster cluster(shape);
+  const auto entries = must(cluster.connect().subscribe(Position{0}, {.hold_ttl_ns = 1'000'000}));
+  Log& log = cluster.log(cluster.leader());
+  const auto appender = must(log.appender());
+  Position last;
+  for (int i = 0; i < 160; ++i)
+    last = appender->append(bytes_of(std::string(200'000, 'x'))).position;
+  const Position most{last.value - 20};
+  EXPECT_TRUE(cluster.until([&] { return log.trim(most) == Code::ok; }, 5 * kSecondNs));
+}
+
 TEST(Clients_R48, CloseEndsCallsThatWait) {
   ServedCluster cluster;
   const auto client = must(Client::connect(cluster.client_options()));
