@@ -22,7 +22,8 @@ check() {
           grep -nE '\b(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)' |
           sed "s|^|$path:|; s|$|: regions and fabrics know no log|" ;;
     esac
-  done < <(files '\.(cpp|hpp|h|cc|c)$')
+  done < <(files_with '\.(cpp|hpp|h|cc|c)$' 'ibv_|rdma[_/]|IBV_|RDMA_|infiniband|rte_|RTE_'
+    files_with '^(transport|pmem|tests/simulator/fabric)/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)')
   return 0
 }
 

@@ -23,6 +23,10 @@ files() {
   done | sort || true
 }
 
+# files_with REGEX TEXT: those of these files that have a line which matches TEXT. A process for each file of the
+# tree would take many seconds.
+files_with() { files "$1" | xargs -r -d '\n' grep -lE -- "$2" || true; }
+
 # without_comments FILE: C++ without comments and string literals, line numbers kept.
 without_comments() {
   sed -e 's|\\"||g' -e 's|"[^"]*"|""|g' -e 's|//.*||' "$1" |

@@ -9,7 +9,7 @@ check() {
     case $path in tests/lint/paths_test.sh) continue ;; esac
     grep -nIE '(^|[^A-Za-z0-9_.}$-])/(work|home|root|Users)/[A-Za-z0-9_.]|/tmp/(build|clone|bash|caisson-)' "$path" |
       sed "s|^|$path:|; s|$|: a path of one machine|"
-  done < <(files '.')
+  done < <(files_with '.' '/(work|home|root|Users|tmp)/')
   return 0
 }
 
