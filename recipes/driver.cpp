@@ -7,9 +7,10 @@ namespace caisson::recipes {
 
 namespace {
 
-// A node sends each entry to each subscription by itself, which slows single appends down. A client
-// that only writes therefore ends its subscription after so many of them.
-constexpr uint32_t kUnreadSendsMax = 64;
+// Entries are cheaper to read in runs than one by one. After so many commands without an answer, a
+// handle on a replica therefore reads them. A client ends its subscription instead, because its
+// node would send each entry by itself.
+constexpr uint32_t kUnreadSendsMax = 128;
 constexpr int kExpiriesAtOnce = 64;
 
 uint64_t random_caller() {
@@ -18,11 +19,20 @@ uint64_t random_caller() {
   return caller | 1;
 }
 
+// True if the same call may succeed later.
+bool is_passing(Code code) {
+  return code < Code::invalid && code != Code::closed && code != Code::trimmed;
+}
+
 // The error of a wait that came before the command was taken.
 tl::unexpected<Error> not_taken(const Error& error) {
-  const bool passes =
-      error.code < Code::invalid && error.code != Code::closed && error.code != Code::trimmed;
-  return fail(passes ? Code::again : error.code, error.message);
+  return fail(is_passing(error.code) ? Code::again : error.code, error.message);
+}
+
+// The error of a wait that came afterwards. No code may ask the caller to repeat the command.
+tl::unexpected<Error> after_taking(const Error& error) {
+  const bool passes = is_passing(error.code) || error.code == Code::too_large;
+  return fail(passes ? Code::timed_out : error.code, error.message);
 }
 
 }  // namespace
@@ -43,7 +53,7 @@ Driver::Driver(Log& log, std::string_view kind, Machine& machine, Options option
 Result<void> Driver::start() {
   if (auto synced = sync(); !synced || options_.name.empty()) return synced;
   Deadline deadline(options_.timeout_ns);
-  return admit(options_.name, deadline)
+  return admit(options_.name, deadline, false)
       .and_then([&] {
         return send_and_follow({Record::Kind::attach, 0, 0, 0, options_.name}, deadline);
       })
@@ -63,7 +73,7 @@ Result<void> Driver::declare(Deadline& deadline) {
   return send_and_follow({Record::Kind::declare, 0, 0, 0, kind_}, deadline);
 }
 
-Result<void> Driver::admit(std::string_view command, Deadline& deadline) {
+Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool for_machine) {
   if (options_.read_only) [[unlikely]] {
     return of_log(log_, {Code::denied, "this handle was opened with Options::read_only"});
   }
@@ -80,7 +90,10 @@ Result<void> Driver::admit(std::string_view command, Deadline& deadline) {
     term_ = replay_.term();
     sender_.reconsider();
   }
-  if (auto room = room_.make(command, deadline); !room) return not_taken(room.error());
+  if (sender_.in_doubt()) [[unlikely]] {
+    if (auto settled = settle(deadline); !settled) return not_taken(settled.error());
+  }
+  if (auto room = room_.make(command, for_machine, deadline); !room) return not_taken(room.error());
   end_leases(deadline);
   if (auto ready = sender_.make_ready(deadline); !ready) return not_taken(ready.error());
   return {};
@@ -89,7 +102,8 @@ Result<void> Driver::admit(std::string_view command, Deadline& deadline) {
 // A failure needs no report, because the timers of all handles go on.
 void Driver::end_leases(Deadline& deadline) {
   Leases& leases = replay_.leases();
-  if (options_.read_only || (leases.running.empty() && leases.changed.empty())) return;
+  if (options_.read_only) return leases.changed.clear();
+  if (leases.running.empty() && leases.changed.empty()) return;
   timer_.update(leases, replay_.term(), steady_ns());
   if (timer_.next_due_ns() > steady_ns()) return;
   if (!feed_.drain()) return;  // it may bring a renewal
@@ -106,29 +120,38 @@ Record Driver::next_command(std::string_view command) {
   return {Record::Kind::command, ++commands_, 0, options_.name.empty() ? 0u : 1u, command};
 }
 
-// The first attempt of an unnamed handle is always applied. Other commands may be refused, and
-// their caller has to hear of it.
-Result<void> Driver::settle(Deadline& deadline) {
-  const Position doubtful = options_.name.empty() ? sender_.repeated() : sender_.committed();
-  if (feed_.passed() < doubtful) {
-    if (auto followed = feed_.follow_to(doubtful, deadline); !followed) return followed;
+// Returns once this handle has seen that its last command was applied, and so all before it.
+Result<void> Driver::confirm(Deadline& deadline) {
+  const auto followed = sender_.flush(deadline).and_then(
+      [&] { return feed_.follow_to(sender_.committed(), deadline); });
+  if (!followed) return after_taking(followed.error());
+  sender_.end_doubt();
+  if (replay_.own().number == commands_) return {};
+  if (!options_.name.empty()) {
+    return of_log(log_, {Code::stale_stream,
+                         "another handle was opened with this Options::name: stop using this one"});
   }
-  const LastCommand& refused = replay_.own_refused();
-  if (std::exchange(reported_, refused.number) == refused.number) return {};
-  return of_log(log_, {refused.code, refused.answer});
+  return of_log(log_, {Code::aged_out,
+                       "the log has forgotten whether a command of this handle was applied: look "
+                       "at the state, or give the handle an Options::name"});
+}
+
+// The first attempt of an unnamed handle is always applied, so its commit is enough.
+Result<void> Driver::settle(Deadline& deadline) {
+  if (auto flushed = sender_.flush(deadline); !flushed) return flushed;
+  if (commands_ == settled_) sender_.end_doubt();
+  const auto done = commands_ != settled_ && (sender_.in_doubt() || !options_.name.empty())
+                        ? confirm(deadline)
+                        : Result<void>();
+  if (done || done.error().code == Code::aged_out) settled_ = commands_;
+  return done;
 }
 
 Result<Answer> Driver::await_answer(Deadline& deadline) {
   unread_sends_ = 0;
-  const auto done =
-      feed_.follow_to(sender_.committed(), deadline).and_then([&] { return settle(deadline); });
-  if (!done) return tl::unexpected(done.error());
+  if (auto confirmed = confirm(deadline); !confirmed) return tl::unexpected(confirmed.error());
+  settled_ = commands_;
   const LastCommand& own = replay_.own();
-  if (own.number != commands_) {
-    return of_log(log_, {Code::aged_out,
-                         "this handle fell behind a trim, and the log has forgotten the answer to "
-                         "its command: look at the state, or give the handle an Options::name"});
-  }
   if (own.code != Code::ok) return fail(own.code, own.answer);
   return Answer{own.answer, own.token};
 }
@@ -144,18 +167,20 @@ Result<Answer> Driver::submit(std::string_view command) {
 Result<Answer> Driver::last_answer() {
   if (commands_ == 0) return of_log(log_, {Code::not_found, "this handle has no command yet"});
   Deadline deadline(options_.timeout_ns);
-  return sender_.flush(deadline).and_then([&] { return await_answer(deadline); });
+  return await_answer(deadline);
 }
 
 Result<void> Driver::send(std::string_view command) {
   Deadline deadline(options_.timeout_ns);
   if (auto admitted = admit(command, deadline); !admitted) return admitted;
   if (auto sent = sender_.send(next_command(command), feed_.passed(), deadline); !sent) return sent;
-  if (embedded_) {
-    if (auto drained = feed_.drain(); !drained) return drained;
-  } else if (++unread_sends_ == kUnreadSendsMax && options_.name.empty()) {
-    feed_.rest();
+  if (++unread_sends_ == kUnreadSendsMax && options_.name.empty()) {
     unread_sends_ = 0;
+    if (!embedded_) {
+      feed_.rest();
+    } else if (auto drained = feed_.drain(); !drained) {
+      return after_taking(drained.error());
+    }
   }
   return settle(deadline);
 }
@@ -169,7 +194,7 @@ Result<void> Driver::post(std::string_view command) {
 
 Result<void> Driver::flush() {
   Deadline deadline(options_.timeout_ns);
-  return sender_.flush(deadline).and_then([&] { return settle(deadline); });
+  return settle(deadline);
 }
 
 Result<void> Driver::sync() {

@@ -28,10 +28,11 @@ class Driver {
   size_t command_bytes_max() const { return room_.record_bytes_max(); }
 
  private:
-  Result<void> admit(std::string_view command, Deadline& deadline);
+  Result<void> admit(std::string_view command, Deadline& deadline, bool for_machine = true);
   Result<void> declare(Deadline& deadline);
   Result<void> send_and_follow(const Record& record, Deadline& deadline);
   Record next_command(std::string_view command);
+  Result<void> confirm(Deadline& deadline);
   Result<void> settle(Deadline& deadline);
   Result<Answer> await_answer(Deadline& deadline);
   void end_leases(Deadline& deadline);
@@ -47,7 +48,7 @@ class Driver {
   Room room_;
   LeaseTimer timer_;
   uint64_t commands_ = 0;
-  uint64_t reported_ = 0;      // the last refused command that the caller was told of
+  uint64_t settled_ = 0;       // the caller knows the fate of the commands through this one
   uint32_t unread_sends_ = 0;  // in a row, since the handle has last followed the log
   Term term_;
 };

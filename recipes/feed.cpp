@@ -7,8 +7,10 @@ namespace {
 
 // An idle handle must not keep the log from being trimmed. It loads a snapshot if it falls behind.
 constexpr uint64_t kFeedHoldNs = 200 * kMillisecondNs;
-// A wait also ends for the engine's own entries, which no subscription announces.
-constexpr uint64_t kFeedLookNs = kMillisecondNs;
+// The engine's own entries end no wait of a subscription, so a wait for a position has to look for
+// them. It looks less often the longer it lasts, because a crowd of handles may be waiting.
+constexpr uint64_t kFeedLookMinNs = kMillisecondNs;
+constexpr uint64_t kFeedLookMaxNs = 256 * kMillisecondNs;
 constexpr int kDrainEntriesMax = 4096;
 
 }  // namespace
@@ -83,11 +85,12 @@ Result<void> Feed::drain(uint64_t wait_ns) {
 Result<void> Feed::follow_to(Position position, Deadline& deadline) {
   Position end;  // of the log, after the search for a snapshot has begun
   uint64_t wait_ns = 0;
+  uint64_t look_ns = kFeedLookMinNs;
   while (passed() < position) {
     if (subscription_ == nullptr) end = {};
     const auto more = step(wait_ns);
     if (!more) return tl::unexpected(more.error());
-    wait_ns = 0;
+    if (std::exchange(wait_ns, 0) != 0 && !*more) look_ns = std::min(2 * look_ns, kFeedLookMaxNs);
     if (*more) continue;
     if (replay_.seeking() && end != Position{} && read_ >= end) {
       return of_log(log_, replay_.nothing_found());
@@ -96,7 +99,7 @@ Result<void> Feed::follow_to(Position position, Deadline& deadline) {
       const auto point = log_.read_point(ReadPath::leader, deadline.left_ns());
       if (!point) return tl::unexpected(point.error());
       end = *point;
-    } else if (wait_ns = std::min(kFeedLookNs, deadline.left_ns()); wait_ns == 0) {
+    } else if (wait_ns = std::min(look_ns, deadline.left_ns()); wait_ns == 0) {
       return of_log(log_, {Code::timed_out, "position " + std::to_string(position.value) +
                                                 " has not arrived in time; see caisson status"});
     }

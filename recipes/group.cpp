@@ -40,11 +40,16 @@ class GroupProcess::Impl {
   }
 
   Result<void> send(std::string_view name, std::string_view bytes, Order order) {
-    GroupCommand command{GroupCommand::Op::send, {}, bytes, 0, order, clock.tick()};
-    if (order != Order::fifo) return submit(name, std::move(command));
     return find(name).and_then([&](Group* group) {
-      if (!group->rules->has(group->member)) return submit(name, command);  // for its error
-      command.member = group->member;
+      GroupCommand command{GroupCommand::Op::send,
+                           group->member,
+                           bytes,
+                           0,
+                           order,
+                           group->rules->among_members(clock.tick())};
+      // A removed member waits, too, and gets its error.
+      if (order != Order::fifo || !group->rules->has(group->member))
+        return submit(name, std::move(command));
       return group->handle.post(encode(command));
     });
   }

@@ -2,15 +2,25 @@
 #include "recipes/room.hpp"
 
 #include <charconv>
+#include <ctime>
 
 namespace caisson::recipes {
 
 namespace {
 
-// The author of a snapshot counts as dead if no part has come for so long. A wrong guess only
-// wastes room, because the parts of a superseded round do no harm.
+// The author of a snapshot counts as dead if no part has come for so long. The time doubles with
+// each round that fails, so that a slow author gets through in the end.
 constexpr uint64_t kAbandonedNs = 2000 * kMillisecondNs;
+constexpr uint64_t kIdleNs = 100 * kMillisecondNs;
 constexpr uint64_t kTrimPauseNs = 100 * kMillisecondNs;
+
+// A few times as fast as steady_ns(), and exact to some milliseconds.
+uint64_t coarse_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return static_cast<uint64_t>(now.tv_sec) * 1000 * kMillisecondNs +
+         static_cast<uint64_t>(now.tv_nsec);
+}
 
 uint64_t number_in(std::string_view json, std::string_view key) {
   uint64_t number = 0;
@@ -57,21 +67,28 @@ bool Room::crowded() const {
   return replay_.log_bytes() - oldest.began_at >= limits_.ring_bytes / 2;
 }
 
-Result<void> Room::make(std::string_view command, Deadline& deadline) {
-  // A writer that reads no answers estimates the unread entries by the size of its own.
-  const Position known = std::max(sender_.committed(), feed_.passed());
+Result<void> Room::make(std::string_view command, bool for_machine, Deadline& deadline) {
+  // A writer that reads no answers estimates the unread entries by the size of its own. After a
+  // pause, its own last entry no longer says where the log ends.
+  Position known = std::max(sender_.committed(), feed_.passed());
+  const uint64_t now_ns = coarse_ns();
+  if (now_ns - std::exchange(used_ns_, now_ns) >= kIdleNs) known = std::max(known, log_.tail());
   const uint64_t unread = known - feed_.passed() + sender_.outstanding();
   if (unread * ring_bytes_of(command.size()) >= limits_.ring_bytes / 64) {
-    if (auto done = catch_up(deadline); !done) return done;
+    auto done = catch_up(deadline).and_then([&] { return feed_.follow_to(known, deadline); });
+    if (!done) return done;
   }
-  if (auto fits = check_size(command, deadline); !fits) return fits;
+  if (for_machine) {
+    if (auto fits = check_size(command, deadline); !fits) return fits;
+  }
   const SnapshotRound& latest = replay_.latest();
   const uint64_t due_at = latest.began_at + latest.written + limits_.ring_bytes / 16;
   if (replay_.log_bytes() < std::max(due_at, next_try_at_) && !crowded()) return {};
   for (;;) {
     auto tried = try_snapshot(deadline);
     next_try_at_ = replay_.log_bytes() + limits_.ring_bytes / 64;
-    if (!tried && tried.error().code != Code::held) return tried;
+    if (!tried && tried.error().code != Code::held && tried.error().code != Code::no_space)
+      return tried;
     if (!crowded()) return {};
     if (deadline.passed()) {
       return tried ? of_log(log_, {Code::held, "its ring is half full: repeat the call"}) : tried;
@@ -79,6 +96,11 @@ Result<void> Room::make(std::string_view command, Deadline& deadline) {
     if (auto drained = feed_.drain(std::min(5 * kMillisecondNs, deadline.left_ns())); !drained)
       return drained;
   }
+}
+
+void Room::measure() {
+  if (std::exchange(measured_at_, replay_.log_bytes()) != replay_.log_bytes())
+    state_bytes_ = replay_.save().size();
 }
 
 // The state is assumed to grow by no more than the entries that lead to it. It is measured only
@@ -95,17 +117,28 @@ Result<void> Room::check_size(std::string_view command, Deadline& deadline) {
     return {};
   if (!machine_.may_grow(command)) return {};
   if (auto done = catch_up(deadline).and_then([&] { return feed_.drain(); }); !done) return done;
-  if (std::exchange(measured_at_, replay_.log_bytes()) != replay_.log_bytes())
-    state_bytes_ = replay_.save().size();
+  measure();
   if (state_bytes_ <= limit) return {};
+  return too_large();
+}
+
+tl::unexpected<Error> Room::too_large() const {
   return of_log(log_, {Code::no_space, "the state has " + std::to_string(state_bytes_) +
                                            " bytes, and may have an eighth of the ring (" +
-                                           std::to_string(limit) +
+                                           std::to_string(limits_.ring_bytes / 8) +
                                            "): remove some of it, or restore a backup into a "
                                            "larger ring"});
 }
 
-Result<void> Room::trim() {
+// A snapshot that cannot be finished would only take the room of the commands that shrink the
+// state.
+bool Room::snapshot_fits() const {
+  return state_bytes_ <= limits_.ring_bytes / 4 &&
+         replay_.log_bytes() - replay_.latest().began_at + state_bytes_ <=
+             limits_.ring_bytes / 8 * 7;
+}
+
+Result<void> Room::trim(bool from_anywhere) {
   const Position snapshot = replay_.latest().position;
   if (trimmed_to_ == snapshot) return {};
   const Position through{snapshot.value - 1};
@@ -113,9 +146,10 @@ Result<void> Room::trim() {
   Code code = Code::ok;
   if (log_.marks().trimmed < through) {
     code = may_trim_ ? log_.trim(through, holder) : Code::denied;
-    if (code == Code::not_leader && sender_.forwards()) code = log_.trim_at_leader(through, holder);
+    may_trim_ = code != Code::denied;
+    if (code == Code::not_leader && from_anywhere && log_.leadership().leader != ReplicaId{})
+      code = log_.trim_at_leader(through, holder);
   }
-  may_trim_ = may_trim_ && code != Code::denied;
   if (code != Code::ok) {
     return of_log(log_, {code == Code::closed ? code : Code::held, why_not_trimmed(code, holder)});
   }
@@ -125,14 +159,16 @@ Result<void> Room::trim() {
 
 void Room::trim_if_cheap() {
   if (!may_trim_ || trimmed_to_ == replay_.latest().position || steady_ns() < next_trim_ns_) return;
-  (void)trim();  // the next call tries again
+  (void)trim(sender_.forwards());  // the next call tries again
   next_trim_ns_ = steady_ns() + kTrimPauseNs;
 }
 
 bool Room::round_is_abandoned() {
   const std::pair progress{replay_.round().number, replay_.round().written};
   if (std::exchange(progress_, progress) != progress) progress_ns_ = steady_ns();
-  return steady_ns() - progress_ns_ >= kAbandonedNs;
+  if (progress.first == given_up_) return true;
+  const uint64_t failed = std::min<uint64_t>(progress.first - replay_.latest().number - 1, 6);
+  return steady_ns() - progress_ns_ >= kAbandonedNs << failed;
 }
 
 // The ring holds at most two complete snapshots, because the next one waits for the trim.
@@ -145,6 +181,8 @@ Result<void> Room::try_snapshot(Deadline& deadline) {
 }
 
 Result<void> Room::write_snapshot(Deadline& deadline) {
+  if (state_bytes_ > limits_.ring_bytes / 8) measure();
+  if (!snapshot_fits()) return too_large();
   const uint64_t round = replay_.round().number + 1;
   auto done = sender_.make_ready(deadline);
   if (!done) return done;
@@ -152,6 +190,10 @@ Result<void> Room::write_snapshot(Deadline& deadline) {
   if (done = catch_up(deadline); !done) return done;
   const auto saved = replay_.take_won_snapshot();
   if (!saved) return {};
+  given_up_ = round;  // unless the round completes
+  measured_at_ = replay_.round().began_at;
+  state_bytes_ = saved->size();
+  if (!snapshot_fits()) return too_large();
   // A large snapshot may take longer than a call. Each part has the time of one, because half a
   // snapshot only wastes room.
   for (size_t at = 0; at < saved->size(); at += record_bytes_max()) {
@@ -160,7 +202,8 @@ Result<void> Room::write_snapshot(Deadline& deadline) {
     const std::string_view part = std::string_view(*saved).substr(at, record_bytes_max());
     done = sender_.send({Record::Kind::snapshot_part, round, at, saved->size(), part},
                         feed_.passed(), of_part);
-    if (!done) return done;
+    if (done) done = feed_.drain();
+    if (!done || replay_.round().number != round) return done;
   }
   deadline = deadline.renewed();
   if (done = catch_up(deadline); done) (void)trim();  // the next snapshot insists on this trim

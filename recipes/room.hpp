@@ -36,8 +36,9 @@ class Room {
   size_t record_bytes_max() const {
     return std::min(limits_.ring_bytes / 256, limits_.entry_bytes_max - kRecordHeaderBytesMax);
   }
-  // Returns once the command may be appended. no_space · held · the errors of Feed and Sender.
-  Result<void> make(std::string_view command, Deadline& deadline);
+  // Returns once the command may be appended. A record that is not `for_machine` never enlarges the
+  // state. no_space · held · the errors of Feed and Sender.
+  Result<void> make(std::string_view command, bool for_machine, Deadline& deadline);
   Result<void> snapshot(Deadline& deadline);
   // For handles that only follow. The writers may lack the right to trim.
   void trim_if_cheap();
@@ -45,9 +46,12 @@ class Room {
  private:
   Result<void> catch_up(Deadline& deadline);
   Result<void> check_size(std::string_view command, Deadline& deadline);
+  void measure();
+  tl::unexpected<Error> too_large() const;
+  bool snapshot_fits() const;
   bool crowded() const;
   Result<void> try_snapshot(Deadline& deadline);
-  Result<void> trim();
+  Result<void> trim(bool from_anywhere = true);
   bool round_is_abandoned();
   Result<void> write_snapshot(Deadline& deadline);
 
@@ -66,6 +70,8 @@ class Room {
   uint64_t state_bytes_ = 0;
   std::pair<uint64_t, uint64_t> progress_;  // of the round: its number, and the bytes written
   uint64_t progress_ns_ = 0;
+  uint64_t given_up_ = 0;  // a round of this handle, which no other one needs to wait for
+  uint64_t used_ns_ = 0;
 };
 
 }  // namespace caisson::recipes

@@ -41,14 +41,10 @@ Result<std::unique_ptr<Appender>> open_stream(Log& log, AppenderOptions options,
   }
 }
 
-void Sender::mark_as_repeated(Waiting& waiting) {
-  if (waiting.record.kind == Record::Kind::command) waiting.record.first = waiting.known.value + 1;
-}
-
 void Sender::fail_stream(Code code) {
   failed_ = true;
   if (!may_pass(code)) refused_ = {code, appender_->explain(code)};
-  for (; handed_ > 0; --handed_) mark_as_repeated(window_[handed_ - 1]);
+  if (std::exchange(handed_, 0) != 0 && !doubt_since_) doubt_since_ = window_.front().known;
 }
 
 // The new incarnation shuts the old one out, so a first attempt never lands after its repetition.
@@ -68,6 +64,10 @@ void Sender::hand_over() {
   while (!failed_ && handed_ < window_.size()) {
     Waiting& next = window_[handed_];
     next.record.bytes = next.bytes;
+    // Later commands share the mark. If the log refuses one, it refuses them all, and leaves no
+    // gap.
+    if (doubt_since_ && next.record.kind == Record::Kind::command)
+      next.record.first = doubt_since_->value + 1;
     write_record(next.record, encoded_);
     const Code code = appender_->append_async(as_bytes(encoded_), 0);
     if (code == Code::again) return;
@@ -81,8 +81,6 @@ void Sender::collect(uint64_t wait_ns) {
   const size_t count = appender_->completions_wait(done, wait_ns);
   for (const Completion& each : std::span(done).first(count)) {
     if (each.code != Code::ok) return fail_stream(each.code);
-    const Record& record = window_.front().record;
-    if (record.kind == Record::Kind::command && record.first != 0) repeated_ = each.position;
     committed_ = each.position;
     window_.pop_front();
     --handed_;
@@ -123,7 +121,7 @@ void Sender::post(const Record& record, Position known) {
 }
 
 Result<void> Sender::send(const Record& record, Position known, Deadline& deadline) {
-  if (!window_.empty()) {
+  if (!window_.empty() || doubt_since_) {
     post(record, known);
     return flush(deadline);
   }

@@ -33,7 +33,10 @@ class Sender {
 
   size_t outstanding() const { return window_.size(); }
   Position committed() const { return committed_; }  // of the last committed record
-  Position repeated() const { return repeated_; }    // the same, of commands that were sent again
+  // True once a record had to be sent again. The log may refuse commands from then on, until the
+  // caller has seen their fate, and calls end_doubt().
+  bool in_doubt() const { return doubt_since_.has_value(); }
+  void end_doubt() { doubt_since_.reset(); }
   bool forwards() const { return forwards_; }
   // Gives up forwarding if this replica has become the leader.
   void reconsider();
@@ -49,7 +52,6 @@ class Sender {
   void hand_over();
   void collect(uint64_t wait_ns);
   void fail_stream(Code code);
-  static void mark_as_repeated(Waiting& waiting);
 
   Log& log_;
   const uint64_t client_;
@@ -59,7 +61,8 @@ class Sender {
   std::optional<Error> refused_;  // for good
   std::deque<Waiting> window_;
   size_t handed_ = 0;  // so many of the window are with the appender
-  Position committed_, repeated_;
+  Position committed_;
+  std::optional<Position> doubt_since_;  // lies before the first attempt of every record in doubt
   std::string encoded_;
 };
 

@@ -45,6 +45,10 @@ void Delivery::take(Inbox& inbox, GroupNews news) {
 void Delivery::feed(const std::string& group, std::deque<GroupNews>& news, Position passed) {
   Inbox& inbox = groups_.at(group);
   for (; !news.empty(); news.pop_front()) {
+    // No message may wait for itself, or for a later one.
+    GroupEvent& event = news.front().event;
+    if (const auto own = event.stamp.causes.find(group); own != event.stamp.causes.end())
+      own->second = std::min(own->second, Position{event.position.value - 1});
     if (!inbox.left) take(inbox, std::move(news.front()));
   }
   // The view of the own join was skipped, too.

@@ -11,6 +11,13 @@ bool GroupRules::has(Lease member) const {
   return std::ranges::find(members_, member, &GroupMember::id) != members_.end();
 }
 
+Stamp GroupRules::among_members(Stamp stamp) const {
+  std::erase_if(stamp.vector, [&](const auto& each) {
+    return std::ranges::find(members_, each.first, &GroupMember::name) == members_.end();
+  });
+  return stamp;
+}
+
 // The oldest member always has a state. It is empty if all others have left before they gave one.
 Lease GroupRules::donor() const {
   return stateless_.empty() || members_.empty() ? Lease{} : members_.front().id;

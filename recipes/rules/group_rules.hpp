@@ -40,6 +40,8 @@ class GroupRules final : public Machine {
 
   Position view() const { return view_; }
   bool has(Lease member) const;
+  // Without the processes that are no members, so that stamps do not grow with every restart.
+  Stamp among_members(Stamp stamp) const;
   // Not replicated. A `left` event stands for messages that a snapshot has skipped.
   std::deque<GroupNews> news;
   bool listening = false;

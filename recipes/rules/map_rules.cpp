@@ -61,6 +61,18 @@ Result<void> MapRules::check_increments() const {
   return {};
 }
 
+// A short command could otherwise ask every handle for more memory than it has.
+size_t MapRules::answer_bytes_bound() const {
+  size_t longest_put = 0, bytes = 0;
+  for (const MapStep& step : steps_) {
+    longest_put = std::max(longest_put, step.value.size());
+    if (step.op < MapStep::Op::increment) continue;
+    const auto found = values_.find(step.key);
+    bytes += std::max(longest_put, found == values_.end() ? 0 : found->second.bytes.size());
+  }
+  return bytes;
+}
+
 void MapRules::write(std::string_view key, std::optional<std::string_view> value,
                      Position version) {
   auto found = values_.find(key);
@@ -93,6 +105,8 @@ Result<std::string> MapRules::apply(std::string_view command, Context& context) 
     if (step.op <= Op::if_equal && !holds(step)) outcome.applied = false;
     increments |= step.op == Op::increment;
   }
+  if (answer_bytes_bound() > kAnswerBytesMax)
+    return fail(Code::too_large, "the transaction may read more than 16 MiB: split it");
   if (outcome.applied && increments) {
     if (auto checked = check_increments(); !checked) return tl::unexpected(checked.error());
   }

@@ -27,6 +27,8 @@ struct WatchQueue {
 
 class MapRules final : public Machine {
  public:
+  static constexpr size_t kAnswerBytesMax = 16 << 20;
+
   // The answer is an Outcome. It is empty if the transaction was applied, and has no values.
   Result<std::string> apply(std::string_view command, Context& context) override;
   std::string save() const override { return encode(values_); }
@@ -43,6 +45,7 @@ class MapRules final : public Machine {
   };
   bool holds(const MapStep& condition) const;
   Result<void> check_increments() const;
+  size_t answer_bytes_bound() const;
   void write(std::string_view key, std::optional<std::string_view> value, Position version);
 
   std::unordered_map<std::string, Value, Hash, std::equal_to<>> values_;

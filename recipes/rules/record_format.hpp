@@ -42,7 +42,7 @@ inline void write_record(const Record& record, std::string& out) {
 // not_found: the entry is no record · wrong_version.
 [[nodiscard]] inline Code read_record(std::string_view entry, Record& out) {
   if (entry.size() < 3 || !entry.starts_with(kRecordMagic)) return Code::not_found;
-  if (entry[2] != kRecordVersion) return Code::wrong_version;
+  if (entry[2] != kRecordVersion) return entry[2] == 0 ? Code::not_found : Code::wrong_version;
   Decoder decoder(entry.substr(3));
   if (!decoder(out.kind, out.number, out.first, out.second) || out.kind < Record::Kind::declare ||
       out.kind > Record::Kind::snapshot_part) {

@@ -62,21 +62,12 @@ void Replay::command(uint64_t caller, const Record& record) {
   const bool named = record.second != 0;
   const LastCommand* const last = state_.callers.find(caller);
   if (last != nullptr && record.number <= last->number) return;  // a repetition
-  LastCommand done{record.number, token_, Code::ok, {}};
-  if (last == nullptr && named) {
-    done.code = Code::stale_stream;
-    done.answer = "another handle was opened with this Options::name: stop using this one";
-  } else if (last == nullptr && record.first != 0 &&
-             state_.callers.forgot_after(Position{record.first - 1})) {
-    done.code = Code::aged_out;
-    done.answer =
-        "a command was sent again so late that the log has forgotten whether it was applied: look "
-        "at the state, or give the handle an Options::name";
-  }
-  if (done.code != Code::ok) {
-    if (caller == self_) own_ = own_refused_ = done;
+  if (last == nullptr && named) return;  // another handle has taken its name
+  // The first attempt may have been applied, and forgotten.
+  if (last == nullptr && record.first != 0 &&
+      state_.callers.forgot_after(Position{record.first - 1}))
     return;
-  }
+  LastCommand done{record.number, token_, Code::ok, {}};
   if (auto answer = machine_.apply(record.bytes, *this)) {
     done.answer = std::move(*answer);
   } else {

@@ -52,9 +52,7 @@ class Replay final : private Context {
   Leases& leases() { return leases_; }
   std::string save() const;
 
-  const LastCommand& own() const { return own_; }
-  // The number of the last own command that was refused as aged_out or stale_stream.
-  const LastCommand& own_refused() const { return own_refused_; }
+  const LastCommand& own() const { return own_; }  // the last one of this handle that was applied
   // The bytes to append, if this handle has won round().
   std::optional<std::string> take_won_snapshot() { return std::exchange(won_, std::nullopt); }
 
@@ -95,7 +93,7 @@ class Replay final : private Context {
   uint64_t author_ = 0;  // of the round
   Leases leases_;
 
-  LastCommand own_, own_refused_;
+  LastCommand own_;
   std::optional<std::string> won_;
 
   bool seeking_ = false;

@@ -40,7 +40,7 @@ TEST(Sessions, SilentSessionLosesItsLeadItsEntriesAndItsService) {
   Coordinator observer =
       must(Coordinator::open(site.at_leader(), {.timeout_ns = kPatienceNs, .read_only = true}));
   const Session lasting = must(server.open_session(kLongNs));
-  const Session brief = must(server.open_session(500 * kMsNs));
+  const Session brief = must(server.open_session(kSecondNs));
   const Token led = must(server.campaign(brief, "web", "host-1", 0));
   must(server.set_ephemeral(brief, "jobs/1", "runs"));
   must(server.announce(brief, "web", "one", "10.0.0.1:80"));

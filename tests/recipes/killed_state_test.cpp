@@ -167,8 +167,10 @@ TEST(Killed, LockWithAFenceLosesNoUpdate) {
            worker.step()) {
         const auto count = counter->read(*token);
         std::this_thread::yield();
-        if (count && counter->write(*token, *count + 1))
-          insist(++*written <= (counter->word & UINT32_MAX), "an update is lost");
+        if (count && counter->write(*token, *count + 1)) {
+          const uint64_t updates = ++*written;
+          insist(updates <= (counter->word & UINT32_MAX), "an update is lost");
+        }
         unless(Code::fenced, locks.unlock(session, "counter"));
       }
     }
@@ -205,14 +207,19 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
   files.rlim_cur = files.rlim_max;
   setrlimit(RLIMIT_NOFILE, &files);
   if (files.rlim_max < 8192) GTEST_SKIP() << "1,000 clients need a hard limit of 8,192 open files";
-  const Shared<std::array<Count, 3>> counts;  // winners, losers, processes that may begin
+  const Shared<std::array<Count, 3>> counts;  // winners, losers, kills
   engine_test::Shape shape = site_shape();
   shape.ring_bytes = 16 << 20;
   shape.suspect_after_us = 10'000'000;  // a thousand threads keep the pollers from their cores
   Arena arena(shape);
+  const auto await_kill = [&] {
+    while (counts->at(2) == 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  };
   std::vector<pid_t> processes;
   for (size_t i = 0; i < kProcesses; ++i) {
     processes.push_back(arena.start(i, [&](Worker& worker) {
+      // Real clients would not take the cores of the replicas.
+      insist(setpriority(PRIO_PROCESS, 0, 19) == 0, "the priority cannot be lowered");
       std::latch ready(kClientsOfEach);
       std::vector<std::jthread> clients;
       for (size_t n = 0; n < kClientsOfEach; ++n) {
@@ -220,11 +227,12 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
           const auto client = connect_to(arena.cluster);
           Coordinator names = must(Coordinator::open(*must(client->open_log("main")), kPatient));
           ready.arrive_and_wait();
+          if (owner == "0") await_kill();  // so the race is never over before the kill
           const Result<Token> token = names.claim("the name", owner);
           worker.step();
           ++counts->at(unless(Code::exists, token) ? 0 : 1);
           if (!token) return;
-          while (counts->at(2) == 0) arena.cluster.turn();
+          await_kill();
           insist(must(names.claim("the name", owner)) == *token, "the winner's retry fails");
         });
       }
@@ -232,7 +240,6 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
   }
   arena.await_steps(1);
   arena.kill_leader();
-  EXPECT_LT(counts->at(0) + counts->at(1), 1000u) << "the race was over before the kill";
   counts->at(2) = 1;
   for (const pid_t process : processes) arena.end(process, 0);
   EXPECT_EQ(counts->at(0), 1u);

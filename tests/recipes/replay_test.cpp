@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The pure rules under every recipe: repetitions, leases and snapshots.
 #include "recipes/rules/coordination_rules.hpp"
+#include "recipes/rules/map_rules.hpp"
 #include "tests/recipes/toy_log.hpp"
 
 namespace caisson::recipes {
@@ -54,8 +55,20 @@ TEST(Replay, RepetitionOfAForgottenCallerIsRefused) {
   Replay replay(tally, "toy", 7);
   ASSERT_TRUE(log.feed(replay));
   EXPECT_EQ(tally.count, 4202u);
-  EXPECT_EQ(replay.own().code, Code::aged_out);
   EXPECT_LT(replay.save().size(), Callers::kBytesMax);
+}
+
+TEST(Map, TransactionThatReadsTooMuchIsRefused) {
+  Transaction greedy;
+  greedy.put("a", std::string(1 << 20, 'x'));
+  for (int i = 0; i < 17; ++i) greedy.get("a");
+  ToyLog log;
+  log.append(7, {Kind::command, 1, 0, 0, greedy.command()});
+  MapRules map;
+  Replay replay(map, "toy", 7);
+  ASSERT_TRUE(log.feed(replay));
+  EXPECT_EQ(replay.own().code, Code::too_large);
+  EXPECT_FALSE(map.get("a"));
 }
 
 struct OneLease {

@@ -36,15 +36,16 @@ inline std::unique_ptr<Client> connect_to(const engine_test::Cluster& cluster) {
   return must(Client::connect(options));
 }
 
+// Replica 4, if there is one, is a spare, and follows no leader at first.
 class Site : public engine_test::Cluster {
  public:
   explicit Site(engine_test::Shape shape = site_shape()) : Cluster(std::move(shape)) {
     start();
-    if (testing::Test::HasFatalFailure() || leader() == 0)
+    if (testing::Test::HasFatalFailure() || leader({}, {4}) == 0)
       throw std::runtime_error("no replica leads");
   }
 
-  Log& at_leader(std::string_view name = {}) { return log(leader(name), name); }
+  Log& at_leader(std::string_view name = {}) { return log(leader(name, {4}), name); }
   Log& at_follower(std::string_view name = {}) { return log(leader(name) % 3 + 1, name); }
   Log& of_client(std::string_view name = "main") {
     return *must(clients_.emplace_back(connect_to(*this))->open_log(name));

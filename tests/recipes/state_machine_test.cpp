@@ -81,14 +81,14 @@ TEST(StateMachine, CommandsStopAtHalfTheRingWhileAVoterIsAwayAndThenGoOn) {
   const uint64_t taken = writer.handle.commands();
   EXPECT_GT(taken, 400u);
   site.open(away);
-  Tallied later(site.at_leader());
+  Tallied later(site.at_follower());
   later.post(2000);
   EXPECT_EQ(later.count(), taken + 2000);
 }
 
 TEST(StateMachine, CommandThatTimesOutIsAppliedOnceAndItsAnswerCanBeFetched) {
   Site site;
-  Tallied writer(site.of_client(), {.timeout_ns = kSecondNs});
+  Tallied writer(site.of_client(), {.timeout_ns = 2 * kSecondNs});
   must(writer.handle.submit("first"));
   for (int id = 1; id <= 3; ++id) site.close(id);
   EXPECT_EQ(writer.handle.submit("second").error().code, Code::timed_out);
@@ -109,8 +109,9 @@ TEST(StateMachine, NamedHandleSucceedsItsPredecessorAndShutsItOut) {
   EXPECT_EQ(second.handle.commands(), 3u);
   EXPECT_EQ(must(second.handle.last_answer()).bytes, "3");
   must(first.handle.post("late"));
+  Tallied(site.at_leader()).post(1500);  // trims the refused command away
   expect_error(first.handle.flush(), Code::stale_stream, "stop using this one");
-  EXPECT_EQ(must(second.handle.submit("x")).bytes, "1504");
+  EXPECT_EQ(must(second.handle.submit("x")).bytes, "3004");
 }
 
 TEST(StateMachine, SnapshotOfADeadAuthorIsSuperseded) {
@@ -136,6 +137,45 @@ TEST(StateMachine, FullStateRefusesGrowthAndTakesDeletions) {
   for (int key = 100; key < keys; ++key) must(map.erase(std::to_string(key)));
   must(map.put("fits", "again"));
   EXPECT_EQ(must(must(Map::open(site.of_client(), kPatient)).list("")).size(), 101u);
+}
+
+TEST(StateMachine, ManyIdleHandlesDoNotFillTheRing) {
+  Site site;
+  Log& log = site.at_leader();
+  std::vector<Tallied> all;
+  for (int i = 0; i < 300; ++i) all.emplace_back(log).post(1);
+  for (Tallied& each : all) {
+    if (&each == all.data()) must(each.handle.poll(150 * kMsNs));  // the others become idle
+    must(each.handle.post(std::string(4000, 'x')));
+    must(each.handle.flush());
+  }
+  EXPECT_EQ(Tallied(log).count(), 600u);
+}
+
+// Each command adds 4,000 bytes, or removes all.
+struct Balloon : Machine {
+  Result<std::string> apply(std::string_view command, Context& /*context*/) override {
+    state = command == "blow" ? state + std::string(4000, 'x') : "";
+    return std::string();
+  }
+  std::string save() const override { return state; }
+  bool load(std::string_view saved) override { return (state = saved), true; }
+  bool may_grow(std::string_view command) const override { return command == "blow"; }
+  std::string state;
+};
+
+TEST(StateMachine, StateBeyondTheRingGetsNoSnapshotAndCanBeEmptied) {
+  Site site;
+  const auto open = [&](const Options& options) {
+    return must(StateMachine::open(site.at_leader(), "b", std::make_shared<Balloon>(), options));
+  };
+  StateMachine first = open(kPatient);
+  Result<Answer> answer;
+  while (answer) answer = first.submit("blow");
+  expect_error(answer, Code::no_space, "remove some of it");
+  must(open({kPatienceNs, "a restart"}).submit("pop"));
+  must(first.snapshot());
+  must(first.submit("blow"));
 }
 
 TEST(StateMachine, UnsuitableLogsAndCommandsAreRefusedWithTheCure) {

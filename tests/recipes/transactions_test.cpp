@@ -43,6 +43,16 @@ TEST(Transactions, OneNoAbortsAndTheFirstDecisionCounts) {
   EXPECT_EQ(bank.ada->set_aside, 0);
 }
 
+TEST(Transactions, LaterProposalToAbortLeavesACommit) {
+  Site site;
+  Decisions decisions = must(Decisions::open(site.at_leader(), kPatient));
+  const TransactionId id = must(decisions.begin({"left"}, kLongNs));
+  EXPECT_EQ(must(decisions.decide(id, {"left"})), Verdict::commit);
+  EXPECT_EQ(must(decisions.decide(id, {})), Verdict::commit);
+  const TransactionId abandoned = must(decisions.begin({"left"}, kMsNs));
+  EXPECT_TRUE(site.until([&] { return must(decisions.verdict(abandoned)) == Verdict::abort; }));
+}
+
 TEST(Transactions_S20, TransactionInDoubtOutlastsTrimsAndARestartOfAllReplicas) {
   Site site(site_shape({"decisions", "left", "right"}));
   TransactionId id;

@@ -11,7 +11,9 @@
 
 namespace caisson::recipes {
 
-// The messages that are delivered before a message. Each order includes the ones above it.
+// The messages that are delivered before a message. Each order includes the ones above it. A
+// message does not wait for causes in another group that the receiver gets as part of its state
+// there.
 enum class Order : uint8_t {
   fifo,    // the sender's earlier ones to the group
   causal,  // those that the sender had delivered or sent, in all groups that the receiver is in
@@ -41,7 +43,7 @@ struct GroupEvent {
   std::vector<GroupMember> members{};
   GroupMember sender{};
   Order order = Order::total;
-  Stamp stamp{};
+  Stamp stamp{};  // its vector names only the members of the sender's view
   std::string bytes{};
 };
 

@@ -73,8 +73,9 @@ class Map : public Handle {
                                std::string_view value);
   // Returns the new value. invalid: the value is no counter, or would overflow.
   Result<int64_t> increment(std::string_view key, int64_t by = 1);
-  Result<Outcome> transact(const Transaction& transaction);  // invalid: as increment()
-  Result<Outcome> last_outcome();                            // of the last write, after timed_out
+  // invalid: as increment() · too_large: it may read more than 16 MiB.
+  Result<Outcome> transact(const Transaction& transaction);
+  Result<Outcome> last_outcome();  // of the last write, after timed_out
 
   // These two return before the commit, and drop the outcome. See flush().
   Result<void> put_async(std::string_view key, std::string_view value);

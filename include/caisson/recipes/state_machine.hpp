@@ -40,6 +40,7 @@ class Context {
   virtual Token token() const = 0;  // of the entry that is being applied
   // Starts a lease. Once it was not renewed for `ttl_ns`, a handle appends an entry that calls
   // Machine::expire(). A new leader restarts the time in full. A command starts at most one lease.
+  // The lease ends only if a handle that may write stays open for that time, and makes calls.
   virtual Lease start_lease(uint64_t ttl_ns) = 0;
   virtual bool renew_lease(Lease lease) = 0;  // false: it has ended
   virtual void end_lease(Lease lease) = 0;
@@ -60,6 +61,8 @@ class Machine {
   // trim. False: save() has not written these bytes.
   [[nodiscard]] virtual bool load(std::string_view saved) = 0;
   virtual void expire(Lease /*lease*/, Context& /*context*/) {}
+  // A state should not grow much faster than its commands. If it can, refuse commands in apply()
+  // before it reaches an eighth of the ring, because a snapshot needs room there.
   // False for commands that must get through when the state is too large, such as deletions.
   virtual bool may_grow(std::string_view /*command*/) const { return true; }
 };
