@@ -45,6 +45,10 @@ endif()
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)
 install(EXPORT CaissonTargets NAMESPACE caisson:: DESTINATION ${package_dir})
+if(TARGET caisson_rocksdb)
+  install(TARGETS caisson_rocksdb EXPORT CaissonRocksdbTargets)
+  install(EXPORT CaissonRocksdbTargets NAMESPACE caisson:: DESTINATION ${package_dir})
+endif()
 configure_package_config_file(scripts/cmake/CaissonConfig.cmake.in CaissonConfig.cmake
   INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(CaissonConfigVersion.cmake COMPATIBILITY SameMinorVersion)

@@ -26,6 +26,7 @@ allowed() {
     core/engine/*)
       echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
+    recipes/rocksdb/*) echo '^(caisson|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|recipes/rules)/' ;;
     recipes/*) echo '^(caisson|recipes)/' ;;
     examples/*) echo '^(caisson|examples)/' ;;
@@ -112,6 +113,8 @@ sample recipes/a.cpp <<<'#include "core/engine/log_impl.hpp"'
 caught '^recipes/a.cpp: '
 sample recipes/rules/a.cpp <<<'#include "recipes/deadline.hpp"'
 caught '^recipes/rules/a.cpp: '
+sample recipes/rocksdb/a.cpp <<<'#include "core/log/ring.hpp"'
+caught '^recipes/rocksdb/a.cpp: '
 sample examples/a/main.cpp <<<'#include "core/engine/node.hpp"'
 caught '^examples/a/main.cpp: '
 sample core/replication/a.cpp <<'E2'

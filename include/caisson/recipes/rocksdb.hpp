@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// RocksDB with its write-ahead log in a caisson log (docs/rocksdb.md). Link caisson::rocksdb.
+//
+// The leader opens the database. Every change of the database's files is an entry of the log. Each
+// replica applies these entries to a checkpoint on its own disk, so any later leader can open the
+// database with every acknowledged write.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "caisson/caisson.hpp"
+
+namespace caisson::recipes {
+
+struct RocksReplicaOptions {
+  // For the checkpoint and the open database. It is missing or empty at first, and belongs to this
+  // replica alone.
+  std::string directory;
+  // The log to use. Nothing else may trim it, or call mark_applied() on it.
+  std::string log = "main";
+};
+
+struct RocksOpenOptions {
+  // RocksReplica::open_database() sets env, wal_recovery_mode, avoid_flush_during_recovery and
+  // create_missing_column_families itself. It refuses an env of the caller, wal_dir, db_paths,
+  // cf_paths, manual_wal_flush and best_efforts_recovery, because they would bypass the log.
+  rocksdb::Options rocksdb{};
+  // Column families to create if they are missing. Families that exist and are not named here are
+  // opened with `rocksdb`.
+  std::map<std::string, rocksdb::ColumnFamilyOptions> families{};
+  // How long to wait until this replica leads.
+  uint64_t lead_timeout_ns = 10'000'000'000;
+  // How long one append may wait for room in the ring and for a quorum. After that, every write
+  // fails until the database is opened again.
+  uint64_t write_timeout_ns = 30'000'000'000;
+};
+
+// The database, open on the leader for one term. Any thread may use it. It must not outlive its
+// RocksReplica.
+//
+// A write that returns ok is persisted on a quorum, with or without WriteOptions::sync, unless it
+// has WriteOptions::disableWAL. After a lost lead every write fails with Status::IsIOFenced(), also
+// if this replica leads again. A write that failed is in the next opened database wholly or not at
+// all.
+class RocksDatabase {
+ public:
+  ~RocksDatabase();  // closes the database; destroy iterators and handles of your own first
+  RocksDatabase(const RocksDatabase&) = delete;
+  RocksDatabase& operator=(const RocksDatabase&) = delete;
+
+  rocksdb::DB& db();
+  // A column family that was opened with the database, which owns the handle. Null: no such family.
+  rocksdb::ColumnFamilyHandle* family(const std::string& name) const;
+
+  // Reads are local, so a deposed leader answers them with old values. A read that follows ok sees
+  // every write that was acknowledged before this call. fenced: open the database at the new leader
+  // · the error that has stopped the writes · the errors of Log::read_point().
+  Result<void> confirm_lead(uint64_t timeout_ns);
+
+ private:
+  friend class RocksReplica;
+  struct Parts;
+  explicit RocksDatabase(std::unique_ptr<Parts> parts);
+  std::unique_ptr<Parts> parts_;
+};
+
+struct RocksStatus {
+  Position checkpoint;  // this replica durably holds the files as they were at this position
+  uint64_t files = 0;
+  uint64_t bytes = 0;
+  std::optional<Error> error;  // why the checkpoint does not advance; the replica keeps trying
+};
+
+// One replica of the database: an engine, and a thread that keeps the checkpoint and trims the log.
+// Every member of the log runs one. Any thread may use it.
+class RocksReplica {
+ public:
+  // Opens the engine, with auto_apply and the state hook of the log replaced. Its regions have to
+  // exist (Engine::create). not_found: no such log · invalid · unsupported: an inline poller ·
+  // exists: the directory holds other files · busy: another process uses it · wrong_cluster ·
+  // wrong_version · damaged · amnesia: the log is trimmed beyond the checkpoint · no_space · denied
+  // · io · the errors of Engine::open().
+  static Result<std::unique_ptr<RocksReplica>> open(EngineOptions engine,
+                                                    const RocksReplicaOptions& options);
+  ~RocksReplica();
+  RocksReplica(const RocksReplica&) = delete;
+  RocksReplica& operator=(const RocksReplica&) = delete;
+
+  // Waits until this replica leads, and opens the database as the log has it. not_leader: it did
+  // not lead in time · fenced: it lost the lead meanwhile · busy: the RocksDatabase of an earlier
+  // call still exists · held: the ring is full, and the message names the replica that prevents a
+  // trim · timed_out · invalid: RocksDB or this recipe refuses an option · closed · damaged · the
+  // error of status().
+  Result<std::unique_ptr<RocksDatabase>> open_database(const RocksOpenOptions& options);
+
+  Engine& engine();
+  Log& log();  // for members, events and hand_over()
+  RocksStatus status() const;
+
+ private:
+  struct Parts;
+  explicit RocksReplica(std::unique_ptr<Parts> parts);
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace caisson::recipes

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/rocksdb/applier.hpp"
+
+#include <pthread.h>
+
+#include <chrono>
+
+namespace caisson::recipes::rocks {
+
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+// A checkpoint follows after an eighth of the ring, so that most of the ring is free when a voter
+// fails and trims stop.
+constexpr uint64_t kCheckpointsPerRing = 8;
+constexpr uint64_t kEntryOverheadBytes = 2 * kCacheLineBytes;  // header and padding, at most
+constexpr auto kCheckpointAfter = std::chrono::milliseconds(100);
+// Each trim appends an entry of the engine. A checkpoint for each such entry would keep an idle
+// cluster busy for ever.
+constexpr uint64_t kUnsavedOwnEntriesMax = 64;
+// Under load the thread naps and then takes many entries, so that it leaves the cores to RocksDB.
+constexpr auto kNap = std::chrono::milliseconds(1);
+constexpr uint64_t kIdleWaitNs = 20'000'000;
+constexpr auto kRetryAfter = std::chrono::milliseconds(100);
+
+}  // namespace
+
+tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log& log) {
+  return fail(Code::amnesia,
+              "log '" + log.name() + "' is trimmed through position " +
+                  std::to_string(log.marks().trimmed.value) + ", but the checkpoint in " +
+                  store.directory() + " ends at " +
+                  std::to_string(store.checkpoint()->position.value) +
+                  ". Either the path is wrong, or the directory was lost. If it was lost: " +
+                  kRejoinAdvice);
+}
+
+Applier::Applier(Log& log, CheckpointStore& store, uint64_t ring_bytes)
+    : log_(log),
+      store_(store),
+      unsaved_bytes_max_(ring_bytes / kCheckpointsPerRing),
+      thread_([this] { run(); }) {}
+
+Applier::~Applier() {
+  {
+    const std::lock_guard guard(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_all();
+  thread_.join();
+}
+
+Result<void> Applier::await_checkpoint(Position position) {
+  std::unique_lock guard(mutex_);
+  wanted_ = position.value;
+  for (const uint64_t errors = errors_; store_.checkpoint()->position < position;) {
+    if (errors_ != errors && error_) return tl::unexpected(*error_);
+    changed_.wait(guard);
+  }
+  return {};
+}
+
+std::optional<Error> Applier::error() const {
+  const std::lock_guard guard(mutex_);
+  return error_;
+}
+
+void Applier::report(std::optional<Error> error) {
+  const std::lock_guard guard(mutex_);
+  if (error) ++errors_;
+  error_ = std::move(error);
+  changed_.notify_all();
+}
+
+void Applier::run() {
+  pthread_setname_np(pthread_self(), "caisson-rocksdb");
+  while (!stopping_) {
+    const auto followed = follow();
+    if (followed) continue;
+    report(followed.error());
+    std::unique_lock guard(mutex_);
+    changed_.wait_for(guard, kRetryAfter, [&] { return stopping_.load(); });
+  }
+}
+
+// Follows the log from the checkpoint on. ok: the thread stops, or a transfer has replaced the
+// checkpoint.
+Result<void> Applier::follow() {
+  Position saved = store_.rewind();
+  auto entries = log_.subscribe(saved + 1, {.name = "RocksDB checkpoint"});
+  if (!entries && entries.error().code == Code::trimmed) return checkpoint_too_old(store_, log_);
+  if (!entries) return tl::unexpected(entries.error());
+  uint64_t unsaved_bytes = 0;
+  auto saved_at = Clock::now();
+  while (!stopping_ && store_.checkpoint()->position == saved) {
+    const auto applied_bytes = apply_some(**entries, /*waits=*/unsaved_bytes == 0);
+    if (!applied_bytes) return tl::unexpected(applied_bytes.error());
+    unsaved_bytes += *applied_bytes;
+    const Position passed = (*entries)->passed();
+    const Position wanted{wanted_};
+    const bool worth_saving = unsaved_bytes != 0 || passed > saved + kUnsavedOwnEntriesMax;
+    if (unsaved_bytes >= unsaved_bytes_max_ || (saved < wanted && wanted <= passed) ||
+        (worth_saving && Clock::now() - saved_at >= kCheckpointAfter)) {
+      if (auto done = store_.save(passed); !done) return done;
+      saved = passed;
+      saved_at = Clock::now();
+      unsaved_bytes = 0;
+      report(std::nullopt);
+    }
+    release_room(saved);
+    if (*applied_bytes < unsaved_bytes_max_) std::this_thread::sleep_for(kNap);
+  }
+  if (!stopping_) report(std::nullopt);
+  return {};
+}
+
+// Returns the room in the ring that the applied entries take.
+Result<uint64_t> Applier::apply_some(Subscription& entries, bool waits) {
+  uint64_t bytes = 0;
+  for (Entry entry; bytes < unsaved_bytes_max_;) {
+    const Code code =
+        waits && bytes == 0 ? entries.next_wait(entry, kIdleWaitNs) : entries.next(entry);
+    if (code == Code::not_yet || code == Code::timed_out) break;
+    if (code != Code::ok) {
+      return fail(code, "log '" + log_.name() + "' cannot be read after position " +
+                            std::to_string(entries.passed().value) + " (" +
+                            std::string(name(code)) + "). See the status of this replica");
+    }
+    if (auto applied = store_.apply(entry); !applied) return tl::unexpected(applied.error());
+    bytes += entry.payload.size() + kEntryOverheadBytes;
+  }
+  return bytes;
+}
+
+// The engine trims only what every voter has marked as applied. A refused call is repeated in the
+// next round.
+void Applier::release_room(Position saved) {
+  const Marks marks = log_.marks();
+  if (marks.applied < saved) (void)log_.mark_applied(saved);
+  if (marks.trimmed >= saved || !log_.leadership().is_self) return;
+  if (const Position through = log_.trimmable(); through > marks.trimmed) (void)log_.trim(through);
+}
+
+}  // namespace caisson::recipes::rocks

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The thread that joins the checkpoint to the log, on every replica. It applies committed entries,
+// saves checkpoints, reports them as applied, and trims the log while its replica leads.
+//
+// The thread never waits for RocksDB, because a checkpoint also holds the unflushed write-ahead
+// log. A full ring therefore always drains while every voter runs and can write to its disk.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "caisson/log.hpp"
+#include "recipes/rocksdb/checkpoint_store.hpp"
+
+namespace caisson::recipes::rocks {
+
+// The error of a replica whose log is trimmed beyond its checkpoint.
+tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log& log);
+
+class Applier {
+ public:
+  Applier(Log& log, CheckpointStore& store, uint64_t ring_bytes);
+  ~Applier();
+
+  // Waits until the checkpoint includes `position`, which is committed. Returns the first error
+  // that the thread meets after the call.
+  Result<void> await_checkpoint(Position position);
+  std::optional<Error> error() const;
+
+ private:
+  void run();
+  Result<void> follow();
+  Result<uint64_t> apply_some(Subscription& entries, bool waits);
+  void release_room(Position saved);
+  void report(std::optional<Error> error);
+
+  Log& log_;
+  CheckpointStore& store_;
+  const uint64_t unsaved_bytes_max_;
+  std::atomic<bool> stopping_{false};
+  std::atomic<uint64_t> wanted_{0};  // the position of await_checkpoint()
+
+  mutable std::mutex mutex_;  // guards the next two
+  std::optional<Error> error_;
+  uint64_t errors_ = 0;
+  std::condition_variable changed_;
+
+  std::thread thread_;
+};
+
+}  // namespace caisson::recipes::rocks

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/rocksdb/local_file.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+namespace caisson::recipes::rocks {
+
+namespace {
+
+// A system call costs little beside the copy of so many bytes.
+constexpr size_t kBufferBytes = 32 << 10;
+
+}  // namespace
+
+tl::unexpected<Error> file_error(std::string_view verb, const std::string& path, int number) {
+  const std::string what = "cannot " + std::string(verb) + " " + path + " (" +
+                           std::generic_category().message(number) + "). ";
+  switch (number) {
+    case ENOSPC:
+    case EDQUOT: return fail(Code::no_space, what + "Free some space there");
+    case EACCES:
+    case EPERM:
+    case EROFS: return fail(Code::denied, what + "Allow this process to write there");
+    case ENOENT: return fail(Code::not_found, what + "Find out what deleted it");
+    default: return fail(Code::io, what + "Check the path and its file system");
+  }
+}
+
+Result<LocalFile> LocalFile::open(const std::string& path, int flags) {
+  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
+  if (descriptor < 0) return file_error("open", path, errno);
+  return LocalFile(path, descriptor);
+}
+
+LocalFile::~LocalFile() {
+  if (descriptor_ >= 0) close(descriptor_);
+}
+
+Result<void> LocalFile::write(uint64_t offset_bytes, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t done =
+        pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset_bytes));
+    if (done < 0 && errno == EINTR) continue;
+    if (done < 0) return file_error("write", path_, errno);
+    offset_bytes += static_cast<uint64_t>(done);
+    bytes.remove_prefix(static_cast<size_t>(done));
+  }
+  return {};
+}
+
+Result<void> LocalFile::read(uint64_t offset_bytes, std::span<char> out) {
+  while (!out.empty()) {
+    const ssize_t done =
+        pread(descriptor_, out.data(), out.size(), static_cast<off_t>(offset_bytes));
+    if (done < 0 && errno == EINTR) continue;
+    if (done < 0) return file_error("read", path_, errno);
+    if (done == 0) return fail(Code::damaged, path_ + " is too short. Find out what truncated it");
+    offset_bytes += static_cast<uint64_t>(done);
+    out = out.subspan(static_cast<size_t>(done));
+  }
+  return {};
+}
+
+Result<void> LocalFile::sync() {
+  if (fsync(descriptor_) != 0) return file_error("persist", path_, errno);
+  return {};
+}
+
+Result<void> LocalFile::lock() {
+  if (flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return {};
+  if (errno != EWOULDBLOCK) return file_error("lock", path_, errno);
+  return fail(Code::busy, "another replica uses " + path_ +
+                              ". End its process, or give each replica a directory of its own");
+}
+
+Result<void> BufferedFile::append(std::string_view bytes) {
+  if (bytes.size() < kBufferBytes) {
+    buffer_ += bytes;
+    return buffer_.size() < kBufferBytes ? Result<void>{} : flush();
+  }
+  if (auto flushed = flush(); !flushed) return flushed;
+  auto written = file_.write(offset_bytes_, bytes);
+  if (written) offset_bytes_ += bytes.size();
+  return written;
+}
+
+Result<void> BufferedFile::flush() {
+  if (auto written = file_.write(offset_bytes_, buffer_); !written) return written;
+  offset_bytes_ += buffer_.size();
+  buffer_.clear();
+  return {};
+}
+
+Result<void> BufferedFile::sync() {
+  if (auto flushed = flush(); !flushed) return flushed;
+  return file_.sync();
+}
+
+Result<uint64_t> file_bytes(const std::string& path) {
+  struct stat status {};
+  if (stat(path.c_str(), &status) != 0) return file_error("find", path, errno);
+  return static_cast<uint64_t>(status.st_size);
+}
+
+Result<std::vector<std::string>> names_in(const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
+       at.increment(error)) {
+    names.push_back(at->path().filename());
+  }
+  if (error) return file_error("list", directory, error.value());
+  return names;
+}
+
+Result<void> make_directory(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0) return {};
+  std::string parent = std::filesystem::path(path).parent_path();
+  if (parent.empty()) parent = ".";
+  if (parent != path) {
+    if (auto made = make_directory(parent); !made) return made;
+  }
+  if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return file_error("create", path, errno);
+  return sync_directory(parent);
+}
+
+Result<void> remove_tree(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return file_error("delete", path, error.value());
+  return {};
+}
+
+Result<void> rename_file(const std::string& from, const std::string& to) {
+  if (rename(from.c_str(), to.c_str()) != 0) return file_error("rename", from, errno);
+  return {};
+}
+
+Result<void> sync_directory(const std::string& path) {
+  auto directory = LocalFile::open(path, O_RDONLY | O_DIRECTORY);
+  if (!directory) return tl::unexpected(directory.error());
+  return directory->sync();
+}
+
+}  // namespace caisson::recipes::rocks

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Files of this machine, with errors as values.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "caisson/types.hpp"
+
+namespace caisson::recipes::rocks {
+
+// Describes `number`, an errno, of the action `verb` on `path`.
+tl::unexpected<Error> file_error(std::string_view verb, const std::string& path, int number);
+
+class LocalFile {
+ public:
+  static Result<LocalFile> open(const std::string& path, int flags);  // flags of open(2)
+  LocalFile(LocalFile&& other) noexcept
+      : path_(std::move(other.path_)), descriptor_(std::exchange(other.descriptor_, -1)) {}
+  LocalFile& operator=(LocalFile&&) = delete;
+  ~LocalFile();
+
+  Result<void> write(uint64_t offset_bytes, std::string_view bytes);
+  Result<void> read(uint64_t offset_bytes, std::span<char> out);  // damaged: the file ends earlier
+  Result<void> sync();
+  Result<void> lock();  // until the file is closed. busy: it is locked already
+
+ private:
+  LocalFile(std::string path, int descriptor) : path_(std::move(path)), descriptor_(descriptor) {}
+
+  std::string path_;
+  int descriptor_;
+};
+
+// Appends to a file from an offset on, with few system calls. The destructor drops what is not
+// flushed.
+class BufferedFile {
+ public:
+  BufferedFile(LocalFile file, uint64_t offset_bytes)
+      : file_(std::move(file)), offset_bytes_(offset_bytes) {}
+
+  Result<void> append(std::string_view bytes);
+  Result<void> flush();
+  Result<void> sync();
+
+ private:
+  LocalFile file_;
+  uint64_t offset_bytes_;  // of the buffer
+  std::string buffer_;
+};
+
+Result<uint64_t> file_bytes(const std::string& path);
+Result<std::vector<std::string>> names_in(const std::string& directory);
+Result<void> make_directory(const std::string& path);  // durably, with missing parents
+Result<void> remove_tree(const std::string& path);     // ok if nothing is there
+Result<void> rename_file(const std::string& from, const std::string& to);
+Result<void> sync_directory(const std::string& path);
+
+}  // namespace caisson::recipes::rocks
