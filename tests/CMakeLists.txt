@@ -29,6 +29,7 @@ set(layers_engine caisson_engine)
 set(layers_client caisson_engine)
 set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_engine)
+set(layers_rocksdb caisson_rocksdb)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
 
@@ -36,6 +37,7 @@ set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
 set(areas_alone engine client recipes embedding cli process allocations)
 
 set(areas_with_loops simulator shm allocations)
+set(areas_alone engine client embedding cli process allocations rocksdb)
 
 set(test_environment
   "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
@@ -46,6 +48,9 @@ file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT
 foreach(area IN LISTS areas)
   file(GLOB tests CONFIGURE_DEPENDS ${area}/*_test.cpp)
   file(GLOB sources CONFIGURE_DEPENDS ${area}/*.cpp)
+  if(area STREQUAL "rocksdb" AND NOT TARGET caisson_rocksdb)
+    set(tests "")  # the script of this area reports the skip
+  endif()
   if(tests)
     add_executable(test_${area} ${sources})
     if(DEFINED layers_${area})

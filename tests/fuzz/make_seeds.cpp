@@ -51,6 +51,7 @@ int main(int argc, char** argv) {
       {"greeting_fuzz", caisson::fuzz::greeting_seeds},
       {"client_fuzz", caisson::fuzz::client_seeds},
       {"state_fuzz", caisson::fuzz::state_seeds},
+      {"rocksdb_fuzz", caisson::fuzz::rocksdb_seeds},
       {"salvage_fuzz", caisson::fuzz::salvage_seeds},
       {"introduction_fuzz", caisson::fuzz::introduction_seeds},
       {"frame_fuzz", caisson::fuzz::frame_seeds},

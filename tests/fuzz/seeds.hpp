@@ -26,6 +26,7 @@ void direct_messages_seeds(const AddSeed& add);
 void greeting_seeds(const AddSeed& add);
 void client_seeds(const AddSeed& add);
 void state_seeds(const AddSeed& add);
+void rocksdb_seeds(const AddSeed& add);
 void salvage_seeds(const AddSeed& add);
 void introduction_seeds(const AddSeed& add);
 void introduction_frame_seeds(const AddSeed& add);

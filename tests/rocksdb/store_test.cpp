@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "recipes/rocksdb/transfer.hpp"
+#include "tests/rocksdb/support.hpp"
+
+namespace caisson::rocks_test {
+namespace {
+
+using recipes::rocks::CheckpointStore;
+using recipes::rocks::Transfer;
+
+// Begins with a checkpoint at position 15: 1.sst is "table", 2.log is "abc", and 3.log is empty.
+struct RocksStore : testing::Test {
+  void SetUp() override {
+    store = open("a").value();
+    log.last = Position{10};
+    ASSERT_OK(store->apply(log.create("1.sst")));
+    ASSERT_OK(store->apply(log.create("2.log")));
+    ASSERT_OK(store->apply(log.create("3.log")));
+    ASSERT_OK(store->apply(log.append(11, 0, "table")));
+    ASSERT_OK(store->apply(log.append(12, 0, "abc")));
+    ASSERT_OK(store->save(log.last));
+  }
+  Result<std::shared_ptr<CheckpointStore>> open(const std::string& name, uint64_t log_id = 1) {
+    return CheckpointStore::open(scratch.path + "/" + name, {{}, log_id});
+  }
+  // "name=content " for each file that RocksDB would find.
+  static std::string checked_out(const CheckpointStore& from) {
+    if (const auto done = from.check_out(); !done) return done.error().message;
+    std::map<std::string, std::string> files;
+    for (const auto& file : std::filesystem::directory_iterator(from.database_directory())) {
+      files[file.path().filename()] = read_file(file.path());
+    }
+    std::string text;
+    for (const auto& [name, content] : files) text.append(name).append("=").append(content) += ' ';
+    return text;
+  }
+  static constexpr const char* kSaved = "1.sst=table 2.log=abc 3.log= ";
+
+  Scratch scratch;
+  Entries log;
+  std::shared_ptr<CheckpointStore> store;
+};
+
+TEST_F(RocksStore, CrashBeforeTheNextCheckpointLeavesTheLastOneWhole) {
+  ASSERT_OK(store->apply(log.remove("1.sst")));
+  ASSERT_OK(store->apply(log.append(12, 3, std::string(100'000, 'x'))));
+  ASSERT_OK(store->apply(log.create("4.sst")));
+  // The next checkpoint fails at its last step.
+  std::filesystem::create_directory(scratch.path + "/a/checkpoint.new");
+  EXPECT_TRUE(is(error_of(store->save(log.last)), Code::io, "checkpoint.new"));
+  store.reset();
+  const auto again = open("a");
+  ASSERT_OK(again);
+  EXPECT_EQ((*again)->rewind().value, 15U);
+  EXPECT_EQ(checked_out(**again), kSaved);
+  EXPECT_FALSE(std::filesystem::exists((*again)->path_of(log.last)));
+}
+
+TEST_F(RocksStore, FilesOfAnEarlierOpeningDoNotComeBack) {
+  ASSERT_EQ(checked_out(*store), kSaved);
+  write_file(store->database_directory() + "/2.log", "abc, and a write that was never committed");
+  write_file(store->database_directory() + "/9.log", "never committed");
+  EXPECT_EQ(checked_out(*store), kSaved);
+}
+
+TEST_F(RocksStore, TransferDeliversItsCheckpointWhileTheSourceGoesOn) {
+  Transfer source(store);
+  EXPECT_TRUE(is(error_of(source.begin_reading(Position{16}, 0)), Code::not_yet));
+  const StateSnapshot snapshot = source.begin_reading(Position{15}, 0).value();
+  ASSERT_OK(store->apply(log.remove("1.sst")));
+  ASSERT_OK(store->apply(log.append(12, 3, "def")));
+  ASSERT_OK(store->save(log.last));
+  for (const size_t piece_bytes : {1U, 7U, 4096U}) {
+    const auto empty = open(std::to_string(piece_bytes)).value();
+    Transfer target(empty);
+    ASSERT_OK(target.begin_writing(snapshot));
+    std::vector<std::byte> piece(piece_bytes);
+    for (uint64_t offset = 0; offset < snapshot.bytes; offset += piece_bytes) {
+      ASSERT_TRUE(is(error_of(target.finish()), Code::damaged));
+      ASSERT_OK(target.write(offset, {piece.data(), source.read(offset, piece).value()}));
+    }
+    ASSERT_OK(target.finish());
+    EXPECT_EQ(target.installed().value, 15U);
+    EXPECT_EQ(checked_out(*empty), kSaved);
+  }
+  source.end_reading();
+  ASSERT_OK(store->save(log.last));
+  EXPECT_FALSE(std::filesystem::exists(store->path_of(Position{11})));
+  EXPECT_TRUE(is(error_of(source.begin_reading({}, snapshot.identity)), Code::not_found));
+}
+
+TEST_F(RocksStore, UnusableDirectoryIsRefusedWithItsReason) {
+  EXPECT_TRUE(is(error_of(open("a")), Code::busy, "a directory of its own"));
+  store.reset();
+  EXPECT_TRUE(is(error_of(open("a", 2)), Code::wrong_cluster, "another cluster or log"));
+  EXPECT_TRUE(is(error_of(open("a/files")), Code::exists, "Name an empty directory"));
+  write_file(scratch.path + "/a/files/12", "ab");
+  EXPECT_TRUE(is(error_of(open("a")), Code::damaged, "lacks 2.log"));
+  write_file(scratch.path + "/a/checkpoint", "");
+  EXPECT_TRUE(is(error_of(open("a")), Code::damaged, "a/checkpoint is no checkpoint"));
+}
+
+}  // namespace
+}  // namespace caisson::rocks_test

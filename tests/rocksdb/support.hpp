@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Code that the tests of the RocksDB recipe share.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <iterator>
+#include <string>
+#include <thread>
+
+#include "recipes/rocksdb/catalog.hpp"
+
+namespace caisson::rocks_test {
+
+inline constexpr uint64_t kPatienceNs = 30'000'000'000;
+
+// False: the patience ran out.
+inline bool eventually(const std::function<bool()>& holds) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::nanoseconds(kPatienceNs);
+  while (!holds()) {
+    if (std::chrono::steady_clock::now() >= end) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
+
+struct Scratch {
+  Scratch() { EXPECT_NE(mkdtemp(path.data()), nullptr); }
+  ~Scratch() { std::filesystem::remove_all(path); }
+  std::string path = "/dev/shm/caisson-rocksdb-test-XXXXXX";
+};
+
+inline std::string read_file(const std::string& path) {
+  std::ifstream in(path, std::ios::binary);
+  return {std::istreambuf_iterator<char>(in), {}};
+}
+
+inline void write_file(const std::string& path, const std::string& content) {
+  std::ofstream(path, std::ios::binary) << content;
+}
+
+template <class T>
+Error error_of(const Result<T>& result) {
+  return result ? Error{Code::ok, "no error"} : result.error();
+}
+
+// True if the error has this code, and its message has these words.
+inline testing::AssertionResult is(const Error& error, Code code, const std::string& words = "") {
+  if (error.code == code && error.message.find(words) != std::string::npos) {
+    return testing::AssertionSuccess();
+  }
+  return testing::AssertionFailure() << name(error.code) << ": " << error.message;
+}
+
+#define ASSERT_OK(result) ASSERT_TRUE(is(error_of(result), Code::ok))
+
+// Makes the entries of a log, from the position after `last` on. An entry is valid until the next
+// call.
+struct Entries {
+  using Kind = recipes::rocks::Kind;
+
+  Entry next(recipes::rocks::Record record) {
+    if (record.term == Term{}) record.term = term;
+    encode(record, payload);
+    last = last + 1;
+    return {last, term, {recipes::rocks::kFilesClient, 1, 1}, std::as_bytes(std::span(payload))};
+  }
+  Entry create(std::string_view name) { return next({.kind = Kind::create, .name = name}); }
+  Entry append(uint64_t id, uint64_t offset_bytes, std::string_view data) {
+    return next({Kind::append, {}, Position{id}, offset_bytes, {}, data});
+  }
+  Entry rename(std::string_view from, std::string_view to) {
+    return next({.kind = Kind::rename, .name = from, .data = to});
+  }
+  Entry remove(std::string_view name) { return next({.kind = Kind::remove, .name = name}); }
+
+  Term term{257};
+  Position last;
+  std::string payload;
+};
+
+}  // namespace caisson::rocks_test
