@@ -32,7 +32,7 @@ class Feed {
   Log& log_;
   Replay& replay_;
   std::unique_ptr<Subscription> subscription_;
-  Position read_;  // the replay has got all entries through here
+  Position read_{1};  // the replay has got all entries through here; the first is the engine's own
   Entry ahead_;    // delivered, and not fed yet
   bool has_ahead_ = false;
   std::string copy_;

@@ -34,10 +34,9 @@ set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
 
 # These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
-set(areas_alone engine client recipes embedding cli process allocations)
+set(areas_alone engine client recipes rocksdb embedding cli process allocations)
 
 set(areas_with_loops simulator shm allocations)
-set(areas_alone engine client embedding cli process allocations rocksdb)
 
 set(test_environment
   "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
