@@ -48,7 +48,7 @@ void judge_windows(fuzz::Reader in) {
     const auto amount = in.take<uint8_t>();
     now_ns += 100u * amount;
     if (step % 4 == 0) sender.extend(end = end + 64u * amount);
-    if (step % 16 == 1) sender.send_commit_by(now_ns + amount);
+    if (step % 16 == 1) sender.send_commit_after(now_ns + amount);
     if (step % 4 == 2 && !writes.empty()) {
       const SendWindow::Write& write = writes[writes.size() - 1 - amount % writes.size()];
       if (receiver.admit(write.sequence)) {

@@ -80,7 +80,7 @@ void MessageEndpoint::write_commit_cell(ReplicaSet targets, const CommitCell& ce
   for_each(targets & attached_, [&](ReplicaId id) {
     Outgoing& out = *peer_of(id)->out;
     out.commit = {cell.term.value, cell.committed.value, cell.trim_to.value, cell.chain};
-    out.window.send_commit_by(dispatcher_.now_ns() + kCommitWaitNs);
+    out.window.send_commit_after(dispatcher_.now_ns() + kCommitWaitNs);
   });
 }
 

@@ -32,7 +32,7 @@ class SendWindow {
   void extend(Offset end);
   // The commit cell goes with the next write that has room for it, or alone two round trips
   // after `at_ns`. An appender that waits for each answer has sent its next write by then.
-  void send_commit_by(uint64_t at_ns);
+  void send_commit_after(uint64_t at_ns);
 
   // The write to send now; null: none. The caller reports with sent() that it has left.
   Write* next(uint64_t now_ns);
