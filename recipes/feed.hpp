@@ -33,7 +33,7 @@ class Feed {
   Replay& replay_;
   std::unique_ptr<Subscription> subscription_;
   Position read_{1};  // the replay has got all entries through here; the first is the engine's own
-  Entry ahead_;    // delivered, and not fed yet
+  Entry ahead_;       // delivered, and not fed yet
   bool has_ahead_ = false;
   std::string copy_;
   std::optional<Error> refused_;  // by the replay, which then takes no further entry

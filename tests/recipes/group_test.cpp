@@ -63,7 +63,7 @@ TEST(Group, MemberBehindATrimLeavesInsteadOfSkippingMessages) {
   must(ada.flush("main"));
   next_events(bob, 2);
   for (int i = 0; i < 500; ++i) must(ada.send("main", std::string(3000, 'x')));
-  EXPECT_THAT(next_events(bob, 1), ElementsAre("left"));
+  ASSERT_THAT(next_events(bob, 1), ElementsAre("left"));
   EXPECT_EQ(next_events(ada, 501).back(), "+ada");
 }
 

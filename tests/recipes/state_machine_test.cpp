@@ -76,6 +76,7 @@ TEST(StateMachine, CommandsStopAtHalfTheRingWhileAVoterIsAwayAndThenGoOn) {
   site.close(away);
   Result<Answer> answer;
   while (answer) answer = writer.handle.submit(std::string(1000, 'x'));
+  ASSERT_LT(writer.handle.commands(), 500u);
   expect_error(answer, Code::again,
                "replica " + std::to_string(away) + " keeps it from being trimmed");
   const uint64_t taken = writer.handle.commands();
