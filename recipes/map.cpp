@@ -8,6 +8,9 @@ namespace caisson::recipes {
 
 namespace {
 
+// The calls for single bytes would take an eighth of a put in a batch (caisson bench recipes).
+[[gnu::flatten]] void add_step(std::string& steps, const MapStep& step) { Encoder{steps}(step); }
+
 Result<Outcome> outcome_of(const Result<Answer>& answer) {
   if (answer && answer->bytes.empty()) return Outcome{true, answer->token.position, {}};
   return decoded<Outcome>(answer);
@@ -16,27 +19,27 @@ Result<Outcome> outcome_of(const Result<Answer>& answer) {
 }  // namespace
 
 Transaction& Transaction::if_version(std::string_view key, Position version) {
-  Encoder{steps_}(MapStep{MapStep::Op::if_version, key, {}, static_cast<int64_t>(version.value)});
+  add_step(steps_, MapStep{MapStep::Op::if_version, key, {}, static_cast<int64_t>(version.value)});
   return *this;
 }
 Transaction& Transaction::if_equal(std::string_view key, std::string_view value) {
-  Encoder{steps_}(MapStep{MapStep::Op::if_equal, key, value});
+  add_step(steps_, MapStep{MapStep::Op::if_equal, key, value});
   return *this;
 }
 Transaction& Transaction::put(std::string_view key, std::string_view value) {
-  Encoder{steps_}(MapStep{MapStep::Op::put, key, value});
+  add_step(steps_, MapStep{MapStep::Op::put, key, value});
   return *this;
 }
 Transaction& Transaction::erase(std::string_view key) {
-  Encoder{steps_}(MapStep{MapStep::Op::erase, key});
+  add_step(steps_, MapStep{MapStep::Op::erase, key});
   return *this;
 }
 Transaction& Transaction::increment(std::string_view key, int64_t by) {
-  Encoder{steps_}(MapStep{MapStep::Op::increment, key, {}, by});
+  add_step(steps_, MapStep{MapStep::Op::increment, key, {}, by});
   return *this;
 }
 Transaction& Transaction::get(std::string_view key) {
-  Encoder{steps_}(MapStep{MapStep::Op::get, key});
+  add_step(steps_, MapStep{MapStep::Op::get, key});
   return *this;
 }
 

@@ -9,6 +9,11 @@ namespace caisson::recipes {
 
 namespace {
 
+// The calls for single numbers would take a tenth of a put in a batch (caisson bench recipes).
+[[gnu::flatten]] bool take_step(Decoder& decoder, MapStep& step) {
+  return decoder(step) && step.op >= MapStep::Op::if_version && step.op <= MapStep::Op::get;
+}
+
 // None: the value is no counter, or the sum overflows.
 std::optional<int64_t> incremented(std::string_view value, int64_t by) {
   int64_t number = 0;
@@ -98,14 +103,15 @@ Result<std::string> MapRules::apply(std::string_view command, Context& context) 
   using Op = MapStep::Op;
   steps_.clear();
   Outcome outcome{true, context.token().position, {}};
-  bool increments = false;
+  bool increments = false, reads = false;
   for (Decoder decoder(command); !decoder.rest().empty();) {
     MapStep& step = steps_.emplace_back();
-    if (!decoder(step) || step.op < Op::if_version || step.op > Op::get) return malformed("a map");
+    if (!take_step(decoder, step)) return malformed("a map");
     if (step.op <= Op::if_equal && !holds(step)) outcome.applied = false;
     increments |= step.op == Op::increment;
+    reads |= step.op >= Op::increment;
   }
-  if (answer_bytes_bound() > kAnswerBytesMax)
+  if (reads && answer_bytes_bound() > kAnswerBytesMax)
     return fail(Code::too_large, "the transaction may read more than 16 MiB: split it");
   if (outcome.applied && increments) {
     if (auto checked = check_increments(); !checked) return tl::unexpected(checked.error());
@@ -125,7 +131,7 @@ Result<std::string> MapRules::apply(std::string_view command, Context& context) 
 
 bool MapRules::may_grow(std::string_view command) const {
   MapStep step;
-  for (Decoder decoder(command); decoder(step);) {
+  for (Decoder decoder(command); take_step(decoder, step);) {
     if (step.op == MapStep::Op::put || step.op == MapStep::Op::increment) return true;
   }
   return false;

@@ -29,6 +29,8 @@ class MapRules final : public Machine {
  public:
   static constexpr size_t kAnswerBytesMax = 16 << 20;
 
+  MapRules() { values_.max_load_factor(0.25F); }  // most lookups then meet one key
+
   // The answer is an Outcome. It is empty if the transaction was applied, and has no values.
   Result<std::string> apply(std::string_view command, Context& context) override;
   std::string save() const override { return encode(values_); }
@@ -40,8 +42,11 @@ class MapRules final : public Machine {
   std::shared_ptr<WatchQueue> watch(std::string_view prefix);
 
  private:
-  struct Hash : std::hash<std::string_view> {
+  // libstdc++ stores the hash with each key only if the function may throw. A lookup would
+  // otherwise compute the hashes of the keys that it passes.
+  struct Hash {
     using is_transparent = void;
+    size_t operator()(std::string_view key) const { return std::hash<std::string_view>{}(key); }
   };
   bool holds(const MapStep& condition) const;
   Result<void> check_increments() const;

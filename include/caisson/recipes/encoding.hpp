@@ -40,8 +40,7 @@ class Encoder {
   }
 
  private:
-  // Most numbers take one byte. A call for each would be a sixth of the time of a map's put.
-  [[gnu::always_inline]] void number(uint64_t value) {
+  void number(uint64_t value) {
     for (; value >= 0x80; value >>= 7) out_.push_back(static_cast<char>(value | 0x80));
     out_.push_back(static_cast<char>(value));
   }
