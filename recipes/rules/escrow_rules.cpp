@@ -25,17 +25,19 @@ Result<void> EscrowRules::hold(Lease lease, std::string_view name, int64_t chang
   return {};
 }
 
-// Nothing overflows, because all three values stay between the bounds.
+// All three values stay between the bounds. Only a forged snapshot makes them wrap around.
 bool EscrowRules::end(Lease lease, bool confirmed) {
   const auto ended = holds_.extract(lease);
   if (!ended) return false;
   const auto& [name, change] = ended.mapped();
   Counter& counter = counters_[name];
   if (confirmed) {
-    counter.value += change;
-    (change < 0 ? counter.highest : counter.lowest) += change;
+    int64_t& best = change < 0 ? counter.highest : counter.lowest;
+    __builtin_add_overflow(counter.value, change, &counter.value);
+    __builtin_add_overflow(best, change, &best);
   } else {
-    (change < 0 ? counter.lowest : counter.highest) -= change;
+    int64_t& worst = change < 0 ? counter.lowest : counter.highest;
+    __builtin_sub_overflow(worst, change, &worst);
   }
   return true;
 }
