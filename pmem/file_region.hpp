@@ -51,7 +51,8 @@ struct OpenOptions {
 };
 
 // A writer that has mapped the slots of the manifest with this generation, and has no store under
-// way to any slot that had left the ring by then. Such slots may be reused.
+// way to any slot that had left the ring by then. The region may reuse such a slot if it has
+// kept the slot out of use because of this writer.
 struct Drained {
   ProcessIdentity writer;
   uint64_t manifest_generation = 0;

@@ -15,7 +15,8 @@ inline uint64_t steady_ns() {
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
 }
 
-// The time begins with the first question, so that a call that never waits reads no clock.
+// The time begins with the first left_ns() or passed(), so that a call that never waits reads no
+// clock.
 class Deadline {
  public:
   explicit Deadline(uint64_t timeout_ns) : timeout_ns_(timeout_ns) {}

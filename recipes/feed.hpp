@@ -14,7 +14,8 @@ class Feed {
  public:
   Feed(Log& log, Replay& replay) : log_(log), replay_(replay) {}
 
-  // Every entry through here is applied. It is above Replay::applied() if the engine's own follow.
+  // Every entry through here is applied. The position is above Replay::applied() if entries of the
+  // engine follow the last record.
   Position passed() const { return replay_.seeking() ? replay_.applied() : read_; }
   // Applies the entries that have arrived, at most a few thousand. Waits up to `wait_ns` for the
   // first one.

@@ -8,7 +8,7 @@ namespace caisson::recipes {
 
 namespace {
 
-// The calls for single bytes would take an eighth of a put in a batch (caisson bench recipes).
+// Inlines the Encoder, because its calls would take an eighth of the time of a put in a batch.
 [[gnu::flatten]] void add_step(std::string& steps, const MapStep& step) { Encoder{steps}(step); }
 
 Result<Outcome> outcome_of(const Result<Answer>& answer) {

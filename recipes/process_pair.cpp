@@ -21,12 +21,14 @@ Result<Takeover> ProcessPair::take_over(uint64_t ttl_ns, uint64_t wait_ns) {
     const auto role = lease_of(submit(encode(PairCommand{PairCommand::Op::take_over, {}, ttl_ns})));
     if (!role && (role.error().code != Code::busy || deadline.passed()))
       return tl::unexpected(role.error());
-    // The copy may be beyond the takeover. While the role lasts, only this handle changes the
-    // state.
+    // This handle may have applied entries after the takeover, such as the end of its lease. While
+    // the role lasts, only this handle changes the state.
     if (role && pair.role() == *role) {
       role_ = *role;
       return pair.state();
     }
+    if (role && deadline.passed())
+      return fail(Code::busy, "the role ended before it could be used: choose a longer ttl_ns");
   }
 }
 

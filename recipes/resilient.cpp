@@ -7,8 +7,8 @@
 
 namespace caisson::recipes {
 
-// A term and a position name one entry. An entry that the leader commits for the read lies behind
-// every entry that is still to be committed, so the position is decided then.
+// A term and a position name one entry. For ReadPath::log the leader commits a new entry, after all
+// that it holds. The dependency is then committed, or lost.
 Result<void> await_durable(const Dependency& dependency, uint64_t timeout_ns) {
   if (dependency.log == nullptr) return fail(Code::invalid, "a Dependency needs its log");
   Log& log = *dependency.log;

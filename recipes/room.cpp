@@ -68,8 +68,8 @@ bool Room::crowded() const {
 }
 
 Result<void> Room::make(std::string_view command, bool for_machine, Deadline& deadline) {
-  // A writer that reads no answers estimates the unread entries by the size of its own. After a
-  // pause, its own last entry no longer says where the log ends.
+  // The handle estimates its unread bytes as if each unread entry had the size of `command`. After
+  // a pause it asks the log for its tail, because other handles may have appended.
   Position known = std::max(sender_.committed(), feed_.passed());
   const uint64_t now_ns = coarse_ns();
   if (now_ns - std::exchange(used_ns_, now_ns) >= kIdleNs) known = std::max(known, log_.tail());
@@ -194,8 +194,8 @@ Result<void> Room::write_snapshot(Deadline& deadline) {
   measured_at_ = replay_.round().began_at;
   state_bytes_ = saved->size();
   if (!snapshot_fits()) return too_large();
-  // A large snapshot may take longer than a call. Each part has the time of one, because half a
-  // snapshot only wastes room.
+  // A large snapshot may take longer than a call. Each part has the time of a whole call, because
+  // half a snapshot only wastes room.
   for (size_t at = 0; at < saved->size(); at += record_bytes_max()) {
     Deadline of_part = deadline.renewed();
     if (done = sender_.make_ready(of_part); !done) return done;

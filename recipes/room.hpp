@@ -2,7 +2,7 @@
 // Keeps the ring of a recipe from filling up. A full ring would have no room for the snapshot that
 // allows the next trim, so commands wait long before that:
 //
-//   a 16th of the ring after the latest snapshot   a writer trims up to it, and writes the next one
+//   a 16th of the ring after the latest snapshot   a handle writes the next one, and trims up to it
 //   half of the ring after the last trim           commands wait
 //   a state of an 8th of the ring                  commands that may enlarge it are refused
 //
@@ -40,7 +40,7 @@ class Room {
   // state. no_space · held · the errors of Feed and Sender.
   Result<void> make(std::string_view command, bool for_machine, Deadline& deadline);
   Result<void> snapshot(Deadline& deadline);
-  // For handles that only follow. The writers may lack the right to trim.
+  // For handles that only follow. The handles that write may lack the right to trim.
   void trim_if_cheap();
 
  private:
@@ -65,12 +65,12 @@ class Room {
   Position trimmed_to_;        // the snapshot up to which the log is known to be trimmed
   bool may_trim_ = true;       // false: this client lacks the right
   uint64_t next_trim_ns_ = 0;  // of trim_if_cheap()
-  uint64_t next_try_at_ = 0;   // in Replay::log_bytes(), like the next one
+  uint64_t next_try_at_ = 0;   // in Replay::log_bytes(), like measured_at_
   uint64_t measured_at_ = 0;
   uint64_t state_bytes_ = 0;
   std::pair<uint64_t, uint64_t> progress_;  // of the round: its number, and the bytes written
   uint64_t progress_ns_ = 0;
-  uint64_t given_up_ = 0;  // a round of this handle, which no other one needs to wait for
+  uint64_t given_up_ = 0;  // the last round that this handle won; it never waits for that one
   uint64_t used_ns_ = 0;
 };
 

@@ -64,8 +64,8 @@ void Sender::hand_over() {
   while (!failed_ && handed_ < window_.size()) {
     Waiting& next = window_[handed_];
     next.record.bytes = next.bytes;
-    // Later commands share the mark. If the log refuses one, it refuses them all, and leaves no
-    // gap.
+    // Later commands get the same Record::first. If the Replay refuses one, it refuses them all,
+    // and leaves no gap.
     if (doubt_since_ && next.record.kind == Record::Kind::command)
       next.record.first = doubt_since_->value + 1;
     write_record(next.record, encoded_);

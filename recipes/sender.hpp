@@ -25,7 +25,8 @@ class Sender {
 
   // Waits until the stream is open, and has room for a record. After an error nothing is taken.
   Result<void> make_ready(Deadline& deadline);
-  // Both take the record for good. Precondition: make_ready(). `known` is a committed position.
+  // post() and send() keep the record until it is committed, also after an error. Precondition:
+  // make_ready(). `known` is a committed position.
   void post(const Record& record, Position known);
   Result<void> send(const Record& record, Position known, Deadline& deadline);
   // Returns once all records are committed. timed_out: they stay taken.

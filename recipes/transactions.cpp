@@ -95,8 +95,8 @@ Result<Verdict> Participant::conclude(Decisions& decisions, const TransactionId&
   const bool commits = *verdict == Verdict::commit;
   auto applied = send(encode(ParticipantCommand{
       commits ? ParticipantCommand::Op::commit : ParticipantCommand::Op::abort, id}));
-  // The report follows the commit in this log, because the decision log may forget the verdict
-  // then.
+  // The participant appends the commit before it reports, because the decision log may forget the
+  // verdict after the last report.
   if (applied && commits)
     applied = decisions.send(
         encode(DecisionCommand{DecisionCommand::Op::applied, id.position, {log().name()}}));

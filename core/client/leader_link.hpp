@@ -48,7 +48,7 @@ class LeaderLink {
   uint64_t send(client::RequestBody body);  // returns the id of the request
 
   std::optional<client::Reply> receive();
-  // The caller has waited for nothing so far, so the node's silence means nothing.
+  // Restarts the count of the node's silence, because the caller has expected no reply until now.
   void begin_waiting();
   // Asks the node whether it still leads, unless it has said so lately. A deposed leader still
   // answers reads.

@@ -252,8 +252,10 @@ class Replica {
   // ok: taken, and complete once status().membership is settled and shows it. Later leaders
   // continue the change, unless this one loses its term before the first step has committed. A
   // repeated request changes nothing. again: another change is under way. not_found: a replica to
-  // add has sent no Hello. exists: a voter cannot learn. not_yet: a future standby is behind its
-  // bounds. wrong_view, not_leader; invalid: no voter would be left, or a standby is no learner.
+  // add has sent no Hello. exists: a future learner has a vote, or is joining. wrong_version: a
+  // replica to add cannot read the named requests of the log. not_yet: a future standby is behind
+  // its bounds. wrong_view, not_leader; invalid: no voter would be left, or a standby is no
+  // learner.
   [[nodiscard]] virtual Code change_members(const MemberChange& change) = 0;
   // Stops taking appends (`again`), and hands the lead to the voter `to` once it holds all taken
   // entries. no_quorum: it is not up to date, or is suspected. If this replica still leads after

@@ -50,6 +50,7 @@ struct AppendOptions {
 //                   timed_out         AppendOptions::timeout_ns passed before the decision
 //                   closed            the engine closed before the decision
 //   timed_out     The time passed first (AppendOptions::timeout_ns). No completion follows.
+//   again         Only from append(): there was no room in time, and nothing was taken.
 //   closed        The engine closed first. This process does not learn the outcome.
 //   stale_stream, broken_stream, aged_out, identity_reused, wrong_view, no_space, unsupported
 //                 The append was refused, and nothing was appended.
@@ -103,13 +104,15 @@ class Appender {
   Appender& operator=(const Appender&) = delete;
 
   // Copies the payload and returns at once. ok: the append was taken, and a Completion with this
-  // tag follows · again: there is no room; take completions, and repeat the call · not_leader ·
-  // too_large · closed · invalid: AppendOptions::durability has no such value.
+  // tag follows · again: there is no room, a claim is open, or refused appends are not resolved
+  // yet; take completions or end the claim, and repeat the call · broken_stream: an acknowledged
+  // entry of this stream is lost · not_leader · too_large · closed · invalid:
+  // AppendOptions::durability has no such value.
   // Entries get consecutive sequence numbers as they are taken, from 1 on, or with
-  // AppenderOptions::resume from the end of the stream in the log. With
-  // EngineOptions::inline_poller the call may also return stale_stream, broken_stream or aged_out,
-  // and the entry is sent to the other replicas only by the next completions(), flush(), append()
-  // or Engine::poll().
+  // AppenderOptions::resume from the end of the stream in the log.
+  // With EngineOptions::inline_poller, the call may also return stale_stream, aged_out, wrong_view
+  // or held. In that mode, only the next completions(), flush(), append() or Engine::poll() sends a
+  // taken entry to the other replicas.
   [[nodiscard]] Code append_async(std::span<const std::byte> payload, uint64_t tag,
                                   const AppendOptions& options = {});
 
@@ -117,7 +120,8 @@ class Appender {
   // batch has one completion, with the position of its last entry. too_large: the batch exceeds one
   // of these limits:
   //  - 256 entries, AppenderOptions::outstanding_max or LogOptions::outstanding_max;
-  //  - a quarter of the ring;
+  //  - a quarter of the ring, and for each payload the largest size of an entry;
+  //  - if the log has a standby, its StandbyBounds in bytes and in entries;
   //  - with poller threads, half of the submission ring, which has room for at least three of the
   //    largest entries.
   // With poller threads each entry counts towards AppenderOptions::outstanding_max; inline, the

@@ -31,8 +31,8 @@ class ReaderHold {
   ReaderHold(const ReaderHold&) = delete;
   ReaderHold& operator=(const ReaderHold&) = delete;
 
-  // Extends the hold by another ttl. trimmed: the hold has expired for good, and the entries may be
-  // gone.
+  // Lets the hold expire HoldOptions::ttl_ns after this call. trimmed: the hold has expired for
+  // good, and the entries may be gone.
   [[nodiscard]] Code renew();
   // Restarts the time to live, as renew() does, and releases the entries before `from`. invalid:
   // `from` lies before the held entries.

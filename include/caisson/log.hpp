@@ -119,7 +119,9 @@ class Log {
 
   // Leader only: changes the members, and returns once the new view is in force. ok also if it was
   // in force already.
-  //  - timed_out: the change goes on, also under a new leader.
+  //  - timed_out: a change that the leader has accepted goes on, also under a new leader. The
+  //  leader
+  //    may still have waited for an earlier change, or for a future standby. Repeat the call.
   //  - not_found: the node to be added does not run, or is no [[peer]] of the configuration.
   //  - exists: a voter cannot become a learner, or the voter to be replaced still has its region.
   //  - invalid: no voter would be left, or a standby is not a learner.

@@ -20,7 +20,7 @@ void Callers::note(uint64_t caller, bool named, const LastCommand& command) {
     kept = {command.number, command.token, command.code, command.answer.substr(0, kAnswerBytesMax)};
   } else {
     kept = {command.number, command.token, Code::trimmed,
-            "the command was applied, but its answer was too long to be kept over a trim"};
+            "the command was applied, but its answer was too long to be kept"};
   }
   if (named) return;
   bytes_ += kCallerBytes + kept.answer.size() - before;

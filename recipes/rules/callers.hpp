@@ -22,7 +22,8 @@ class Callers {
   // The table forgets the unnamed callers that were silent longest, so that it stays this small.
   static constexpr size_t kBytesMax = 128 << 10;
   static constexpr size_t kCallerBytes = 32;
-  // A longer answer reaches only a handle that follows the log without a gap.
+  // A longer answer reaches only the handle that sent the command, if no snapshot skips the
+  // command.
   static constexpr size_t kAnswerBytesMax = 256;
 
   const LastCommand* find(uint64_t caller) const;

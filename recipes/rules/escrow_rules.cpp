@@ -25,7 +25,8 @@ Result<void> EscrowRules::hold(Lease lease, std::string_view name, int64_t chang
   return {};
 }
 
-// All three values stay between the bounds. Only a forged snapshot makes them wrap around.
+// `value`, `lowest` and `highest` stay between the bounds. Only a forged snapshot makes them wrap
+// around.
 bool EscrowRules::end(Lease lease, bool confirmed) {
   const auto ended = holds_.extract(lease);
   if (!ended) return false;

@@ -18,7 +18,7 @@ Stamp GroupRules::among_members(Stamp stamp) const {
   return stamp;
 }
 
-// The oldest member always has a state. It is empty if all others have left before they gave one.
+// The oldest member never waits for a state, even if all older ones left before they gave one.
 Lease GroupRules::donor() const {
   return stateless_.empty() || members_.empty() ? Lease{} : members_.front().id;
 }

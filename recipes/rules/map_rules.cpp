@@ -9,7 +9,7 @@ namespace caisson::recipes {
 
 namespace {
 
-// The calls for single numbers would take a tenth of a put in a batch (caisson bench recipes).
+// Inlines the Decoder, because its calls would take a tenth of the time of a put in a batch.
 [[gnu::flatten]] bool take_step(Decoder& decoder, MapStep& step) {
   return decoder(step) && step.op >= MapStep::Op::if_version && step.op <= MapStep::Op::get;
 }

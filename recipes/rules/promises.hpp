@@ -9,8 +9,8 @@
 
 namespace caisson::recipes {
 
-// All promises belong to one incarnation of the stream, or to the ones that a forwarding stream has
-// begun by itself.
+// A promise is an acknowledged payload that may still be lost. All promises belong to one
+// incarnation of the stream, or to the ones that a forwarding stream has begun by itself.
 struct Promises {
   struct Promise {
     uint32_t incarnation = 0;

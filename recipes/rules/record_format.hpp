@@ -17,7 +17,7 @@ struct Record {
                       // number      first                          second       bytes
     declare = 1,      //                                                         the kind of recipe
     command = 2,      // of caller   1 + a position before the      1: named     the command
-                      //             first attempt; 0: this is it
+                      //             first attempt; 0: no doubt
     attach = 3,       //                                                         a handle's name
     expire = 4,       // the lease   its last renewal               the term
     snapshot = 5,     // the round

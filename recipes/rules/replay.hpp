@@ -33,10 +33,11 @@ class Replay final : private Context {
   Replay(Machine& machine, std::string kind, uint64_t self)
       : machine_(machine), kind_(std::move(kind)), self_(self) {}
 
-  // Takes the next entry. invalid: the log is not of this recipe · wrong_version · damaged.
+  // Takes the next entry. invalid: the log is not of this recipe · wrong_version · damaged ·
+  // trimmed.
   Result<void> feed(const Entry& entry);
-  // Entries after applied() are trimmed. The next ones begin at the oldest entry of the log, and
-  // the state stays as it is until they contain a whole snapshot.
+  // Call it if entries after applied() were trimmed, and then feed the log from its oldest entry.
+  // The state stays as it is until these entries contain a whole snapshot.
   void seek();
   bool seeking() const { return seeking_; }
   // The error for a log that was read to its end without a snapshot.

@@ -20,8 +20,8 @@ struct DecisionCommand {
   auto fields() { return std::tie(op, transaction, names, ttl_ns); }
 };
 
-// A commit is kept until every participant has applied it. A participant that finds no verdict has
-// therefore been aborted, and an abort needs no such reports.
+// A commit is kept until every participant has applied it. A forgotten transaction that a
+// participant still has in doubt was therefore aborted, so participants do not report an abort.
 class DecisionRules final : public Machine {
  public:
   static constexpr size_t kEndedMax = 4096;
@@ -58,8 +58,8 @@ struct ParticipantCommand {
   auto fields() { return std::tie(op, id, bytes); }
 };
 
-// The transactions in doubt are part of the state, so every snapshot carries them over a trim. They
-// do not depend on the votes, so a program without the Resource finds the same ones.
+// The transactions in doubt are part of the state, so every snapshot carries them over a trim. The
+// list does not depend on the votes, so a program without the Resource finds the same ones.
 class ParticipantRules final : public Machine {
  public:
   // A null resource votes no.

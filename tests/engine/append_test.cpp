@@ -274,6 +274,8 @@ TEST_P(Append, AnExpiredClaimIsFenced) {
   ASSERT_TRUE(claim) << claim.error().message;
   const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(1500);
   (void)led.cluster.until([&] { return std::chrono::steady_clock::now() > end; });
+  // TSan takes the poller's new mapping for a store. A call into the poller orders it before ours.
+  (void)led.log().trimmable();
   std::memset(claim->payload().data(), 0x5a, 64);  // lands nowhere
   EXPECT_EQ(led.appender->submit(std::move(*claim), 64, 1), Code::fenced);
   const Completion done = led.appender->append(bytes_of("goes on"));

@@ -25,9 +25,9 @@ struct LostAppend {
 struct EarlyOptions {
   uint64_t client = 0;  // not 0, and the same after every restart
   std::string journal;  // a file, which is created if it is missing
-  PersistenceMode persistence = PersistenceMode::unset;  // of the journal
+  PersistenceMode persistence = PersistenceMode::unset;  // of the journal; has to be set
   Durability durability = Durability::local;
-  uint64_t timeout_ns = 10'000'000'000;  // of each call
+  uint64_t timeout_ns = 10'000'000'000;  // of each wait; one call may wait several times
   // Called by open(), append() and settle(). After a crash it may get an append again, with the
   // same identity.
   std::function<void(const LostAppend&)> apologise;
@@ -44,8 +44,9 @@ class EarlyAppender {
   EarlyAppender& operator=(EarlyAppender&&) noexcept;
   ~EarlyAppender();
 
-  // Calls settle() first if 64 payloads or 64 KiB wait in the journal. After an error nothing is
-  // promised, and the entry may be in the log or not. too_large · the codes of Appender::append().
+  // Calls settle() first if 64 payloads or 64 KiB wait in the journal, or the last append failed in
+  // the log. After an error the payload may be in the log or not, and the handler may never get it.
+  // too_large · the codes of Appender::append().
   Result<Token> append(std::string_view payload);
   // Returns once each acknowledged payload is committed, or was given to the handler.
   Result<void> settle();

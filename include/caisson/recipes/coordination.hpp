@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sessions, locks, elections, unique names, ephemeral entries and a registry of services, in one
-// log. Each of them has names of its own. state_machine.hpp lists the errors of every call.
+// log. A lock, an election, a claim, an ephemeral entry and a service may have the same name.
+// state_machine.hpp lists the errors of every call.
 //
 // A lease does not stop its holder, which may be paused for any time. Only the token protects a
 // resource: send it with each request, and let the resource check it with a Fence.
@@ -13,13 +14,14 @@
 
 namespace caisson::recipes {
 
-// Any handle may use a session. Calls with a session that has ended fail with `fenced`.
+// Any handle may use a session. Calls with a session that has ended fail with `fenced`, except
+// close_session(). A call that frees a name returns ok also if the caller does not hold the name.
 using Session = Lease;
 
 struct Holder {
   std::string value;
   Token token;      // greater than that of every earlier holder
-  Session session;  // 0 for a claim
+  Session session;  // 0 for a name of claim(), which needs no session
   bool operator==(const Holder&) const = default;
   auto fields() { return std::tie(value, token, session); }
 };
@@ -46,7 +48,9 @@ class Coordinator : public Handle {
   Result<void> close_session(Session session);
 
   // Waits in the order of arrival, and renews the session meanwhile. A session that holds the lock
-  // gets its token again. busy: another session held the lock for all of `wait_ns`.
+  // gets its token again. busy: the session did not get the lock within `wait_ns`, and has left the
+  // queue. After another error the session may still wait, and get the lock; call lock() or
+  // unlock().
   Result<Token> lock(Session session, std::string_view name, uint64_t wait_ns);
   Result<void> unlock(Session session, std::string_view name);
 
@@ -55,7 +59,7 @@ class Coordinator : public Handle {
                          uint64_t wait_ns);
   Result<void> resign(Session session, std::string_view election);
   Result<std::optional<Holder>> leader(std::string_view election);
-  // Waits for a leader with a token above `after`. timed_out.
+  // Waits for a leader with a token above `after`, and renews no session. timed_out.
   Result<Holder> await_leader(std::string_view election, Token after, uint64_t wait_ns);
 
   // Gives the name to `owner` until release(). The owner may repeat the call, and gets the same
@@ -64,8 +68,8 @@ class Coordinator : public Handle {
   Result<void> release(std::string_view name, std::string_view owner);
   Result<std::optional<Holder>> claimant(std::string_view name);
 
-  // An entry that ends with its session. The session may change its value. exists: it belongs to
-  // another session.
+  // A name with a value, which ends with its session. The session may change the value. exists: the
+  // name belongs to another session.
   Result<Token> set_ephemeral(Session session, std::string_view name, std::string_view value);
   Result<void> erase_ephemeral(Session session, std::string_view name);
   Result<Holders> ephemerals(std::string_view prefix);
@@ -75,7 +79,7 @@ class Coordinator : public Handle {
                          std::string_view address);
   Result<void> withdraw(Session session, std::string_view service, std::string_view instance);
   Result<Holders> instances(std::string_view service);
-  // Waits until the instances differ from `known`. timed_out.
+  // Waits until the instances differ from `known`, and renews no session. timed_out.
   Result<Holders> await_instances(std::string_view service, const Holders& known, uint64_t wait_ns);
 
  private:

@@ -2,12 +2,16 @@
 // Turns values into bytes and back, for commands, answers and snapshots. docs/format.md has the
 // layout.
 //
-//   struct Order { std::string item; int64_t count = 0; auto fields() { return std::tie(item,
-//   count); } }; const std::string bytes = encode(order, customer); if (!decode(bytes, order,
-//   customer)) …
+//   struct Order {
+//     std::string item;
+//     int64_t count = 0;
+//     auto fields() { return std::tie(item, count); }
+//   };
+//   const std::string bytes = encode(order, customer);
+//   const bool whole = decode(bytes, order, customer);
 //
-// A value is an integer, a bool, an enum, a position or a token, a string, an optional, a pair, a
-// standard container of values, or a struct whose fields() ties its members.
+// A value is an integer, a bool, an enum, a position, a term or a token, a string, an optional, a
+// pair, a vector, deque, list, set or map of values, or a struct whose fields() ties its members.
 #pragma once
 
 #include <cstdint>

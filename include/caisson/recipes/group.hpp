@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Process groups with virtual synchrony. A group has a log of its own, and is known by its name.
 // All members deliver the same views, and the same messages between two views. A sender delivers
-// its own messages, too. state_machine.hpp lists the errors of every call.
+// its own messages, too. state_machine.hpp lists the errors of every call. After timed_out of
+// send(), call flush(), because a GroupProcess has no last_answer().
 #pragma once
 
 #include <vector>
@@ -11,9 +12,9 @@
 
 namespace caisson::recipes {
 
-// The messages that are delivered before a message. Each order includes the ones above it. A
-// message does not wait for causes in another group that the receiver gets as part of its state
-// there.
+// The messages that are delivered before a message; see also GroupProcess::send(). Each order
+// includes the ones above it. A message does not wait for causes in another group that the receiver
+// gets as part of its state there.
 enum class Order : uint8_t {
   fifo,    // the sender's earlier ones to the group
   causal,  // those that the sender had delivered or sent, in all groups that the receiver is in
@@ -34,8 +35,8 @@ struct GroupEvent {
     // `bytes` replace the state of this joiner. They contain every message before the next view. A
     // joiner gets no state if no member has one.
     state,
-    left,  // this process is no member any more: it left, was silent too long, or fell behind a
-           // trim
+    // This process is no member any more. It left, its lease ended, or it fell behind a trim.
+    left,
   };
   Kind kind = Kind::view;
   std::string group;
@@ -48,10 +49,12 @@ struct GroupEvent {
 };
 
 struct GroupOptions {
-  uint64_t ttl_ns = 10'000'000'000;      // a member that makes no call for so long is removed
+  // The group removes a member whose lease was not renewed for so long. send() and flush() renew
+  // it. next() does so after a third of this time, so a pause of two thirds can end the lease.
+  uint64_t ttl_ns = 10'000'000'000;
   uint64_t timeout_ns = 10'000'000'000;  // of each call
   // Returns the state after all events that next() has returned, for a joiner. next() calls it.
-  // Without it, joiners get an empty state.
+  // Without this function, joiners get an empty state.
   std::function<std::string()> save{};
 };
 
@@ -64,17 +67,19 @@ class GroupProcess {
   GroupProcess& operator=(GroupProcess&&) noexcept;
   ~GroupProcess();  // the groups remove the member after its ttl_ns
 
-  Result<GroupMember> join(Log& log, const GroupOptions& options = {});  // exists
-  // The calls below fail with not_found for a group that this process is not in, and with `fenced`
-  // if the group has removed it.
+  // exists: this process has joined the group, and next() has not returned `left` since.
+  Result<GroupMember> join(Log& log, const GroupOptions& options = {});
+  // leave(), send() and flush() fail with not_found for a group that this process is not in, and
+  // with `fenced` if the group has removed it.
   Result<void> leave(std::string_view group);  // events follow until `left`
   // A fifo message is sent without waiting. It counts as a cause once it is delivered or flushed.
+  // If the group has just removed this process, the message is dropped, and only flush() fails.
   Result<void> send(std::string_view group, std::string_view bytes, Order order = Order::total);
   // Returns once all messages of this process to the group are committed. Every member that stays
   // will deliver them.
   Result<void> flush(std::string_view group);
 
-  Result<GroupEvent> next(uint64_t timeout_ns);  // timed_out
+  Result<GroupEvent> next(uint64_t timeout_ns);  // timed_out · not_found: in no group
   Clock& clock();                                // to pass causes on to other logs, and from them
 
  private:

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Accounts whose operations may arrive in any order, more than once, and in different logs. Two
 // ledgers that have the same operations have the same balances. For that, no operation is refused
-// for lack of funds; overdrawn() names the accounts that need an apology. state_machine.hpp lists
-// the errors of every call.
+// for lack of funds; overdrawn() names the accounts with a negative balance. state_machine.hpp
+// lists the errors of every call.
 #pragma once
 
 #include <map>

@@ -73,7 +73,7 @@ class Map : public Handle {
                                std::string_view value);
   // Returns the new value. invalid: the value is no counter, or would overflow.
   Result<int64_t> increment(std::string_view key, int64_t by = 1);
-  // invalid: as increment() · too_large: it may read more than 16 MiB.
+  // invalid: as increment() · too_large: the transaction may read more than 16 MiB.
   Result<Outcome> transact(const Transaction& transaction);
   Result<Outcome> last_outcome();  // of the last write, after timed_out
 

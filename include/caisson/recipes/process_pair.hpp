@@ -2,13 +2,13 @@
 // A primary and its backups. The primary does the work, and a backup goes on from the last state
 // that the primary has made durable. state_machine.hpp lists the errors of every call.
 //
-//  - In the style of 1984, the primary calls checkpoint() after each step. A takeover loses no
-//  step.
-//  - In the style of 1986, it calls note() for each step, and commit() before it answers. A
-//  takeover
-//    loses the steps after the last commit. A checkpoint now and then keeps the records few.
+// The primary saves its work in one of two styles, which "Building on Quicksand" dates:
+//  - 1984: it calls checkpoint() with its state after each step. A takeover loses no step.
+//  - 1986: it calls note() with a record of each step, and commit() before it answers. A takeover
+//    loses the steps after the last commit. A checkpoint replaces all earlier records.
 //
-// Each call of the primary renews its lease. After a takeover they fail with `fenced`.
+// Only checkpoint() and commit() renew the primary's lease; note() changes only local memory. Once
+// the lease has ended, checkpoint(), commit() and step_down() fail with `fenced`.
 #pragma once
 
 #include <vector>
@@ -28,8 +28,10 @@ class ProcessPair : public Handle {
  public:
   static Result<ProcessPair> open(Log& log, const Options& options = {});
 
-  // Waits as a backup until there is no primary, and becomes the primary. A primary that is silent
-  // for `ttl_ns` loses its role. busy: another one kept it for all of `wait_ns`.
+  // Waits as a backup until there is no primary, and becomes the primary. A primary that does not
+  // renew its lease for `ttl_ns` loses its role. Drops the noted records. busy: another primary
+  // kept the role for all of `wait_ns`. After timed_out, repeat the call; if the first call got the
+  // role, the second one waits for the end of that lease.
   Result<Takeover> take_over(uint64_t ttl_ns, uint64_t wait_ns);
 
   // Replaces the checkpoint and all records, also those that are only noted.

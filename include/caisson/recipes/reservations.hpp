@@ -25,7 +25,7 @@ class Reservations : public Handle {
   Result<Item> read(std::string_view item);
   // A repetition by the buyer restarts the time. busy: reserved for another buyer · exists: sold.
   Result<void> reserve(std::string_view item, std::string_view buyer, uint64_t ttl_ns);
-  // fenced: the buyer has no reservation, or it has expired.
+  // The buyer may repeat it. fenced: the buyer has no reservation, or the reservation has expired.
   Result<void> purchase(std::string_view item, std::string_view buyer);
   Result<void> cancel(std::string_view item, std::string_view buyer);  // a sale stays
 

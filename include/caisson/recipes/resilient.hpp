@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A process whose output leaves only when everything that it depends on is durable. Inputs are
-// commands, and outputs stay in the replicated state until they were sent. After a crash, any
-// handle sends them again. state_machine.hpp lists the errors of every call.
+// commands, and outputs stay in the replicated state until they were sent. After a crash,
+// send_outputs() of any handle sends them again. state_machine.hpp lists the errors of every call.
 #pragma once
 
 #include <span>
@@ -34,7 +34,8 @@ struct Output {
   auto fields() { return std::tie(token, bytes); }
 };
 
-// The check at a receiver. Store `last` atomically with the effect of the output.
+// The check at a receiver, for the outputs of one process. Store `last` atomically with the effect
+// of the output.
 struct Receiver {
   OutputToken last;
   [[nodiscard]] bool is_new(const OutputToken& token) {
@@ -51,8 +52,8 @@ struct Dependency {
   Token token;
 };
 
-// Returns once the entry is committed. revoked: it is lost for good · trimmed: the log no longer
-// knows · the errors of Log::read_point().
+// Returns once the entry is committed. revoked: it is lost for good · trimmed: the log has dropped
+// the position, so the outcome is unknown · the errors of Log::read_point().
 Result<void> await_durable(const Dependency& dependency, uint64_t timeout_ns);
 
 class ResilientProcess : public Handle {
@@ -61,10 +62,12 @@ class ResilientProcess : public Handle {
                                        std::shared_ptr<Process> process,
                                        const Options& options = {});
 
-  // Waits for the dependencies, and then runs the step exactly once. If one of them is lost, the
-  // error is that of await_durable(), and the process never sees the input.
+  // Waits for the dependencies, and returns once the input is committed. The input takes effect
+  // once, but step() may run only in a later call, such as sync(). If a dependency fails, the error
+  // is that of await_durable(), with `again` for timed_out, and the process never sees the input.
   Result<void> input(std::string_view bytes, std::span<const Dependency> dependencies = {});
-  // Takes an output of another process as input, unless this process has had it before.
+  // Takes an output of the process named `source` as input. Pass the outputs in their order,
+  // because an output is dropped if this process has had it, or a later one of `source`.
   Result<void> input_from(std::string_view source, const Output& output);
 
   // Calls `deliver` for each output that is not known to be sent, in order, and returns their

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // RocksDB with its write-ahead log in a caisson log (docs/rocksdb.md). Link caisson::rocksdb.
 //
-// The leader opens the database. Every change of the database's files is an entry of the log. Each
-// replica applies these entries to a checkpoint on its own disk, so any later leader can open the
-// database with every acknowledged write.
+// The leader opens the database. Every change of the database's files becomes entries of the log.
+// Each replica applies these entries to a checkpoint on its own disk, so any later leader can open
+// the database with every acknowledged write.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -29,7 +29,8 @@ struct RocksReplicaOptions {
 struct RocksOpenOptions {
   // RocksReplica::open_database() sets env, wal_recovery_mode, avoid_flush_during_recovery and
   // create_missing_column_families itself. It refuses an env of the caller, wal_dir, db_paths,
-  // cf_paths, manual_wal_flush and best_efforts_recovery, because they would bypass the log.
+  // cf_paths, manual_wal_flush and best_efforts_recovery, because they would bypass the log. Set
+  // create_if_missing for the first opening.
   rocksdb::Options rocksdb{};
   // Column families to create if they are missing. Families that exist and are not named here are
   // opened with `rocksdb`.
@@ -46,8 +47,8 @@ struct RocksOpenOptions {
 //
 // A write that returns ok is persisted on a quorum, with or without WriteOptions::sync, unless it
 // has WriteOptions::disableWAL. After a lost lead every write fails with Status::IsIOFenced(), also
-// if this replica leads again. A write that failed is in the next opened database wholly or not at
-// all.
+// if this replica leads again. If another error has stopped the writes before, that error stays. A
+// write that failed is in the next opened database wholly or not at all.
 class RocksDatabase {
  public:
   ~RocksDatabase();  // closes the database; destroy iterators and handles of your own first

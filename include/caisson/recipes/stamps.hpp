@@ -58,9 +58,9 @@ class Clock {
 };
 
 // A coordinated checkpoint: positions up to which every stamped entry has all its causes within the
-// cut. It includes every entry that was committed before the call, and stops no appender.
-// invalid: two logs have the same name · timed_out · the errors of Log::read_point() and
-// subscribe().
+// cut. Causes in other logs than `logs` are ignored. The cut includes every entry that was
+// committed before the call, and stops no appender. invalid: two logs have the same name ·
+// timed_out · the errors of Log::read_point() and subscribe().
 Result<Cut> consistent_cut(std::span<Log* const> logs, uint64_t timeout_ns);
 
 }  // namespace caisson::recipes

@@ -6,16 +6,24 @@
 // or client, has no thread and no file, and must not outlive its Engine or Client. One thread at a
 // time may use a handle.
 //
+// A command is *taken* once the handle has accepted it. It is applied later.
+//
 // Every call of a handle may fail with these errors:
-//   again          The command was not taken within Options::timeout_ns. The message says why.
-//   timed_out      The command was taken, and its outcome is open. The handle sends it again in its
-//                  next calls. Do not repeat the command; call last_answer().
-//   aged_out       The command was applied once or never, and the log has forgotten which.
-//   no_space       The state has outgrown an eighth of the ring, and the command may enlarge it.
-//   too_large      The command exceeds command_bytes_max().
-//   stale_stream   Another handle was opened with the same Options::name.
-//   wrong_version  A newer caisson has written to the log.
-//   no_quorum, closed, denied, damaged: as Log returns them.
+//  - again: the command was not taken within Options::timeout_ns. The message says why.
+//  - timed_out, of a command: it was taken, and its outcome is open. The handle sends it again in
+//    its next calls. Do not repeat the command; call last_answer(). If the command starts a
+//    lease, the position of the answer's token is that lease.
+//  - timed_out, of open(), sync() or a query: the handle has not caught up. Repeat the call.
+//  - aged_out: this command, or an earlier one of the handle, was applied once or never, and the
+//    log has forgotten which.
+//  - no_space: the state has outgrown an eighth of the ring, and the command may enlarge it.
+//  - too_large: the command exceeds command_bytes_max().
+//  - stale_stream: another handle was opened with the same Options::name.
+//  - trimmed: the log was trimmed beyond its last snapshot. Or the command was applied, and its
+//    answer of more than 256 bytes was lost in a trim, or with an earlier handle of this name.
+//  - denied: the handle has Options::read_only, or the client lacks the right.
+//  - wrong_version: a newer caisson has written to the log.
+//  - no_quorum, closed, damaged: as Log returns them.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +51,7 @@ class Context {
   // The lease ends only if a handle that may write stays open for that time, and makes calls.
   virtual Lease start_lease(uint64_t ttl_ns) = 0;
   virtual bool renew_lease(Lease lease) = 0;  // false: it has ended
-  virtual void end_lease(Lease lease) = 0;
+  virtual void end_lease(Lease lease) = 0;    // does not call Machine::expire()
 
  protected:
   ~Context() = default;
@@ -54,16 +62,17 @@ class Context {
 class Machine {
  public:
   virtual ~Machine() = default;
-  // Returns the answer. Any client of the log can append any bytes, so refuse malformed commands.
+  // Returns the answer. An error undoes no change of the state. Any client of the log can append
+  // any bytes, so refuse malformed commands.
   virtual Result<std::string> apply(std::string_view command, Context& context) = 0;
   virtual std::string save() const = 0;
-  // Replaces the whole state. This may happen in any call of a handle that has fallen behind a
-  // trim. False: save() has not written these bytes.
+  // Replaces the whole state. This may happen in open(), and in any call of a handle that has
+  // fallen behind a trim. False: save() has not written these bytes.
   [[nodiscard]] virtual bool load(std::string_view saved) = 0;
   virtual void expire(Lease /*lease*/, Context& /*context*/) {}
-  // A state should not grow much faster than its commands. If it can, refuse commands in apply()
-  // before it reaches an eighth of the ring, because a snapshot needs room there.
-  // False for commands that must get through when the state is too large, such as deletions.
+  // False for commands that must get through when the state is too large, such as deletions. If a
+  // state can grow much faster than its commands, apply() has to refuse commands before the state
+  // reaches an eighth of the ring, because a snapshot needs room there.
   virtual bool may_grow(std::string_view /*command*/) const { return true; }
 };
 
@@ -73,7 +82,8 @@ struct Answer {
 };
 
 struct Options {
-  uint64_t timeout_ns = 10'000'000'000;  // of each call
+  // Of each call. A call that writes a snapshot has this time anew for each part of the snapshot.
+  uint64_t timeout_ns = 10'000'000'000;
   // Not empty: the handle succeeds the last one of this name, whose commands are refused from now
   // on. commands() and last_answer() say how far that one has got. The state keeps every name.
   std::string name{};
@@ -87,17 +97,21 @@ class Handle {
   Handle& operator=(Handle&&) noexcept;
   ~Handle();  // commands that are still outstanding may be applied or not
 
-  // Applies every command that any handle had finished before this call, and all of this handle.
+  // Applies every command that was committed before this call, and all commands of this handle.
   Result<void> sync();
   // Waits up to `timeout_ns` for new entries, and applies them. Also ends the leases that are due,
-  // and trims the log. A handle needs this call only to follow the log while it is otherwise idle.
+  // and trims the log up to its latest snapshot. On a follower, it trims only if this handle has
+  // forwarded a command. A handle needs this call only to follow the log while it is otherwise
+  // idle.
   Result<void> poll(uint64_t timeout_ns = 0);
   // Returns once all commands of this handle are committed.
   Result<void> flush();
-  // The answer to the last command that was taken. not_found: there was none.
+  // Waits until the last taken command is applied, and returns its answer. not_found: commands() is
+  // 0.
   Result<Answer> last_answer();
   // Writes a snapshot, and trims the log. Handles do this by themselves as the ring fills.
-  // held: a replica or a reader still needs the entries before the last snapshot.
+  // held: the log could not be trimmed in time, or another handle is writing a snapshot · no_space:
+  // the ring has no room for the snapshot.
   Result<void> snapshot();
 
   Position applied() const;   // the copy contains every entry through here
@@ -106,8 +120,8 @@ class Handle {
   Log& log() const;
 
  protected:
-  // invalid: the log holds other data or another `kind` of recipe, or its auto_apply is off ·
-  // trimmed: the log was trimmed by hand, beyond its last snapshot.
+  // invalid: the log holds other data or another `kind` of recipe, its auto_apply is off, or its
+  // entry_bytes_max is below 1024 · trimmed: the log was trimmed by hand, beyond its last snapshot.
   static Result<Handle> open(Log& log, std::string_view kind, std::shared_ptr<Machine> machine,
                              const Options& options);
   Result<Answer> submit(std::string_view command);
@@ -130,8 +144,9 @@ class Handle {
 // machine. The machine changes only during calls of its handle.
 class StateMachine : public Handle {
  public:
-  // `kind` names the rules. The first command fixes it for the log, and handles of other kinds are
-  // refused. `machine` is in its initial state.
+  // `kind` names the rules, in 1 to 128 bytes. The first handle that writes fixes it for the log,
+  // and handles of other kinds are refused. A `kind` that ends in '/' accepts every kind that
+  // begins with it. `machine` is in its initial state.
   static Result<StateMachine> open(Log& log, std::string_view kind,
                                    std::shared_ptr<Machine> machine, const Options& options = {});
   // Applies the command exactly once, and returns the answer or the error of Machine::apply().

@@ -45,7 +45,8 @@ class Decisions : public Handle {
  public:
   static Result<Decisions> open(Log& log, const Options& options = {});
 
-  // The transaction aborts unless it is decided within `ttl_ns`. invalid: a name occurs twice.
+  // The transaction aborts unless it is decided within `ttl_ns`. invalid: there is no name, or one
+  // occurs twice.
   Result<TransactionId> begin(const std::vector<std::string>& participants, uint64_t ttl_ns);
   // Proposes to commit if `yes` names all participants, and else to abort. Returns the verdict,
   // which is the first proposal in the log. aged_out: as verdict().
@@ -70,8 +71,9 @@ class Participant : public Handle {
   Result<Answer> submit(std::string_view command);  // for Resource::apply()
   // Returns the vote. Repeat the call only before the transaction is decided.
   Result<bool> prepare(const TransactionId& id, std::string_view work);
-  // Applies the verdict of one transaction, if there is one, and returns it. `abort` also stands
-  // for a verdict that has aged out, which no participant was waiting for.
+  // Appends the verdict of one transaction, if there is one, and returns it. The Resource may get
+  // it only in a later call, such as sync(). A verdict that has aged out is returned as `abort`,
+  // also if it was a commit that every participant has applied.
   Result<Verdict> conclude(Decisions& decisions, const TransactionId& id, Undecided undecided);
   // conclude() for every transaction of that decision log. Returns how many stay in doubt. Call it
   // now and then, because a coordinator may die.
@@ -88,8 +90,9 @@ struct Part {
   std::string work;
 };
 
-// The coordinator: prepares each part, decides, and applies the verdict. A participant that cannot
-// be reached votes no, or gets the verdict from its resolve(). After an error, ask
+// The coordinator: prepares each part, decides, and applies the verdict. An error of a
+// participant's prepare() counts as a no. A participant that cannot be reached afterwards gets the
+// verdict from its resolve(), and the call still returns the verdict. After an error, ask
 // Decisions::verdict() about `*begun`; its position is 0 if nothing was prepared.
 Result<Verdict> commit_atomically(Decisions& decisions, std::span<const Part> parts,
                                   uint64_t ttl_ns, TransactionId* begun = nullptr);
