@@ -92,6 +92,7 @@ class LoadMeasurement {
   Result<OfferedLoad> play(uint32_t percent, std::optional<uint64_t> interval) {
     OfferedLoad load;
     load.percent = percent;
+    completed_ = 0;
     Samples samples(kOfferedSamplesMax);
     const uint64_t begun = ticks();
     const uint64_t end = begun + ticks_of(options().seconds * 1e9);
@@ -99,8 +100,10 @@ class LoadMeasurement {
     uint64_t outstanding = 0;
     uint64_t moved = begun;
     uint64_t now = begun;
-    for (; now < end || outstanding > 0; now = ticks()) {
-      if (now < end) {
+    // A round lasts until an append is acknowledged, also if a follower stands still for longer.
+    for (; now < end || outstanding > 0 || load.taken == 0; now = ticks()) {
+      bool full = false;
+      if (now < end || load.taken == 0) {
         if (!interval) due = now;
         // An append that is due is given up if kBacklogMax others already wait, as a client would.
         const uint64_t waiting = interval && now > due ? (now - due) / *interval : 0;
@@ -112,7 +115,8 @@ class LoadMeasurement {
         }
         while (due <= now && outstanding < kOutstanding) {
           const Code code = appender_->append_async(payload_, due);
-          if (code == Code::again) break;
+          full = code == Code::again;
+          if (full) break;
           if (code != Code::ok) return fail(code, failure(code));
           ++outstanding;
           ++load.offered;
@@ -123,8 +127,8 @@ class LoadMeasurement {
       if (!taken) return tl::unexpected(taken.error());
       outstanding -= *taken;
       load.taken += *taken;
-      trim_if_due(*taken);
-      if (*taken != 0 || outstanding == 0) moved = ticks();
+      trim_if_due(*taken, full && outstanding == 0);
+      if (*taken != 0 || (outstanding == 0 && !full)) moved = ticks();
       if (ticks() - moved > ticks_of(kStallNs)) {
         return fail(Code::timed_out, "nothing was acknowledged for 5 s");
       }
@@ -140,15 +144,17 @@ class LoadMeasurement {
     for (size_t i = 0; i < taken; ++i) {
       const Completion& done = completions_[i];
       if (done.code != Code::ok) return fail(done.code, failure(done.code));
-      if (++completed_ % kSampled == 0) samples.add(now - std::min(now, done.tag));
+      if (++completed_ % kSampled == 1) samples.add(now - std::min(now, done.tag));
       last_ = done.position;
     }
     return taken;
   }
 
-  void trim_if_due(size_t taken) {
+  // `starved`: the ring is full, because a slow follower has held the earlier trims. No completion
+  // is left that would make the next trim due.
+  void trim_if_due(size_t taken, bool starved) {
     appended_ += taken;
-    if (appended_ < trim_at_) return;
+    if (appended_ < trim_at_ && !starved) return;
     trim_at_ = appended_ + options().ring_bytes / kTrimsPerLap / entry_bytes_;
     const uint64_t kept = options().ring_bytes * kKeptEighths / 8 / entry_bytes_;
     if (last_.value > kept) (void)cluster_->log().trim(Position{last_.value - kept});

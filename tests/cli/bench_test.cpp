@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The benchmarks of what changes under a load run, and say what they saw. How fast is theirs to
-// say.
+// The benchmarks of changes under a load run, and report what they saw. No test judges a speed.
 #include <gtest/gtest.h>
+#include <signal.h>
+
+#include <fstream>
 
 #include "tests/support/program.hpp"
 
@@ -62,6 +64,29 @@ TEST(Bench, OfferedLoadIsTakenOrShedAndCounted) {
     EXPECT_GE(load["offered_per_s"].get<double>() * 1.001, load["taken_per_s"].get<double>());
     EXPECT_GT(load["p50_ns"], 0) << load;
   }
+}
+
+TEST(Bench, LoadGoesOnAfterAPausedFollowerHasLetTheRingFillUp) {
+  const Scratch scratch;
+  const std::filesystem::path output = scratch.path() / "output";
+  Background bench(
+      {"bench", "load", "--percents", "100", "--seconds", "0.4", "--ring-bytes", "16MiB", "--json"},
+      {}, output);
+  const std::string id = std::to_string(bench.pid());
+  int pauses = 0;
+  while (bench.runs()) {
+    pid_t follower = 0;
+    std::ifstream("/proc/" + id + "/task/" + id + "/children") >> follower;
+    if (follower > 0 && kill(follower, SIGSTOP) == 0) {
+      ++pauses;
+      pause_ms(150);
+      kill(follower, SIGCONT);
+    }
+    pause_ms(150);
+  }
+  EXPECT_GT(pauses, 0);
+  ASSERT_EQ(bench.wait(), 0) << read_file(output);
+  EXPECT_GT(Json::parse(read_file(output))["loads"][0]["taken_per_s"], 0) << read_file(output);
 }
 
 TEST(Bench, EveryWayToReadIsMeasuredOnLeaderAndFollower) {
