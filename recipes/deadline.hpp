@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <ctime>
 
 #include "recipes/rules/leases.hpp"
 
@@ -15,7 +16,16 @@ inline uint64_t steady_ns() {
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
 }
 
-// The time begins with the first left_ns() or passed(), so that a call that never waits reads no
+// A few times as fast as steady_ns(), and behind it by at most one tick of the kernel.
+inline constexpr uint64_t kTickNsMax = 10 * kMillisecondNs;
+inline uint64_t coarse_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+  return static_cast<uint64_t>(now.tv_sec) * 1000 * kMillisecondNs +
+         static_cast<uint64_t>(now.tv_nsec);
+}
+
+// The time begins when a call first asks how much is left, so that a call that never waits reads no
 // clock.
 class Deadline {
  public:
@@ -27,8 +37,13 @@ class Deadline {
   }
   bool passed() { return left_ns() == 0; }
   Deadline renewed() const { return Deadline(timeout_ns_); }
-  // As left_ns(), but does not let the time begin.
-  uint64_t left_or_all_ns() { return end_ns_ == 0 ? timeout_ns_ : left_ns(); }
+  // As left_ns(), for waits that are usually so short that the exact clock would slow them. If the
+  // time begins here, it ends up to kTickNsMax late.
+  uint64_t roughly_left_ns() {
+    if (end_ns_ != 0) return left_ns();
+    end_ns_ = later(coarse_ns() + kTickNsMax, timeout_ns_);
+    return timeout_ns_;
+  }
 
  private:
   uint64_t timeout_ns_;

@@ -19,11 +19,6 @@ uint64_t random_caller() {
   return caller | 1;
 }
 
-// True if the same call may succeed later.
-bool is_passing(Code code) {
-  return code < Code::invalid && code != Code::closed && code != Code::trimmed;
-}
-
 // The error of a wait that came before the command was taken.
 tl::unexpected<Error> not_taken(const Error& error) {
   return fail(is_passing(error.code) ? Code::again : error.code, error.message);
@@ -113,7 +108,7 @@ void Driver::end_leases(Deadline& deadline) {
     if (!proposal || !sender_.make_ready(deadline)) break;
     sender_.post(*proposal, feed_.passed());
   }
-  if (sender_.flush(deadline)) (void)feed_.follow_to(sender_.committed(), deadline);
+  (void)room_.catch_up(deadline);
 }
 
 Record Driver::next_command(std::string_view command) {
@@ -122,9 +117,7 @@ Record Driver::next_command(std::string_view command) {
 
 // Returns once this handle has seen that its last command was applied, and so all before it.
 Result<void> Driver::confirm(Deadline& deadline) {
-  const auto followed = sender_.flush(deadline).and_then(
-      [&] { return feed_.follow_to(sender_.committed(), deadline); });
-  if (!followed) return after_taking(followed.error());
+  if (const auto done = room_.catch_up(deadline); !done) return after_taking(done.error());
   sender_.end_doubt();
   if (replay_.own().number == commands_) return {};
   if (!options_.name.empty()) {
@@ -204,8 +197,7 @@ Result<void> Driver::sync() {
   if (auto flushed = sender_.flush(deadline); !flushed) return flushed;
   auto point = log_.read_point(ReadPath::leader, deadline.left_ns());
   // A replica that knows no leader says so before the time is up.
-  while (!point && point.error().code < Code::invalid && point.error().code != Code::closed &&
-         !deadline.passed()) {
+  while (!point && is_passing(point.error().code) && !deadline.passed()) {
     pause(log_, deadline);
     point = log_.read_point(ReadPath::leader, deadline.left_ns());
   }

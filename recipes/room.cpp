@@ -2,7 +2,6 @@
 #include "recipes/room.hpp"
 
 #include <charconv>
-#include <ctime>
 
 namespace caisson::recipes {
 
@@ -14,14 +13,6 @@ constexpr uint64_t kAbandonedNs = 2000 * kMillisecondNs;
 constexpr uint64_t kIdleNs = 100 * kMillisecondNs;
 constexpr uint64_t kTrimPauseNs = 100 * kMillisecondNs;
 
-// A few times as fast as steady_ns(), and exact to some milliseconds.
-uint64_t coarse_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-  return static_cast<uint64_t>(now.tv_sec) * 1000 * kMillisecondNs +
-         static_cast<uint64_t>(now.tv_nsec);
-}
-
 uint64_t number_in(std::string_view json, std::string_view key) {
   uint64_t number = 0;
   if (const size_t at = json.find(key); at != std::string_view::npos)
@@ -31,8 +22,8 @@ uint64_t number_in(std::string_view json, std::string_view key) {
 
 std::string why_not_trimmed(Code code, const TrimHolder& holder) {
   if (code == Code::denied) {
-    return "this client may not trim it: make it an operator of the log, or let an operator's "
-           "handle call poll()";
+    return "this client may not trim it: make it an operator of the log, or let a handle of an "
+           "operator's client, or one at the leader, call poll()";
   }
   if (code != Code::held)
     return "its trim answers " + std::string(name(code)) + ": see caisson status";

@@ -40,11 +40,12 @@ class Room {
   // state. no_space · held · the errors of Feed and Sender.
   Result<void> make(std::string_view command, bool for_machine, Deadline& deadline);
   Result<void> snapshot(Deadline& deadline);
+  // Returns once all records of this handle are committed, and it has applied them.
+  Result<void> catch_up(Deadline& deadline);
   // For handles that only follow. The handles that write may lack the right to trim.
   void trim_if_cheap();
 
  private:
-  Result<void> catch_up(Deadline& deadline);
   Result<void> check_size(std::string_view command, Deadline& deadline);
   void measure();
   tl::unexpected<Error> too_large() const;

@@ -11,8 +11,7 @@ constexpr uint64_t kSenderPauseNs = kMillisecondNs;
 
 // False if a new stream, a new leader or some patience cannot help.
 bool may_pass(Code code) {
-  return code < Code::invalid ? code != Code::closed
-                              : code == Code::aged_out || code == Code::broken_stream;
+  return is_passing(code) || code == Code::aged_out || code == Code::broken_stream;
 }
 
 }  // namespace
@@ -126,7 +125,7 @@ Result<void> Sender::send(const Record& record, Position known, Deadline& deadli
     return flush(deadline);
   }
   write_record(record, encoded_);
-  const uint64_t timeout_ns = deadline.left_or_all_ns();
+  const uint64_t timeout_ns = deadline.roughly_left_ns();
   const Completion done = appender_->append(as_bytes(encoded_), {.timeout_ns = timeout_ns});
   if (done.code == Code::ok) [[likely]] {
     committed_ = done.position;

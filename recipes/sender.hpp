@@ -11,6 +11,11 @@
 
 namespace caisson::recipes {
 
+// True if the same call may succeed later.
+inline bool is_passing(Code code) {
+  return code < Code::invalid && code != Code::closed && code != Code::trimmed;
+}
+
 // Opens a stream at the leader: directly if this replica leads, and else by forwarding.
 Result<std::unique_ptr<Appender>> open_stream(Log& log, AppenderOptions options, Deadline& deadline,
                                               bool* forwards = nullptr);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A state machine on real engines: answers, snapshots, trims, new members, and refusals.
 #include "caisson/recipes/map.hpp"
+#include "recipes/deadline.hpp"
 #include "tests/recipes/site.hpp"
 #include "tests/recipes/toy_log.hpp"
 
@@ -98,6 +99,13 @@ TEST(StateMachine, CommandThatTimesOutIsAppliedOnceAndItsAnswerCanBeFetched) {
   ASSERT_TRUE(site.until([&] { return (answer = writer.handle.last_answer()).has_value(); }));
   EXPECT_EQ(answer->bytes, "2");
   EXPECT_EQ(Tallied(site.at_leader()).count(), 2u);
+}
+
+TEST(StateMachine, WaitForTheAppendCountsAgainstTheTimeOfTheCall) {
+  Deadline deadline(kMillisecondNs);
+  EXPECT_EQ(deadline.roughly_left_ns(), kMillisecondNs);
+  std::this_thread::sleep_for(std::chrono::nanoseconds(kMillisecondNs + kTickNsMax));
+  EXPECT_TRUE(deadline.passed());
 }
 
 TEST(StateMachine, NamedHandleSucceedsItsPredecessorAndShutsItOut) {
