@@ -215,8 +215,11 @@ TEST(FileRegion, SecondOwnerIsRefusedAndToldWhoTheFirstIs) {
   });
   char byte;
   ASSERT_EQ(::read(ready[0], &byte, 1), 1);
+  const auto error_of = [](const auto& opened) {
+    return opened ? Error{Code::ok, "opened"} : opened.error();
+  };
   for (const Error& error :
-       {FileRegion::open(path, kEmulated).error(), FileRegion::open_read_only(path).error()}) {
+       {error_of(FileRegion::open(path, kEmulated)), error_of(FileRegion::open_read_only(path))}) {
     EXPECT_EQ(error.code, Code::busy);
     EXPECT_THAT(error.message, HasSubstr(std::to_string(child)));
   }
