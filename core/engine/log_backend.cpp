@@ -470,9 +470,8 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
   transport::shm::ShmOptions shm;
   shm.self = options.replica;
   shm.peers = peer_paths(options, log);
-  // With an inline poller, the application promises to use one thread. Safety must not rest on
-  // that.
-  shm.one_thread = !options.inline_poller;
+  // With an inline poller, the engine cannot make the application's threads fence their stores.
+  shm.names_thread = !options.inline_poller;
   auto endpoint = std::make_unique<transport::shm::ShmEndpoint>(**region, shm);
   LogBackend backend;
   backend.upkeep = std::make_unique<ShmUpkeep>(**region, *endpoint, others_of(options));

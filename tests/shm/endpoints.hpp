@@ -35,10 +35,10 @@ inline std::string region_path(const ScratchDirectory& directory, ReplicaId id) 
 }
 
 inline ShmOptions options_for(const ScratchDirectory& directory, ReplicaId self,
-                              bool one_thread = false) {
+                              bool names_thread = false) {
   ShmOptions options;
   options.self = self;
-  options.one_thread = one_thread;
+  options.names_thread = names_thread;
   for (const ReplicaId id : {kA, kB, kC}) options.peers[id] = region_path(directory, id);
   return options;
 }
@@ -54,10 +54,10 @@ inline void create_regions(const ScratchDirectory& directory) {
 template <class Probe = NoProbe>
 struct BasicReplica {
   BasicReplica(const ScratchDirectory& directory, ReplicaId self, Probe probe = {},
-               bool one_thread = false)
+               bool names_thread = false)
       : region(*pmem::FileRegion::open(region_path(directory, self),
                                        pmem::PersistenceChoice::emulated)),
-        endpoint(*region, options_for(directory, self, one_thread), probe) {}
+        endpoint(*region, options_for(directory, self, names_thread), probe) {}
   std::unique_ptr<pmem::FileRegion> region;
   BasicShmEndpoint<Probe> endpoint;
 

@@ -331,9 +331,10 @@ TEST(Revocation, ADeadWriterSparesTheCopy) {
 
 // A leader of the given kind writes to b from a thread of its own; the thread ends, or goes on.
 struct WritingThread {
-  bool one_thread = true;
+  bool names_thread = true;
   bool ends = true;
-  bool foreign = false;  // its line names an ended thread of another process
+  bool foreign = false;   // its line names an ended thread of another process
+  bool followed = false;  // after its end, the main thread stores the next entry
 };
 
 // True: b's revocation, after the thread has ended or while it writes, moved segments.
@@ -348,7 +349,7 @@ bool revocation_moves(const WritingThread& how) {
     std::thread([&] {
       number = static_cast<uint64_t>(::gettid());
       replica = std::make_unique<BasicReplica<StoppingProbe>>(
-          directory, kA, StoppingProbe{&board->plan}, how.one_thread);
+          directory, kA, StoppingProbe{&board->plan}, how.names_thread);
       while (board->grants == 0) ::usleep(50);
       if (replica->endpoint.attach(kB, received(*board), Offset{0}) != Code::ok) return;
       const auto entry = entry_at(0, board->generation);
@@ -360,6 +361,10 @@ bool revocation_moves(const WritingThread& how) {
     }).join();
     const pmem::ProcessIdentity self = pmem::this_process();
     wait_until([&] { return pmem::thread_gone(self, number, self); });
+    if (how.followed) {
+      const auto entry = entry_at(kEntry, board->generation);
+      replica->endpoint.fan_out(set_of({kB}), Offset{kEntry}, entry.data(), kEntry);
+    }
     board->fenced = 1;
     while (!board->over) ::usleep(50);
     return 0;
@@ -376,7 +381,7 @@ bool revocation_moves(const WritingThread& how) {
   }
   const auto before = target.region->manifest().slot_of_segment;
   EXPECT_EQ(target.endpoint.revoke_all(), Code::ok);
-  EXPECT_EQ(held_through(target.ring(), 0, grant->generation), kEntry);
+  EXPECT_EQ(held_through(target.ring(), 0, grant->generation), how.followed ? 2 * kEntry : kEntry);
   const bool moved = target.region->manifest().slot_of_segment != before;
   board->over = true;
   EXPECT_EQ(exit_status(writer), 0);
@@ -389,11 +394,14 @@ TEST(Revocation, AnEndedThreadSparesTheCopyWhileItsProcessLives) {
 TEST(Revocation, LivingThreadDoesNotSpareTheCopy) {
   EXPECT_TRUE(revocation_moves({.ends = false}));
 }
+TEST(Revocation, EndedThreadThatAnotherHasFollowedDoesNotSpareTheCopy) {
+  EXPECT_TRUE(revocation_moves({.followed = true}));
+}
 TEST(Revocation, EndedThreadOfAnotherProcessDoesNotSpareTheCopy) {
   EXPECT_TRUE(revocation_moves({.ends = false, .foreign = true}));
 }
-TEST(Revocation, ThreadThatMayNotBeTheOnlyOneDoesNotSpareTheCopy) {
-  EXPECT_TRUE(revocation_moves({.one_thread = false}));
+TEST(Revocation, ThreadThatIsNotNamedDoesNotSpareTheCopy) {
+  EXPECT_TRUE(revocation_moves({.names_thread = false}));
 }
 
 }  // namespace

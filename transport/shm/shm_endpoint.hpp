@@ -11,10 +11,10 @@
 // bytes, because it reads the closed grant first (P6, H7). If the kernel reports that a writer's
 // storing thread has ended, that writer needs neither fence nor re-homing.
 //
-// Only the poller's thread uses an endpoint. Allocation, system calls and waiting happen only in
+// One thread at a time uses an endpoint. Allocation, system calls and waiting happen only in
 // the constructor, warm(), maintain(), attach(), revoke_all(), grant(), revoke_claims(), in the
-// first claim() after those, in a read() that finds the target's map changed, and in a
-// standing_of() that finds a new process of the target.
+// first claim() after those, in a thread's first store after those of another, in a read() that
+// finds the target's map changed, and in a standing_of() that finds a new process of the target.
 #pragma once
 
 #include <array>
@@ -47,10 +47,10 @@ struct NoProbe {
 struct ShmOptions {
   ReplicaId self;
   std::map<ReplicaId, std::string> peers;  // their region files
-  // Only the thread that first stores to a peer ever stores to it. When that thread has ended, a
+  // The endpoint tells each peer which thread stores to it. When that thread has ended, a
   // revocation at the peer needs no copy. The kernel reports the end of a thread long before that
-  // of its process.
-  bool one_thread = false;
+  // of its process. Each thread must fence its stores before another one uses the endpoint.
+  bool names_thread = false;
 };
 
 template <class Probe = NoProbe>
@@ -139,7 +139,7 @@ class BasicShmEndpoint final : public Endpoint {
   void place_with_allowances(ReplicaSet targets, bool own, uint64_t at, const std::byte* from,
                              size_t n);
   bool publish_allowance(Target& target, uint64_t at);
-  uint64_t storing_thread();
+  void store_from_this_thread();
   void fence_stores();
 
   // True if the kernel reports that the process or thread that stored as `writer` has ended.
@@ -167,8 +167,9 @@ class BasicShmEndpoint final : public Endpoint {
   bool registered_ = false;
   bool revoked_once_ = false;  // by this process
   ReplicaId granted_to_;       // holder of the latest grant by this process; 0: none
-  const bool one_thread_;
-  uint64_t storing_thread_ = 0;
+  const bool names_thread_;
+  uint64_t storing_serial_ = 0;  // thread_serial() of the thread that the allowances are for
+  uint64_t storing_thread_ = 0;  // the same thread as a StoringThread
   uint64_t own_handed_ = 0;
   bool own_unreported_ = false;  // a flag, because a later term may hand over the same offset
   std::array<Target, kWriters> targets_{};

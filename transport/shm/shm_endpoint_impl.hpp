@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cassert>
 #include <cstring>
 #include <utility>
@@ -19,6 +20,16 @@
 
 namespace caisson::transport::shm {
 
+// Tells the threads of a process apart without a system call. Unlike a pthread_t, it is never used
+// again. Not 0.
+inline uint64_t thread_serial() {
+  static std::atomic<uint64_t> last{0};
+  thread_local uint64_t own = 0;
+  if (own == 0) [[unlikely]]
+    own = ++last;
+  return own;
+}
+
 template <class Probe>
 BasicShmEndpoint<Probe>::BasicShmEndpoint(pmem::FileRegion& region, const ShmOptions& options,
                                           Probe probe)
@@ -30,7 +41,7 @@ BasicShmEndpoint<Probe>::BasicShmEndpoint(pmem::FileRegion& region, const ShmOpt
       segment_bytes_(region.geometry().segment_bytes),
       probe_(probe),
       registered_(register_light_half()),
-      one_thread_(options.one_thread),
+      names_thread_(options.names_thread),
       process_(pmem::this_process()),
       claims_(region) {
   prepare_control(own_control());
@@ -50,6 +61,8 @@ BasicShmEndpoint<Probe>::~BasicShmEndpoint() {
 template <class Probe>
 void BasicShmEndpoint<Probe>::place(ReplicaSet targets, bool own, uint64_t at,
                                     const std::byte* from, size_t n) {
+  if (names_thread_ && storing_serial_ != thread_serial()) [[unlikely]]
+    store_from_this_thread();
   const uint64_t ring_at = at & ring_mask_;
   std::byte* to[kWriters];
   to[0] = own_ring_ + ring_at;
@@ -95,10 +108,12 @@ bool BasicShmEndpoint<Probe>::publish_allowance(Target& target, uint64_t at) {
   probe_.at(ProbePoint::before_allowance);
   const Allowance allowance{static_cast<uint32_t>((at & ring_mask_) / segment_bytes_), 1};
   // The thread is stored first, so that a process that reads the allowance also reads its thread,
-  // or a later one.
-  store_word(target.line->thread, storing_thread());
+  // or a later one. A target that reads an ended thread has no processor fenced, so a new thread
+  // needs a fence of its own.
+  const bool same_thread = load_word(target.line->thread) == storing_thread_;
+  store_word(target.line->thread, storing_thread_);
   store_word(target.line->allowance, allowance.pack());
-  if (light_fences_) {
+  if (light_fences_ && same_thread) {
     pmem::light_fence();
   } else {
     pmem::full_fence();
@@ -110,13 +125,14 @@ bool BasicShmEndpoint<Probe>::publish_allowance(Target& target, uint64_t at) {
   return true;
 }
 
+// An allowance is valid only for the thread that it names, because a target moves no segment once
+// that thread has ended.
 template <class Probe>
-uint64_t BasicShmEndpoint<Probe>::storing_thread() {
-  if (one_thread_ && storing_thread_ == 0) {
-    storing_thread_ =
-        StoringThread{static_cast<uint32_t>(::getpid()), static_cast<uint32_t>(::gettid())}.pack();
-  }
-  return storing_thread_;
+void BasicShmEndpoint<Probe>::store_from_this_thread() {
+  storing_serial_ = thread_serial();
+  storing_thread_ =
+      StoringThread{static_cast<uint32_t>(::getpid()), static_cast<uint32_t>(::gettid())}.pack();
+  for (Target& target : targets_) target.low = target.high = 0;
 }
 
 // Orders all earlier stores to peers before this process looks at a grant again and counts bytes,
