@@ -59,8 +59,6 @@ void add_bench_client(Commands& commands, CLI::App& group) {
       ->capture_default_str();
   command->add_option("--redis", options->redis, "the program redis-server, to measure it, too")
       ->check(CLI::ExistingFile);
-  command->add_flag("--unpinned", options->unpinned,
-                    "leave the pollers as `cluster start` does, instead of giving them cores");
   add_history(command, options->history);
   add_place(command, options->directory);
 }

@@ -65,8 +65,7 @@ class ClientRun {
     tools::ClusterShape shape;
     shape.directory = directory_.path() / "cluster";
     shape.ring_bytes = kClientRingBytes;
-    if (auto started = start_nodes(shape, !result_.options.unpinned, cluster_); !started)
-      return started;
+    if (auto started = start_nodes(shape, cluster_); !started) return started;
     return Client::connect(cluster_.client_file())
         .and_then([&](std::unique_ptr<Client> client) {
           client_ = std::move(client);
@@ -156,23 +155,11 @@ class ClientRun {
   ClientRunResult result_;
 };
 
-// The pollers get the last cores, and leave at least half of all to the client and the links.
-void place_pollers(tools::ClusterShape& shape) {
-  const std::vector<int> cores = usable_cores();
-  const size_t theirs = cores.size() / 2;
-  if (theirs == 0) return;
-  for (size_t i = 0; i < shape.replicas; ++i)
-    shape.cores.push_back({cores[cores.size() - 1 - i % theirs]});
-  if (theirs < shape.replicas)
-    shape.spin_us = 0;  // a poller that spins would keep another one waiting
-}
-
 }  // namespace
 
-Result<void> start_nodes(tools::ClusterShape shape, bool pinned, tools::Cluster& cluster) {
+Result<void> start_nodes(tools::ClusterShape shape, tools::Cluster& cluster) {
   // A thousand threads may keep a poller from its core for long. A death is still noticed at once.
   shape.suspect_after_us = 2'000'000;
-  if (pinned) place_pollers(shape);
   const auto made = tools::create_cluster(shape);
   if (!made) return tl::unexpected(made.error());
   cluster = *made;
@@ -203,7 +190,6 @@ nlohmann::ordered_json to_json(const ClientRunResult& result) {
           {"cpu", processor_name()},
           {"payload_bytes", kClientPayloadBytes},
           {"seconds", result.options.seconds},
-          {"pinned", !result.options.unpinned},
           {"append", latency_json(result.append)},
           {"tls_round_trip", latency_json(result.tls)},
           {"redis", result.redis ? latency_json(*result.redis) : nullptr},

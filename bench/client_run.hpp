@@ -11,8 +11,7 @@ struct ClientRunOptions {
   std::filesystem::path directory;
   double seconds = 3;  // of each measurement
   uint32_t clients = 1000;
-  bool unpinned = false;  // the nodes choose where their pollers run
-  std::string redis;      // the program; empty: Redis is not measured
+  std::string redis;  // the program; empty: Redis is not measured
   std::string history;
 };
 
@@ -27,8 +26,8 @@ struct ClientRunResult {
 };
 
 // Makes a cluster of nodes for clients, and starts it. The caller removes `cluster`, also after an
-// error. `pinned`: the pollers leave half of the cores to the clients and the links.
-Result<void> start_nodes(tools::ClusterShape shape, bool pinned, tools::Cluster& cluster);
+// error.
+Result<void> start_nodes(tools::ClusterShape shape, tools::Cluster& cluster);
 
 Result<ClientRunResult> run_client(const ClientRunOptions& options,
                                    const std::function<void(const std::string&)>& progress);

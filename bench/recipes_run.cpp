@@ -125,9 +125,8 @@ class RecipesRun {
     tools::ClusterShape shape;
     shape.directory = directory_.path() / "nodes";
     shape.logs = {"bare", "map", "locks"};
-    const auto client = start_nodes(shape, true, nodes_).and_then([&] {
-      return Client::connect(nodes_.client_file());
-    });
+    const auto client =
+        start_nodes(shape, nodes_).and_then([&] { return Client::connect(nodes_.client_file()); });
     if (!client) return tl::unexpected(client.error());
     const auto bare = (*client)->open_log("bare");
     const auto appender = bare.and_then([](Log* log) { return log->appender(); });

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures synchronous puts of RocksDB on three replicas, beside RocksDB alone. The arguments are
 // parsed by hand, because CLI11 would take longer to compile than all the rest.
-#include <sched.h>
-
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -28,7 +26,6 @@ Usage: caisson-rocksdb-bench [OPTIONS]
   --puts N           timed puts in each round, after a tenth as many untimed ones (1000000)
   --value-bytes N    size of a value; a key has 8 bytes (64)
   --rounds N         the report has the median of each figure over the rounds (5)
-  --untuned          the engine places its pollers; by default they share one core
   --json             prints one JSON object, with the figures of every round
   -h, --help         prints this text
 
@@ -40,7 +37,6 @@ struct Settings {
   uint64_t puts = 1'000'000;
   uint64_t value_bytes = 64;
   uint64_t rounds = 5;
-  bool untuned = false;
   bool json = false;
   bool help = false;
 };
@@ -64,8 +60,6 @@ Result<Settings> parse(int argc, char** argv) {
     Result<void> taken;
     if (option == "--json") {
       settings.json = true;
-    } else if (option == "--untuned") {
-      settings.untuned = true;
     } else if (option == "--help" || option == "-h") {
       settings.help = true;
     } else if (option == "--dir") {
@@ -123,18 +117,6 @@ Result<Figures> run_alone(const std::string& directory, const Settings& settings
   return measure(*std::unique_ptr<rocksdb::DB>(opened), settings);
 }
 
-// A put needs the writer and the leader's poller at the same time. All pollers therefore share the
-// last core, and the followers give it back whenever they have no work.
-void share_one_core(EngineOptions& options, bool leads) {
-  cpu_set_t allowed;
-  if (sched_getaffinity(0, sizeof allowed, &allowed) != 0 || CPU_COUNT(&allowed) < 2) return;
-  for (size_t core = 0; core < CPU_SETSIZE; ++core) {
-    if (CPU_ISSET(core, &allowed)) options.poller_cores = {static_cast<int>(core)};
-  }
-  options.cross_numa = true;
-  options.spin_us = leads ? 1000 : 0;
-}
-
 Result<Figures> run_replicated(const std::string& directory, const Settings& settings) {
   LocalCluster cluster{.directory = directory};
   Result<void> made = cluster.choose_ports();
@@ -144,9 +126,7 @@ Result<Figures> run_replicated(const std::string& directory, const Settings& set
   if (!made) return tl::unexpected(made.error());
   std::vector<std::unique_ptr<recipes::RocksReplica>> replicas;
   for (int id = 1; id <= LocalCluster::kReplicas; ++id) {
-    EngineOptions options = cluster.options(id);
-    if (!settings.untuned) share_one_core(options, /*leads=*/id == 1);
-    auto replica = recipes::RocksReplica::open(options, {.directory = cluster.files_directory(id)});
+    auto replica = cluster.open(id);
     if (!replica) return tl::unexpected(replica.error());
     replicas.push_back(std::move(*replica));
   }
@@ -209,8 +189,7 @@ void report(const Settings& settings, const std::vector<Figures>& alone_rounds,
   const Figures ratio{replicated.puts_per_s / alone.puts_per_s, replicated.p50_ns / alone.p50_ns,
                       replicated.p99_ns / alone.p99_ns};
   if (settings.json) {
-    std::printf(R"({"puts":%lu,"value_bytes":%lu,"untuned":%s,)", settings.puts,
-                settings.value_bytes, settings.untuned ? "true" : "false");
+    std::printf(R"({"puts":%lu,"value_bytes":%lu,)", settings.puts, settings.value_bytes);
     print_json("alone", alone_rounds);
     print_json("replicated", replicated_rounds);
     std::printf(R"("puts_per_s_ratio":%.3f,"p50_ratio":%.3f})"

@@ -14,6 +14,8 @@ using Clock = std::chrono::steady_clock;
 // A checkpoint follows after an eighth of the ring, so that most of the ring is free when a voter
 // fails and trims stop.
 constexpr uint64_t kCheckpointsPerRing = 8;
+// Each attempt to trim wakes the poller, and takes a core from RocksDB.
+constexpr uint64_t kTrimsPerCheckpoint = 4;
 constexpr uint64_t kEntryOverheadBytes = 2 * kCacheLineBytes;  // header and padding, at most
 constexpr auto kCheckpointAfter = std::chrono::milliseconds(100);
 // Each trim appends an entry of the engine. A checkpoint for each such entry would keep an idle
@@ -92,6 +94,7 @@ Result<void> Applier::follow() {
   if (!entries && entries.error().code == Code::trimmed) return checkpoint_too_old(store_, log_);
   if (!entries) return tl::unexpected(entries.error());
   uint64_t unsaved_bytes = 0;
+  uint64_t untrimmed_bytes = 0;  // since the last attempt
   auto saved_at = Clock::now();
   while (!stopping_ && store_.checkpoint()->position == saved) {
     const auto applied_bytes = apply_some(**entries, /*waits=*/unsaved_bytes == 0);
@@ -108,7 +111,12 @@ Result<void> Applier::follow() {
       unsaved_bytes = 0;
       report(std::nullopt);
     }
-    release_room(saved);
+    untrimmed_bytes += *applied_bytes;
+    if (*applied_bytes == 0 || untrimmed_bytes >= unsaved_bytes_max_ / kTrimsPerCheckpoint ||
+        unsaved_bytes == 0) {
+      untrimmed_bytes = 0;
+      release_room(saved);
+    }
     if (*applied_bytes < unsaved_bytes_max_) std::this_thread::sleep_for(kNap);
   }
   if (!stopping_) report(std::nullopt);

@@ -83,7 +83,6 @@ struct ClusterShape {
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default
   uint32_t poller_priority = 0;
-  std::optional<uint64_t> spin_us;
   // Makes a replica's regions. Empty function: they are created empty.
   std::function<Result<void>(const EngineOptions&)> make_regions;
 };

@@ -214,7 +214,6 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.listen_port = self.port;
   options.persistence = cluster.persistence;
   options.idle = shape.idle;
-  options.spin_us = shape.spin_us.value_or(options.spin_us);
   options.poller_priority = shape.poller_priority;
   if (index < shape.cores.size()) options.poller_cores = shape.cores[index];
   if (shape.suspect_after_us != 0) options.suspect_after_us = shape.suspect_after_us;
