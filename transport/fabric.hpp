@@ -204,6 +204,10 @@ struct WakeWord {
   uint32_t value = 0;
 };
 
+// A poller that dozes soon looks for new entries by itself. One that sleeps has to be woken for
+// them.
+enum class Rest : uint8_t { doze, sleep };
+
 // Heartbeats of a whole node, shared by all its logs. One per process.
 class Heartbeats : public Introducible {
  public:
@@ -234,15 +238,20 @@ class Postbox {
   virtual size_t take(ReplicaId& from, std::span<std::byte> out) = 0;
 
   // ---- Sleep ----
-  // Announces that the poller with this number is about to sleep. From now on, wake() ends that
-  // sleep. But news that came just before has woken no poller, so the poller looks at everything
-  // once more before it sleeps on the returned word. Empty: peers have no way to wake it.
-  virtual std::optional<WakeWord> lie_down(uint32_t /*poller*/) { return std::nullopt; }
-  // True from lie_down() until wake() or get_up().
+  // Announces that the poller with this number is about to sleep. From now on, post() and wake()
+  // end that sleep. But news that came just before has woken no poller, so the poller looks at
+  // everything once more before it sleeps on the returned word. Empty: peers have no way to wake
+  // it.
+  virtual std::optional<WakeWord> lie_down(uint32_t /*poller*/, Rest /*rest*/) {
+    return std::nullopt;
+  }
+  // True from lie_down() until the sleep is ended, or get_up().
   virtual bool lies(uint32_t /*poller*/) const { return false; }
   virtual void get_up(uint32_t /*poller*/) {}
-  // Wakes the sleeping pollers of `to`. If none sleeps, this costs one load. [any thread]
-  virtual void wake(ReplicaId /*to*/) {}
+  // Wakes the sleeping pollers of `to`; for News::entries, not those that only doze. If none
+  // sleeps, this costs one load. [any thread]
+  enum class News : uint8_t { entries, urgent };
+  virtual void wake(ReplicaId /*to*/, News /*news*/) {}
 };
 
 }  // namespace caisson::transport

@@ -192,7 +192,7 @@ inline Code AppenderImpl::take(std::span<const std::byte> payload, uint64_t tag,
   if (!lane_->fits(1, Lane::ring_bytes_of(payload.size()))) return Code::again;
   lane_->push(record(tag, how, next_sequence_, payload.size()), payload);
   lane_->publish();
-  poller_.wake_sleeper();
+  if (!how.waits) poller_.wake_sleeper();  // else await() sees to that
   took(1);
   return Code::ok;
 }
@@ -216,7 +216,7 @@ Code AppenderImpl::take_named(std::span<const std::byte> payload, std::string_vi
     named.end_with_name(name.size());
     lane_->push(named, payload, name);
     lane_->publish();
-    poller_.wake_sleeper();
+    if (!how.waits) poller_.wake_sleeper();
   }
   took(1);
   return Code::ok;
@@ -367,11 +367,19 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
 }
 
 Completion AppenderImpl::await(uint32_t ticket) {
+  Completion result;
+  bool borrowed = poller_.borrow_turn(log_);
+  if (borrowed && turn_for(ticket, result)) return result;
   // The caller would otherwise wait for the end of the poller's nap.
   poller_.hint();
-  Completion result;
+  const auto resolved = [&] {
+    if (turn_for(ticket, result)) return true;
+    // A poller that was awake may have begun its nap without this append.
+    borrowed = borrowed || poller_.borrow_turn(log_);
+    return false;
+  };
   // The lane ends the append at its deadline, so the wait needs no deadline.
-  if (log_.await([&] { return turn_for(ticket, result); }, kNever) == Code::closed) {
+  if (log_.await(resolved, kNever) == Code::closed) {
     result.code = Code::closed;
   }
   return result;

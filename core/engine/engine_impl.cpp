@@ -189,6 +189,7 @@ Result<void> EngineImpl::make_pollers() {
     poller.idle = options_.idle;
     poller.spin_ns = options_.spin_us * 1000;
     poller.priority = options_.poller_priority;
+    poller.on_shm = options_.fabric == FabricKind::shm;
     poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000};
     poller.peers = others_of(options_);
     pollers_.push_back(std::make_unique<Poller>(
@@ -226,6 +227,8 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   replica.peers = others_of(options_);
   replica.seed = random_seed();
   set_pace(replica, options_.round_trip_us);
+  // After a borrowed turn, the next one may be a whole doze away.
+  if (poller.thrifty()) replica.commit_idle_ns = 0;
   replica.auto_apply = log.auto_apply;
   replica.name_entries = log.name_entries;
   replica.entry_bytes_max = log.entry_bytes_max;
@@ -600,6 +603,7 @@ std::string EngineImpl::status_json() const {
                        {"seals", sent.seals},
                        {"seal_frames", sent.seal_frames},
                        {"turns", poller.turns()},
+                       {"borrowed_turns", poller.borrowed_turns()},
                        {"naps", poller.naps()}});
   }
   nlohmann::json logs = nlohmann::json::array();

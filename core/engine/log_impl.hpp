@@ -182,9 +182,14 @@ class LogImpl {
   std::atomic<uint32_t> messages_waiting{0};
 
   // ---- Poller ----
+  // The most entries taken from one lane in a turn, so that all lanes are served.
+  static constexpr uint32_t kDrainedPerTurn = 256;
   uint32_t turn(uint64_t now_ns);
   // See Replica::calm().
   bool calm();
+  // True if this replica follows, and entries have come so fast since the last call that they
+  // would fill a sixteenth of its ring within `span_ns`.
+  bool fills_fast(uint64_t now_ns, uint64_t span_ns);
   void note_condition();
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
     if (!closed()) replica_->on_message(from, message, now_ns);
@@ -202,8 +207,6 @@ class LogImpl {
  private:
   static constexpr uint32_t kControlLane = UINT32_MAX;
   static constexpr size_t kResolutionsPerTurn = 256;
-  // The most entries taken from one lane in a turn, so that all lanes are served.
-  static constexpr uint32_t kDrainedPerTurn = 256;
   static constexpr uint32_t kTurnsPerPublication = 32;
   static constexpr uint64_t kPublicationNs = 10'000'000;
   static constexpr uint64_t kHoldsNs = 1'000'000;
@@ -276,6 +279,8 @@ class LogImpl {
   uint64_t holds_ns_ = 0;
   uint64_t upkeep_due_ns_ = 0;  // kNever: no upkeep is due
   uint64_t applied_seen_ = 0;
+  Offset filled_to_;  // at the last call of fills_fast()
+  uint64_t filled_ns_ = 0;
   replication::ReplicaStatus last_status_;
   ReplicaSet slow_;                       // as last reported
   ReplicaSet at_bound_;                   // standbys, as last seen

@@ -76,6 +76,14 @@ bool LogImpl::calm() {
                      [](Lane* lane) { return lane->front() == nullptr; });
 }
 
+bool LogImpl::fills_fast(uint64_t now_ns, uint64_t span_ns) {
+  const uint64_t before = std::exchange(filled_to_, held_.end).value;
+  const uint64_t passed_ns = now_ns - std::exchange(filled_ns_, now_ns);
+  if (led_ != Term{} || held_.end.value <= before) return false;
+  return 16 * static_cast<double>(held_.end.value - before) * static_cast<double>(span_ns) >
+         static_cast<double>(ring_bytes()) * static_cast<double>(passed_ns);
+}
+
 void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
   if (parts_.upkeep == nullptr) {
     upkeep_due_ns_ = kNever;

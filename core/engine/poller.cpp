@@ -3,7 +3,6 @@
 
 #include <pthread.h>
 #include <sched.h>
-#include <sys/prctl.h>
 
 #include <algorithm>
 #include <cstring>
@@ -22,31 +21,15 @@ namespace {
 // far below every silence that counts as suspicious, so it hardly delays a suspicion.
 constexpr uint64_t kDetectionIntervalMaxNs = 50'000;
 
-// After this idle time, a poller sleeps until there is work. Before that it polls on, with short
-// naps, because a longer sleep costs every processor a fence at its beginning.
-constexpr uint64_t kRestAfterNs = 2'000'000;
-// The bounds of a sleep. A shorter one costs more than it saves, and a longer one saves nothing
-// more.
-constexpr uint64_t kRestMinNs = 4 * kNapNs;
-constexpr uint64_t kRestMaxNs = 10'000'000;
-
 // After a new suspicion, a poller takes no nap for this long, or until a message arrives. Each nap
 // would delay one message of the election.
 constexpr uint64_t kExpectNs = 300'000;
 
-constexpr uint64_t kTurnsPerReport = 4096;
 constexpr uint64_t kIntroductionIntervalNs = 2'000'000;
 
 uint64_t detection_interval_ns(const control::FailureDetectorOptions& options) {
   return std::min(
       {kDetectionIntervalMaxNs, options.suspect_after_ns / 8, options.link_hint_ns / 8});
-}
-
-// The longest sleep of a poller. It still sends several heartbeats within the shortest suspicious
-// silence.
-uint64_t rest_ns(const control::FailureDetectorOptions& options) {
-  const uint64_t ns = std::min(options.suspect_after_ns / 5, kRestMaxNs);
-  return ns >= kRestMinNs ? ns : 0;
 }
 
 }  // namespace
@@ -64,46 +47,14 @@ void BeatGate::beat() {
   node_.beat();
 }
 
-// Decides how a poller waits after a turn without work.
-class Poller::Idler {
- public:
-  explicit Idler(Poller& poller) : poller_(poller) {}
-
-  void after(uint32_t work, uint64_t now_ns) {
-    if (work != 0 || poller_.options_.idle == Idle::busy) {
-      idle_since_ns_ = now_ns;
-      poller_.get_up();
-      return;
-    }
-    const uint64_t idle_ns = now_ns - idle_since_ns_;
-    if (idle_ns < poller_.options_.spin_ns) {
-      _mm_pause();
-    } else if (poller_.options_.idle == Idle::yield || idle_ns < give_way_ns_ ||
-               now_ns < poller_.expects_until_ns_) {
-      give_way();
-    } else if (idle_ns < kRestAfterNs || !poller_.rest()) {
-      poller_.naps_.fetch_add(1, std::memory_order_relaxed);
-      poller_.mailbox_.sleep(kNapNs);
-    }
-  }
-
- private:
-  // The time of yielding before the first nap. Appends with shorter pauses never meet a nap. On a
-  // shared core, yielding gives whole time slices to threads that never sleep, while a thread that
-  // has slept is preferred when it wakes. So only a pinned poller yields.
-  static constexpr uint64_t kYieldNs = 1'000'000;
-  Poller& poller_;
-  const uint64_t give_way_ns_ = poller_.options_.core >= 0 ? kYieldNs : 0;
-  uint64_t idle_since_ns_ = 0;
-};
-
 Poller::Poller(const PollerOptions& options, std::unique_ptr<transport::Heartbeats> heartbeats)
     : options_(options),
+      thrifty_(options.on_shm && !options.runs_inline && options.core < 0 &&
+               options.idle == Idle::adaptive && options.priority == 0),
       clock_(Clock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
-      detection_interval_ns_(detection_interval_ns(options.detection)),
-      rest_ns_(rest_ns(options.detection)) {}
+      detection_interval_ns_(detection_interval_ns(options.detection)) {}
 
 Poller::~Poller() { stop(); }
 
@@ -144,7 +95,7 @@ void Poller::on_link(ReplicaId peer, bool up) {
   mailbox_.post_function([this, peer, up](uint64_t) {
     detector_.on_link(peer, up);
     // The peer may only be asleep. Once woken, it sends its heartbeat in time.
-    if (!up && postbox_ != nullptr) postbox_->wake(peer);
+    if (!up && postbox_ != nullptr) postbox_->wake(peer, transport::Postbox::News::urgent);
   });
 }
 
@@ -170,57 +121,25 @@ uint32_t Poller::turn() {
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
   stirred_ |= work != 0;
+  alerted_ |= mail || direct;
   if (guest_) [[unlikely]]
     guest_();
   return work;
 }
 
-void Poller::wake_peers() {
-  if (postbox_ != nullptr) for_each(options_.peers, [&](ReplicaId peer) { postbox_->wake(peer); });
+void Poller::wake_peers(transport::Postbox::News news) {
+  if (postbox_ == nullptr) return;
+  for_each(options_.peers, [&](ReplicaId peer) { postbox_->wake(peer, news); });
 }
 
 // Wakes followers that sleep, because they have not seen the latest writes of their leader.
 void Poller::wake_followers() {
   stirred_ = false;
-  const bool leads = std::any_of(logs_.begin(), logs_.end(),
-                                 [](const LogImpl* log) { return log->leading() != Term{}; });
-  if (leads) wake_peers();
+  if (leads()) wake_peers(transport::Postbox::News::entries);
 }
 
-// Sleeps until there is work, or the next heartbeat is due. The first call only announces the
-// sleep. The next turn then finds work that came before the announcement, and for which no peer
-// would wake this poller. False: it may not sleep, or cannot.
-bool Poller::rest() {
-  if (postbox_ == nullptr || rest_ns_ == 0 ||
-      !std::all_of(logs_.begin(), logs_.end(), [](LogImpl* log) { return log->calm(); })) {
-    get_up();
-    return false;
-  }
-  Bed& own = mailbox_.bed();
-  if (!bed_ || !own.lies() || !postbox_->lies(options_.index)) {
-    own.lie_down();
-    if (const auto bed = postbox_->lie_down(options_.index)) {
-      bed_ = bed;
-      return true;
-    }
-  } else {
-    std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
-    const size_t count = 1 + heartbeats_->death_words(std::span(words).subspan(1));
-    naps_.fetch_add(1, std::memory_order_relaxed);
-    waiting_room_.fall_silent();
-    if (own.sleep_on(std::span(words).first(count), rest_ns_)) return true;
-  }
-  get_up();
-  rest_ns_ = 0;  // this kernel cannot do it; sleeping peers are still woken
-  return false;
-}
-
-void Poller::get_up() {
-  if (!bed_) return;
-  mailbox_.bed().get_up();
-  postbox_->get_up(options_.index);
-  bed_.reset();
-  waiting_room_.wake_all();
+bool Poller::leads() const {
+  return std::ranges::any_of(logs_, [](const LogImpl* log) { return log->leading() != Term{}; });
 }
 
 void Poller::tell_exchanges(uint64_t now_ns) {
@@ -248,7 +167,8 @@ void Poller::report_suspicions() {
     suspected_bits_ ^= bit;
     if (suspected) {
       // The kernel may have woken only this node to report a death, so wake the others.
-      wake_peers();
+      wake_peers(transport::Postbox::News::urgent);
+      alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
     }
     Event event;
@@ -258,25 +178,6 @@ void Poller::report_suspicions() {
     events_.put(event);
   }
   for (LogImpl* const log : logs_) log->note_condition();
-}
-
-void Poller::run() {
-  // Naps end on time. By default they may end 50 us late.
-  prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
-  if (options_.priority == 0) prefer_short_turns();
-  Idler idler(*this);
-  RealTimeShare share(options_.priority, throttling());
-  uint64_t turns = 0;
-  while (!stop_.load(std::memory_order_relaxed)) {
-    const uint32_t work = turn();
-    if (turns++ % kTurnsPerReport == 0) {
-      turns_.store(turns, std::memory_order_relaxed);
-      running_on_.store(sched_getcpu(), std::memory_order_relaxed);
-    }
-    share.keep(now_ns_);
-    idler.after(work, now_ns_);
-  }
-  close_logs();
 }
 
 void Poller::close_logs() {

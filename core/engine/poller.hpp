@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A poller owns its logs. It runs on a thread of its own, pinned if the placement says so, or
-// inline on the application's thread. Pollers share no data (R39).
+// inline on the application's thread. Pollers share no data (R39). A thread that has borrowed a
+// poller's turn counts as the poller's thread meanwhile.
 #pragma once
 
 #include <atomic>
@@ -18,6 +19,7 @@
 #include "core/engine/message_batcher.hpp"
 #include "core/threads/clock.hpp"
 #include "core/threads/mailbox.hpp"
+#include "core/threads/turn_loan.hpp"
 #include "core/threads/waiting.hpp"
 #include "transport/fabric.hpp"
 #include "transport/message/dispatcher.hpp"
@@ -58,6 +60,7 @@ struct PollerOptions {
   Idle idle = Idle::adaptive;
   uint64_t spin_ns = 20'000;
   uint32_t priority = 0;  // 0: an ordinary thread
+  bool on_shm = false;    // followers have no part in an append, and no adapter knows the thread
   control::FailureDetectorOptions detection;
   transport::ReplicaSet peers;  // without self
 };
@@ -116,6 +119,7 @@ class Poller {
   int running_on() const { return running_on_.load(std::memory_order_relaxed); }
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
+  uint64_t borrowed_turns() const { return borrowed_turns_.load(std::memory_order_relaxed); }
   const std::vector<LogImpl*>& logs() const { return logs_; }
   ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
   void on_link(ReplicaId peer, bool up);
@@ -124,6 +128,18 @@ class Poller {
   // Does the same after each append, and has to be cheap. It leaves short naps alone, which end
   // before a system call would end them.
   void wake_sleeper() { mailbox_.bed().wake_sleeper(); }
+
+  // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
+  bool thrifty() const { return thrifty_; }
+  // For a thread that waits for its own appends: runs turns of `log` on that thread, if the poller
+  // is thrifty and sleeps. False: the caller has to wake the poller instead.
+  bool borrow_turn(LogImpl& log) { return thrifty_ && run_borrowed(log); }
+  // For a thread that waits at a follower, before each look: keeps the poller from dozing.
+  void await_entries() {
+    if (!thrifty_) return;
+    if (!awaited_.load(std::memory_order_relaxed)) awaited_.store(true, std::memory_order_relaxed);
+    mailbox_.bed().end(transport::Rest::doze);
+  }
 
   // Runs `job(now_ns)` on the poller's thread, and waits for it. False: the poller is closed.
   template <class Job>
@@ -166,16 +182,17 @@ class Poller {
  private:
   class Idler;
   void run();
+  bool run_borrowed(LogImpl& log) noexcept;
+  bool leads() const;
   uint32_t take_direct_messages(uint64_t now_ns);
   void tell_exchanges(uint64_t now_ns);
   void close_logs();
   void report_suspicions();
-  void wake_peers();
+  void wake_peers(transport::Postbox::News news);
   void wake_followers();
-  bool rest();
-  void get_up();
 
   const PollerOptions options_;
+  const bool thrifty_;
   const Clock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;
@@ -190,11 +207,12 @@ class Poller {
   std::string direct_frame_;
   transport::message::Dispatcher* dispatcher_ = nullptr;
   transport::Postbox* postbox_ = nullptr;
-  std::optional<transport::WakeWord> bed_;  // peers wake this poller by it; empty: it is awake
-  uint64_t rest_ns_;                        // the longest sleep; 0: the poller only naps
   bool stirred_ = false;  // sleeping peers may not have seen this poller's latest writes
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;
+  bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
+  alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
+  TurnLoan loan_;
   Mailbox mailbox_;
   WaitingRoom waiting_room_;
   MessageBatcher outgoing_;
@@ -207,6 +225,7 @@ class Poller {
   std::atomic<int> running_on_{-1};
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};
+  std::atomic<uint64_t> borrowed_turns_{0};
   std::thread thread_;
 };
 

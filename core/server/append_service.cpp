@@ -92,9 +92,8 @@ void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, cli
   sender.caller = caller;
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
-  if (waiting_.size() == 1) push_waiting();
   worked_ns_ = Clock::instance().now_ns();
-  schedule(0);
+  waiting_.size() == 1 ? turn() : schedule(0);
 }
 
 void AppendService::forget(const Caller& caller) {
@@ -149,7 +148,7 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
   }
   if (arriving.next == before) return false;
   lane.publish();
-  feed.log->poller().hint();
+  feed.unserved = true;
   return true;
 }
 
@@ -272,9 +271,14 @@ void AppendService::schedule(uint64_t after_ns) {
 }
 
 void AppendService::turn() {
-  bool worked = false;
-  for (Feed& feed : feeds_) worked |= collect(feed);
-  worked |= push_waiting();
+  bool worked = push_waiting();
+  for (Feed& feed : feeds_) {
+    Poller& poller = feed.log->poller();
+    if (std::exchange(feed.unserved, false) &&
+        !(poller.borrow_turn(*feed.log) && feed.lane->idle()))
+      poller.hint();
+    worked |= collect(feed);
+  }
   if (pending_.empty() && waiting_.empty()) return;
   const uint64_t now_ns = Clock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The appends of all clients of a node. They go into a lane with the identities that the clients
 // chose (R30), and their outcomes go back. This runs on the thread of the links and never blocks,
-// so an append passes only that thread and the poller.
+// so an append passes only that thread and the poller, or that thread alone if the poller lends its
+// turn.
 //
 // The clients of a log share one lane, so that a thousand of them cost the poller as little as one.
 // A client that appends at Durability::all gets its own, because such an append waits as long as a
@@ -37,6 +38,7 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
     const Caller* owner = nullptr;  // null: shared
     std::shared_ptr<Lane> lane;
     std::vector<uint64_t> touched{};  // serials with outcomes to send
+    bool unserved = false;            // has entries of which the poller has not been told
     bool full = false;  // in this round; later requests must not overtake one that is too large now
   };
   struct Arriving {  // a request that its lane has not taken as a whole yet

@@ -23,11 +23,12 @@ void sleep_while(std::atomic<uint32_t>& word, uint32_t value, uint64_t ns) {
 
 }  // namespace
 
-void Bed::doze(uint64_t ns) { sleep_while(occupied_, kNaps, ns); }
+void Bed::nap_for(uint64_t ns) { sleep_while(occupied_, kNaps, ns); }
 
 bool Bed::sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const {
   std::array<futex_waitv, kWakeWordsMax + 1> waits{};
-  waits[0] = {kAsleep, reinterpret_cast<uintptr_t>(&occupied_), FUTEX_32 | FUTEX_PRIVATE_FLAG, 0};
+  waits[0] = {announced_, reinterpret_cast<uintptr_t>(&occupied_), FUTEX_32 | FUTEX_PRIVATE_FLAG,
+              0};
   size_t count = 1;
   for (const transport::WakeWord& word : words.first(std::min(words.size(), kWakeWordsMax))) {
     waits[count++] = {word.value, reinterpret_cast<uintptr_t>(word.at), FUTEX_32, 0};

@@ -32,15 +32,18 @@ class Bed {
   template <class StillTired>
   void sleep(uint64_t ns, StillTired&& still_tired) {
     occupied_.store(kNaps, std::memory_order_seq_cst);
-    if (still_tired()) doze(ns);
+    if (still_tired()) nap_for(ns);
     occupied_.store(kEmpty, std::memory_order_relaxed);
   }
   // A longer sleep, in three steps. (1) lie_down(): from now on wake() ends the sleep, if the
   // waking thread executes a fence between its store and wake(). (2) lie_down() of the fabric's
   // postbox, for threads that execute no such fence. (3) Look for work once more, and if there is
   // none, call sleep_on().
-  void lie_down() { occupied_.store(kAsleep, std::memory_order_seq_cst); }
-  bool lies() const { return occupied_.load(std::memory_order_relaxed) == kAsleep; }
+  void lie_down(transport::Rest rest) {
+    announced_ = rest == transport::Rest::doze ? kDozes : kAsleep;
+    occupied_.store(announced_, std::memory_order_seq_cst);
+  }
+  bool lies() const { return occupied_.load(std::memory_order_relaxed) >= kDozes; }
   void get_up() { occupied_.store(kEmpty, std::memory_order_relaxed); }
   // Sleeps until it is woken, one of `words` changes, or `ns` have passed. False: this kernel
   // cannot do that.
@@ -51,14 +54,20 @@ class Bed {
   }
   // Ends a longer sleep only. A short one is over before a system call would end it.
   void wake_sleeper() {
-    if (occupied_.load(std::memory_order_seq_cst) == kAsleep) rouse();
+    if (occupied_.load(std::memory_order_seq_cst) >= kDozes) rouse();
+  }
+  // Ends a longer sleep of this kind only.
+  void end(transport::Rest rest) {
+    const uint32_t kind = rest == transport::Rest::doze ? kDozes : kAsleep;
+    if (occupied_.load(std::memory_order_seq_cst) == kind) rouse();
   }
 
  private:
-  void doze(uint64_t ns);
+  void nap_for(uint64_t ns);
   void rouse();
-  static constexpr uint32_t kEmpty = 0, kNaps = 1, kAsleep = 2;
+  static constexpr uint32_t kEmpty = 0, kNaps = 1, kDozes = 2, kAsleep = 3;
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
+  uint32_t announced_ = kAsleep;  // by the last lie_down()
 };
 
 // Where threads sleep that wait for one poller. While the poller is awake they only nap, so that it

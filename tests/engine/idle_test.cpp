@@ -28,7 +28,7 @@ class Idle_R60 : public testing::Test {
       GTEST_SKIP() << "adapters wake no poller";
     }
     engine::Bed bed;
-    bed.lie_down();
+    bed.lie_down(transport::Rest::sleep);
     if (!bed.sleep_on({}, 1) || !transport::shm::heavy_half_available()) {
       GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
     }

@@ -186,10 +186,12 @@ class PointsPostbox final : public Postbox {
     const size_t n = under_->take(from, out);
     return lost ? 0 : n;
   }
-  std::optional<WakeWord> lie_down(uint32_t poller) override { return under_->lie_down(poller); }
+  std::optional<WakeWord> lie_down(uint32_t poller, transport::Rest rest) override {
+    return under_->lie_down(poller, rest);
+  }
   bool lies(uint32_t poller) const override { return under_->lies(poller); }
   void get_up(uint32_t poller) override { under_->get_up(poller); }
-  void wake(ReplicaId to) override { under_->wake(to); }
+  void wake(ReplicaId to, News news) override { under_->wake(to, news); }
 
  private:
   std::unique_ptr<Postbox> under_;

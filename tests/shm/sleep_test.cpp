@@ -66,7 +66,7 @@ TEST(Sleep, NothingIsSleptThrough) {
     std::minstd_rand dice(1);
     for (uint32_t got = 0; got != kRounds && !missed;) {
       dawdle(dice);
-      const auto bed = (*pair.sleeper)->lie_down(0);
+      const auto bed = (*pair.sleeper)->lie_down(0, Rest::sleep);
       if (bed && news.word.load(std::memory_order_relaxed) == got && !woken(*bed)) missed = true;
       (*pair.sleeper)->get_up(0);
       got = news.word.load(std::memory_order_acquire);
@@ -80,7 +80,7 @@ TEST(Sleep, NothingIsSleptThrough) {
     for (Line& line : payload) line.word.store(round, std::memory_order_relaxed);
     news.word.store(round, std::memory_order_release);
     pmem::light_fence();
-    (*pair.waker)->wake(kA);
+    (*pair.waker)->wake(kA, Postbox::News::entries);
     while (seen.load(std::memory_order_acquire) != round && !missed) _mm_pause();
   }
   sleeper.join();
@@ -91,13 +91,31 @@ TEST(Sleep, AMessageEndsIt) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
-  const auto bed = (*pair.sleeper)->lie_down(5);
+  const auto bed = (*pair.sleeper)->lie_down(5, Rest::sleep);
   ASSERT_TRUE(bed);
   EXPECT_TRUE((*pair.sleeper)->lies(5));
   std::thread sender([&] { EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok); });
   EXPECT_TRUE(woken(*bed));
   sender.join();
   EXPECT_FALSE((*pair.sleeper)->lies(5)) << "it has to lie down again";
+}
+
+TEST(Sleep, DozeOutlastsNewEntriesAndEndsWithOtherNews) {
+  if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
+  Pair pair;
+  ASSERT_TRUE(pair.sleeper && pair.waker);
+  auto bed = (*pair.sleeper)->lie_down(0, Rest::doze);
+  ASSERT_TRUE(bed);
+  (*pair.waker)->wake(kA, Postbox::News::entries);
+  EXPECT_TRUE((*pair.sleeper)->lies(0));
+  (*pair.waker)->wake(kA, Postbox::News::urgent);
+  EXPECT_TRUE(woken(*bed));
+  EXPECT_FALSE((*pair.sleeper)->lies(0));
+
+  bed = (*pair.sleeper)->lie_down(0, Rest::doze);
+  ASSERT_TRUE(bed);
+  EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok);
+  EXPECT_TRUE(woken(*bed));
 }
 
 TEST(Sleep, ThePeersDeathEndsIt) {

@@ -36,10 +36,10 @@ class ShmPostbox final : public Postbox {
   const std::atomic<uint64_t>& bell() const override;
   size_t take(ReplicaId& from, std::span<std::byte> out) override;
 
-  std::optional<WakeWord> lie_down(uint32_t poller) override;
+  std::optional<WakeWord> lie_down(uint32_t poller, Rest rest) override;
   bool lies(uint32_t poller) const override;
   void get_up(uint32_t poller) override;
-  void wake(ReplicaId to) override;
+  void wake(ReplicaId to, News news) override;
 
   // Maps the files of peers that are new or were recreated. Returns how many are missing. Thread:
   // one at a time, and preferably not a poller's.

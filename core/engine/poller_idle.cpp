@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The thread of a poller, and how it waits between turns.
+//
+// On a shared core, each nap and each wake-up costs other threads many times as much as an append.
+// A thrifty poller therefore lends its turn to threads that wait for their appends. It also dozes,
+// instead of spinning and napping, while no thread waits for the rest of its work.
+#include <sched.h>
+#include <sys/prctl.h>
+
+#include <algorithm>
+
+#include "core/engine/poller.hpp"
+#include "core/threads/scheduling.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+using transport::Rest;
+
+// After this idle time, a poller sleeps until there is work. Before that it polls on, with short
+// naps, because a longer sleep costs every processor a fence at its beginning.
+constexpr uint64_t kRestAfterNs = 2'000'000;
+// The bounds of a sleep. A shorter one costs more than it saves, and a longer one saves nothing
+// more.
+constexpr uint64_t kRestMinNs = 4 * kNapNs;
+constexpr uint64_t kRestMaxNs = 10'000'000;
+constexpr uint64_t kDozeNs = 1'000'000;
+// The time of yielding before the first nap. Appends with shorter pauses never meet a nap. On a
+// shared core, yielding gives whole time slices to threads that never sleep, while a thread that
+// has slept is preferred when it wakes. So only a pinned poller yields.
+constexpr uint64_t kYieldNs = 1'000'000;
+
+// A poller sends no heartbeat while it waits for a borrower that has lost its core. If that takes a
+// tenth of a suspicious silence, the poller does not lend its turn for this long.
+constexpr uint64_t kNoLoansNs = 1'000'000'000;
+constexpr int kBorrowedTurnsMax = 16;  // in a row
+// A borrower waits so long for a poller that only takes a look between two dozes.
+constexpr uint64_t kLookBetweenDozesNs = 20'000;
+
+constexpr uint64_t kTurnsPerReport = 4096;
+
+// The longest sleep of a poller. It still sends several heartbeats within the shortest suspicious
+// silence.
+uint64_t rest_ns(const control::FailureDetectorOptions& options) {
+  const uint64_t ns = std::min(options.suspect_after_ns / 5, kRestMaxNs);
+  return ns >= kRestMinNs ? ns : 0;
+}
+
+}  // namespace
+
+class Poller::Idler {
+ public:
+  explicit Idler(Poller& poller) : poller_(poller) {}
+  // Waits, unless the turn has found work.
+  void after(uint32_t work, uint64_t now_ns);
+
+ private:
+  bool is_alert(bool worked, uint64_t now_ns);
+  bool may_doze(uint64_t now_ns);
+  bool is_calm() const { return std::ranges::all_of(poller_.logs_, &LogImpl::calm); }
+  bool lies() const { return bed_ && own_.lies() && poller_.postbox_->lies(options_.index); }
+  bool rest(Rest kind);
+  void nap();
+  void get_up();
+  void offer_turn();
+  void reclaim_turn();
+
+  Poller& poller_;
+  const PollerOptions& options_ = poller_.options_;
+  Bed& own_ = poller_.mailbox_.bed();
+  const uint64_t give_way_ns_ = options_.core >= 0 ? kYieldNs : 0;
+  // The longest sleep; 0: the poller only naps.
+  uint64_t rest_ns_ = poller_.postbox_ != nullptr ? rest_ns(options_.detection) : 0;
+  std::optional<transport::WakeWord> bed_;  // peers wake this poller by it; empty: it is awake
+  Rest kind_ = Rest::sleep;                 // of bed_
+  uint64_t idle_since_ns_ = 0;
+  uint64_t spin_until_ns_ = 0;
+  uint64_t alert_until_ns_ = 0;
+  uint64_t lends_until_ns_ = 0;  // borrowers are expected to serve the appends so long
+  uint64_t lend_from_ns_ = 0;    // no loans before this time
+  bool offered_ = false;
+};
+
+void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
+  const bool worked = work != 0 || options_.idle == Idle::busy;
+  const bool demand = poller_.thrifty_ && poller_.loan_.take_demand();
+  const bool lends = demand && now_ns >= lend_from_ns_;
+  if (lends) lends_until_ns_ = now_ns + kRestAfterNs;
+  const bool alert = !poller_.thrifty_ || is_alert(worked, now_ns);
+  if (worked || demand) {
+    idle_since_ns_ = now_ns;
+    // A borrower would do the next work itself.
+    spin_until_ns_ = alert && !lends ? now_ns + options_.spin_ns : 0;
+    if (alert || kind_ == Rest::sleep) get_up();
+    if (worked) return;
+  }
+  const uint64_t idle_ns = now_ns - idle_since_ns_;
+  if (now_ns < spin_until_ns_) {
+    _mm_pause();
+  } else if (options_.idle == Idle::yield || idle_ns < give_way_ns_ ||
+             now_ns < poller_.expects_until_ns_) {
+    give_way();
+  } else if (idle_ns >= kRestAfterNs) {
+    if (!is_calm() || !rest(Rest::sleep)) nap();
+  } else if (alert || !may_doze(now_ns) || !rest(Rest::doze)) {
+    nap();
+  }
+}
+
+// True if a thread or a peer has recently waited for this poller.
+bool Poller::Idler::is_alert(bool worked, uint64_t now_ns) {
+  const bool alerted = std::exchange(poller_.alerted_, false);
+  const bool awaited = poller_.awaited_.load(std::memory_order_relaxed) &&
+                       poller_.awaited_.exchange(false, std::memory_order_relaxed);
+  const bool roused = bed_ && kind_ == Rest::doze && !lies();
+  const bool appends = worked && now_ns >= lends_until_ns_ && poller_.leads();
+  if (alerted || awaited || roused || appends) alert_until_ns_ = now_ns + kRestAfterNs;
+  return now_ns < alert_until_ns_;
+}
+
+// A leader can trim its log only as far as its followers have looked at it.
+bool Poller::Idler::may_doze(uint64_t now_ns) {
+  for (LogImpl* const log : poller_.logs_) {
+    if (log->fills_fast(now_ns, kDozeNs)) alert_until_ns_ = now_ns + kRestAfterNs;
+  }
+  return now_ns >= alert_until_ns_;
+}
+
+// Sleeps until there is news, or the next look is due. The first call only announces the sleep. The
+// next turn then finds work that came before the announcement, and for which no peer would wake
+// this poller. False: it may not sleep, or cannot.
+bool Poller::Idler::rest(Rest kind) {
+  if (rest_ns_ == 0) return false;
+  if (kind != kind_) get_up();
+  kind_ = kind;
+  if (!lies()) {
+    own_.lie_down(kind);
+    if (const auto bed = poller_.postbox_->lie_down(options_.index, kind)) {
+      bed_ = bed;
+      return true;
+    }
+  } else {
+    std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
+    const size_t count = 1 + poller_.heartbeats_->death_words(std::span(words).subspan(1));
+    poller_.naps_.fetch_add(1, std::memory_order_relaxed);
+    if (kind == Rest::sleep) poller_.waiting_room_.fall_silent();
+    offer_turn();
+    const bool slept = own_.sleep_on(std::span(words).first(count),
+                                     kind == Rest::doze ? std::min(kDozeNs, rest_ns_) : rest_ns_);
+    reclaim_turn();
+    if (slept) return true;
+  }
+  rest_ns_ = 0;  // this kernel cannot do it; sleeping peers are still woken
+  return false;
+}
+
+void Poller::Idler::nap() {
+  get_up();
+  poller_.naps_.fetch_add(1, std::memory_order_relaxed);
+  offer_turn();
+  poller_.mailbox_.sleep(kNapNs);
+  reclaim_turn();
+}
+
+void Poller::Idler::get_up() {
+  if (!bed_) return;
+  own_.get_up();
+  poller_.postbox_->get_up(options_.index);
+  bed_.reset();
+  poller_.waiting_room_.wake_all();
+}
+
+void Poller::Idler::offer_turn() {
+  offered_ = poller_.thrifty_ && poller_.now_ns_ >= lend_from_ns_;
+  if (offered_) poller_.loan_.offer();
+}
+
+void Poller::Idler::reclaim_turn() {
+  if (!offered_) return;
+  const uint64_t woken_ns = poller_.clock_.now_ns();
+  poller_.loan_.reclaim();
+  if (poller_.look_at_clock() > woken_ns + options_.detection.suspect_after_ns / 10)
+    lend_from_ns_ = poller_.now_ns_ + kNoLoansNs;
+}
+
+// Mail and heartbeats stay with the poller's own thread, whose end is the node's death notice.
+bool Poller::run_borrowed(LogImpl& log) noexcept {
+  const auto turns = [&] {
+    for (int turn = 0; turn < kBorrowedTurnsMax; ++turn) {
+      if (log.turn(look_at_clock()) < LogImpl::kDrainedPerTurn) break;
+    }
+    wake_followers();
+    borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
+  };
+  for (uint64_t until_ns = 0; !loan_.borrow(turns); _mm_pause()) {
+    if (!mailbox_.bed().lies()) return false;
+    const uint64_t now_ns = clock_.now_ns();
+    if (until_ns == 0) until_ns = now_ns + kLookBetweenDozesNs;
+    if (now_ns >= until_ns) return false;
+  }
+  // While the poller sleeps, so do the threads that wait for its entries.
+  mailbox_.bed().end(Rest::sleep);
+  return true;
+}
+
+void Poller::run() {
+  // Naps end on time. By default they may end 50 us late.
+  prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
+  if (options_.priority == 0) prefer_short_turns();
+  Idler idler(*this);
+  RealTimeShare share(options_.priority, throttling());
+  uint64_t turns = 0;
+  while (!stop_.load(std::memory_order_relaxed)) {
+    const uint32_t work = turn();
+    if (turns++ % kTurnsPerReport == 0) {
+      turns_.store(turns, std::memory_order_relaxed);
+      running_on_.store(sched_getcpu(), std::memory_order_relaxed);
+    }
+    share.keep(now_ns_);
+    idler.after(work, now_ns_);
+  }
+  close_logs();
+}
+
+}  // namespace caisson::engine
