@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "bench/ticks.hpp"
+#include "caisson/client.hpp"
 #include "core/config/config.hpp"
 #include "tools/shared/status.hpp"
 
@@ -19,6 +20,7 @@ namespace {
 
 constexpr uint64_t kElectionTimeoutNs = 10'000'000'000;
 constexpr uint64_t kStatusPeriodMs = 20;
+constexpr uint64_t kHandOverNs = 200'000'000;
 constexpr int kElectionsMax = 20;
 constexpr uint64_t kSettleNs = 500'000'000;
 
@@ -126,9 +128,19 @@ Result<void> BenchCluster::renew(ReplicaId spare) {
   return stopped ? start_follower(spare, true) : stopped;
 }
 
-Result<void> BenchCluster::depose(ReplicaId leader) {
-  const auto stopped = turn_while([&] { return tools::stop_replica(cluster_, leader); });
-  return stopped ? start_follower(leader) : stopped;
+// Asks the leader, a node, to hand over to this process. Only leadership() shows a success, because
+// this process serves no client.
+Result<void> BenchCluster::ask_for_lead() {
+  return turn_while([&]() -> Result<void> {
+    const auto client = Client::connect(cluster_.client_file());
+    const auto log =
+        client.and_then([&](const auto& made) { return made->open_log(log_->name()); });
+    if (!log) return tl::unexpected(log.error());
+    // The leader refuses until this replica is up to date.
+    if ((*log)->hand_over(ReplicaId{1}, kHandOverNs) != Code::timed_out)
+      std::this_thread::sleep_for(std::chrono::nanoseconds(kHandOverNs));
+    return {};
+  });
 }
 
 // Waits, because a replica that has just started may still cause a new term. True if `term` has
@@ -143,7 +155,7 @@ bool BenchCluster::settles(Term term) {
   return true;
 }
 
-// Restarts any other replica that is elected, until this process leads.
+// Takes the lead from any other replica that is elected, until this process keeps it.
 Result<void> BenchCluster::lead() {
   for (const tools::ClusterReplica& replica : cluster_.replicas) {
     if (replica.id.value == 1) continue;
@@ -155,8 +167,7 @@ Result<void> BenchCluster::lead() {
     while (monotonic_ns() < until) {
       engine_->poll();
       leadership = log_->leadership();
-      if (leadership.leader.value != 0 && (leadership.leader.value != 1 || leadership.is_self))
-        break;
+      if (leadership.is_self || leadership.leader.value > 1) break;
     }
     if (leadership.is_self && !settles(leadership.term)) continue;
     if (leadership.is_self) {
@@ -169,7 +180,7 @@ Result<void> BenchCluster::lead() {
     }
     if (leadership.leader.value == 0)
       return fail(Code::no_quorum, "no replica was elected in 10 s");
-    if (const auto deposed = depose(leadership.leader); !deposed) return deposed;
+    if (const auto asked = ask_for_lead(); !asked) return asked;
   }
   return fail(Code::timed_out,
               "this process was not elected in " + std::to_string(kElectionsMax) + " elections");

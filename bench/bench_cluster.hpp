@@ -54,7 +54,7 @@ class BenchCluster {
   Result<void> start_follower(ReplicaId id, bool empty = false);
   Result<void> lead();
   bool settles(Term term);
-  Result<void> depose(ReplicaId leader);
+  Result<void> ask_for_lead();
   Result<void> turn_while(const std::function<Result<void>()>& work);
 
   BenchClusterOptions options_;
