@@ -176,6 +176,8 @@ class LogImpl {
   // meanwhile.
   template <class Done>
   Code await(Done&& done, uint64_t deadline_ns) const;
+  // For a thread that waits for entries by other means, after each look that has found none.
+  void expect_entries() const;
   // Gives the readers' holds to the replica now.
   Code push_holds_and_wait();
   // Control messages posted to the poller and not yet handed to the replica.
@@ -187,9 +189,10 @@ class LogImpl {
   uint32_t turn(uint64_t now_ns);
   // See Replica::calm().
   bool calm();
-  // True if this replica follows, and entries have come so fast since the last call that they
-  // would fill a sixteenth of its ring within `span_ns`.
-  bool fills_fast(uint64_t now_ns, uint64_t span_ns);
+  // False if appends wait for room. Also false on a follower whose entries have come so fast since
+  // the last call that they would fill a sixteenth of its ring within `span_ns`. Its leader can
+  // trim only entries that it has looked at.
+  bool can_pause(uint64_t now_ns, uint64_t span_ns);
   void note_condition();
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
     if (!closed()) replica_->on_message(from, message, now_ns);
@@ -267,6 +270,7 @@ class LogImpl {
   std::vector<std::shared_ptr<Lane>> lanes_;  // by id; null: free
   std::vector<Lane*> active_;
   Lane* open_batch_ = nullptr;  // its batch has begun, so no other lane may append
+  bool held_back_ = false;      // an append has found no room in the last turn
   std::vector<Opening> openings_;
   std::vector<ReadingPoint> reading_;
   uint64_t read_tag_ = 0;
@@ -279,7 +283,7 @@ class LogImpl {
   uint64_t holds_ns_ = 0;
   uint64_t upkeep_due_ns_ = 0;  // kNever: no upkeep is due
   uint64_t applied_seen_ = 0;
-  Offset filled_to_;  // at the last call of fills_fast()
+  Offset filled_to_;  // at the last call of can_pause()
   uint64_t filled_ns_ = 0;
   replication::ReplicaStatus last_status_;
   ReplicaSet slow_;                       // as last reported

@@ -358,6 +358,10 @@ Code LogImpl::hand_over_and_wait(ReplicaId to, uint64_t timeout_ns) {
   return await([&] { return !leadership().is_self || leadership().term != led; }, deadline_ns);
 }
 
+void LogImpl::expect_entries() const {
+  if (leading() == Term{}) poller_.await_entries();
+}
+
 Code LogImpl::mark_applied(Position position) {
   if (closed()) return Code::closed;
   if (options_.auto_apply) return Code::unsupported;

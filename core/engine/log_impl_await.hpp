@@ -18,7 +18,7 @@ Code LogImpl::await(Done&& done, uint64_t deadline_ns) const {
       if (!worked && !poller_.spins_for_frames(poller_.now_ns() - worked_ns)) give_way();
       if (poller_.now_ns() >= deadline_ns) return done() ? Code::ok : Code::timed_out;
     } else {
-      if (leading() == Term{}) poller_.await_entries();
+      expect_entries();
       if (!waiter.step()) return done() ? Code::ok : Code::timed_out;
     }
   }

@@ -76,11 +76,11 @@ bool LogImpl::calm() {
                      [](Lane* lane) { return lane->front() == nullptr; });
 }
 
-bool LogImpl::fills_fast(uint64_t now_ns, uint64_t span_ns) {
+bool LogImpl::can_pause(uint64_t now_ns, uint64_t span_ns) {
   const uint64_t before = std::exchange(filled_to_, held_.end).value;
   const uint64_t passed_ns = now_ns - std::exchange(filled_ns_, now_ns);
-  if (led_ != Term{} || held_.end.value <= before) return false;
-  return 16 * static_cast<double>(held_.end.value - before) * static_cast<double>(span_ns) >
+  if (led_ != Term{} || held_.end.value <= before) return !held_back_;
+  return 16 * static_cast<double>(held_.end.value - before) * static_cast<double>(span_ns) <=
          static_cast<double>(ring_bytes()) * static_cast<double>(passed_ns);
 }
 
@@ -94,6 +94,7 @@ void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
 }
 
 uint32_t LogImpl::serve_lanes(uint64_t now_ns) {
+  held_back_ = false;
   if (open_batch_ != nullptr) return drain(*open_batch_);
   uint32_t work = 0;
   for (size_t i = 0; i < active_.size(); ++i) {
@@ -112,6 +113,7 @@ uint32_t LogImpl::drain(Lane& lane) {
     const LaneRecord* const record = lane.front();
     if (record == nullptr) break;
     if (!submit_front(lane, *record)) {
+      held_back_ = true;
       lane.register_all();
       break;
     }

@@ -119,10 +119,9 @@ bool Poller::Idler::is_alert(bool worked, uint64_t now_ns) {
   return now_ns < alert_until_ns_;
 }
 
-// A leader can trim its log only as far as its followers have looked at it.
 bool Poller::Idler::may_doze(uint64_t now_ns) {
   for (LogImpl* const log : poller_.logs_) {
-    if (log->fills_fast(now_ns, kDozeNs)) alert_until_ns_ = now_ns + kRestAfterNs;
+    if (!log->can_pause(now_ns, kDozeNs)) alert_until_ns_ = now_ns + kRestAfterNs;
   }
   return now_ns >= alert_until_ns_;
 }
@@ -144,6 +143,7 @@ bool Poller::Idler::rest(Rest kind) {
     std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
     const size_t count = 1 + poller_.heartbeats_->death_words(std::span(words).subspan(1));
     poller_.naps_.fetch_add(1, std::memory_order_relaxed);
+    if (poller_.stirred_) poller_.wake_followers();
     if (kind == Rest::sleep) poller_.waiting_room_.fall_silent();
     offer_turn();
     const bool slept = own_.sleep_on(std::span(words).first(count),

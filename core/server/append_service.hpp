@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The appends of all clients of a node. They go into a lane with the identities that the clients
-// chose (R30), and their outcomes go back. This runs on the thread of the links and never blocks,
-// so an append passes only that thread and the poller, or that thread alone if the poller lends its
-// turn.
+// chose (R30), and their outcomes go back. This runs on the thread of the links, and waits for
+// no outcome. An append passes only that thread and the poller, or that thread alone if the poller
+// lends its turn.
 //
 // The clients of a log share one lane, so that a thousand of them cost the poller as little as one.
 // A client that appends at Durability::all gets its own, because such an append waits as long as a

@@ -135,6 +135,7 @@ bool ServerSession::advance(Reading& reading) {
                    ((reading.asked.to.value == 0 && (reading.sent || !entries.entries.empty())) ||
                     Clock::instance().now_ns() >= reading.deadline_ns);
   entries.last = reached || dry;
+  if (code == Code::not_yet && !entries.last) reading.log->expect_entries();
   const bool progress = reading.asked.progress && (!reading.sent || reading.next != from);
   if (entries.entries.empty() && !entries.last && !progress) return false;
   reading.sent = true;

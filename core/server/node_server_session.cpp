@@ -315,6 +315,7 @@ bool ServerSession::check_waits() {
              } else if (now_ns >= wait.deadline_ns) {
                code = Code::timed_out;
              } else {
+               wait.log->expect_entries();
                return false;
              }
            }

@@ -3,21 +3,17 @@
 #include <sys/resource.h>
 
 #include <future>
-#include <nlohmann/json.hpp>
 
 #include "core/threads/waiting.hpp"
 #include "tests/engine/engine_cluster.hpp"
-#include "transport/shm/asymmetric_fence.hpp"
+#include "tests/engine/pollers.hpp"
 
 namespace caisson::engine_test {
 namespace {
 
 uint64_t naps(Cluster& cluster) {
   uint64_t sum = 0;
-  for (int id = 1; id <= cluster.shape().replicas; ++id) {
-    sum += nlohmann::json::parse(cluster.engine(id).status_json())["pollers"][0]["naps"]
-               .get<uint64_t>();
-  }
+  for (int id = 1; id <= cluster.shape().replicas; ++id) sum += poller_count(cluster, id, "naps");
   return sum;
 }
 
@@ -27,11 +23,8 @@ class Idle_R60 : public testing::Test {
     if (why_not_one_machine() != nullptr) {
       GTEST_SKIP() << "adapters wake no poller";
     }
-    engine::Bed bed;
-    bed.lie_down(transport::Rest::sleep);
-    if (!bed.sleep_on({}, 1) || !transport::shm::heavy_half_available()) {
+    if (!pollers_can_sleep())
       GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
-    }
   }
 };
 

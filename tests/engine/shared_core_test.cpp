@@ -3,10 +3,9 @@
 #include <signal.h>
 
 #include <map>
-#include <nlohmann/json.hpp>
 
 #include "core/threads/turn_loan.hpp"
-#include "tests/engine/engine_cluster.hpp"
+#include "tests/engine/pollers.hpp"
 
 namespace caisson::engine_test {
 namespace {
@@ -55,15 +54,11 @@ class SharedCore : public testing::Test {
     return shape;
   }
 
-  static uint64_t count_of(Led& led, int id, const char* counter) {
-    return nlohmann::json::parse(led.cluster.engine(id).status_json())["pollers"][0][counter];
-  }
-
   // The number of turns that are borrowed during a hundred appends.
   static uint64_t borrowed_by_appends(Led& led) {
-    const uint64_t before = count_of(led, led.leader, "borrowed_turns");
+    const uint64_t before = poller_count(led.cluster, led.leader, "borrowed_turns");
     for (int i = 0; i < 100; ++i) EXPECT_EQ(led.appender->append(bytes_of("x")).code, Code::ok);
-    return count_of(led, led.leader, "borrowed_turns") - before;
+    return poller_count(led.cluster, led.leader, "borrowed_turns") - before;
   }
 };
 
@@ -112,18 +107,20 @@ TEST_F(SharedCore, AppendsOfSeveralThreadsReachEveryReplicaOnceAndInOrder) {
 
 // Naps of 50 us would be up to 2,000 in this time, and dozes are 100.
 TEST_F(SharedCore, PollersDozeWhileAThreadAppends) {
+  if (!pollers_can_sleep())
+    GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
   using namespace std::chrono_literals;
   Led led(unpinned());
   ASSERT_NE(led.appender, nullptr);
   for (const int id : {led.leader, led.leader % 3 + 1}) {
     EXPECT_TRUE(led.cluster.until([&] {
-      const uint64_t before = count_of(led, id, "naps");
+      const uint64_t before = poller_count(led.cluster, id, "naps");
       const auto end = std::chrono::steady_clock::now() + 100ms;
       while (std::chrono::steady_clock::now() < end) {
         EXPECT_EQ(led.appender->append(bytes_of("x")).code, Code::ok);
         std::this_thread::sleep_for(100us);
       }
-      return count_of(led, id, "naps") - before < 250;
+      return poller_count(led.cluster, id, "naps") - before < 250;
     })) << id;
   }
 }
@@ -163,10 +160,10 @@ TEST_F(SharedCore, PollerLendsNoMoreTurnsAfterABorrowerHasStoodStill) {
     }
   });
   const auto borrowed_by_next_appends = [&] {
-    const uint64_t from = count_of(led, led.leader, "borrowed_turns");
+    const uint64_t from = poller_count(led.cluster, led.leader, "borrowed_turns");
     const uint64_t through = appends + 1000;
     EXPECT_TRUE(led.cluster.until([&] { return appends > through; }));
-    return count_of(led, led.leader, "borrowed_turns") - from;
+    return poller_count(led.cluster, led.leader, "borrowed_turns") - from;
   };
   EXPECT_TRUE(led.cluster.until(
       [&] {
