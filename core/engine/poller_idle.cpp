@@ -190,7 +190,9 @@ bool Poller::run_borrowed(LogImpl& log) noexcept {
     for (int turn = 0; turn < kBorrowedTurnsMax; ++turn) {
       if (log.turn(look_at_clock()) < LogImpl::kDrainedPerTurn) break;
     }
-    wake_followers();
+    stirred_ = true;
+    // A sleeping poller is woken below, and then spares the borrower these system calls.
+    if (!mailbox_.bed().holds(Rest::sleep)) wake_followers();
     borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
   };
   for (uint64_t until_ns = 0; !loan_.borrow(turns); _mm_pause()) {

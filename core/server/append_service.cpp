@@ -93,7 +93,11 @@ void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, cli
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
   worked_ns_ = Clock::instance().now_ns();
-  waiting_.size() == 1 ? turn() : schedule(0);
+  // One turn serves the requests that several clients have sent at the same time, so that a quick
+  // client does not get ahead of the others.
+  if (senders_.size() == 1) return turn();
+  if (waiting_.size() == 1) push_waiting();
+  schedule(0);
 }
 
 void AppendService::forget(const Caller& caller) {

@@ -40,7 +40,7 @@ class Bed {
   // postbox, for threads that execute no such fence. (3) Look for work once more, and if there is
   // none, call sleep_on().
   void lie_down(transport::Rest rest) {
-    announced_ = rest == transport::Rest::doze ? kDozes : kAsleep;
+    announced_ = state_of(rest);
     occupied_.store(announced_, std::memory_order_seq_cst);
   }
   bool lies() const { return occupied_.load(std::memory_order_relaxed) >= kDozes; }
@@ -56,16 +56,19 @@ class Bed {
   void wake_sleeper() {
     if (occupied_.load(std::memory_order_seq_cst) >= kDozes) rouse();
   }
+  bool holds(transport::Rest rest) const { return occupied_.load() == state_of(rest); }
   // Ends a longer sleep of this kind only.
   void end(transport::Rest rest) {
-    const uint32_t kind = rest == transport::Rest::doze ? kDozes : kAsleep;
-    if (occupied_.load(std::memory_order_seq_cst) == kind) rouse();
+    if (holds(rest)) rouse();
   }
 
  private:
   void nap_for(uint64_t ns);
   void rouse();
   static constexpr uint32_t kEmpty = 0, kNaps = 1, kDozes = 2, kAsleep = 3;
+  static uint32_t state_of(transport::Rest rest) {
+    return rest == transport::Rest::doze ? kDozes : kAsleep;
+  }
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
   uint32_t announced_ = kAsleep;  // by the last lie_down()
 };
