@@ -204,7 +204,7 @@ TEST(SteadyState, TheApplicationsSideOfALaneAllocatesNothingAndNeverEntersTheKer
   EXPECT_GT(measured.appends, 0u);
 }
 
-TEST(SteadyState, TheCountersCount) {
+TEST(SteadyState, CountersSeeEachAllocationAndSystemCall) {
   if (!countable()) GTEST_SKIP() << "not countable under a sanitizer";
   const Measured measured = in_a_child([](Measured& m, int result_fd) {
     const uint64_t before = allocations();

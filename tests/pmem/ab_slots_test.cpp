@@ -53,7 +53,7 @@ TEST(AbSlots, EmptyMediumIsAmnesia) {
   EXPECT_EQ(read.error().code, Code::amnesia);
 }
 
-TEST(AbSlots, NewestWins) {
+TEST(AbSlots, ReadReturnsTheLastOfSeveralWrites) {
   RecordingMedium medium(2 * kSlotBytes);
   for (const char* text : {"one", "two", "three"}) {
     ASSERT_TRUE(kSlots.write(medium, payload_of(text), Region::Slots::one));

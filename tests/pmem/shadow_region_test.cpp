@@ -187,7 +187,7 @@ TEST(ShadowRegion, SalvageFollowsTheSameRules) {
   EXPECT_TRUE(lost);
 }
 
-TEST(ShadowRegion, DamageAndAmnesia) {
+TEST(ShadowRegion, ErasedSlotsAndFlippedBitsShowWhenTheyAreRead) {
   ShadowRegion region(kGeometry);
   ASSERT_EQ(region.write_superblock(bytes_of("first"), Region::Slots::both), Code::ok);
   ASSERT_EQ(region.write_superblock(bytes_of("second"), Region::Slots::one), Code::ok);

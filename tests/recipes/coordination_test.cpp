@@ -57,6 +57,9 @@ TEST(Sessions, SilentSessionLosesItsLeadItsEntriesAndItsService) {
   EXPECT_EQ(must(observer.await_instances("web", both, kPatienceNs)),
             (Holders{{"two", both.at("two")}}));
   EXPECT_TRUE(must(observer.ephemerals("")).empty());
+  must(server.set_ephemeral(lasting, "jobs/1", "mine"));
+  must(server.erase_ephemeral(lasting, "jobs/1"));
+  EXPECT_TRUE(must(observer.ephemerals("")).empty());
   expect_error(server.renew(brief), Code::fenced, "open a new one");
   must(server.resign(lasting, "web"));
   must(server.withdraw(lasting, "web", "two"));

@@ -99,6 +99,21 @@ TEST(Killed, CutHoldsTheCausesOfAllItsEntries) {
       ASSERT_FALSE(link[1] != 0 && link[1] <= cut[1] && link[0] > cut[0]);
   }
   EXPECT_GT(shared->size, 20u);
+
+  const auto stamp_at = [&](const char* log, uint64_t position) {
+    std::vector<std::byte> entry;
+    EXPECT_EQ(arena.log(log).read(Position{position}, entry), Code::ok);
+    return unstamp(entry).value().stamp;
+  };
+  const uint64_t links = shared->size;
+  for (uint64_t i = 0; i < links; i += links / 100 + 1) {
+    const Link& link = shared->links.at(i);
+    if (link[0] == 0 || link[1] == 0) continue;  // its worker was killed
+    const Stamp cause = stamp_at("a", link[0]), effect = stamp_at("b", link[1]);
+    EXPECT_LT(cause.lamport, effect.lamport);
+    EXPECT_TRUE(happened_before(cause, effect));
+    EXPECT_FALSE(happened_before(effect, cause));
+  }
 }
 
 struct Transfers {

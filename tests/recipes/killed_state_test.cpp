@@ -178,6 +178,40 @@ TEST(Killed, LockWithAFenceLosesNoUpdate) {
   EXPECT_GT(*written, 100u);
 }
 
+TEST(Killed, DeadLeadersLoseTheirLeadTheirEntriesAndTheirServices) {
+  Arena arena;
+  arena.storm([&](Worker& worker) {
+    Coordinator web = must(Coordinator::open(worker.log("main"), kPatient));
+    must(web.announce(must(web.open_session(kLongNs)), "lasting", std::to_string(getpid()), ""));
+    Token led;
+    for (int number = 0;; ++number) {
+      const Session session = must(web.open_session(kBriefNs));
+      const std::string name = std::to_string(getpid()) + "-" + std::to_string(number);
+      if (!unless(Code::fenced, web.set_ephemeral(session, name, "runs")) ||
+          !unless(Code::fenced, web.announce(session, "web", name, "here"))) {
+        continue;
+      }
+      for (Result<Token> token;
+           unless(Code::fenced, token = web.campaign(session, "web", name, kPatienceNs));
+           worker.step()) {
+        insist(std::exchange(led, *token) < *token, "a later leader has no higher token");
+        const auto leader = must(web.leader("web"));
+        insist(!leader || (leader->session == session ? leader->token == led : leader->token > led),
+               "an earlier leader still leads");
+        unless(Code::fenced, web.resign(session, "web"));
+      }
+    }
+  });
+  Coordinator web = must(Coordinator::open(arena.log(), kPatient));
+  EXPECT_TRUE(arena.cluster.until(
+      [&] {
+        return !must(web.leader("web")) && must(web.ephemerals("")).empty() &&
+               must(web.instances("web")).empty();
+      },
+      20 * kSecondNs));
+  EXPECT_FALSE(must(web.instances("lasting")).empty());
+}
+
 TEST(Locks_S21, ResourceRefusesAHolderThatWakesAfterItsLease) {
   const Shared<FencedCounter> resource;
   const Shared<std::array<Token, 2>> tokens;

@@ -48,6 +48,10 @@ TEST(Map, TransactionWritesAllKeysOrNone) {
   EXPECT_TRUE(done.applied);
   EXPECT_THAT(done.values, ElementsAre(Value{"4", done.version}, std::nullopt));
   EXPECT_EQ(must(map.last_outcome()).values, done.values);
+
+  must(map.transact_async(Transaction().if_equal("a", "0").put("b", "refused")));
+  must(map.transact_async(Transaction().if_equal("a", "1").put("c", "3").erase("a").erase("text")));
+  EXPECT_THAT(must(map.list("")), ElementsAre(testing::Key("c")));
 }
 
 TEST(Map, WatchGetsEveryChangeOrSaysThatItMissedSome) {

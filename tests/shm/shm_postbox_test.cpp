@@ -85,7 +85,7 @@ TEST(ShmPostbox, ASlotHoldsOneMessageAndEachSenderHasItsOwn) {
   EXPECT_EQ(taken(*c, from), "second");
 }
 
-TEST(ShmPostbox, SizesAreJudged) {
+TEST(ShmPostbox, MessageThatIsEmptyOrTooLargeIsRefused) {
   ScratchDirectory directory;
   auto b = open(directory, kB);
   auto a = open(directory, kA);
