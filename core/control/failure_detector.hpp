@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The only failure detector of a process (R27). All other code asks it, and has no timeout of its
-// own. It reads heartbeats one-sidedly, takes hints (a dropped link, the kernel's death notice),
-// and reports suspicion and recovery. A false suspicion costs availability, never safety (R21).
+// The only failure detector of a process (R27). No other code suspects a peer by a timeout of its
+// own. The detector reads heartbeats one-sidedly, and takes hints (a dropped link, the kernel's
+// death notice). A false suspicion costs availability, never safety (R21).
 #pragma once
 
 #include <array>

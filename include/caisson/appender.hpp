@@ -92,11 +92,11 @@ class Claim {
 // must not outlive its Engine.
 //
 // If an append is lost (not_appended) or refused, all later outstanding ones are refused, too, so
-// that the stream has no gap. New appends are answered `again` until the outcome of each refused
-// one is certain. The next append then takes the first sequence number that is not in the log. If
-// an append with this number was already acknowledged, below Durability::persisted, its entry is
-// lost. Appends are then answered `broken_stream`, and the next stream of this client gets an
-// apology (AppenderOptions::told).
+// that the stream has no gap. New appends are answered `again`, or `not_leader`, until the outcome
+// of each refused one is certain. The next append then takes the first sequence number that is not
+// in the log. If an append with this number was already acknowledged, below Durability::persisted,
+// its entry is lost. Appends are then answered `broken_stream`, and the next stream of this client
+// gets an apology (AppenderOptions::told).
 class Appender {
  public:
   ~Appender();
@@ -111,8 +111,8 @@ class Appender {
   // Entries get consecutive sequence numbers as they are taken, from 1 on, or with
   // AppenderOptions::resume from the end of the stream in the log.
   // With EngineOptions::inline_poller, the call may also return stale_stream, aged_out, wrong_view
-  // or held. In that mode, only the next completions(), flush(), append() or Engine::poll() sends a
-  // taken entry to the other replicas.
+  // or held. In that mode, a taken entry may stay unsent. The next completions(), flush(), append()
+  // or Engine::poll() sends it to the other replicas.
   [[nodiscard]] Code append_async(std::span<const std::byte> payload, uint64_t tag,
                                   const AppendOptions& options = {});
 
@@ -211,7 +211,7 @@ struct AppenderOptions {
   //  - An append is sent again, in order and under the same identity, until its outcome is known.
   //    This goes on after timed_out, which is also the answer of append() to a full log.
   //  - not_leader: the outcome cannot be found out any more. Open the stream again with `resume`.
-  //  - If an append is refused after a failover, the stream goes on in a new incarnation.
+  //  - If the leader refuses an append that was sent again, the stream opens a new incarnation.
   //  - A batch has at most 1 MiB. claim() is `unsupported`.
   //  - The destructor waits up to 1 s for outstanding appends, and then drops them.
   bool forward = false;

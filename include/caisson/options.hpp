@@ -19,8 +19,8 @@ namespace caisson {
 enum class Idle : uint8_t {
   busy,      // keeps its core: the lowest latency, and one core per poller
   yield,     // lets other threads run after `spin_us`
-  adaptive,  // as yield, but naps after 1 ms without work, and after 2 ms sleeps until there is
-             // work. A poller that is not pinned to a core naps instead of yielding (default)
+  adaptive,  // the default: as yield, but naps after 1 ms without work, and sleeps after 2 ms. If
+             // not pinned, it naps instead, and a follower may deliver entries up to 1 ms late
 };
 
 // How bytes reach the peers.
