@@ -148,11 +148,14 @@ TEST(StateMachine, FullStateRefusesGrowthAndTakesDeletions) {
   EXPECT_EQ(must(must(Map::open(site.of_client(), kPatient)).list("")).size(), 101u);
 }
 
+// A full ring lets calls time out. The test then still fails within the minute that a mutant has.
+constexpr uint64_t kFullRingNs = 20 * kSecondNs;
+
 TEST(StateMachine, ManyIdleHandlesDoNotFillTheRing) {
   Site site;
   Log& log = site.at_leader();
   std::vector<Tallied> all;
-  for (int i = 0; i < 300; ++i) all.emplace_back(log).post(1);
+  for (int i = 0; i < 300; ++i) all.emplace_back(log, Options{kFullRingNs}).post(1);
   for (Tallied& each : all) {
     if (&each == all.data()) must(each.handle.poll(150 * kMsNs));  // the others become idle
     must(each.handle.post(std::string(4000, 'x')));
@@ -178,11 +181,11 @@ TEST(StateMachine, StateBeyondTheRingGetsNoSnapshotAndCanBeEmptied) {
   const auto open = [&](const Options& options) {
     return must(StateMachine::open(site.at_leader(), "b", std::make_shared<Balloon>(), options));
   };
-  StateMachine first = open(kPatient);
+  StateMachine first = open({kFullRingNs});
   Result<Answer> answer;
   while (answer) answer = first.submit("blow");
   expect_error(answer, Code::no_space, "remove some of it");
-  must(open({kPatienceNs, "a restart"}).submit("pop"));
+  must(open({kFullRingNs, "a restart"}).submit("pop"));
   must(first.snapshot());
   must(first.submit("blow"));
 }
