@@ -60,7 +60,7 @@ struct PollerOptions {
   Idle idle = Idle::adaptive;
   uint64_t spin_ns = 20'000;
   uint32_t priority = 0;  // 0: an ordinary thread
-  bool on_shm = false;    // followers have no part in an append, and no adapter knows the thread
+  bool on_shm = false;    // any thread may drive this fabric, and appends need no follower
   control::FailureDetectorOptions detection;
   transport::ReplicaSet peers;  // without self
 };

@@ -93,8 +93,8 @@ void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, cli
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
   worked_ns_ = Clock::instance().now_ns();
-  // One turn serves the requests that several clients have sent at the same time, so that a quick
-  // client does not get ahead of the others.
+  // A single client is answered at once. With several clients, one later turn serves all requests
+  // that have arrived by then.
   if (senders_.size() == 1) return turn();
   if (waiting_.size() == 1) push_waiting();
   schedule(0);
