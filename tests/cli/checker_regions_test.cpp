@@ -120,8 +120,11 @@ TEST_F(CheckedRegions, HalfABatchIsNamed) {
 }
 
 TEST_F(CheckedRegions, AcknowledgedEntryInTooFewImagesIsNamed) {
-  // A client that was told so of an entry behind the last.
-  const auto verified = images(files_).json()["regions"][0]["verified"].get<uint64_t>();
+  // A client claims an entry after the last one of any replica. The replicas may differ, because
+  // the others elect a new leader while the cluster is being stopped.
+  const Json regions = images(files_).json()["regions"];
+  uint64_t verified = 0;
+  for (const Json& row : regions) verified = std::max(verified, row["verified"].get<uint64_t>());
   const std::string more = replicas_.scratch() / "more.jsonl";
   write_file(more, R"({"process":"client-9.1","op":"append","value":"9.1.1:0123456789abcdef",)"
                    R"("position":)" +
