@@ -85,6 +85,7 @@ class LeaderLink::Impl {
     node.queue->push(client::encode(client::Request{id, std::move(body)}));
     node.stream->pump();
   }
+  void read_on();  // once the caller has taken all replies
   void run(uint64_t deadline_ns);
   void ask_connected(Node& node);
   void lose(Node& node, const Error& why);
@@ -205,9 +206,9 @@ void LeaderLink::Impl::on_frame(Node& node, const std::string& frame) {
 }
 
 void LeaderLink::Impl::ask_connected(Node& node) {
+  if (!log.empty()) send(node, kOwnRequest, client::OpenLog{log});
   if (node.asked_ns == 0) node.asked_ns = link_now_ns();
-  if (log.empty()) return on_opened(node, {});
-  send(node, kOwnRequest, client::OpenLog{log});
+  if (log.empty()) on_opened(node, {});
 }
 
 void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
@@ -246,6 +247,7 @@ void LeaderLink::Impl::list_nodes() {
 void LeaderLink::Impl::search(uint64_t now_ns) {
   if (search_ns == 0) {
     search_ns = now_ns;
+    if (current != nullptr) current->stream->set_driven(false);
     list_nodes();
     if (connections == 0 && !nodes.empty()) {
       const auto likely = std::ranges::find_if(nodes, [&](const auto& node) {
@@ -285,20 +287,36 @@ void LeaderLink::Impl::tend(uint64_t now_ns) {
     node->pause_ns = kRetryMinNs;
     node->problem.reset();
   }
+  // One connection is left, so the io_context only has to release the others.
+  current->stream->set_driven(true);
+  io.poll();
+}
+
+void LeaderLink::Impl::read_on() {
+  if (!replies.empty()) return;
+  replies_bytes = 0;
+  if (current != nullptr) current->stream->pause_reading(false);
 }
 
 void LeaderLink::Impl::run(uint64_t deadline_ns) {
+  read_on();
   const uint64_t now_ns = link_now_ns();
   const uint64_t until_ns = std::min(deadline_ns, due_ns_);
-  if (until_ns <= now_ns || !replies.empty()) {
-    io.poll();
-  } else if (context.meanwhile()) {
+  uint64_t wait_ns = until_ns > now_ns && replies.empty() ? until_ns - now_ns : 0;
+  if (wait_ns != 0 && context.meanwhile()) {
     context.meanwhile()();
+    wait_ns = 0;
+  }
+  if (current != nullptr && search_ns == 0) {
+    current->stream->drive(wait_ns);
+  } else if (wait_ns == 0) {
     io.poll();
   } else {
-    io.run_one_for(std::chrono::nanoseconds(until_ns - now_ns));
+    io.run_one_for(std::chrono::nanoseconds(wait_ns));
   }
-  tend(link_now_ns());
+  // Silence counts only up to the last look at the connections. After that look this thread may
+  // have lost its core for long, while the answer arrived.
+  tend(std::min(link_now_ns(), now_ns + wait_ns));
 }
 
 LeaderLink::LeaderLink(ClientContext& context, std::string log, KnownLeader& known)
@@ -328,11 +346,8 @@ uint64_t LeaderLink::send(client::RequestBody body) {
 }
 
 std::optional<client::Reply> LeaderLink::receive() {
-  if (impl_->replies.empty()) {
-    impl_->replies_bytes = 0;
-    if (impl_->current != nullptr) impl_->current->stream->pause_reading(false);
-    if (impl_->replies.empty()) return std::nullopt;
-  }
+  impl_->read_on();
+  if (impl_->replies.empty()) return std::nullopt;
   std::optional reply = std::move(impl_->replies.front());
   impl_->replies.pop_front();
   return reply;

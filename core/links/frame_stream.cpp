@@ -2,21 +2,26 @@
 #include "core/links/frame_stream.hpp"
 
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/write.hpp>
 #include <chrono>
 #include <cstdint>
 #include <cstring>
 #include <utility>
+
+#include "core/links/private_sockets.hpp"
 
 namespace caisson::engine {
 namespace {
 
 constexpr size_t kInputBytes = size_t{64} << 10;
 constexpr size_t kWriteBytes = size_t{256} << 10;  // coalesced into one write, if so much waits
+constexpr size_t kKeptBytesMax = size_t{192} << 10;
+constexpr int kReadsInARowMax = 32;  // enough for the largest frame
 constexpr auto kLinger = std::chrono::seconds(1);
 
 uint32_t load_length(const char* at) {
@@ -30,12 +35,16 @@ void set_option(int fd, int level, int option, int value) {
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
 }
 
+// A buffer keeps its memory for the next write, unless an unusually large one has made it grow.
+void empty(std::string& buffer) {
+  buffer.clear();
+  if (buffer.capacity() > kKeptBytesMax) buffer.shrink_to_fit();
+}
+
 }  // namespace
 
 FrameStream::FrameStream(asio::io_context& io, Socket socket, TlsContext tls, std::string who)
-    : io_(io), socket_(std::move(socket)), tls_context_(std::move(tls)), who_(std::move(who)) {
-  if (tls_context_) ssl_.emplace(socket_, *tls_context_);
-}
+    : io_(io), socket_(std::move(socket)), tls_context_(std::move(tls)), who_(std::move(who)) {}
 
 void FrameStream::configure(unsigned lost_after_ms) {
   const int fd = socket_.native_handle();
@@ -49,18 +58,29 @@ void FrameStream::configure(unsigned lost_after_ms) {
   }
 }
 
+Error FrameStream::explain(const asio::error_code& error) const {
+  return engine::explain(error, tls_ ? tls_->native() : nullptr, who_);
+}
+
 void FrameStream::handshake(Side side, std::function<void(Result<void>)> done) {
-  if (!ssl_) {
-    done({});
-    return;
-  }
-  ssl_->async_handshake(
-      side == Side::dialled ? asio::ssl::stream_base::client : asio::ssl::stream_base::server,
-      [self = shared_from_this(), done = std::move(done)](const asio::error_code& error) {
-        if (self->closed_) return;
-        if (!error) return done({});
-        done(tl::unexpected(explain(error, self->ssl_->native_handle(), self->who_)));
-      });
+  if (!tls()) return done({});
+  tls_.emplace(tls_context_, side, output_);
+  records_ = std::make_unique_for_overwrite<char[]>(kInputBytes);
+  asio::post(io_, [self = shared_from_this(), done = std::move(done)] { self->shake(done); });
+}
+
+void FrameStream::shake(Shaken done) {
+  if (closed_) return;
+  asio::error_code error = receive_records();
+  if (!error) error = tls_->handshake();
+  const asio::error_code unsent = send();
+  if (error && error != asio::error::would_block) return done(tl::unexpected(explain(error)));
+  if (unsent && unsent != asio::error::would_block) return done(tl::unexpected(explain(unsent)));
+  if (!error && !unsent) return done({});
+  socket_.async_wait(unsent ? Socket::wait_write : Socket::wait_read,
+                     [self = shared_from_this(), done = std::move(done)](const asio::error_code&) {
+                       self->shake(done);
+                     });
 }
 
 void FrameStream::open(std::shared_ptr<Owner> owner, std::shared_ptr<FrameQueue> queue,
@@ -68,7 +88,6 @@ void FrameStream::open(std::shared_ptr<Owner> owner, std::shared_ptr<FrameQueue>
   owner_ = std::move(owner);
   queue_ = std::move(queue);
   frame_bytes_max_ = frame_bytes_max;
-  if (input_.empty()) input_.resize(kInputBytes);
   deliver();
 }
 
@@ -78,39 +97,72 @@ void FrameStream::take_over(std::shared_ptr<Owner> owner, size_t frame_bytes_max
 
 // ---- Input -------------------------------------------------------------------------------------
 
-template <class Buffer, class Done>
-void FrameStream::read_some(const Buffer& buffer, Done done) {
-  if (ssl_) {
-    ssl_->async_read_some(buffer, std::move(done));
-  } else {
-    socket_.async_read_some(buffer, std::move(done));
-  }
+// Returns 0 if no bytes wait, or on an `error`.
+size_t FrameStream::receive(std::span<char> to, asio::error_code& error) {
+  const ssize_t bytes = ::recv(socket_.native_handle(), to.data(), to.size(), MSG_DONTWAIT);
+  more_input_ = bytes == std::ssize(to);
+  if (bytes > 0) return static_cast<size_t>(bytes);
+  if (bytes == 0) error = asio::error::eof;
+  if (bytes < 0 && errno != EAGAIN) error = last_socket_error();
+  return 0;
+}
+
+asio::error_code FrameStream::receive_records() {
+  asio::error_code error;
+  if (!tls_->has_input())
+    tls_->feed({records_.get(), receive({records_.get(), kInputBytes}, error)});
+  return error;
+}
+
+// The stream queues behind all others that have input, so that a quick sender cannot keep them
+// waiting.
+void FrameStream::await_input() {
+  if (driven_ || paused_ || closed_ || std::exchange(awaits_input_, true)) return;
+  const auto self = shared_from_this();
+  // The last bytes of the handshake may have arrived together with a frame.
+  if (tls_ && tls_->has_input()) return asio::post(io_, [self] { self->on_readable(); });
+  socket_.async_wait(Socket::wait_read, [self](const asio::error_code&) { self->on_readable(); });
+}
+
+// The owner's answers need no turn of the io_context, because their write is finished here.
+void FrameStream::on_readable() {
+  awaits_input_ = false;
+  if (closed_) return;
+  if (lingering_) return drain_input();
+  const bool was_driven = std::exchange(driven_, true);
+  read();
+  finish_write();
+  set_driven(was_driven);
+}
+
+void FrameStream::make_room(size_t bytes) {
+  if (input_.size() - end_ >= bytes) return;
+  if (begin_ != 0) std::memmove(input_.data(), input_.data() + begin_, end_ - begin_);
+  end_ -= std::exchange(begin_, 0);
+  if (input_.size() - end_ < bytes) input_.resize(end_ + bytes);
 }
 
 void FrameStream::read() {
-  if (reading_ || paused_ || closed_) return;
-  reading_ = true;
-  read_some(asio::buffer(input_.data() + end_, input_.size() - end_),
-            [self = shared_from_this()](const asio::error_code& error, size_t n) {
-              self->on_read(error, n);
-            });
-}
-
-void FrameStream::on_read(const asio::error_code& error, size_t n) {
-  reading_ = false;
-  if (closed_) return;
-  if (lingering_) return drain_input();
-  if (error) return fail_with(explain(error, ssl_ ? ssl_->native_handle() : nullptr, who_));
-  end_ += n;
+  if (paused_) return;
+  if (tls_) {
+    input_error_ = receive_records();
+    while (!input_error_ && tls_->has_input()) {
+      make_room(TlsSession::kRecordBytesMax);
+      end_ += tls_->decrypt(std::span(input_).subspan(end_), input_error_);
+    }
+    if (input_error_) (void)send();  // TLS tells the other end why, if the connection still works
+  } else {
+    make_room(kInputBytes);
+    end_ += receive(std::span(input_).subspan(end_), input_error_);
+  }
   deliver();
 }
 
-// Hands over every whole frame, makes room for the rest of a partial one, and reads on.
+// Hands over every whole frame, and reads on.
 void FrameStream::deliver() {
   if (delivering_) return;  // called back by the owner; the loop below goes on
   delivering_ = true;
   const auto self = shared_from_this();
-  size_t wanted = kFrameHeaderBytes;
   while (!closed_ && !paused_ && end_ - begin_ >= kFrameHeaderBytes) {
     const size_t length = load_length(input_.data() + begin_);
     if (length > frame_bytes_max_) {
@@ -120,23 +172,16 @@ void FrameStream::deliver() {
                                                   std::to_string(frame_bytes_max_) +
                                                   " are allowed: is it caisson?"});
     }
-    wanted = kFrameHeaderBytes + length;
-    if (end_ - begin_ < wanted) break;
+    if (end_ - begin_ < kFrameHeaderBytes + length) break;
     std::string frame(input_.data() + begin_ + kFrameHeaderBytes, length);
-    begin_ += wanted;
-    wanted = kFrameHeaderBytes;
+    begin_ += kFrameHeaderBytes + length;
     const auto owner = owner_;
     owner->on_stream_frame(std::move(frame));
   }
   delivering_ = false;
-  if (closed_ || reading_) return;
-  if (begin_ != 0) {
-    std::memmove(input_.data(), input_.data() + begin_, end_ - begin_);
-    end_ -= begin_;
-    begin_ = 0;
-  }
-  if (input_.size() < std::max(wanted, end_ + 1)) input_.resize(std::max(wanted, end_ + 1));
-  read();
+  if (begin_ == end_) begin_ = end_ = 0;
+  if (input_error_ && !closed_ && !paused_) return fail_with(explain(input_error_));
+  await_input();
 }
 
 void FrameStream::pause_reading(bool paused) {
@@ -147,38 +192,86 @@ void FrameStream::pause_reading(bool paused) {
 
 // ---- Output ------------------------------------------------------------------------------------
 
+// would_block: the kernel has taken only a part of the output.
+asio::error_code FrameStream::send() {
+  if (output_.empty()) return {};
+  const ssize_t bytes = ::send(socket_.native_handle(), output_.data() + sent_,
+                               output_.size() - sent_, MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (bytes < 0) return last_socket_error();
+  sent_ += static_cast<size_t>(bytes);
+  if (sent_ != output_.size()) return asio::error::would_block;
+  sent_ = 0;
+  empty(output_);
+  return {};
+}
+
 void FrameStream::pump() {
-  if (writing_ || closed_ || !queue_) return;
-  in_flight_.clear();
-  queue_->take(in_flight_, kWriteBytes);
-  if (in_flight_.empty()) {
+  if (write_ || closed_ || !queue_) return;
+  std::string& frames = tls_ ? frames_ : output_;
+  queue_->take(frames, kWriteBytes);
+  const size_t bytes = frames.size();
+  if (bytes == 0) {
     if (last_words_) linger();
     return;
   }
-  writing_ = true;
-  // Each TLS record is written by itself, and would wake the reader.
-  const bool corked = ssl_ && in_flight_.size() > SSL3_RT_MAX_PLAIN_LENGTH;
-  if (corked) set_option(socket_.native_handle(), IPPROTO_TCP, TCP_CORK, 1);
-  const auto done = [self = shared_from_this(), queue = queue_, corked](
-                        const asio::error_code& error, size_t) {
-    self->writing_ = false;
-    const bool drained = queue->written(std::exchange(self->in_flight_, {}).size());
-    if (self->closed_) return;
-    if (corked) set_option(self->socket_.native_handle(), IPPROTO_TCP, TCP_CORK, 0);
-    if (error) {
-      const auto ssl = self->ssl_ ? self->ssl_->native_handle() : nullptr;
-      return self->fail_with(explain(error, ssl, self->who_));
-    }
-    if (drained && self->owner_ && self->queue_ == queue) {
-      const auto owner = self->owner_;
-      owner->on_stream_drained();
-    }
-    self->pump();
+  asio::error_code error = tls_ ? tls_->encrypt(frames_) : asio::error_code();
+  if (!error) error = send();
+  empty(frames_);
+  write_ = Write{queue_, bytes, error};
+  await_output();
+}
+
+// Frames that are queued before the write is finished leave together.
+void FrameStream::await_output() {
+  if (driven_ || !write_ || closed_ || std::exchange(awaits_output_, true)) return;
+  const auto go_on = [self = shared_from_this()](const asio::error_code& = {}) {
+    self->awaits_output_ = false;
+    self->finish_write();
+    self->await_output();
   };
-  if (ssl_) {
-    asio::async_write(*ssl_, asio::buffer(in_flight_), done);
-  } else {
-    asio::async_write(socket_, asio::buffer(in_flight_), done);
+  if (write_->error != asio::error::would_block) return asio::post(io_, go_on);
+  socket_.async_wait(Socket::wait_write, go_on);
+}
+
+// Starts the next write, too.
+void FrameStream::finish_write() {
+  if (!write_) return;
+  if (write_->error == asio::error::would_block) write_->error = send();
+  if (write_->error == asio::error::would_block) return;
+  const Write over = *std::exchange(write_, std::nullopt);
+  const bool drained = over.queue->written(over.bytes);
+  if (over.error) return fail_with(explain(over.error));
+  if (drained && owner_ && queue_ == over.queue) {
+    const auto owner = owner_;
+    owner->on_stream_drained();
+  }
+  pump();
+}
+
+// ---- Without the io_context --------------------------------------------------------------------
+
+void FrameStream::set_driven(bool driven) {
+  driven_ = driven;
+  await_output();
+  await_input();
+}
+
+void FrameStream::drive(uint64_t timeout_ns) {
+  const auto self = shared_from_this();
+  do {
+    finish_write();
+  } while (write_ && write_->error != asio::error::would_block);
+  if (closed_) return;
+  if (timeout_ns != 0) {
+    const auto events = static_cast<short>((paused_ ? 0 : POLLIN) | (write_ ? POLLOUT : 0));
+    pollfd ready{socket_.native_handle(), events, 0};
+    const timespec timeout{static_cast<time_t>(timeout_ns / 1'000'000'000),
+                           static_cast<long>(timeout_ns % 1'000'000'000)};
+    if (::ppoll(&ready, 1, &timeout, nullptr) <= 0) return;
+  }
+  for (int reads = 0; reads < kReadsInARowMax && !closed_ && !paused_; ++reads) {
+    read();
+    if (!more_input_) break;
   }
 }
 
@@ -189,6 +282,8 @@ void FrameStream::close() {
   closed_ = true;
   asio::error_code ignored;  // no remedy exists for a socket that does not close
   socket_.close(ignored);
+  if (write_) write_->queue->written(write_->bytes);
+  write_.reset();
   owner_.reset();
   queue_.reset();
 }
@@ -217,11 +312,11 @@ void FrameStream::linger() {
   if (error) return close();
   const auto timer = std::make_shared<asio::steady_timer>(io_, kLinger);
   timer->async_wait([self = shared_from_this(), timer](const asio::error_code&) { self->close(); });
-  if (!reading_) drain_input();
+  if (!awaits_input_) drain_input();
 }
 
 void FrameStream::drain_input() {
-  if (input_.empty()) input_.resize(kInputBytes);
+  make_room(kInputBytes);
   socket_.async_read_some(asio::buffer(input_),
                           [self = shared_from_this()](const asio::error_code& error, size_t) {
                             if (self->closed_) return;

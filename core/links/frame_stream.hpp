@@ -5,7 +5,6 @@
 
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
-#include <asio/ssl/stream.hpp>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -14,14 +13,14 @@
 #include <vector>
 
 #include "core/links/frame_queue.hpp"
-#include "core/links/link_tls.hpp"
+#include "core/links/tls_session.hpp"
 
 namespace caisson::engine {
 
 class FrameStream : public std::enable_shared_from_this<FrameStream> {
  public:
   using Socket = asio::ip::tcp::socket;
-  enum class Side : unsigned char { dialled, accepted };
+  using Side = TlsSession::Side;
 
   // Receives the frames and the end of a stream. take_over() may replace the owner at any time,
   // also during a call of the owner.
@@ -39,13 +38,13 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   Socket& socket() { return socket_; }
   const std::string& who() const { return who_; }
-  bool tls() const { return ssl_.has_value(); }
+  bool tls() const { return tls_context_ != nullptr; }
 
   // Calls `done` at once without TLS, and never after close().
   void handshake(Side side, std::function<void(Result<void>)> done);
-  Result<Identity> proven() { return proven_identity(ssl_->native_handle()); }
+  Result<Identity> proven() { return proven_identity(tls_->native()); }
   // After the handshake. Nothing without TLS.
-  std::optional<LinkKey> key() { return ssl_ ? derive_key(ssl_->native_handle()) : std::nullopt; }
+  std::optional<LinkKey> key() { return tls_ ? derive_key(tls_->native()) : std::nullopt; }
 
   // Kernel settings of an established connection. `lost_after_ms`: the connection ends if bytes
   // stay unacknowledged so long. 0: never, so that a reader may be as slow as it likes.
@@ -56,8 +55,15 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
             size_t frame_bytes_max);
   // Gives an open stream another owner and limit. Queued frames still leave.
   void take_over(std::shared_ptr<Owner> owner, size_t frame_bytes_max);
+  // Sends queued frames, unless earlier ones are still leaving. It never calls the owner itself.
   void pump();
   void pause_reading(bool paused);
+
+  // A thread that waits for this stream alone can do without the io_context, and saves three system
+  // calls for each answer. While the stream is `driven`, it makes progress only in drive().
+  void set_driven(bool driven);
+  // Sends and receives. Returns when bytes have moved, or after `timeout_ns`.
+  void drive(uint64_t timeout_ns);
 
   // Closes at once, without a call to the owner. Queued bytes are lost.
   void close();
@@ -68,35 +74,54 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool closed() const { return closed_; }
 
  private:
+  using Shaken = std::function<void(Result<void>)>;
+  void shake(Shaken done);
+  size_t receive(std::span<char> to, asio::error_code& error);
+  asio::error_code receive_records();
+  void await_input();
+  void on_readable();
   void read();
-  void on_read(const asio::error_code& error, size_t n);
+  void make_room(size_t bytes);
   void deliver();
+  asio::error_code send();
+  void finish_write();
+  void await_output();
+  Error explain(const asio::error_code& error) const;
   void fail_with(const Error& why);
   void linger();
   void drain_input();
 
-  template <class Buffer, class Done>
-  void read_some(const Buffer& buffer, Done done);
-
   asio::io_context& io_;
   Socket socket_;
-  TlsContext tls_context_;
-  std::optional<asio::ssl::stream<Socket&>> ssl_;
+  const TlsContext tls_context_;
   std::string who_;
 
   std::shared_ptr<Owner> owner_;
   std::shared_ptr<FrameQueue> queue_;
   size_t frame_bytes_max_ = 0;
 
-  std::vector<char> input_;  // [begin_, end_) is read and not delivered yet
+  std::unique_ptr<char[]> records_;  // received, and not decrypted yet
+  std::vector<char> input_;          // [begin_, end_) is read and not delivered yet
   size_t begin_ = 0;
   size_t end_ = 0;
-  bool reading_ = false;
+  asio::error_code input_error_;  // follows the bytes in input_
+  bool more_input_ = false;       // the last receive() has filled its buffer
+  bool awaits_input_ = false;
   bool delivering_ = false;
   bool paused_ = false;
 
-  std::string in_flight_;
-  bool writing_ = false;
+  std::string frames_;  // taken from the queue, and not encrypted yet
+  std::string output_;  // the kernel has taken the first sent_ bytes
+  size_t sent_ = 0;
+  std::optional<TlsSession> tls_;  // from the handshake on
+  struct Write {
+    std::shared_ptr<FrameQueue> queue;
+    size_t bytes = 0;        // taken from that queue
+    asio::error_code error;  // would_block: output_ holds the rest
+  };
+  std::optional<Write> write_;  // its queue has not been told yet that it is over
+  bool awaits_output_ = false;
+  bool driven_ = false;
   bool last_words_ = false;  // close_gently(): linger once the queue is empty
   bool lingering_ = false;
   bool closed_ = false;

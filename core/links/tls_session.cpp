@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/links/tls_session.hpp"
+
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <asio/error.hpp>
+#include <asio/ssl/error.hpp>
+#include <cstring>
+#include <new>
+
+namespace caisson::engine {
+
+// OpenSSL reads `input_` and writes `output_` through these functions.
+const BIO_METHOD* TlsSession::method() {
+  static const BIO_METHOD* const made = [] {
+    BIO_METHOD* const method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "caisson");
+    if (method == nullptr) throw std::bad_alloc();
+    BIO_meth_set_read_ex(method, [](BIO* bio, char* to, size_t wanted, size_t* read) {
+      auto& input = static_cast<TlsSession*>(BIO_get_data(bio))->input_;
+      *read = std::min(wanted, input.size());
+      if (*read == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+      }
+      std::memcpy(to, input.data(), *read);
+      input = input.subspan(*read);
+      return 1;
+    });
+    BIO_meth_set_write_ex(method, [](BIO* bio, const char* from, size_t bytes, size_t* written) {
+      try {
+        static_cast<TlsSession*>(BIO_get_data(bio))->output_.append(from, bytes);
+      } catch (const std::exception&) {  // an exception must not pass through OpenSSL
+        return 0;
+      }
+      *written = bytes;
+      return 1;
+    });
+    BIO_meth_set_ctrl(
+        method, [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+    return method;
+  }();
+  return made;
+}
+
+TlsSession::TlsSession(TlsContext context, Side side, std::string& output)
+    : context_(std::move(context)),
+      output_(output),
+      ssl_(SSL_new(context_->native_handle()), &SSL_free) {
+  BIO* const bio = ssl_ ? BIO_new(method()) : nullptr;
+  if (bio == nullptr) throw std::bad_alloc();
+  BIO_set_data(bio, this);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(native(), bio, bio);
+  (side == Side::dialled ? SSL_set_connect_state : SSL_set_accept_state)(native());
+}
+
+// Why the last call of OpenSSL has done nothing. SSL_get_error() would say the same, but only if
+// the thread's list of errors is cleared before every call, which costs a tenth of a small record.
+asio::error_code TlsSession::failure() const {
+  const bool starved = BIO_should_retry(SSL_get_rbio(native())) != 0;
+  BIO_clear_retry_flags(SSL_get_rbio(native()));
+  if (starved) return asio::error::would_block;
+  const unsigned long reason = ERR_peek_last_error();
+  ERR_clear_error();
+  if (reason == 0) return asio::error::eof;  // the other end has closed the session in order
+  return {static_cast<int>(reason), asio::error::get_ssl_category()};
+}
+
+asio::error_code TlsSession::handshake() {
+  ERR_clear_error();
+  if (SSL_do_handshake(native()) == 1) return {};
+  // The first error is the cause, and later ones are its consequences.
+  if (const unsigned long reason = ERR_get_error(); reason != 0) {
+    ERR_clear_error();
+    return {static_cast<int>(reason), asio::error::get_ssl_category()};
+  }
+  return failure();
+}
+
+size_t TlsSession::decrypt(std::span<char> out, asio::error_code& error) {
+  size_t bytes = 0;
+  if (SSL_read_ex(native(), out.data(), out.size(), &bytes) == 1) return bytes;
+  if (const auto why = failure(); why != asio::error::would_block) error = why;
+  return 0;
+}
+
+asio::error_code TlsSession::encrypt(std::string_view bytes) {
+  size_t written = 0;
+  return SSL_write_ex(native(), bytes.data(), bytes.size(), &written) == 1 ? asio::error_code()
+                                                                           : failure();
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One end of a TLS connection, without a socket: the caller carries the encrypted bytes. It can
+// therefore move several records with one system call, and needs none that finds nothing.
+#pragma once
+
+#include <asio/error_code.hpp>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "core/links/link_tls.hpp"
+
+namespace caisson::engine {
+
+class TlsSession {
+ public:
+  enum class Side : unsigned char { dialled, accepted };
+
+  // Appends all bytes for the other end to `output`, which must outlive the session.
+  TlsSession(TlsContext context, Side side, std::string& output);
+  TlsSession(const TlsSession&) = delete;
+  TlsSession& operator=(const TlsSession&) = delete;
+
+  SSL* native() const { return ssl_.get(); }
+
+  // Precondition: !has_input(). The bytes must stay in place until that holds again.
+  void feed(std::span<const char> received) { input_ = received; }
+  bool has_input() const { return !input_.empty(); }
+
+  // would_block: it needs more input. After a failure, the output tells the other end why.
+  asio::error_code handshake();
+  // Decrypts one record. Returns 0 if the record is not complete yet, or on an `error`.
+  // Precondition: `out` has room for kRecordBytesMax.
+  size_t decrypt(std::span<char> out, asio::error_code& error);
+  asio::error_code encrypt(std::string_view bytes);
+
+  static constexpr size_t kRecordBytesMax = SSL3_RT_MAX_PLAIN_LENGTH;
+
+ private:
+  static const BIO_METHOD* method();
+  asio::error_code failure() const;
+
+  const TlsContext context_;
+  std::span<const char> input_;
+  std::string& output_;
+  const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
+};
+
+}  // namespace caisson::engine

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Two ends of a TLS stream on one thread. The test carries the bytes between them, so that it can
+// split and change them.
+#include "core/links/frame_stream.hpp"
+
+#include "tests/links/cluster_fixture.hpp"
+
+namespace caisson::tests {
+namespace {
+
+using engine::FrameQueue;
+using engine::FrameStream;
+
+class FrameStreams : public LinksTest {
+ protected:
+  struct End final : FrameStream::Owner {
+    explicit End(asio::io_context& io) : wire(io) {}
+    void on_stream_frame(std::string frame) override { frames.push_back(std::move(frame)); }
+    void on_stream_closed(const Error& why) override { ended = why; }
+    void send(std::string frame) const {
+      queue->push(std::move(frame));
+      stream->pump();
+    }
+    std::shared_ptr<FrameStream> stream;
+    FrameStream::Socket wire;  // the test's side of the stream's connection
+    std::shared_ptr<FrameQueue> queue =
+        std::make_shared<FrameQueue>(SIZE_MAX, FrameQueue::Overflow::refuse);
+    std::string under_way;  // to the other end
+    std::vector<std::string> frames;
+    std::optional<Error> ended;
+  };
+
+  void SetUp() override {
+    begin(client_, FrameStream::Side::dialled, engine::Identity::of_client(cluster_, "ops"));
+    begin(node_, FrameStream::Side::accepted, engine::Identity::of_node(cluster_, one_));
+  }
+  void TearDown() override {
+    client_->stream->close();
+    node_->stream->close();
+  }
+
+  // Runs both ends, and carries at most `step` bytes at a time.
+  bool run_until(const std::function<bool()>& done, size_t step = SIZE_MAX) {
+    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    while (!done() && std::chrono::steady_clock::now() < deadline) {
+      io_.restart();
+      io_.poll();
+      if (driven_) client_->stream->drive(0);
+      carry(*client_, *node_, step);
+      carry(*node_, *client_, step);
+    }
+    return done();
+  }
+  void drive_client(bool driven) { client_->stream->set_driven(driven_ = driven); }
+
+  asio::io_context io_{1};
+  const std::shared_ptr<End> client_ = std::make_shared<End>(io_);
+  const std::shared_ptr<End> node_ = std::make_shared<End>(io_);
+  int shaken_ = 0;
+
+ private:
+  void begin(const std::shared_ptr<End>& end, FrameStream::Side side,
+             const engine::Identity& identity) {
+    asio::ip::tcp::acceptor acceptor(io_, {asio::ip::address_v4::loopback(), 0});
+    end->wire.connect(acceptor.local_endpoint());
+    end->wire.non_blocking(true);
+    end->wire.set_option(asio::ip::tcp::no_delay(true));
+    end->stream = std::make_shared<FrameStream>(io_, acceptor.accept(),
+                                                *engine::make_tls_context(tls(identity)), "peer");
+    end->stream->configure(0);
+    end->stream->handshake(side, [this, end](const Result<void>& shaken) {
+      ASSERT_TRUE(shaken.has_value()) << shaken.error().message;
+      ++shaken_;
+      end->stream->open(end, end->queue, engine::kFrameBytesMax);
+      end->stream->pump();
+    });
+  }
+  static void carry(End& from, End& to, size_t step) {
+    asio::error_code ignored;  // a full or empty connection; the test's deadline covers the rest
+    std::string bytes(size_t{64} << 10, '\0');
+    from.under_way.append(bytes, 0, from.wire.read_some(asio::buffer(bytes), ignored));
+    if (step != 0 && !from.under_way.empty())
+      from.under_way.erase(0, to.wire.write_some(asio::buffer(from.under_way, step), ignored));
+  }
+  bool driven_ = false;
+};
+
+TEST_F(FrameStreams, FrameThatArrivesWithTheEndOfTheHandshakeIsDelivered) {
+  client_->queue->push("early");
+  ASSERT_TRUE(run_until([&] { return !node_->frames.empty(); }));
+  EXPECT_EQ(node_->frames, std::vector<std::string>{"early"});
+}
+
+TEST_F(FrameStreams, BytesThatArriveOneByOneMakeWholeFrames) {
+  const std::vector<std::string> sent{"one", "", std::string(300, 'x')};
+  for (const std::string& frame : sent) client_->queue->push(frame);
+  ASSERT_TRUE(run_until([&] { return node_->frames.size() == sent.size(); }, 1));
+  EXPECT_EQ(node_->frames, sent);
+}
+
+TEST_F(FrameStreams, ChangeBetweenDrivenAndNotInTheMiddleOfLargeFramesLosesNothing) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  std::vector<std::string> sent;
+  for (char letter = 'a'; letter < 'm'; ++letter) {  // more than the kernel buffers
+    sent.emplace_back(engine::kFrameBytesMax - 1000, letter);
+    client_->send(sent.back());
+    node_->send(sent.back());
+  }
+  int turns = 0;
+  ASSERT_TRUE(run_until([&] {
+    if (++turns % 7 == 0) drive_client(turns % 14 == 0);
+    return client_->frames.size() == sent.size() && node_->frames.size() == sent.size();
+  }));
+  EXPECT_TRUE(client_->frames == sent && node_->frames == sent);
+  EXPECT_TRUE(run_until([&] { return client_->queue->bytes() == 0; }));
+}
+
+TEST_F(FrameStreams, DrivenStreamNoticesTheEndOfItsConnection) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  drive_client(true);
+  client_->wire.close();
+  client_->stream->drive(std::chrono::nanoseconds(kPatience).count());
+  ASSERT_TRUE(client_->ended.has_value());
+  EXPECT_EQ(client_->ended->code, Code::closed);
+}
+
+TEST_F(FrameStreams, ChangedRecordEndsTheStreamAfterTheFramesBeforeIt) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  client_->send("sound");
+  ASSERT_TRUE(run_until([&] { return !client_->under_way.empty(); }, 0));
+  const size_t first = client_->under_way.size();
+  client_->send("changed");
+  ASSERT_TRUE(run_until([&] { return client_->under_way.size() > first; }, 0));
+  client_->under_way.back() ^= 1;
+  ASSERT_TRUE(run_until([&] { return node_->ended.has_value(); }));
+  EXPECT_EQ(node_->frames, std::vector<std::string>{"sound"});
+  EXPECT_EQ(node_->ended->code, Code::invalid) << node_->ended->message;
+  ASSERT_TRUE(run_until([&] { return client_->ended.has_value(); }));
+  EXPECT_EQ(client_->ended->code, Code::invalid) << client_->ended->message;
+}
+
+}  // namespace
+}  // namespace caisson::tests
