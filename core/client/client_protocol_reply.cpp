@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <exception>
 
+#include "core/client/client_protocol_appends.hpp"
 #include "core/client/client_protocol_pb.hpp"
 #include "core/links/links.hpp"
 #include "core/log/checkpoint_format.hpp"
@@ -361,7 +362,7 @@ Result<ReplyBody> body_of(pb::Reply& in) {
 
 }  // namespace
 
-std::string encode(const Reply& reply) {
+std::string encode_generated(const Reply& reply) {
   pb::Reply out;
   out.set_version(kClientProtocolVersion);
   out.set_id(reply.id);
@@ -369,9 +370,19 @@ std::string encode(const Reply& reply) {
   return out.SerializeAsString();
 }
 
-Result<Reply> decode_reply(std::span<const std::byte> bytes) try {
+std::string encode(const Reply& reply) {
+  auto usual = encode_usual(reply);
+  return usual ? std::move(*usual) : encode_generated(reply);
+}
+
+Result<Reply> decode_generated_reply(std::span<const std::byte> bytes) {
   return decode_message<Reply, pb::Reply>(bytes, kFrameBytesMax,
                                           [](pb::Reply& in) { return body_of(in); });
+}
+
+Result<Reply> decode_reply(std::span<const std::byte> bytes) try {
+  if (auto usual = decode_usual_reply(bytes)) return std::move(*usual);
+  return decode_generated_reply(bytes);
 } catch (const std::exception&) {  // protobuf can run out of memory only
   return fail(Code::internal, "client message not decoded: out of memory");
 }

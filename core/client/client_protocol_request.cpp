@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "caisson/reads.hpp"
+#include "core/client/client_protocol_appends.hpp"
 #include "core/client/client_protocol_pb.hpp"
 #include "core/config/config.hpp"
 #include "core/links/links.hpp"
@@ -136,31 +137,32 @@ Result<RequestBody> get(const pb::TakeApologies& in) {
   return RequestBody{TakeApologies{in.log(), in.client(), Position{in.through()}}};
 }
 
+// Null: the Append keeps all rules.
+const char* fault_of(const Append& in) {
+  if (in.client == 0) return "Append.client is 0";
+  const size_t count = std::max(in.payloads.size(), in.lengths.size());
+  if ((!in.payloads.empty() && !in.lengths.empty()) ||
+      std::accumulate(in.lengths.begin(), in.lengths.end(), uint64_t{0}) != in.packed.size())
+    return "Append.lengths do not fit its payloads";
+  if (in.name.size() > (count == 1 ? kRequestNameBytesMax : 0))
+    return "Append.name is too long, or names several payloads";
+  if (count == 0 || count > kBatchEntriesMax) return "Append holds not 1 to 8192 payloads";
+  if (in.first_sequence == 0 || in.first_sequence > ~uint64_t{0} - count)
+    return "Append.first_sequence leaves no room for its payloads";
+  size_t bytes = in.packed.size();
+  for (const std::string& payload : in.payloads) bytes += payload.size();
+  return bytes > kBatchBytesMax ? "Append holds more than 1 MiB of payloads" : nullptr;
+}
+
 Result<RequestBody> get(pb::Append& in) {
-  if (in.client() == 0) return refuse("Append.client is 0");
-  const size_t count = static_cast<size_t>(std::max(in.payloads_size(), in.lengths_size()));
-  if ((in.payloads_size() != 0 && in.lengths_size() != 0) ||
-      std::accumulate(in.lengths().begin(), in.lengths().end(), uint64_t{0}) !=
-          in.packed().size()) {
-    return refuse("Append.lengths do not fit its payloads");
-  }
-  if (in.name().size() > (count == 1 ? kRequestNameBytesMax : 0))
-    return refuse("Append.name is too long, or names several payloads");
-  if (count == 0 || count > kBatchEntriesMax) return refuse("Append holds not 1 to 8192 payloads");
-  if (in.first_sequence() == 0 || in.first_sequence() > ~uint64_t{0} - count) {
-    return refuse("Append.first_sequence leaves no room for its payloads");
-  }
   if (in.durability() > static_cast<uint32_t>(Durability::all)) {
     return refuse("Append.durability is unknown");
   }
   Append out;
-  size_t bytes = in.packed().size();
-  out.payloads.reserve(static_cast<size_t>(in.payloads_size()));
-  for (std::string& payload : *in.mutable_payloads()) {
-    bytes += payload.size();
-    out.payloads.push_back(std::move(payload));
-  }
-  if (bytes > kBatchBytesMax) return refuse("Append holds more than 1 MiB of payloads");
+  // One too many is enough for the refusal.
+  const int payloads = std::min(in.payloads_size(), static_cast<int>(kBatchEntriesMax) + 1);
+  out.payloads.reserve(static_cast<size_t>(payloads));
+  for (int i = 0; i < payloads; ++i) out.payloads.push_back(std::move(*in.mutable_payloads(i)));
   out.log = in.log();
   out.client = in.client();
   out.incarnation = in.incarnation();
@@ -172,6 +174,7 @@ Result<RequestBody> get(pb::Append& in) {
   out.packed = std::move(*in.mutable_packed());
   out.view = View{in.view()};
   out.name = in.name();
+  if (const char* const fault = fault_of(out)) return refuse(fault);
   return RequestBody{std::move(out)};
 }
 
@@ -245,7 +248,7 @@ Result<RequestBody> body_of(pb::Request& in) {
 
 }  // namespace
 
-std::string encode(const Request& request) {
+std::string encode_generated(const Request& request) {
   pb::Request out;
   out.set_version(kClientProtocolVersion);
   out.set_id(request.id);
@@ -253,9 +256,20 @@ std::string encode(const Request& request) {
   return out.SerializeAsString();
 }
 
-Result<Request> decode_request(std::span<const std::byte> bytes) try {
+std::string encode(const Request& request) {
+  auto usual = encode_usual(request);
+  return usual ? std::move(*usual) : encode_generated(request);
+}
+
+Result<Request> decode_generated_request(std::span<const std::byte> bytes) {
   return decode_message<Request, pb::Request>(bytes, kFrameBytesMax,
                                               [](pb::Request& in) { return body_of(in); });
+}
+
+Result<Request> decode_request(std::span<const std::byte> bytes) try {
+  auto usual = decode_usual_request(bytes);
+  if (usual && fault_of(std::get<Append>(usual->body)) == nullptr) return std::move(*usual);
+  return decode_generated_request(bytes);
 } catch (const std::exception&) {  // protobuf can run out of memory only
   return fail(Code::internal, "client message not decoded: out of memory");
 }

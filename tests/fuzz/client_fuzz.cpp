@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Arbitrary bytes as a request or a reply of the client protocol: refused with a typed error, or a
-// message that survives being encoded and decoded again.
-#include "core/client/client_protocol.hpp"
+// message that survives being encoded and decoded again. The shortcut for appends agrees with the
+// generated code.
+#include "core/client/client_protocol_appends.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 namespace {
@@ -10,7 +11,10 @@ using namespace caisson;
 using caisson::fuzz::require;
 
 template <class Message>
-void check(const Result<Message>& decoded, Result<Message> (*decode)(std::span<const std::byte>)) {
+void check(std::span<const std::byte> bytes, Result<Message> (*decode)(std::span<const std::byte>),
+           const Result<Message>& generated) {
+  const auto decoded = decode(bytes);
+  require(decoded ? generated && *generated == *decoded : !generated, "both decoders agree");
   if (!decoded) {
     const Code code = decoded.error().code;
     require(code == Code::invalid || code == Code::wrong_version || code == Code::too_large,
@@ -19,6 +23,7 @@ void check(const Result<Message>& decoded, Result<Message> (*decode)(std::span<c
     return;
   }
   const std::string encoded = engine::client::encode(*decoded);
+  require(encoded == engine::client::encode_generated(*decoded), "both encoders agree");
   const auto again = decode(fuzz::as_bytes(encoded.data(), encoded.size()));
   require(again.has_value() && *again == *decoded, "what was decoded means the same again");
 }
@@ -27,7 +32,7 @@ void check(const Result<Message>& decoded, Result<Message> (*decode)(std::span<c
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto bytes = fuzz::as_bytes(data, size);
-  check(engine::client::decode_request(bytes), engine::client::decode_request);
-  check(engine::client::decode_reply(bytes), engine::client::decode_reply);
+  check(bytes, engine::client::decode_request, engine::client::decode_generated_request(bytes));
+  check(bytes, engine::client::decode_reply, engine::client::decode_generated_reply(bytes));
   return 0;
 }

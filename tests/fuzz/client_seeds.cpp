@@ -60,6 +60,7 @@ void client_seeds(const AddSeed& add) {
                         {true, 9, {}, {}, {StandbyLag{}}, {hint}, {}}},
       client::StreamOpened{1, 42, 3, 99, {{2, 80, 90, Position{8}}}},
       client::AppendResult{1, 42, 3, {{7, Code::ok, Position{10}, Term{257}}}, hint},
+      client::AppendResult{1, 42, 3, {{7, Code::ok, Position{10}, Term{257}}}, {}},
       client::Entries{1, {entry}, Position{5}, Position{9}, true},
       client::Trimmed{1, Code::held, ReplicaId{3}, Position{2}},
       client::Done{1, Code::again},

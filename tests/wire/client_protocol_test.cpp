@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/client/client.pb.h"
+#include "core/client/client_protocol_appends.hpp"
 #include "core/control/wire_code.hpp"
 #include "core/links/links.hpp"
 #include "tests/wire/hostile_bytes.hpp"
@@ -207,6 +208,47 @@ RC_GTEST_PROP(ClientProtocol, MutatedRepliesAreRefusedOrAreOtherValidOnes, ()) {
   } else {
     RC_ASSERT(decoded.error().code == Code::invalid || decoded.error().code == Code::wrong_version);
   }
+}
+
+// ---- The shortcut for appends ------------------------------------------------------------------
+
+Request usual_request() {
+  Append append = any_append();
+  for (const std::string& payload : std::exchange(append.payloads, {})) {
+    append.lengths.push_back(static_cast<uint32_t>(payload.size()));
+    append.packed += payload;
+  }
+  append.view = View{wide()};
+  if (append.lengths.size() == 1) append.name = any_text(60);
+  return {wide(), append};
+}
+
+Reply usual_reply() {
+  AppendResult result{wide(), wide(), any32(), {}, {}};
+  const AppendOutcome first{from_one(), Code::ok, Position{wide() >> 1}, Term{wide()}};
+  const uint64_t count = *rc::gen::inRange<uint64_t>(1, 300);
+  for (uint64_t i = 0; i < count; ++i)
+    result.outcomes.push_back({first.sequence + i, Code::ok, first.position + i, first.term});
+  return {wide(), result};
+}
+
+RC_GTEST_PROP(ClientProtocol, ShortcutWritesAndReadsTheBytesOfTheGeneratedCode, ()) {
+  const Request request = usual_request();
+  RC_ASSERT(encode_usual(request) == encode_generated(request));
+  RC_ASSERT(decode_usual_request(as_bytes(encode_generated(request))) == request);
+  const Reply reply = usual_reply();
+  RC_ASSERT(encode_usual(reply) == encode_generated(reply));
+  RC_ASSERT(decode_usual_reply(as_bytes(encode_generated(reply))) == reply);
+}
+
+RC_GTEST_PROP(ClientProtocol, ShortcutJudgesMutatedMessagesAsTheGeneratedCodeDoes, ()) {
+  const auto same = [](const auto& quick, const auto& generated) {
+    return quick ? generated && *quick == *generated : !generated;
+  };
+  const std::string request = tests::mutated(encode(usual_request()));
+  RC_ASSERT(same(decode_request(as_bytes(request)), decode_generated_request(as_bytes(request))));
+  const std::string reply = tests::mutated(encode(usual_reply()));
+  RC_ASSERT(same(decode_reply(as_bytes(reply)), decode_generated_reply(as_bytes(reply))));
 }
 
 // ---- Each rule ---------------------------------------------------------------------------------
