@@ -11,7 +11,7 @@ constexpr uint64_t kWindowBytesMax = uint64_t{16} << 20;
 // A node stops reading at 4 MiB. It would then not answer whether it still leads.
 constexpr uint64_t kUnderWayBytesMax = uint64_t{2} << 20;
 // Several messages are under way at a time, so that client, server and poller all have work.
-constexpr uint64_t kMessageEntries = kStreamWindow / 2;
+constexpr uint64_t kMessageEntries = kStreamWindow / 4;
 constexpr uint64_t kMessageBytes = uint64_t{128} << 10;
 
 }  // namespace
@@ -25,7 +25,7 @@ bool AppendWindow::fits(size_t entries, bool is_awaited) const {
          (empty() || bytes_from_ + bytes_.size() - slot(first_).at < kWindowBytesMax);
 }
 
-void AppendWindow::add(Payloads payloads, std::optional<uint64_t> tag, const AppendOptions& options,
+void AppendWindow::add(Payloads payloads, const uint64_t* tag, const AppendOptions& options,
                        uint64_t deadline_ns) {
   // The window changes only after the last allocation, which may fail.
   uint64_t at = bytes_from_ + bytes_.size();
@@ -34,31 +34,35 @@ void AppendWindow::add(Payloads payloads, std::optional<uint64_t> tag, const App
   if (needed > bytes_.capacity()) bytes_.reserve(2 * needed);
   auto left = static_cast<uint16_t>(payloads.size());
   for (const auto payload : payloads) {
-    slot(next_++) = {tag.value_or(0),
-                     deadline_ns,
-                     at,
-                     options.view,
-                     static_cast<uint32_t>(payload.size()),
-                     left--,
-                     static_cast<uint8_t>(options.name.size()),
-                     options.durability};
+    // Field by field, because the copy of a structure would wait for the stores that build it.
+    Slot& added = slot(next_++);
+    added.tag = tag != nullptr ? *tag : 0;
+    added.deadline_ns = deadline_ns;
+    added.at = at;
+    added.view = options.view;
+    added.bytes = static_cast<uint32_t>(payload.size());
+    added.batch = left--;
+    added.name_bytes = static_cast<uint8_t>(options.name.size());
+    added.level = options.durability;
+    added.report = Report::none;
+    added.resolved = false;
     bytes_.append(reinterpret_cast<const char*>(payload.data()), payload.size());
     at += payload.size();
   }
   if (!options.name.empty()) bytes_.append(options.name);
-  slot(next_ - 1).report = tag ? Report::by_tag : Report::to_caller;
+  slot(next_ - 1).report = tag != nullptr ? Report::by_tag : Report::to_caller;
   ++unreported_;
   deadline_ns_ = std::min(deadline_ns_, deadline_ns);
 }
 
 void AppendWindow::report(Slot& of, Code code, Token token) {
   if (of.report == Report::none) return;
-  const Completion completion{of.tag, code, token.position, token.term};
-  if (of.report == Report::by_tag) {
-    completed.push_back(completion);
-  } else {
-    awaited = completion;
-  }
+  Completion& completion =
+      of.report == Report::by_tag ? completed.emplace_back() : awaited.emplace();
+  completion.tag = of.tag;
+  completion.code = code;
+  completion.position = token.position;
+  completion.term = token.term;
   of.report = Report::none;
   --unreported_;
 }

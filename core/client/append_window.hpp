@@ -25,7 +25,7 @@ class AppendWindow {
   // For an awaited append, the completions that the caller has not taken do not count.
   bool fits(size_t entries, bool is_awaited) const;
   // Without a tag, the completion goes to `awaited`.
-  void add(Payloads payloads, std::optional<uint64_t> tag, const AppendOptions& options,
+  void add(Payloads payloads, const uint64_t* tag, const AppendOptions& options,
            uint64_t deadline_ns);
   std::deque<Completion> completed;
   std::optional<Completion> awaited;

@@ -220,11 +220,11 @@ Code RemoteAppender::admit(AppendWindow::Payloads payloads) const {
   return fits ? Code::ok : Code::too_large;
 }
 
-Code RemoteAppender::add(AppendWindow::Payloads payloads, std::optional<uint64_t> tag,
+Code RemoteAppender::add(AppendWindow::Payloads payloads, const uint64_t* tag,
                          const AppendOptions& options, uint64_t deadline_ns) try {
   if (const Code code = admit(payloads); code != Code::ok) return code;
-  if (!window_.fits(payloads.size(), !tag)) return Code::again;
-  if (tag) keep_going();
+  if (!window_.fits(payloads.size(), tag == nullptr)) return Code::again;
+  if (tag != nullptr) keep_going();
   if (window_.empty()) link_->begin_waiting();
   window_.add(payloads, tag, options, deadline_ns);
   return Code::ok;
@@ -235,7 +235,7 @@ Code RemoteAppender::add(AppendWindow::Payloads payloads, std::optional<uint64_t
 Code RemoteAppender::append_batch_async(AppendWindow::Payloads payloads, uint64_t tag,
                                         const AppendOptions& options) {
   const std::lock_guard lock(mutex_);
-  const Code code = add(payloads, tag, options, Clock::instance().deadline_ns(options.timeout_ns));
+  const Code code = add(payloads, &tag, options, Clock::instance().deadline_ns(options.timeout_ns));
   if (code == Code::again || (code == Code::ok && window_.worth_sending())) drive(0);
   return code;
 }
@@ -246,7 +246,7 @@ Completion RemoteAppender::append(std::span<const std::byte> payload,
   const uint64_t deadline_ns = Clock::instance().deadline_ns(options.timeout_ns);
   Code code = Code::again;
   drive_until(deadline_ns, [&] {
-    return (code = add({&payload, 1}, std::nullopt, options, deadline_ns)) != Code::again;
+    return (code = add({&payload, 1}, nullptr, options, deadline_ns)) != Code::again;
   });
   if (code != Code::ok) return {0, code, {}, {}};
   drive_until(kNoDeadline, [&] { return window_.awaited.has_value(); });

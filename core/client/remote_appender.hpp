@@ -45,8 +45,8 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   bool pump() override;
   void keep_going();
   Code admit(AppendWindow::Payloads payloads) const;
-  Code add(AppendWindow::Payloads payloads, std::optional<uint64_t> tag,
-           const AppendOptions& options, uint64_t deadline_ns);
+  Code add(AppendWindow::Payloads payloads, const uint64_t* tag, const AppendOptions& options,
+           uint64_t deadline_ns);
   template <class Done>
   bool drive_until(uint64_t deadline_ns, const Done& done);
   void drive(uint64_t deadline_ns);

@@ -11,6 +11,7 @@ namespace caisson::engine {
 namespace {
 
 constexpr uint64_t kRingBytesMin = 256 << 10;
+constexpr uint64_t kCachedBytes = 64 << 10;  // see return_to_start()
 
 // Has room for several of the largest entries, so that the next one need not wait for the one
 // before.
@@ -46,20 +47,31 @@ bool Lane::ring_fits(uint64_t ring_bytes) {
   return write_at_ + lost + ring_bytes - consumed_seen_ <= ring_bytes_;
 }
 
-uint32_t Lane::push(const LaneRecord& record, std::span<const std::byte> payload,
-                    std::string_view name) {
+void Lane::wrap() {
+  record_at(write_at_)->flags = LaneRecord::kPad;
+  write_at_ = next_lap(write_at_);
+}
+
+void Lane::return_to_start(uint64_t ring_bytes) {
+  // Until the poller has passed the wrap, only the bytes before it are free.
+  const uint64_t free_bytes = write_at_ & (ring_bytes_ - 1);
+  if (free_bytes < std::max(ring_bytes, kCachedBytes)) return;
+  consumed_seen_ = consumed_.load(std::memory_order_acquire);
+  if (consumed_seen_ == write_at_) wrap();
+}
+
+LaneRecord& Lane::draft(const LaneRecord& record, std::span<const std::byte> payload,
+                        std::string_view name) {
   const uint64_t bytes = ring_bytes_of(payload.size() + name.size());
-  if (next_lap(write_at_) - write_at_ < bytes) {
-    record_at(write_at_)->flags = LaneRecord::kPad;
-    write_at_ = next_lap(write_at_);
-  }
+  if (next_lap(write_at_) - write_at_ < bytes) wrap();
   LaneRecord* const at = record_at(write_at_);
   *at = record;
   if (!payload.empty()) std::memcpy(at + 1, payload.data(), payload.size());
   name.copy(reinterpret_cast<char*>(at + 1) + payload.size(), name.size());
   write_at_ += bytes;
   if ((record.flags & LaneRecord::kReports) != 0) ++unfinished_;
-  return static_cast<uint32_t>(next_ticket_++);
+  ++next_ticket_;
+  return *at;
 }
 
 bool Lane::refill() {

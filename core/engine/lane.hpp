@@ -89,7 +89,16 @@ class Lane {
   uint64_t batch_ring_bytes_max() const { return ring_bytes_ / 2; }
   // Precondition: fits. Visible to the poller with the next publish(). Returns the ticket.
   uint32_t push(const LaneRecord& record, std::span<const std::byte> payload,
-                std::string_view name = {});
+                std::string_view name = {}) {
+    draft(record, payload, name);
+    return static_cast<uint32_t>(next_ticket_ - 1);
+  }
+  // As push(). Until publish(), the caller may change the record in the ring, except for kReports.
+  LaneRecord& draft(const LaneRecord& record, std::span<const std::byte> payload,
+                    std::string_view name = {});
+  // Goes on at the ring's start if the ring is empty, because those bytes are still in the cache.
+  // Precondition: fits(…, ring_bytes), and these bytes are pushed next.
+  void return_to_start(uint64_t ring_bytes);
   void publish() { submitted_.store(write_at_, std::memory_order_release); }
 
   // The next completion, or nullptr. Valid until the producer submits again.
@@ -228,6 +237,7 @@ class Lane {
     if (deadline_ns < deadline_min_ns_) deadline_min_ns_ = deadline_ns;
   }
   uint64_t next_lap(uint64_t at) const { return (at | (ring_bytes_ - 1)) + 1; }
+  void wrap();
   bool refill();
   bool ring_fits(uint64_t ring_bytes);
   bool register_next();

@@ -128,29 +128,31 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
   const client::Append& request = arriving.request;
   const size_t count = request.lengths.size();
   Lane& lane = *feed.lane;
-  if (request.atomic && (lane.unfinished() + count > kFeedEntries ||
-                         !lane.fits(static_cast<uint32_t>(count), lane_bytes_of(request))))
-    return false;
-  const size_t before = arriving.next;
-  LaneRecord record;
-  record.deadline_ns = arriving.deadline_ns;
-  record.level = request.durability;
-  record.view = request.view;
+  if (request.atomic && lane.unfinished() + count > kFeedEntries) return false;
+  const uint64_t first_bytes =
+      request.atomic ? lane_bytes_of(request) : Lane::ring_bytes_of(request.lengths[arriving.next]);
+  if (!lane.fits(request.atomic ? static_cast<uint32_t>(count) : 1, first_bytes)) return false;
+  lane.return_to_start(first_bytes);
+  LaneRecord common;
+  common.deadline_ns = arriving.deadline_ns;
+  common.identity = {request.client, request.incarnation, 0};
+  common.batch_payload_bytes = request.packed.size();
+  common.level = request.durability;
+  common.flags = LaneRecord::kForeign | LaneRecord::kReports;
+  common.view = request.view;
+  if (!request.name.empty()) common.end_with_name(request.name.size());
   for (size_t& i = arriving.next; i < count; ++i) {
     const uint32_t length = request.lengths[i];
     if (!request.atomic && !lane.fits(1, Lane::ring_bytes_of(length))) break;
+    LaneRecord& record =
+        lane.draft(common, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
     record.tag = arriving.serial << kIndexBits | i;
-    record.identity = {request.client, request.incarnation, request.first_sequence + i};
+    record.identity.sequence = request.first_sequence + i;
     record.payload_bytes = length;
-    record.flags = LaneRecord::kForeign | LaneRecord::kReports;
     if (!request.atomic || i + 1 == count) record.flags |= LaneRecord::kBatchEnd;
     record.batch_count = static_cast<uint16_t>(request.atomic && i == 0 ? count : 0);
-    record.batch_payload_bytes = request.packed.size();
-    if (!request.name.empty()) record.end_with_name(request.name.size());
-    lane.push(record, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
     arriving.at += length;
   }
-  if (arriving.next == before) return false;
   lane.publish();
   feed.unserved = true;
   return true;

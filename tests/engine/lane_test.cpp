@@ -63,6 +63,32 @@ TEST(Lane, HandsOverBytesInOrderAcrossManyWraps) {
   }
 }
 
+TEST(Lane, ReturnsToTheStartOnlyWhenEmptyAndThenOverwritesNothing) {
+  Lane lane(64, 1'000'000);
+  const std::string text(100'000, 'a');
+  const uint64_t bytes = Lane::ring_bytes_of(text.size());
+  const auto take = [&] {
+    const LaneRecord* const front = lane.front();
+    lane.drop_front();
+    lane.release();
+    return front;
+  };
+  put(lane, 1, text);
+  lane.return_to_start(bytes);
+  put(lane, 2, text);
+  const LaneRecord* const start = take();
+  EXPECT_NE(take(), start) << "the first entry was still in the ring";
+  lane.return_to_start(3 * bytes);
+  put(lane, 3, text);
+  EXPECT_NE(take(), start) << "the next bytes would not have fitted before the wrap";
+  lane.return_to_start(bytes);
+  for (uint64_t tag = 4; tag < 7; ++tag) put(lane, tag, text);
+  EXPECT_FALSE(lane.fits(1, bytes)) << "the poller has not passed the wrap";
+  EXPECT_EQ(take(), start);
+  EXPECT_EQ(start->tag, 4U);
+  EXPECT_TRUE(lane.fits(1, 9 * bytes));
+}
+
 TEST(Lane, NeverHoldsMoreThanItsWindow) {
   Lane lane(4, 1000);
   for (uint64_t i = 0; i < 4; ++i) put(lane, i, "x");
