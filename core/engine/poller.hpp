@@ -127,7 +127,7 @@ class Poller {
   void hint() { mailbox_.hint(); }
   // Does the same after each append, and has to be cheap. It leaves short naps alone, which end
   // before a system call would end them.
-  void wake_sleeper() { mailbox_.bed().wake_sleeper(); }
+  void wake_sleeper() { mailbox_.parking_place().wake_sleeper(); }
 
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
@@ -138,7 +138,7 @@ class Poller {
   void await_entries() {
     if (!thrifty_) return;
     if (!awaited_.load(std::memory_order_relaxed)) awaited_.store(true, std::memory_order_relaxed);
-    mailbox_.bed().end(transport::Rest::doze);
+    mailbox_.parking_place().end(transport::Rest::doze);
   }
 
   // Runs `job(now_ns)` on the poller's thread, and waits for it. False: the poller is closed.

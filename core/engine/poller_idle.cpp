@@ -59,7 +59,7 @@ class Poller::Idler {
   bool is_alert(bool worked, uint64_t now_ns);
   bool may_doze(uint64_t now_ns);
   bool is_calm() const { return std::ranges::all_of(poller_.logs_, &LogImpl::calm); }
-  bool lies() const { return bed_ && own_.lies() && poller_.postbox_->lies(options_.index); }
+  bool lies() const { return wake_word_ && own_.lies() && poller_.postbox_->lies(options_.index); }
   bool rest(Rest kind);
   void nap();
   void get_up();
@@ -68,12 +68,13 @@ class Poller::Idler {
 
   Poller& poller_;
   const PollerOptions& options_ = poller_.options_;
-  Bed& own_ = poller_.mailbox_.bed();
+  ParkingPlace& own_ = poller_.mailbox_.parking_place();
   const uint64_t give_way_ns_ = options_.core >= 0 ? kYieldNs : 0;
   // The longest sleep; 0: the poller only naps.
   uint64_t rest_ns_ = poller_.postbox_ != nullptr ? rest_ns(options_.detection) : 0;
-  std::optional<transport::WakeWord> bed_;  // peers wake this poller by it; empty: it is awake
-  Rest kind_ = Rest::sleep;                 // of bed_
+  std::optional<transport::WakeWord>
+      wake_word_;            // peers wake this poller by it; empty: it is awake
+  Rest kind_ = Rest::sleep;  // of wake_word_
   uint64_t idle_since_ns_ = 0;
   uint64_t spin_until_ns_ = 0;
   uint64_t alert_until_ns_ = 0;
@@ -113,7 +114,7 @@ bool Poller::Idler::is_alert(bool worked, uint64_t now_ns) {
   const bool alerted = std::exchange(poller_.alerted_, false);
   const bool awaited = poller_.awaited_.load(std::memory_order_relaxed) &&
                        poller_.awaited_.exchange(false, std::memory_order_relaxed);
-  const bool roused = bed_ && kind_ == Rest::doze && !lies();
+  const bool roused = wake_word_ && kind_ == Rest::doze && !lies();
   const bool appends = worked && now_ns >= lends_until_ns_ && poller_.leads();
   if (alerted || awaited || roused || appends) alert_until_ns_ = now_ns + kRestAfterNs;
   return now_ns < alert_until_ns_;
@@ -135,12 +136,12 @@ bool Poller::Idler::rest(Rest kind) {
   kind_ = kind;
   if (!lies()) {
     own_.lie_down(kind);
-    if (const auto bed = poller_.postbox_->lie_down(options_.index, kind)) {
-      bed_ = bed;
+    if (const auto word = poller_.postbox_->lie_down(options_.index, kind)) {
+      wake_word_ = word;
       return true;
     }
   } else {
-    std::array<transport::WakeWord, kWakeWordsMax> words{*bed_};
+    std::array<transport::WakeWord, kWakeWordsMax> words{*wake_word_};
     const size_t count = 1 + poller_.heartbeats_->death_words(std::span(words).subspan(1));
     poller_.naps_.fetch_add(1, std::memory_order_relaxed);
     if (poller_.stirred_) poller_.wake_followers();
@@ -164,10 +165,10 @@ void Poller::Idler::nap() {
 }
 
 void Poller::Idler::get_up() {
-  if (!bed_) return;
+  if (!wake_word_) return;
   own_.get_up();
   poller_.postbox_->get_up(options_.index);
-  bed_.reset();
+  wake_word_.reset();
   poller_.waiting_room_.wake_all();
 }
 
@@ -192,17 +193,17 @@ bool Poller::run_borrowed(LogImpl& log) noexcept {
     }
     stirred_ = true;
     // A sleeping poller is woken below, and then spares the borrower these system calls.
-    if (!mailbox_.bed().holds(Rest::sleep)) wake_followers();
+    if (!mailbox_.parking_place().holds(Rest::sleep)) wake_followers();
     borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
   };
   for (uint64_t until_ns = 0; !loan_.borrow(turns); _mm_pause()) {
-    if (!mailbox_.bed().lies()) return false;
+    if (!mailbox_.parking_place().lies()) return false;
     const uint64_t now_ns = clock_.now_ns();
     if (until_ns == 0) until_ns = now_ns + kLookBetweenDozesNs;
     if (now_ns >= until_ns) return false;
   }
   // While the poller sleeps, so do the threads that wait for its entries.
-  mailbox_.bed().end(Rest::sleep);
+  mailbox_.parking_place().end(Rest::sleep);
   return true;
 }
 

@@ -44,7 +44,7 @@ class Mailbox {
     } while (!top_.compare_exchange_weak(top, mail.get(), std::memory_order_seq_cst,
                                          std::memory_order_relaxed));
     mail.release();  // NOLINT(bugprone-unused-return-value): the list owns it now
-    bed_.wake();
+    parking_place_.wake();
     return true;
   }
 
@@ -57,12 +57,12 @@ class Mailbox {
 
   // Receiver: sleeps until a job is posted, another thread wakes it, or `ns` have passed.
   void sleep(uint64_t ns) {
-    bed_.sleep(ns, [this] { return top_.load(std::memory_order_seq_cst) == nullptr; });
+    parking_place_.sleep(ns, [this] { return top_.load(std::memory_order_seq_cst) == nullptr; });
   }
   // Any thread: ends a sleep if it sees one. A short sleep that is just beginning may be missed.
-  void hint() { bed_.wake(); }
+  void hint() { parking_place_.wake(); }
   // Receiver: the place where it sleeps, for sleeps of several steps (waiting.hpp).
-  Bed& bed() { return bed_; }
+  ParkingPlace& parking_place() { return parking_place_; }
 
   // Receiver: runs the posted jobs, in the order of posting. Returns how many there were.
   uint32_t run(uint64_t now_ns) {
@@ -111,7 +111,7 @@ class Mailbox {
     void run(uint64_t) override {}
   };
   Closed closed_;  // its address marks a closed box
-  Bed bed_;
+  ParkingPlace parking_place_;
   std::atomic<Mail*> top_{nullptr};
 };
 

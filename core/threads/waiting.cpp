@@ -23,9 +23,9 @@ void sleep_while(std::atomic<uint32_t>& word, uint32_t value, uint64_t ns) {
 
 }  // namespace
 
-void Bed::nap_for(uint64_t ns) { sleep_while(occupied_, kNaps, ns); }
+void ParkingPlace::nap_for(uint64_t ns) { sleep_while(occupied_, kNaps, ns); }
 
-bool Bed::sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const {
+bool ParkingPlace::sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const {
   std::array<futex_waitv, kWakeWordsMax + 1> waits{};
   waits[0] = {announced_, reinterpret_cast<uintptr_t>(&occupied_), FUTEX_32 | FUTEX_PRIVATE_FLAG,
               0};
@@ -42,7 +42,7 @@ bool Bed::sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) cons
          errno == EAGAIN || errno == ETIMEDOUT || errno == EINTR;
 }
 
-void Bed::rouse() {
+void ParkingPlace::rouse() {
   if (occupied_.exchange(kEmpty, std::memory_order_seq_cst) == kEmpty) return;
   syscall(SYS_futex, &occupied_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How threads wait. An application thread that waits for a poller spins, then gives way, then
-// sleeps in that poller's WaitingRoom. A poller sleeps in a Bed.
+// sleeps in that poller's WaitingRoom. A poller sleeps in a ParkingPlace.
 #pragma once
 
 #include <atomic>
@@ -24,9 +24,9 @@ void nap();
 inline constexpr size_t kWakeWordsMax = kReplicaIdMax + 1;
 
 // Where one thread sleeps, until it is woken or time is up.
-class Bed {
+class ParkingPlace {
  public:
-  // Marks the bed as occupied, and sleeps only if still_tired() holds after that. No wake() is
+  // Marks the place as occupied, and sleeps only if still_tired() holds after that. No wake() is
   // therefore missed, if the waking thread first changes the values that still_tired() reads
   // (sequentially consistent).
   template <class StillTired>

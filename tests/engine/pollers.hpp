@@ -12,9 +12,9 @@ namespace caisson::engine_test {
 
 // False if the kernel lacks futex_waitv() or membarrier().
 inline bool pollers_can_sleep() {
-  engine::Bed bed;
-  bed.lie_down(transport::Rest::sleep);
-  return bed.sleep_on({}, 1) && transport::shm::heavy_half_available();
+  engine::ParkingPlace place;
+  place.lie_down(transport::Rest::sleep);
+  return place.sleep_on({}, 1) && transport::shm::heavy_half_available();
 }
 
 // A counter in the status of the first poller of replica `id`.

@@ -66,8 +66,9 @@ TEST(Sleep, NothingIsSleptThrough) {
     std::minstd_rand dice(1);
     for (uint32_t got = 0; got != kRounds && !missed;) {
       dawdle(dice);
-      const auto bed = (*pair.sleeper)->lie_down(0, Rest::sleep);
-      if (bed && news.word.load(std::memory_order_relaxed) == got && !woken(*bed)) missed = true;
+      const auto wake_word = (*pair.sleeper)->lie_down(0, Rest::sleep);
+      if (wake_word && news.word.load(std::memory_order_relaxed) == got && !woken(*wake_word))
+        missed = true;
       (*pair.sleeper)->get_up(0);
       got = news.word.load(std::memory_order_acquire);
       for (Line& line : payload) line.word.store(0, std::memory_order_relaxed);
@@ -91,11 +92,11 @@ TEST(Sleep, AMessageEndsIt) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
-  const auto bed = (*pair.sleeper)->lie_down(5, Rest::sleep);
-  ASSERT_TRUE(bed);
+  const auto wake_word = (*pair.sleeper)->lie_down(5, Rest::sleep);
+  ASSERT_TRUE(wake_word);
   EXPECT_TRUE((*pair.sleeper)->lies(5));
   std::thread sender([&] { EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok); });
-  EXPECT_TRUE(woken(*bed));
+  EXPECT_TRUE(woken(*wake_word));
   sender.join();
   EXPECT_FALSE((*pair.sleeper)->lies(5)) << "it has to lie down again";
 }
@@ -104,18 +105,18 @@ TEST(Sleep, DozeOutlastsNewEntriesAndEndsWithOtherNews) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
-  auto bed = (*pair.sleeper)->lie_down(0, Rest::doze);
-  ASSERT_TRUE(bed);
+  auto wake_word = (*pair.sleeper)->lie_down(0, Rest::doze);
+  ASSERT_TRUE(wake_word);
   (*pair.waker)->wake(kA, Postbox::News::entries);
   EXPECT_TRUE((*pair.sleeper)->lies(0));
   (*pair.waker)->wake(kA, Postbox::News::urgent);
-  EXPECT_TRUE(woken(*bed));
+  EXPECT_TRUE(woken(*wake_word));
   EXPECT_FALSE((*pair.sleeper)->lies(0));
 
-  bed = (*pair.sleeper)->lie_down(0, Rest::doze);
-  ASSERT_TRUE(bed);
+  wake_word = (*pair.sleeper)->lie_down(0, Rest::doze);
+  ASSERT_TRUE(wake_word);
   EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok);
-  EXPECT_TRUE(woken(*bed));
+  EXPECT_TRUE(woken(*wake_word));
 }
 
 TEST(Sleep, ThePeersDeathEndsIt) {

@@ -25,16 +25,16 @@ inline constexpr size_t kPostBytesMax = sizeof(PostSlot::message);
 
 struct PostFile {
   alignas(kPostSlotBytes) uint64_t magic;
-  alignas(64) uint64_t bell;                // bit i: replica i has posted
-  alignas(64) uint64_t sleepers;            // bit i: poller i sleeps, or is about to
-  uint64_t dozers;                          // the same for a doze, which new entries do not end
-  alignas(64) uint32_t beds[kSleepersMax];  // counted up to end the sleep of poller i
+  alignas(64) uint64_t bell;      // bit i: replica i has posted
+  alignas(64) uint64_t sleepers;  // bit i: poller i sleeps, or is about to
+  uint64_t dozers;                // the same for a doze, which new entries do not end
+  alignas(64) uint32_t wake_words[kSleepersMax];  // counted up to end the sleep of poller i
   alignas(kPostSlotBytes) PostSlot slots[kReplicaIdMax + 1];  // by sender
 };
 static_assert(offsetof(PostFile, bell) == 64);
 static_assert(offsetof(PostFile, sleepers) == 128);
 static_assert(offsetof(PostFile, dozers) == 136);
-static_assert(offsetof(PostFile, beds) == 192);
+static_assert(offsetof(PostFile, wake_words) == 192);
 static_assert(offsetof(PostFile, slots) == kPostSlotBytes);
 static_assert(sizeof(PostFile) == (kReplicaIdMax + 2) * kPostSlotBytes);
 

@@ -28,9 +28,9 @@ std::atomic_ref<uint64_t> resting(PostFile& file, Rest rest) {
 void end_rest(PostFile& file, Rest rest) {
   if (resting(file, rest).load(std::memory_order_relaxed) == 0) return;
   for (uint64_t bits = resting(file, rest).exchange(0); bits != 0; bits &= bits - 1) {
-    uint32_t& bed = file.beds[std::countr_zero(bits)];
-    std::atomic_ref<uint32_t>(bed).fetch_add(1);
-    ::syscall(SYS_futex, &bed, FUTEX_WAKE, INT_MAX, nullptr, nullptr, 0);
+    uint32_t& word = file.wake_words[std::countr_zero(bits)];
+    std::atomic_ref<uint32_t>(word).fetch_add(1);
+    ::syscall(SYS_futex, &word, FUTEX_WAKE, INT_MAX, nullptr, nullptr, 0);
   }
 }
 
@@ -130,13 +130,14 @@ size_t ShmPostbox::take(ReplicaId& from, std::span<std::byte> out) {
 std::optional<WakeWord> ShmPostbox::lie_down(uint32_t poller, Rest rest) {
   if (poller >= kSleepersMax) return std::nullopt;
   PostFile& own = *own_.load(std::memory_order_acquire);
-  const WakeWord bed{&own.beds[poller],
-                     std::atomic_ref<uint32_t>(own.beds[poller]).load(std::memory_order_relaxed)};
+  const WakeWord word{
+      &own.wake_words[poller],
+      std::atomic_ref<uint32_t>(own.wake_words[poller]).load(std::memory_order_relaxed)};
   resting(own, rest).fetch_or(uint64_t{1} << poller);
   // A peer stores its bytes, and then looks for sleepers, without a fence in between. This fence
   // makes sure that either the peer finds this poller asleep, or the poller's next look finds the
   // bytes.
-  if (heavy_half()) return bed;
+  if (heavy_half()) return word;
   get_up(poller);
   return std::nullopt;
 }
