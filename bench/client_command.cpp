@@ -51,7 +51,9 @@ void add_bench_client(Commands& commands, CLI::App& group) {
       "  caisson bench client --redis /usr/bin/redis-server\n"
       "  caisson bench client --clients 100 --history H.jsonl     records the kill of the leader\n",
       options, run_bench_client);
-  command->add_option("--seconds", options->seconds, "of each measurement")
+  command
+      ->add_option("--seconds", options->seconds,
+                   "of each measurement; three times as long for many clients")
       ->check(CLI::Range(0.1, 600.0))
       ->capture_default_str();
   command->add_option("--clients", options->clients, "at once")

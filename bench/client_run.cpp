@@ -18,6 +18,9 @@ constexpr uint64_t kClientRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kClientSliceNs = 100'000'000;
 constexpr uint64_t kClientTrimEvery = kClientRingBytes / 128 / 4;  // entries
 constexpr uint32_t kClientOutstanding = 4096;
+// With a thousand threads on a few cores, the kernel lets single ones wait for more than a second.
+// In a short run that wait would decide which share the slowest client gets.
+constexpr double kCrowdLonger = 3;
 constexpr uint64_t kFilesOfClient = 6;  // three for its events, and a socket for each node
 
 class ClientRun {
@@ -136,7 +139,8 @@ class ClientRun {
 
   Result<void> time_crowd() {
     const ClientRunOptions& options = result_.options;
-    return run_crowd(cluster_, *log_, options.clients, options.seconds, options.history)
+    return run_crowd(cluster_, *log_, options.clients, kCrowdLonger * options.seconds,
+                     options.history)
         .map([&](const CrowdResult& crowd) { result_.crowd = crowd; });
   }
 
