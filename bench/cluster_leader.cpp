@@ -153,6 +153,10 @@ class Lead {
     }
     std::vector<int> others;
     for (size_t i = 1; i < cores.size(); ++i) others.push_back(cores[i].core);
+    // DPDK's own thread needs a core on a NUMA node with huge pages, which may be only this one.
+    if (options_.fabric == FabricKind::dpdk &&
+        std::ranges::count(cores, cores.front().numa_node, &engine::PollerSeat::numa_node) == 1)
+      others.push_back(cores.front().core);
     if (!others.empty()) pin_this_thread(others);
     seat_ = cores.front();
     tools::print_json({{"cores", cores.size()},

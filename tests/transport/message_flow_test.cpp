@@ -53,6 +53,21 @@ TEST(MessageFlow_R54, OnePercentOfLossDelaysNoAppendByMoreThanTenRoundTrips) {
   std::printf("p99.9: %.1f round trips, maximum: %.1f\n", trips(19'980), trips(19'999));
 }
 
+// A target that has lost its core is silent for a while. Probes would delay the other target.
+TEST(MessageFlow_R54, SilentTargetIsProbedOnlyWhenNoNewWriteFollows) {
+  FramesRig rig;
+  rig.append(filled(128, 0));
+  rig.run();
+  rig.watch(message::Kind::persisted, false);
+  for (uint64_t i = 1; i <= 6; ++i) {
+    rig.append(filled(128, i));
+    rig.run(12'000);  // a little more than a round trip
+  }
+  EXPECT_EQ(rig.count(kA, "repeated"), 0u);
+  rig.run(30'000);
+  EXPECT_GT(rig.count(kA, "repeated"), 0u);
+}
+
 TEST(MessageFlow_R54, SlowLinkIsFilledAndItsQueueStaysShort) {
   sim::SimOptions options = clean_network();
   options.frame_gbit_per_s = 1;

@@ -38,7 +38,8 @@ SendWindow::Write* SendWindow::cut(uint64_t now_ns) {
   if (bytes < room && short_ >= kShortWritesMax) return nullptr;
   const bool with_commit = commit_at_ns_ != kNoTime && bytes + sizeof(CommitPart) <= piece_bytes_;
   if (with_commit) commit_at_ns_ = kNoTime;
-  if (first_ == next_) probe_at_ns_ = now_ns + pacer_.probe_after_ns(0);
+  // The answer to a new write shows losses just as that to a probe does (RFC 8985, 7.2).
+  probe_at_ns_ = now_ns + pacer_.probe_after_ns(probes_);
   Write& write = at(next_);
   write = {next_++, cut_, 0, static_cast<uint32_t>(bytes), with_commit, Write::State::waiting};
   cut_ = cut_ + bytes;
