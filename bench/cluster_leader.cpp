@@ -61,11 +61,10 @@ uint64_t entry_bytes(uint64_t payload) { return (payload + kHeaderBytes + 63) / 
 
 json summary(const Samples& samples) {
   const Percentiles p = samples.percentiles();
-  json quantiles = json::array();
-  for (int i = 0; i <= 200; ++i) quantiles.push_back(samples.quantile_ns(i / 200.0));
-  return {{"p50_ns", p.p50_ns},   {"p90_ns", p.p90_ns},       {"p99_ns", p.p99_ns},
-          {"p999_ns", p.p999_ns}, {"max_ns", p.max_ns},       {"min_ns", p.min_ns},
-          {"samples", p.count},   {"quantiles_ns", quantiles}};
+  return {{"p50_ns", p.p50_ns}, {"p90_ns", p.p90_ns},
+          {"p99_ns", p.p99_ns}, {"p999_ns", p.p999_ns},
+          {"max_ns", p.max_ns}, {"min_ns", p.min_ns},
+          {"samples", p.count}, {"quantiles_ns", samples.quantiles_ns(200)}};
 }
 
 // The slices of one kind of load, added up.

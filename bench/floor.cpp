@@ -108,7 +108,7 @@ void Floor::run(size_t index, uint64_t slice_ns, uint64_t warm_up) {
 
 const FloorVariant& Floor::lowest_latency() const {
   return *std::min_element(variants_.begin(), variants_.end(), [](const auto& a, const auto& b) {
-    return a.samples.quantile_ns(0.5) < b.samples.quantile_ns(0.5);
+    return a.samples.percentiles().p50_ns < b.samples.percentiles().p50_ns;
   });
 }
 

@@ -71,7 +71,13 @@ double at(const std::vector<uint32_t>& sorted, double quantile) {
 
 }  // namespace
 
-double Samples::quantile_ns(double quantile) const { return at(sorted(), quantile); }
+std::vector<double> Samples::quantiles_ns(int steps) const {
+  const std::vector<uint32_t> all = sorted();
+  std::vector<double> found;
+  for (int step = 0; step <= steps; ++step)
+    found.push_back(at(all, static_cast<double>(step) / steps));
+  return found;
+}
 
 Percentiles Samples::percentiles() const {
   const std::vector<uint32_t> all = sorted();

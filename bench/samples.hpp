@@ -46,8 +46,8 @@ class Samples {
   void add(const Samples& other);
   size_t size() const { return used_; }
   uint64_t dropped() const { return dropped_; }
-  // The quantile-th smallest sample, 0 <= quantile <= 1, in nanoseconds.
-  double quantile_ns(double quantile) const;
+  // The samples at the quantiles 0, 1 / steps, … 1, in nanoseconds.
+  std::vector<double> quantiles_ns(int steps) const;
   Percentiles percentiles() const;
   // The samples as 32-bit little-endian tick counts, in the order they were taken.
   Result<void> save(const std::filesystem::path& path) const;
