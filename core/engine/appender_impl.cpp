@@ -43,6 +43,7 @@ std::string cannot_open(const LogImpl& log, Code code, const AppenderOptions& op
 
 AppenderImpl::AppenderImpl(LogImpl& log, uint64_t client, uint32_t outstanding_max)
     : log_(log),
+      run_(log.inline_run()),
       poller_(log.poller()),
       clock_(log.poller().clock()),
       inline_(log.poller().runs_inline()),
@@ -160,7 +161,7 @@ inline Code AppenderImpl::take_inline(std::span<const std::byte> payload, uint64
   const replication::Submission submission{{client_, incarnation_, next_sequence_},
                                            payload,
                                            how.level,
-                                           LogImpl::tag_of(*lane_, lane_->next_ticket()),
+                                           lane_->tag_of(lane_->next_ticket()),
                                            true,
                                            true,
                                            how.view};
@@ -205,10 +206,10 @@ Code AppenderImpl::take_named(std::span<const std::byte> payload, std::string_vi
   if (!lane_->fits(1, inline_ ? 0 : Lane::ring_bytes_of(bytes))) return Code::again;
   LaneRecord named = record(tag, how, next_sequence_, bytes);
   if (inline_) {
-    const Code code = log_.replica().submit_named(
-        {named.identity, payload, how.level, LogImpl::tag_of(*lane_, lane_->next_ticket()), true,
-         true, how.view},
-        name);
+    const Code code =
+        log_.replica().submit_named({named.identity, payload, how.level,
+                                     lane_->tag_of(lane_->next_ticket()), true, true, how.view},
+                                    name);
     if (code != Code::ok) return code;
     lane_->admit(tag, how.deadline_ns, next_sequence_, true);
   } else {
@@ -224,11 +225,27 @@ Code AppenderImpl::take_named(std::span<const std::byte> payload, std::string_vi
 
 Code AppenderImpl::append_async(std::span<const std::byte> payload, uint64_t tag,
                                 const AppendOptions& options) {
+  if (!inline_ || !run_.takes(*lane_) || !fits_a_run(payload, options)) {
+    return append_outside_run(payload, tag, options);
+  }
+  lane_->admit(tag, kNever, next_sequence_++, true);
+  run_.add(payload);
+  return Code::ok;
+}
+
+Code AppenderImpl::append_outside_run(std::span<const std::byte> payload, uint64_t tag,
+                                      const AppendOptions& options) {
   if (full()) [[unlikely]]
     return closed_or(Code::again);
   if (!options.name.empty()) [[unlikely]]
     return take_named(payload, options.name, tag, how(options));
-  return take(payload, tag, how(options));
+  const Code code = take(payload, tag, how(options));
+  if (code == Code::ok && inline_ && !doubtful_ && fits_a_run(payload, options)) {
+    const auto room = static_cast<uint32_t>(outstanding_max_ - outstanding());
+    run_.begin(*lane_, {client_, incarnation_, next_sequence_},
+               std::min(room, lane_->tickets_left()));
+  }
+  return code;
 }
 
 LaneRecord AppenderImpl::record(uint64_t tag, const How& how, uint64_t sequence,
@@ -289,7 +306,7 @@ Code AppenderImpl::take_batch_inline(std::span<const std::span<const std::byte>>
   const replication::Submission batch{{client_, incarnation_, next_sequence_},
                                       {},
                                       how.level,
-                                      LogImpl::tag_of(*lane_, lane_->next_ticket()),
+                                      lane_->tag_of(lane_->next_ticket()),
                                       true,
                                       true,
                                       how.view};
@@ -311,10 +328,12 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
   while (count < out.size() && kept_read_ != kept_written_) {
     tell(kept_[kept_read_++ & kept_mask_], out[count++]);
   }
-  while (count < out.size()) {
-    const LaneCompletion* const next = pop();
-    if (next == nullptr) break;
-    tell(*next, out[count++]);
+  const auto take = [&](const LaneCompletion& next) {
+    if (next.code != Code::ok) [[unlikely]]
+      doubtful_ = true;
+    tell(next, out[count++]);
+  };
+  while (count < out.size() && lane_->pop_some(out.size() - count, take) != 0) {
   }
   return count;
 }
@@ -484,7 +503,7 @@ Code AppenderImpl::submit(uint64_t number, uint32_t payload_bytes, uint64_t tag,
     code = log_.replica().submit_claim(claim, {{client_, incarnation_, next_sequence_},
                                                {claim.payload, payload_bytes},
                                                how.level,
-                                               LogImpl::tag_of(*lane_, lane_->next_ticket()),
+                                               lane_->tag_of(lane_->next_ticket()),
                                                true,
                                                true,
                                                how.view});

@@ -66,9 +66,15 @@ class AppenderImpl final : public AnyAppender {
     return {options.durability, endless ? kNever : clock_.deadline_ns(options.timeout_ns),
             options.view};
   }
-  bool full() const {
-    return lane_->unfinished() + (kept_written_ - kept_read_) >= outstanding_max_;
+  uint64_t outstanding() const { return lane_->unfinished() + (kept_written_ - kept_read_); }
+  bool full() const { return outstanding() >= outstanding_max_; }
+  static bool fits_a_run(std::span<const std::byte> payload, const AppendOptions& options) {
+    return payload.size() <= log::RunBuffer::kPayloadMax &&
+           options.durability == Durability::persisted && options.timeout_ns == kNoDeadline &&
+           options.view.value == 0 && options.name.empty();
   }
+  [[gnu::noinline]] Code append_outside_run(std::span<const std::byte> payload, uint64_t tag,
+                                            const AppendOptions& options);
   Code closed_or(Code code) const { return log_.closed() ? Code::closed : code; }
   // `now`: not null if the caller waits. If the append is acknowledged at once, its completion is
   // stored there, and is not reported again.
@@ -113,6 +119,7 @@ class AppenderImpl final : public AnyAppender {
   }
 
   LogImpl& log_;
+  InlineRun& run_;  // only for an inline poller
   Poller& poller_;
   const Clock& clock_;
   const bool inline_;

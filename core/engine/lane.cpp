@@ -120,22 +120,31 @@ void Lane::register_all() {
   }
 }
 
-size_t Lane::resolve(std::span<const replication::Resolution> some) {
-  const uint64_t first_tag = uint64_t{id} << 32;
+// `resolution_at(i)` is the i-th of `size` resolutions.
+template <class At>
+size_t Lane::resolve_successes(size_t size, At resolution_at) {
+  const uint64_t first_tag = tag_of(0);
   uint64_t settled = settled_ticket_;
   uint64_t at = completion_at_;
   uint64_t acknowledged = 0;
   size_t count = 0;
-  for (const replication::Resolution& each : some) {
+  // The loop stores bytes, after which the compiler would load members again.
+  Slot* const slots = slots_.get();
+  LaneCompletion* const completions = completions_.get();
+  const uint64_t slot_mask = slot_mask_;
+  const uint64_t completion_mask = completion_mask_;
+  const bool orphaned = orphaned_;
+  while (count < size) {
+    const replication::Resolution& each = resolution_at(count);
     const uint64_t ticket = each.tag - first_tag;  // no ticket if the tag is of another lane
-    Slot& slot = slots_[ticket & slot_mask_];
+    Slot& slot = slots[ticket & slot_mask];
     if (each.code != Code::ok || slot.state != State::waiting || slot.ticket != ticket) break;
     slot.state = State::free;
     if (ticket == static_cast<uint32_t>(settled)) ++settled;
     ++count;
-    if (!slot.reports || orphaned_) continue;
+    if (!slot.reports || orphaned) continue;
     acknowledged = std::max(acknowledged, slot.sequence + slot.more);
-    LaneCompletion& completion = completions_[at++ & completion_mask_];
+    LaneCompletion& completion = completions[at++ & completion_mask];
     completion.tag = slot.tag;
     completion.position = each.position;
     completion.term = each.term;
@@ -144,7 +153,7 @@ size_t Lane::resolve(std::span<const replication::Resolution> some) {
     completion.final = true;
   }
   if (count == 0) [[unlikely]] {
-    const replication::Resolution& first = some.front();
+    const replication::Resolution& first = resolution_at(0);
     resolve(static_cast<uint32_t>(first.tag), first.code, first.position, first.term);
     return 1;
   }
@@ -154,6 +163,17 @@ size_t Lane::resolve(std::span<const replication::Resolution> some) {
   settle();
   publish_completions();
   return count;
+}
+
+size_t Lane::resolve(std::span<const replication::Resolution> some) {
+  return resolve_successes(
+      some.size(), [some](size_t i) -> const auto& { return some[i]; });
+}
+
+size_t Lane::resolve(const replication::ResolvedRun& run) {
+  return resolve_successes(run.count, [run](size_t i) {
+    return replication::Resolution{run.tag + i, Code::ok, run.position + i, run.term};
+  });
 }
 
 void Lane::resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term) {

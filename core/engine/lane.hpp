@@ -9,11 +9,13 @@
 // its last resolution, so a lane has at most `slots` of them outstanding.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <utility>
 
 #include "caisson/types.hpp"
 #include "core/log/entry_format.hpp"
@@ -108,6 +110,22 @@ class Lane {
     if (next->final) --unfinished_;
     return next;
   }
+  // Gives at most `count_max` completions to `take`, and returns their number.
+  template <class Take>
+  size_t pop_some(size_t count_max, Take take) {
+    if (popped_ == completed_seen_ && !refill()) return 0;
+    const size_t count = std::min<uint64_t>(count_max, completed_seen_ - popped_);
+    const LaneCompletion* const ring = completions_.get();
+    const uint64_t mask = completion_mask_;
+    const uint64_t first = std::exchange(popped_, popped_ + count);
+    uint32_t finals = 0;
+    for (uint64_t at = first; at != first + count; ++at) {
+      finals += ring[at & mask].final ? 1 : 0;
+      take(ring[at & mask]);
+    }
+    unfinished_ -= finals;
+    return count;
+  }
   bool pop(LaneCompletion& out) {
     const LaneCompletion* const next = pop();
     if (next != nullptr) out = *next;
@@ -137,6 +155,10 @@ class Lane {
   }
   // The ticket that the next admit() will occupy.
   uint32_t next_ticket() const { return static_cast<uint32_t>(next_ticket_); }
+  // So many more tickets fit at least.
+  uint32_t tickets_left() const {
+    return static_cast<uint32_t>(outstanding_max_ - (next_ticket_ - settled_ticket_));
+  }
   // Registers `count` entries, from `sequence` on, under one ticket.
   void admit(uint64_t tag, uint64_t deadline_ns, uint64_t sequence, bool reports,
              uint32_t count = 1) {
@@ -190,6 +212,8 @@ class Lane {
   // Resolves the first of `some`, which belongs to this lane, and with it all successes of this
   // lane that follow. Returns their number.
   size_t resolve(std::span<const replication::Resolution> some);
+  // The same for a run. Returns how many of its appends are resolved, at least one.
+  size_t resolve(const replication::ResolvedRun& run);
   bool deadline_passed(uint64_t now_ns) const { return now_ns >= deadline_min_ns_; }
   void expire(uint64_t now_ns);
   // Resolves all outstanding entries as `closed`, and takes no more.
@@ -203,6 +227,8 @@ class Lane {
   // (R4). Used by the poller only.
   Code broken = Code::ok;
   uint32_t id = 0;
+  // The tag under which the replica knows an entry of this lane.
+  uint64_t tag_of(uint32_t ticket) const { return uint64_t{id} << 32 | ticket; }
 
  private:
   enum class State : uint8_t { free, offered, waiting, indefinite, timed_out };
@@ -241,6 +267,8 @@ class Lane {
   bool refill();
   bool ring_fits(uint64_t ring_bytes);
   bool register_next();
+  template <class At>
+  size_t resolve_successes(size_t size, At resolution_at);
   void resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term);
   void report(const Slot& slot, Code code, Position position, Term term, bool final) {
     if (orphaned_ || !slot.reports) return;

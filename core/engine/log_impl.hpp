@@ -16,6 +16,7 @@
 #include "core/control/messages.hpp"
 #include "core/engine/condition_journal.hpp"
 #include "core/engine/engine_events.hpp"
+#include "core/engine/inline_run.hpp"
 #include "core/engine/lane.hpp"
 #include "core/engine/memory_mark.hpp"
 #include "core/engine/reader_holds.hpp"
@@ -195,17 +196,18 @@ class LogImpl {
   bool can_pause(uint64_t now_ns, uint64_t span_ns);
   void note_condition();
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
-    if (!closed()) replica_->on_message(from, message, now_ns);
+    if (!closed()) replica().on_message(from, message, now_ns);
   }
   void close(uint64_t now_ns);
   // Called after close(), when no thread runs this log any more. Others may then open the region.
   // False: not yet; see Upkeep::release().
   bool release() { return parts_.upkeep == nullptr || parts_.upkeep->release(); }
-  replication::Replica& replica() { return *replica_; }
-  transport::Endpoint& endpoint() { return *parts_.endpoint; }
-  static uint64_t tag_of(const Lane& lane, uint32_t ticket) {
-    return uint64_t{lane.id} << 32 | ticket;
+  replication::Replica& replica() const {
+    run_.end();
+    return *replica_;
   }
+  InlineRun& inline_run() { return run_; }
+  transport::Endpoint& endpoint() { return *parts_.endpoint; }
 
  private:
   static constexpr uint32_t kControlLane = UINT32_MAX;
@@ -235,7 +237,10 @@ class LogImpl {
   Code submit_named(const Lane& lane, const LaneRecord& record);
   Code recognise(const Lane& lane, const LaneRecord& record, Code refusal);
   void refuse_front(Lane& lane, const LaneRecord& record, Code code);
+  Lane* lane_of(uint64_t tag) const;
   uint32_t resolve();
+  uint32_t resolve_runs();
+  void resolve_laneless(const replication::Resolution& resolution);
   void resolve_opening(const replication::Resolution& resolution);
   void advance_openings(uint64_t now_ns);
   Position push_holds(uint64_t now_ns);  // the lowest of them
@@ -262,6 +267,7 @@ class LogImpl {
   const ReplicaId self_;
   Poller& poller_;
   LogParts parts_;
+  // Use replica(), unless the inline run has ended, as in a turn, or does not matter.
   replication::Replica* const replica_;
   const log::LogState& state_;
   std::function<nlohmann::json()> state_status_;
@@ -269,6 +275,7 @@ class LogImpl {
   // Used by the poller only.
   std::vector<std::shared_ptr<Lane>> lanes_;  // by id; null: free
   std::vector<Lane*> active_;
+  mutable InlineRun run_{*replica_};
   Lane* open_batch_ = nullptr;  // its batch has begun, so no other lane may append
   bool held_back_ = false;      // an append has found no room in the last turn
   std::vector<Opening> openings_;

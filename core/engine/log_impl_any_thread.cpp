@@ -21,7 +21,7 @@ nlohmann::json json_of(const control::Contradiction& contradiction) {
 }  // namespace
 
 replication::ReplicaStatus LogImpl::status() const {
-  return poller_.runs_inline() ? replica_->status() : status_.load();
+  return poller_.runs_inline() ? replica().status() : status_.load();
 }
 
 Leadership LogImpl::leadership() const {
@@ -151,7 +151,7 @@ Position LogImpl::trimmable() {
   (void)poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
     (void)push_holds(now_ns);
-    through = replica_->trimmable();
+    through = replica().trimmable();
   });
   return through;
 }
@@ -167,7 +167,7 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
     const bool ran = poller_.call([&](uint64_t now_ns) {
       if (closed_.load(std::memory_order_relaxed)) return;
       const Position reader = push_holds(now_ns);
-      code = replica_->trim(position, &held_by);
+      code = replica().trim(position, &held_by);
       // The replica counts the holds of its readers as its own. The caller gets the name of the
       // reader.
       held_here = held_by == self_ && reader < position;
@@ -215,7 +215,7 @@ Members LogImpl::members() const {
 Followers LogImpl::followers() const {
   if (!poller_.runs_inline()) return followers_.load();
   Followers followers;
-  followers.count = static_cast<uint32_t>(replica_->peers(followers.all));
+  followers.count = static_cast<uint32_t>(replica().peers(followers.all));
   return followers;
 }
 
@@ -310,7 +310,7 @@ Code LogImpl::change_members(const MemberChange& change, bool* settled) {
   Code code = Code::closed;
   const bool ran = poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
-    code = replica_->change_members(change);
+    code = replica().change_members(change);
     // The caller sees the result in the status at once.
     publish_now(now_ns);
     if (settled != nullptr) *settled = members().settled();
@@ -345,7 +345,7 @@ Code LogImpl::hand_over(ReplicaId to) {
   Code code = Code::closed;
   const bool ran = poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
-    code = replica_->hand_over(to, now_ns);
+    code = replica().hand_over(to, now_ns);
   });
   return ran ? code : Code::closed;
 }
@@ -376,7 +376,7 @@ Code LogImpl::mark_applied(Position position) {
 
 void LogImpl::mark_installed(Position position) {
   poller_.mailbox().post_function([this, position](uint64_t) {
-    if (!closed_.load(std::memory_order_relaxed)) replica_->mark_installed(position);
+    if (!closed_.load(std::memory_order_relaxed)) replica().mark_installed(position);
   });
 }
 

@@ -11,7 +11,7 @@ Code LogImpl::orphan_records(Orphans& out) {
   const bool ran = poller_.call([&](uint64_t) {
     if (closed_.load(std::memory_order_relaxed)) return;
     open = true;
-    const replication::SalvageArea& aside = replica_->orphans();
+    const replication::SalvageArea& aside = replica().orphans();
     for (const auto& record : aside.records()) out.records.push_back(replication::describe(record));
     out.area_bytes = options_.salvage_bytes;
     out.room_bytes = aside.room_bytes();
@@ -26,7 +26,7 @@ Code LogImpl::orphan_page(uint64_t record, const log::Cursor& from,
   Code code = Code::closed;
   const bool ran = poller_.call([&](uint64_t) {
     if (closed_.load(std::memory_order_relaxed)) return;
-    const replication::SalvageRecord* const found = replica_->orphans().find(record);
+    const replication::SalvageRecord* const found = replica().orphans().find(record);
     code = found == nullptr ? Code::not_found : Code::ok;
     if (found == nullptr) return;
     const bool begins = from == log::Cursor{};
@@ -40,7 +40,7 @@ Code LogImpl::discard_orphans(uint64_t record) {
   Code code = Code::closed;
   const bool ran = poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
-    code = replica_->discard_orphans(record);
+    code = replica().discard_orphans(record);
     publish_now(now_ns);
   });
   return ran ? code : Code::closed;

@@ -40,6 +40,7 @@ LogImpl::~LogImpl() {
 
 uint32_t LogImpl::turn(uint64_t now_ns) {
   if (closed_.load(std::memory_order_relaxed)) return 0;
+  run_.end();
   uint32_t work = 0;
   if (!openings_.empty()) advance_openings(now_ns);
   const uint64_t applied = applied_wish_.load(std::memory_order_relaxed);
@@ -147,7 +148,7 @@ bool LogImpl::submit_front(Lane& lane, const LaneRecord& record) {
     code = submit_named(lane, record);
   } else if (code == Code::ok) {
     code = replica_->submit({record.identity, Lane::payload(record), record.level,
-                             tag_of(lane, lane.front_ticket()), batch_end, true, record.view});
+                             lane.tag_of(lane.front_ticket()), batch_end, true, record.view});
   }
   if (code != Code::ok && foreign) code = recognise(lane, record, code);
   if (code == Code::again) return false;
@@ -165,7 +166,7 @@ Code LogImpl::submit_named(const Lane& lane, const LaneRecord& record) {
   const auto name = Lane::payload(record).last(record.batch_payload_bytes);
   return replica_->submit_named(
       {record.identity, Lane::payload(record).first(record.payload_bytes - name.size()),
-       record.level, tag_of(lane, lane.front_ticket()), true, true, record.view},
+       record.level, lane.tag_of(lane.front_ticket()), true, true, record.view},
       {reinterpret_cast<const char*>(name.data()), name.size()});
 }
 
@@ -176,7 +177,7 @@ Code LogImpl::recognise(const Lane& lane, const LaneRecord& record, Code refusal
       refusal == Code::again || refusal == Code::held || refusal == Code::wrong_view;
   if (!unjudged || (record.flags & LaneRecord::kNamed) != 0) return refusal;
   const Code code = replica_->recognise(
-      {record.identity, Lane::payload(record), record.level, tag_of(lane, lane.front_ticket())});
+      {record.identity, Lane::payload(record), record.level, lane.tag_of(lane.front_ticket())});
   return code == Code::not_found ? refusal : code;
 }
 
@@ -193,18 +194,41 @@ void LogImpl::refuse_front(Lane& lane, const LaneRecord& record, Code code) {
   lane.drop_front();
 }
 
-uint32_t LogImpl::resolve() {
+// Null if the tag is of no lane.
+Lane* LogImpl::lane_of(uint64_t tag) const {
+  const uint64_t id = tag >> 32;
+  return id < lanes_.size() ? lanes_[id].get() : nullptr;
+}
+
+void LogImpl::resolve_laneless(const replication::Resolution& resolution) {
+  if (resolution.tag >> 32 == kControlLane) resolve_opening(resolution);
+}
+
+uint32_t LogImpl::resolve_runs() {
   uint32_t total = 0;
+  for (auto run = replica_->take_resolved_run(); run.count != 0;
+       run = replica_->take_resolved_run()) {
+    total += static_cast<uint32_t>(run.count);
+    while (run.count != 0) {
+      Lane* const lane = lane_of(run.tag);
+      if (lane == nullptr) resolve_laneless({run.tag, Code::ok, run.position, run.term});
+      const size_t done = lane != nullptr ? lane->resolve(run) : 1;
+      run = {run.tag + done, run.position + done, run.term, run.count - done};
+    }
+  }
+  return total;
+}
+
+uint32_t LogImpl::resolve() {
+  uint32_t total = resolve_runs();
   for (;;) {
     const size_t count = replica_->take_resolutions(resolutions_);
     for (size_t i = 0; i < count;) {
-      const auto lane_id = static_cast<uint32_t>(resolutions_[i].tag >> 32);
-      if (lane_id < lanes_.size() && lanes_[lane_id] != nullptr) [[likely]] {
-        i += lanes_[lane_id]->resolve(std::span(resolutions_).subspan(i, count - i));
-        continue;
+      if (Lane* const lane = lane_of(resolutions_[i].tag)) [[likely]] {
+        i += lane->resolve(std::span(resolutions_).subspan(i, count - i));
+      } else {
+        resolve_laneless(resolutions_[i++]);
       }
-      if (lane_id == kControlLane) resolve_opening(resolutions_[i]);
-      ++i;
     }
     total += static_cast<uint32_t>(count);
     if (count < resolutions_.size()) return total;
@@ -311,7 +335,7 @@ void LogImpl::resolve_opening(const replication::Resolution& resolution) {
 
 Position LogImpl::push_holds(uint64_t now_ns) {
   const Position lowest = holds_.lowest(now_ns);
-  replica_->set_reader_hold(lowest);
+  replica().set_reader_hold(lowest);
   return lowest;
 }
 
@@ -477,7 +501,7 @@ void LogImpl::report_connections(const Followers& followers, uint64_t now_ns) {
 
 void LogImpl::close(uint64_t now_ns) {
   if (closed_.load(std::memory_order_relaxed)) return;
-  replica_->close(now_ns);
+  replica().close(now_ns);
   resolve();
   answer_reads();
   for (Lane* lane : active_) lane->close();

@@ -23,7 +23,7 @@ void LogImpl::read_point_here(ReadPath path, uint64_t timeout_ns, uint64_t now_n
                               OnReadPoint done) {
   if (closed_.load(std::memory_order_relaxed)) return done({0, Code::closed, {}});
   const uint64_t tag = ++read_tag_;
-  const replication::ReadPoint point = replica_->read_point(path, tag, timeout_ns, now_ns);
+  const replication::ReadPoint point = replica().read_point(path, tag, timeout_ns, now_ns);
   if (point.code != Code::not_yet) return done(point);
   reading_.push_back({tag, std::move(done)});
 }
@@ -44,7 +44,7 @@ uint32_t LogImpl::answer_reads() {
   std::array<replication::ReadPoint, 16> points;
   uint32_t total = 0;
   for (;;) {
-    const size_t count = replica_->take_read_points(points);
+    const size_t count = replica().take_read_points(points);
     for (size_t i = 0; i < count; ++i) {
       const auto found =
           std::find_if(reading_.begin(), reading_.end(),

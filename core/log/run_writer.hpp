@@ -6,10 +6,10 @@
 
 #include <algorithm>
 #include <cassert>
-#include <cstring>
 #include <span>
 
 #include "core/log/log_state.hpp"
+#include "core/log/run_buffer.hpp"
 
 namespace caisson::log {
 
@@ -35,30 +35,17 @@ class RunWriter {
   // Writes the next entry to `to`, which has room for entry_bytes(payload.size()), a multiple
   // of 64.
   void write(std::byte* to, std::span<const std::byte> payload, bool batch_end) {
-    const uint64_t bytes = entry_bytes(payload.size());
-    if (payload.size() % kEntryAlignBytes != 0) {
-      std::memset(to + bytes - kEntryAlignBytes, 0, kEntryAlignBytes);
+    write_header(to, payload.size(), copy_payload(to, payload), batch_end);
+  }
+
+  // Fills in the headers of the next entries. Each entry is a batch of its own.
+  void write(RunBuffer& buffer) {
+    const std::span<std::byte> entries = buffer.entries();
+    for (size_t at = 0; at < entries.size();) {
+      const RunBuffer::Note note = RunBuffer::note_at(&entries[at]);
+      write_header(&entries[at], note.payload_bytes, note.payload_crc, true);
+      at += entry_bytes(note.payload_bytes);
     }
-    const uint32_t payload_crc =
-        copy_crc32c(kCrcSeed, to + kHeaderBytes, payload.data(), payload.size());
-    ++position_;
-    const uint64_t lag = std::min<uint64_t>(position_ - committed_, kCommitLagUnknown);
-    HeaderWords words{0,
-                      position_,
-                      term_,
-                      uint64_t{offset_line(Offset{end_})} | payload.size() << 32,
-                      kind_word_ | (batch_end ? uint64_t{kFlagBatchEnd} << 8 : 0),
-                      next_.client,
-                      next_.sequence,
-                      uint64_t{next_.incarnation} | lag << 32};
-    const uint32_t hash = header_hash(words);
-    chain_ = chain_next(chain_, hash, payload_crc);
-    words[0] = uint64_t{crc32c_u32(hash, chain_)} | uint64_t{chain_} << 32;
-    store_words(to, words);
-    stream_.add(next_.sequence, position_, payload_crc);
-    if (position_ % LogState::kIndexStride == 0) state_.remember(Position{position_}, Offset{end_});
-    end_ += bytes;
-    ++next_.sequence;
   }
 
   // The entries written so far are now part of the log.
@@ -70,6 +57,28 @@ class RunWriter {
   }
 
  private:
+  [[gnu::always_inline]] void write_header(std::byte* to, uint64_t payload_bytes,
+                                           uint32_t payload_crc, bool batch_end) {
+    ++position_;
+    const uint64_t lag = std::min<uint64_t>(position_ - committed_, kCommitLagUnknown);
+    HeaderWords words{0,
+                      position_,
+                      term_,
+                      uint64_t{offset_line(Offset{end_})} | payload_bytes << 32,
+                      kind_word_ | (batch_end ? uint64_t{kFlagBatchEnd} << 8 : 0),
+                      next_.client,
+                      next_.sequence,
+                      uint64_t{next_.incarnation} | lag << 32};
+    const uint32_t hash = header_hash(words);
+    chain_ = chain_next(chain_, hash, payload_crc);
+    words[0] = uint64_t{crc32c_u32(hash, chain_)} | uint64_t{chain_} << 32;
+    store_words(to, words);
+    stream_.add(next_.sequence, position_, payload_crc);
+    if (position_ % LogState::kIndexStride == 0) state_.remember(Position{position_}, Offset{end_});
+    end_ += entry_bytes(payload_bytes);
+    ++next_.sequence;
+  }
+
   LogState& state_;
   StreamTable::Series stream_;
   EntryIdentity next_;

@@ -26,6 +26,29 @@ void AppendQueue::push_duplicate(Durability level, uint64_t tag, Position positi
   duplicates_.push_back({level, {tag, position.value, end.value}});
 }
 
+inline void AppendQueue::drop(Fifo& fifo, uint64_t count) {
+  Waiting& first = fifo.slots[fifo.head & mask_];
+  waiting_ -= count;
+  if (count == first.count) {
+    ++fifo.head;
+    return;
+  }
+  first.tag += count;
+  first.position += count;
+  first.count -= count;
+}
+
+ResolvedRun AppendQueue::take_run(Position committed, Term term) {
+  Fifo& fifo = fifos_[index(Durability::persisted)];
+  if (fifo.head == fifo.tail || !ready_.empty()) return {};
+  const Waiting& first = fifo.slots[fifo.head & mask_];
+  if (first.count < 2 || first.position >= committed.value) return {};
+  const ResolvedRun run{first.tag, Position{first.position}, term,
+                        std::min(first.count, committed.value - first.position + 1)};
+  drop(fifo, run.count);
+  return run;
+}
+
 size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Term term) {
   size_t count = 0;
   while (ready_taken_ < ready_.size() && count < out.size()) out[count++] = ready_[ready_taken_++];
@@ -51,14 +74,7 @@ size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Ter
           resolution.position = Position{waiting.position + i};
           resolution.term = term;
         }
-        waiting_ -= n;
-        if (n == waiting.count) {
-          ++fifo.head;
-        } else {
-          waiting.tag += n;
-          waiting.position += n;
-          waiting.count -= n;
-        }
+        drop(fifo, n);
       }
     }
   }

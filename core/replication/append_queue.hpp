@@ -45,6 +45,14 @@ class AppendQueue {
     fifo.slots[fifo.tail++ & mask_] = {tag, position.value, end.value};
   }
 
+  // Adds appends at Durability::persisted with consecutive tags and positions.
+  void push_run(uint64_t tag, Position position, uint32_t count) {
+    push(Durability::persisted, tag, position, {});
+    Fifo& fifo = fifos_[index(Durability::persisted)];
+    fifo.slots[(fifo.tail - 1) & mask_].count += count - 1;
+    waiting_ += count - 1;
+  }
+
   // Adds a retry of an entry that is in the log, but has not reached the durability level of the
   // retry yet.
   void push_duplicate(Durability level, uint64_t tag, Position position, Offset end);
@@ -52,6 +60,7 @@ class AppendQueue {
   void push_ready(const Resolution& resolution) { ready_.push_back(resolution); }
 
   size_t take(std::span<Resolution> out, const LevelMarks& marks, Term term);
+  ResolvedRun take_run(Position committed, Term term);  // see Replica::take_resolved_run()
   // Removes the append of this tag if it has reached its level, and no other append waits. Returns
   // its position, or 0.
   Position take_only(Durability level, uint64_t tag, const LevelMarks& marks) {
@@ -103,6 +112,8 @@ class AppendQueue {
     Position position;
     Term term;
   };
+  // Removes `count` appends of the first slot.
+  void drop(Fifo& fifo, uint64_t count);
   static size_t index(Durability level) { return static_cast<size_t>(level) - 1; }
   static bool reached(Durability level, const Waiting& waiting, const LevelMarks& marks) {
     switch (level) {

@@ -134,12 +134,16 @@ uint32_t Leader::stream_out(Offset at, std::span<const std::byte> payload) {
   return crc;
 }
 
+inline void Leader::fan(std::span<const std::byte> entries) {
+  c_.endpoint.fan_out(in_sync_, fanned_end_, entries.data(), entries.size());
+  fanned_end_ = fanned_end_ + entries.size();
+  ++posts_;
+}
+
 void Leader::fan_staging() {
   if (staged_ == 0) return;
-  c_.endpoint.fan_out(in_sync_, fanned_end_, staging_, staged_);
-  fanned_end_ = fanned_end_ + staged_;
+  fan({staging_, staged_});
   staged_ = 0;
-  ++posts_;
 }
 
 void Leader::flush() {
@@ -321,6 +325,29 @@ Code Leader::submit_batch(const Submission& batch, const Payloads& payloads) {
     if (const Code code = submit(entry); code != Code::ok) return code;
     ++entry.identity.sequence;
   }
+  return Code::ok;
+}
+
+uint32_t Leader::run_room(const EntryIdentity& next) const {
+  constexpr uint64_t kEntryMax = log::entry_bytes(log::RunBuffer::kPayloadMax);
+  const Offset end = c_.state.tail().end + headroom_bytes_;
+  if (next != run_next_ || end >= limit_ || run_payload_max_ < log::RunBuffer::kPayloadMax)
+    return 0;
+  return static_cast<uint32_t>(std::min<uint64_t>(run_left_, (limit_ - end) / kEntryMax));
+}
+
+Code Leader::submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
+                        log::RunBuffer& buffer) {
+  if (count > run_room(first)) return Code::again;
+  fan_staging();
+  const Position position = c_.state.tail().position + 1;
+  log::RunWriter run(c_.state, view_, run_next_);
+  run.write(buffer);
+  run.finish(true);
+  run_left_ -= count;
+  run_next_.sequence += count;
+  queue_.push_run(tag, position, count);
+  fan(buffer.entries());
   return Code::ok;
 }
 

@@ -53,6 +53,9 @@ class Leader {
   bool heeds(ReplicaId from, const control::Message& message) const;
   [[nodiscard]] Code recognise(const Submission& submission);
   [[nodiscard]] Code submit_batch(const Submission& batch, const Payloads& payloads);
+  uint32_t run_room(const EntryIdentity& next) const;
+  [[nodiscard]] Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
+                                log::RunBuffer& buffer);
   [[nodiscard]] Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes);
   [[nodiscard]] Code open_stream(const StreamOpening& opening, uint64_t tag);
   [[nodiscard]] Code take_apologies(uint64_t client, Position through, uint64_t tag);
@@ -67,6 +70,9 @@ class Leader {
     if (!answers_.empty()) [[unlikely]]
       answer_repeats(out.first(count));
     return count;
+  }
+  ResolvedRun take_run() {
+    return answers_.empty() ? queue_.take_run(marks_.committed, term_) : ResolvedRun{};
   }
   [[nodiscard]] Code submit_now(const Submission& submission, uint64_t now_ns, Position& done);
   AppendQueue& queue() { return queue_; }
@@ -148,6 +154,7 @@ class Leader {
   void finish(log::EntryHeader& header, uint32_t payload_crc);
   void write_large_entry(log::EntryHeader header, std::span<const std::byte> payload);
   uint32_t stream_out(Offset at, std::span<const std::byte> payload);
+  void fan(std::span<const std::byte> entries);
   void fan_staging();
   bool room_for(Offset end, uint64_t headroom);
   Code admit(uint64_t payload_bytes, uint32_t entries);

@@ -2,8 +2,7 @@
 // The steps of an append that the leader inlines into each of its paths.
 #pragma once
 
-#include <cstring>
-
+#include "core/log/run_buffer.hpp"
 #include "core/replication/leader.hpp"
 
 namespace caisson::replication {
@@ -37,11 +36,7 @@ inline void Leader::write_entry(log::EntryHeader& header, std::span<const std::b
     return write_large_entry(header, payload);
   const uint64_t bytes = log::entry_bytes(payload.size());
   std::byte* const at = staging_ + staged_;
-  std::byte* const body = at + log::kHeaderBytes;
-  if (payload.size() % kCacheLineBytes != 0) {
-    std::memset(at + bytes - kCacheLineBytes, 0, kCacheLineBytes);
-  }
-  const uint32_t crc = log::copy_crc32c(log::kCrcSeed, body, payload.data(), payload.size());
+  const uint32_t crc = log::copy_payload(at, payload);
   log::store_words(at, log::header_words(header, c_.state.tail().chain, crc));
   staged_ += bytes;
   // Staged entries go to the rings in three cases: enough are staged, or the last one is the

@@ -56,6 +56,11 @@ class ReplicaImpl final : public Replica {
   Code submit_batch(const Submission& s, const Payloads& payloads) override {
     return leader_.submit_batch(s, payloads);
   }
+  uint32_t run_room(const EntryIdentity& next) const override { return leader_.run_room(next); }
+  Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
+                  log::RunBuffer& buffer) override {
+    return leader_.submit_run(first, tag, count, buffer);
+  }
   Code reserve(uint64_t client, uint32_t count, uint64_t bytes) override {
     return leader_.reserve(client, count, bytes);
   }
@@ -82,6 +87,7 @@ class ReplicaImpl final : public Replica {
   }
   size_t peers(std::span<PeerStatus> out) const override { return leader_.peers(out); }
   size_t take_resolutions(std::span<Resolution> out) override { return leader_.take(out); }
+  ResolvedRun take_resolved_run() override { return leader_.take_run(); }
   ReadPoint read_point(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) override {
     if (closed_) return {tag, Code::closed, {}};
     if (poisoned()) return {tag, Code::damaged, {}};

@@ -16,6 +16,7 @@
 #include "core/control/failure_detector.hpp"
 #include "core/control/messages.hpp"
 #include "core/log/log_state.hpp"
+#include "core/log/run_buffer.hpp"
 #include "core/replication/replica_options.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/region.hpp"
@@ -56,6 +57,14 @@ struct Resolution {
   Code code = Code::ok;
   Position position;  // where code == ok
   Term term;
+};
+
+// `count` successful appends with consecutive tags and positions.
+struct ResolvedRun {
+  uint64_t tag = 0;
+  Position position;
+  Term term;
+  uint64_t count = 0;
 };
 
 struct StreamOpening {
@@ -214,6 +223,13 @@ class Replica {
   // Takes one atomic batch (P10): `batch` has the identity of the first entry, and no payload. It
   // resolves once. Codes of submit() and reserve().
   [[nodiscard]] virtual Code submit_batch(const Submission& batch, const Payloads& payloads) = 0;
+  // The number of entries of one stream, from `next` on, that submit_run() takes. This holds until
+  // any other function changes the replica.
+  virtual uint32_t run_room(const EntryIdentity& next) const = 0;
+  // Takes the `count` entries of `buffer` as single appends at Durability::persisted, with
+  // consecutive sequences and tags. again: run_room() is less than `count`, and none is taken.
+  [[nodiscard]] virtual Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
+                                        log::RunBuffer& buffer) = 0;
   // ok: the next `count` submissions of `client`, a batch of so many payload bytes in all, are not
   // refused with `again`. too_large: more than stream_window / 4 entries, or a quarter of the ring.
   [[nodiscard]] virtual Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes) = 0;
@@ -239,6 +255,8 @@ class Replica {
 
   // Takes resolved appends, in position order within each level. Returns their number.
   virtual size_t take_resolutions(std::span<Resolution> out) = 0;
+  // Takes the first of them at once, if they are a run of at least two. Otherwise the count is 0.
+  virtual ResolvedRun take_resolved_run() = 0;
 
   // ---- Linearizable reads (any replica) ----
 

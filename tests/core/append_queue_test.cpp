@@ -47,6 +47,32 @@ TEST_F(AppendQueueTest, RunIsResolvedAsFarAsItIsCommitted) {
   EXPECT_EQ(queue_.waiting(), 0u);
 }
 
+TEST_F(AppendQueueTest, RunIsTakenAtOnceAsFarAsItIsCommitted) {
+  push(100, 7);
+  queue_.push_run(101, Position{8}, 9);
+  EXPECT_EQ(queue_.waiting(), 10u);
+  EXPECT_EQ(queue_.take_run(Position{6}, kTerm).count, 0u);
+  const ResolvedRun run = queue_.take_run(Position{10}, kTerm);
+  EXPECT_EQ(run.tag, 100u);
+  EXPECT_EQ(run.position, Position{7});
+  EXPECT_EQ(run.term, kTerm);
+  EXPECT_EQ(run.count, 4u);
+  EXPECT_EQ(queue_.take_run(Position{10}, kTerm).count, 0u);
+  const ResolvedRun rest = queue_.take_run(Position{99}, kTerm);
+  EXPECT_EQ(rest.tag, 104u);
+  EXPECT_EQ(rest.position, Position{11});
+  EXPECT_EQ(rest.count, 6u);
+  EXPECT_EQ(queue_.waiting(), 0u);
+}
+
+TEST_F(AppendQueueTest, RunDoesNotOvertakeAnEarlierResult) {
+  queue_.push_ready({5, Code::indefinite, {}, kTerm});
+  queue_.push_run(100, Position{7}, 3);
+  EXPECT_EQ(queue_.take_run(Position{9}, kTerm).count, 0u);
+  ASSERT_EQ(take(1).size(), 1u);
+  EXPECT_EQ(queue_.take_run(Position{9}, kTerm).count, 3u);
+}
+
 TEST_F(AppendQueueTest, RunLongerThanTheCallersRoomIsTakenInPieces) {
   for (uint64_t i = 0; i < 5; ++i) push(i, 1 + i);
   marks_.committed = Position{5};

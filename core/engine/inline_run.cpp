@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/inline_run.hpp"
+
+#include <algorithm>
+
+namespace caisson::engine {
+
+void InlineRun::begin(Lane& lane, const EntryIdentity& next, uint32_t entries_max) {
+  end();
+  ticket_ = lane.next_ticket();
+  // The tags of a run are consecutive, so it ends before the tickets wrap.
+  entries_left_ = std::min({entries_max, UINT32_MAX - ticket_, replica_.run_room(next)});
+  if (entries_left_ == 0) return;
+  lane_ = &lane;
+  identity_ = next;
+  end_ticket_ = ticket_ + entries_left_;
+}
+
+void InlineRun::submit() {
+  const uint32_t count = end_ticket_ - entries_left_ - ticket_;
+  if (count == 0) return;
+  if (replica_.submit_run(identity_, lane_->tag_of(ticket_), count, buffer_) != Code::ok) {
+    for (uint32_t i = 0; i < count; ++i) lane_->resolve(ticket_ + i, Code::not_appended, {}, {});
+  }
+  buffer_.clear();
+  ticket_ += count;
+  identity_.sequence += count;
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// With an inline poller, short appends are collected and submitted together. An application must
+// not be able to tell.
+#include <random>
+
+#include "tests/engine/engine_cluster.hpp"
+
+namespace caisson::engine_test {
+namespace {
+
+// Appends numbered payloads through some streams, and compares the log with them.
+class InlineRuns : public testing::Test, protected Led {
+ protected:
+  explicit InlineRuns(Shape shape = {.runs_inline = true}, const AppenderOptions& options = {})
+      : Led(std::move(shape), options) {}
+  void SetUp() override { ASSERT_NE(appender, nullptr); }
+
+  Code send(Appender& through, size_t bytes, const AppendOptions& options = {}) {
+    std::string text = std::to_string(sent_.size());
+    text.resize(bytes, static_cast<char>('a' + sent_.size() % 26));
+    const Code code = through.append_async(bytes_of(text), sent_.size(), options);
+    if (code == Code::ok) sent_.push_back(std::move(text));
+    return code;
+  }
+  // Returns how many were taken before the first `again`.
+  size_t send_until_refused(size_t bytes) {
+    const size_t before = sent_.size();
+    Code code = Code::ok;
+    while (code == Code::ok) code = send(*appender, bytes);
+    EXPECT_EQ(code, Code::again);
+    return sent_.size() - before;
+  }
+  void take(Appender& from) {
+    std::array<Completion, 7> some{};
+    const size_t count = from.completions(some);
+    completed_.insert(completed_.end(), some.begin(), some.begin() + static_cast<ptrdiff_t>(count));
+  }
+  void expect_all_acknowledged(Appender* second = nullptr) {
+    ASSERT_TRUE(cluster.until([&] {
+      take(*appender);
+      if (second != nullptr) take(*second);
+      return completed_.size() >= sent_.size();
+    }));
+    std::set<uint64_t> tags;
+    for (const Completion& completion : completed_) {
+      ASSERT_EQ(completion.code, Code::ok) << completion.tag;
+      EXPECT_TRUE(tags.insert(completion.tag).second) << completion.tag;
+      ASSERT_TRUE(cluster.until([&] { return log().tail() >= completion.position; }));
+      std::vector<std::byte> payload;
+      ASSERT_EQ(log().read(completion.position, payload), Code::ok);
+      EXPECT_EQ(text_of(payload), sent_.at(completion.tag));
+    }
+    for (int id = 1; id <= cluster.shape().replicas; ++id) {
+      ASSERT_TRUE(cluster.until([&] { return cluster.log(id).tail() >= log().tail(); }));
+      EXPECT_EQ(cluster.contents(id), sent_) << id;
+    }
+  }
+
+  std::vector<std::string> sent_;
+  std::vector<Completion> completed_;
+};
+
+TEST_F(InlineRuns, EntriesOfEveryLengthAndLevelKeepTheOrderOfTheCalls) {
+  const auto second = cluster.appender(leader);
+  ASSERT_NE(second, nullptr);
+  std::mt19937 random(1);
+  std::array<Appender*, 2> streams{appender.get(), second.get()};
+  for (size_t i = 0; i < 3000; ++i) {
+    if (random() % 30 == 0) std::swap(streams[0], streams[1]);
+    AppendOptions options;
+    if (random() % 40 == 0) options.durability = Durability::replicated;
+    if (random() % 40 == 0) options.timeout_ns = kPatienceNs;
+    while (send(*streams[0], i % 300, options) == Code::again) {
+      take(*streams[0]);
+      cluster.turn();
+    }
+    if (random() % 60 == 0) take(*streams[1]);
+  }
+  expect_all_acknowledged(second.get());
+}
+
+TEST_F(InlineRuns, MarksCountEveryAppendThatWasTaken) {
+  const Position before = log().marks().submitted;
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(send(*appender, 8), Code::ok);
+  EXPECT_EQ(log().marks().submitted, before + 3);
+  EXPECT_EQ(appender->last_identity().sequence, 3u);
+  expect_all_acknowledged();
+  EXPECT_EQ(appender->acknowledged().sequence, 3u);
+}
+
+TEST_F(InlineRuns, AppendsOutliveTheirAppender) {
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(send(*appender, 8), Code::ok);
+  appender.reset();
+  EXPECT_TRUE(cluster.until([&] { return cluster.contents(leader) == sent_; }));
+}
+
+TEST_F(InlineRuns, EveryAppendEndsWhenTheEngineCloses) {
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(send(*appender, 8), Code::ok);
+  cluster.engine(leader).close();
+  EXPECT_EQ(send(*appender, 8), Code::closed);
+  take(*appender);
+  EXPECT_TRUE(std::ranges::any_of(completed_, [](const auto& each) { return each.tag == 2; }));
+}
+
+TEST_F(InlineRuns, OpenClaimOfAnotherStreamHoldsAppendsBack) {
+  const auto second = cluster.appender(leader);
+  ASSERT_NE(second, nullptr);
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(send(*appender, 8), Code::ok);
+  {
+    const auto claim = second->claim(8);
+    ASSERT_TRUE(claim) << claim.error().message;
+    EXPECT_EQ(send(*appender, 8), Code::again);
+  }
+  ASSERT_EQ(send(*appender, 8), Code::ok);
+  expect_all_acknowledged();
+}
+
+struct InlineRunsOfANarrowStream : InlineRuns {
+  InlineRunsOfANarrowStream() : InlineRuns({.runs_inline = true}, {.outstanding_max = 21}) {}
+};
+TEST_F(InlineRunsOfANarrowStream, StopAtItsLimit) {
+  EXPECT_EQ(send_until_refused(64), 21u);
+  ASSERT_TRUE(cluster.until([&] {
+    take(*appender);
+    return !completed_.empty();
+  }));
+  EXPECT_EQ(send_until_refused(64), completed_.size());
+  expect_all_acknowledged();
+}
+
+struct InlineRunsOfANarrowLog : InlineRuns {
+  InlineRunsOfANarrowLog() : InlineRuns({.runs_inline = true, .outstanding_max = 32}) {}
+};
+TEST_F(InlineRunsOfANarrowLog, StopAtItsLimit) {
+  EXPECT_EQ(send_until_refused(64), 32u);
+  expect_all_acknowledged();
+}
+
+struct InlineRunsInASmallRing : InlineRuns {
+  InlineRunsInASmallRing() : InlineRuns({.runs_inline = true, .ring_bytes = 1 << 20}) {}
+};
+// The entries are the longest that a run takes.
+TEST_F(InlineRunsInASmallRing, StopWhereSingleAppendsStop) {
+  const auto fills = [&](const AppendOptions& options) {
+    const size_t before = sent_.size();
+    EXPECT_TRUE(cluster.until([&] {
+      while (send(*appender, 255, options) == Code::ok) {
+      }
+      take(*appender);
+      const bool all_see_it = std::ranges::all_of(std::array{1, 2, 3}, [&](int id) {
+        return cluster.log(id).tail() == log().marks().submitted;
+      });
+      return completed_.size() == sent_.size() && all_see_it &&
+             send(*appender, 255, options) == Code::again;
+    }));
+    return sent_.size() - before;
+  };
+  const size_t in_runs = fills({});
+  EXPECT_GT(in_runs * 320, size_t{1} << 19);
+  EXPECT_LT(in_runs * 320, (size_t{1} << 20) - (32 << 10));  // the room for later leaders
+  EXPECT_EQ(fills({.timeout_ns = kPatienceNs}), 0u);
+  expect_all_acknowledged();
+}
+
+}  // namespace
+}  // namespace caisson::engine_test
