@@ -49,7 +49,7 @@ class ShmUpkeep final : public Upkeep {
  public:
   ShmUpkeep(pmem::FileRegion& region, transport::shm::ShmEndpoint& endpoint,
             transport::ReplicaSet peers)
-      : region_(region), endpoint_(endpoint), cold_(peers) {}
+      : region_(region), endpoint_(endpoint), peers_(peers), cold_(peers) {}
 
   bool run() override {
     for (uint64_t bits = cold_.bits; bits != 0; bits &= bits - 1) {
@@ -57,6 +57,12 @@ class ShmUpkeep final : public Upkeep {
       if (endpoint_.warm(peer)) cold_.remove(peer);
     }
     return endpoint_.maintain() == Code::ok && cold_ == transport::ReplicaSet{};
+  }
+
+  bool outdated() const override {
+    bool warm = true;
+    for_each(peers_ - cold_, [&](ReplicaId peer) { warm = warm && endpoint_.is_warm(peer); });
+    return !warm;
   }
 
   void look_at_file() override { region_.look_at_name(); }
@@ -69,6 +75,7 @@ class ShmUpkeep final : public Upkeep {
  private:
   pmem::FileRegion& region_;
   transport::shm::ShmEndpoint& endpoint_;
+  const transport::ReplicaSet peers_;
   transport::ReplicaSet cold_;  // peers not mapped yet, because they may not exist
 };
 

@@ -38,6 +38,8 @@ class Upkeep {
  public:
   virtual ~Upkeep() = default;
   virtual bool run() = 0;  // false: incomplete, try again
+  // True if a change at a peer has made work for run(). Makes no system call.
+  virtual bool outdated() const { return false; }
   // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
   // longer counts (R44).
   virtual void look_at_file() = 0;
@@ -288,7 +290,8 @@ class LogImpl {
   uint64_t published_ns_ = 0;
   uint64_t followers_ns_ = 0;
   uint64_t holds_ns_ = 0;
-  uint64_t upkeep_due_ns_ = 0;  // kNever: no upkeep is due
+  uint64_t upkeep_due_ns_ = 0;    // kNever: no upkeep is due
+  uint64_t upkeep_after_ns_ = 0;  // changes at peers make no upkeep due before this time
   uint64_t applied_seen_ = 0;
   Offset filled_to_;  // at the last call of can_pause()
   uint64_t filled_ns_ = 0;

@@ -91,6 +91,7 @@ void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
     return;
   }
   if (work != 0 && now_ns - upkeep_due_ns_ < kUpkeepPatienceNs) return;
+  upkeep_after_ns_ = now_ns + kUpkeepDelayNs;
   upkeep_due_ns_ = parts_.upkeep->run() ? kNever : now_ns + 2 * kUpkeepDelayNs;
 }
 
@@ -370,7 +371,8 @@ void LogImpl::publish_now(uint64_t now_ns) {
   status_.store(status);
   leading_.store(led_.value, std::memory_order_release);
   if (status.promised != last_status_.promised || status.leader != last_status_.leader) {
-    upkeep_due_ns_ = now_ns + kUpkeepDelayNs;  // the seal has revoked grants, here and at the peers
+    // The seal has revoked grants, here and at the peers.
+    upkeep_due_ns_ = upkeep_after_ns_ = now_ns + kUpkeepDelayNs;
   }
   if (now_ns - followers_ns_ >= kPublicationNs) {
     followers_ns_ = now_ns;
@@ -380,6 +382,9 @@ void LogImpl::publish_now(uint64_t now_ns) {
     followers_.store(followers);
     report_pace(followers);
     report_connections(followers, now_ns);
+    if (parts_.upkeep != nullptr && parts_.upkeep->outdated()) {
+      upkeep_due_ns_ = std::min(upkeep_due_ns_, std::max(now_ns, upkeep_after_ns_));
+    }
   }
   report_changes(last_status_, status);
   last_status_ = status;

@@ -9,6 +9,7 @@
 #include <string>
 #include <system_error>
 
+#include "core/control/rehearsal.hpp"
 #include "core/threads/scheduling.hpp"
 #include "pmem/own_thread.hpp"
 
@@ -120,6 +121,10 @@ uint32_t Poller::turn() {
   if (mail) work += mailbox_.run(now_ns);
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
+  if (rehearses_) [[unlikely]] {
+    rehearses_ = false;
+    if (!direct_messages_->pending()) (void)control::rehearse_election();
+  }
   stirred_ |= work != 0;
   alerted_ |= mail || direct;
   if (guest_) [[unlikely]]
@@ -170,6 +175,7 @@ void Poller::report_suspicions() {
       wake_peers(transport::Postbox::News::urgent);
       alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
+      rehearses_ = direct_messages_ != nullptr;
     }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;

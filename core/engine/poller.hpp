@@ -201,6 +201,7 @@ class Poller {
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
+  bool rehearses_ = false;         // for that message, once this turn has sent its own
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;

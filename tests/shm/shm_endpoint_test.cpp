@@ -188,6 +188,19 @@ TEST_F(ShmEndpointTest, MaintenanceTakesOrphansBackOnceTheirWriterHasFollowed) {
   }
 }
 
+TEST_F(ShmEndpointTest, PeerThatHasRehomedASegmentIsNotWarmUntilMaintenance) {
+  EXPECT_FALSE(c_->endpoint.is_warm(kB));
+  lead();
+  ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
+  EXPECT_TRUE(c_->endpoint.is_warm(kB));
+  a_->endpoint.fan_out(both_, Offset{0}, filled(64, 11).data(), 64);
+  ASSERT_EQ(b_->endpoint.revoke_all(), Code::ok);
+  EXPECT_FALSE(c_->endpoint.is_warm(kB));
+  EXPECT_TRUE(c_->endpoint.is_warm(kA));
+  ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
+  EXPECT_TRUE(c_->endpoint.is_warm(kB));
+}
+
 TEST(ShmEndpointStart, SlotsComeBackFromAWriterThatStartedBeforeItsTarget) {
   const ScratchDirectory directory;
   create_regions(directory);

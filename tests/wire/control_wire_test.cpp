@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/control/control.pb.h"
+#include "core/control/rehearsal.hpp"
 #include "core/control/wire.hpp"
 #include "core/control/wire_code.hpp"
 #include "tests/wire/hostile_bytes.hpp"
@@ -282,6 +283,9 @@ RC_GTEST_PROP(ControlWire, RandomBytesNeverDecodeToAnInvalidMessage, ()) {
       decode(as_bytes(*rc::gen::container<std::string>(rc::gen::arbitrary<char>())));
   if (decoded) RC_ASSERT(same_envelope(*decoded, *decode(as_bytes(encode(*decoded)))));
 }
+
+// A message that is refused would leave the rest of the decoder cold.
+TEST(ControlWire, RehearsedMessagesAreDecodedToTheirEnd) { EXPECT_TRUE(rehearse_election()); }
 
 TEST(ControlWire, EverySubstitutedByteIsRefusedOrGivesAnotherValidMessage) {
   GrantReply grant;

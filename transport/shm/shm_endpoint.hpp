@@ -72,6 +72,8 @@ class BasicShmEndpoint final : public Endpoint {
   // to map nothing. Called at start-up, and repeated until it succeeds, because the peer may start
   // later.
   Result<void> warm(ReplicaId target);
+  // False if the peer has re-homed segments, or has started again, since warm(). No system call.
+  bool is_warm(ReplicaId target) const;
 
   // Housekeeping for idle turns, and after every revocation. Takes back old slots to which no
   // writer can store any more, prepares spare ones, and maps the new slots of segments that peers

@@ -289,9 +289,18 @@ Result<void> BasicShmEndpoint<Probe>::warm(ReplicaId target) {
   }
   Code code = follow(target);
   if (code == Code::ok) code = peer.mapping->warm();
+  (void)standing_of(target);  // looks at the file of a new process now, and not in an election
   if (code == Code::ok || code == Code::again) return {};
   return fail(code, "cannot follow the region " + peer.path + " of replica " +
                         std::to_string(target.value) + ": free memory, or raise vm.max_map_count");
+}
+
+template <class Probe>
+bool BasicShmEndpoint<Probe>::is_warm(ReplicaId target) const {
+  const Peer* const peer = mapped_peer(target);
+  return peer != nullptr &&
+         peer->mapping->owner_generation() == peer->mapping->manifest_generation() &&
+         read_process(own_control().writers[target.value].line.process) == peer->process;
 }
 
 template <class Probe>
