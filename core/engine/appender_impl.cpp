@@ -165,13 +165,16 @@ inline Code AppenderImpl::take_inline(std::span<const std::byte> payload, uint64
                                            true,
                                            true,
                                            how.view};
-  Position done;
-  const Code code = now == nullptr ? log_.replica().submit(submission)
-                                   : log_.replica().submit_now(submission, poller_.now_ns(), done);
+  Token done;
+  replication::Replica& replica = log_.replica();
+  const Code code = now == nullptr ? replica.submit(submission)
+                                   : replica.submit_now(submission, poller_.now_ns(), done);
   if (code != Code::ok) [[unlikely]]
     return closed_or(code);
-  if (done.value != 0) {
-    *now = {0, Code::ok, done, log_.replica().leading()};
+  if (done.position.value != 0) {
+    now->code = Code::ok;
+    now->position = done.position;
+    now->term = done.term;
     lane_->acknowledge(next_sequence_);
   } else {
     lane_->admit(tag, how.deadline_ns, next_sequence_, true);
@@ -352,6 +355,7 @@ void AppenderImpl::keep(const LaneCompletion& completion) {
 Completion AppenderImpl::append(std::span<const std::byte> payload, const AppendOptions& options) {
   How how = this->how(options);
   how.waits = true;
+  // Every path returns this object, so that it is built in the caller's memory and never copied.
   Completion done{0, Code::again, {}, {}};
   const bool named = !options.name.empty();
   Code code = named ? take_named(payload, options.name, 0, how) : take(payload, 0, how, &done);
@@ -377,8 +381,10 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
         how.deadline_ns);
     if (waited == Code::closed) code = Code::closed;
   }
-  if (code != Code::ok) [[unlikely]]
-    return {0, code, {}, {}};
+  if (code != Code::ok) [[unlikely]] {
+    done.code = code;
+    return done;
+  }
   done = await(lane_->next_ticket() - 1);
   if (done.code == Code::again) [[unlikely]]
     --next_sequence_;  // taken back, so the next append gets this number

@@ -2,6 +2,7 @@
 #include "core/engine/inline_run.hpp"
 
 #include <algorithm>
+#include <cassert>
 
 namespace caisson::engine {
 
@@ -19,9 +20,9 @@ void InlineRun::begin(Lane& lane, const EntryIdentity& next, uint32_t entries_ma
 void InlineRun::submit() {
   const uint32_t count = end_ticket_ - entries_left_ - ticket_;
   if (count == 0) return;
-  if (replica_.submit_run(identity_, lane_->tag_of(ticket_), count, buffer_) != Code::ok) {
-    for (uint32_t i = 0; i < count; ++i) lane_->resolve(ticket_ + i, Code::not_appended, {}, {});
-  }
+  [[maybe_unused]] const Code code =
+      replica_.submit_run(identity_, lane_->tag_of(ticket_), count, buffer_);
+  assert(code == Code::ok && "the replica was changed while a run was open");
   buffer_.clear();
   ticket_ += count;
   identity_.sequence += count;

@@ -155,7 +155,12 @@ void Leader::flush() {
   handed_end_ = fanned_end_;
   for_each(in_sync_, [&](ReplicaId id) { peers_[id.value].posted = fanned_end_; });
   const log::Cursor& tail = c_.state.tail();
-  record(record_tail_++) = {tail.end, tail.position, tail.chain};
+  // Field by field. The compiler would build the whole on the stack and read it in larger pieces,
+  // which waits for the stores to the rings.
+  Record& last = record(record_tail_++);
+  last.end = tail.end;
+  last.position = tail.position;
+  last.chain = tail.chain;
 }
 
 // ---- Admission ----
@@ -351,13 +356,28 @@ Code Leader::submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count
   return Code::ok;
 }
 
-Code Leader::submit_now(const Submission& s, uint64_t now_ns, Position& done) {
-  const Code code = submit(s);
-  if (code != Code::ok || c_.region.poisoned()) return code;
-  flush();
-  reap(now_ns);
-  done = queue_.take_only(s.level, s.tag, marks_);
-  return code;
+Code Leader::submit_now(const Submission& s, uint64_t now_ns, Token& done) {
+  // The usual append enters the queue only if it does not commit at once.
+  const bool usual = s.level == Durability::persisted && queue_.waiting() == 0 && continues_run(s);
+  if (usual) [[likely]] {
+    write_run({&s.payload, 1}, true);
+  } else if (const Code code = submit(s); code != Code::ok) {
+    return code;
+  }
+  const bool sound = !c_.region.poisoned();
+  if (sound) [[likely]] {
+    flush();
+    reap(now_ns);
+  }
+  done.term = term_;
+  if (!usual) {
+    if (sound) done.position = queue_.take_only(s.level, s.tag, marks_);
+  } else if (marks_.committed == c_.state.tail().position) [[likely]] {
+    done.position = marks_.committed;
+  } else {
+    enqueue(s);
+  }
+  return Code::ok;
 }
 
 Code Leader::reserve(uint64_t client, uint32_t count, uint64_t payload_bytes) {
@@ -564,7 +584,10 @@ void Leader::advance() {
     // The first record of a term ends after its term-start entry, so older entries are never
     // counted alone (P8, H6).
     const Record& last = record(record_head_ - 1);
-    committed_cursor_ = {last.position, last.end, term_, last.chain};
+    committed_cursor_.position = last.position;  // field by field, as in flush()
+    committed_cursor_.end = last.end;
+    committed_cursor_.term = term_;
+    committed_cursor_.chain = last.chain;
     c_.state.commit(last.position, last.end);
     marks_.committed = last.position;
   }

@@ -74,7 +74,7 @@ class Leader {
   ResolvedRun take_run() {
     return answers_.empty() ? queue_.take_run(marks_.committed, term_) : ResolvedRun{};
   }
-  [[nodiscard]] Code submit_now(const Submission& submission, uint64_t now_ns, Position& done);
+  [[nodiscard]] Code submit_now(const Submission& submission, uint64_t now_ns, Token& done);
   AppendQueue& queue() { return queue_; }
   Position replicated() const { return replicated_; }
 

@@ -50,7 +50,7 @@ class ReplicaImpl final : public Replica {
     return leader_.submit_named(s, name);
   }
   Code recognise(const Submission& s) override { return leader_.recognise(s); }
-  Code submit_now(const Submission& s, uint64_t now_ns, Position& done) override {
+  Code submit_now(const Submission& s, uint64_t now_ns, Token& done) override {
     return leader_.submit_now(s, steady(now_ns), done);
   }
   Code submit_batch(const Submission& s, const Payloads& payloads) override {

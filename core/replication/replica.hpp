@@ -218,8 +218,9 @@ class Replica {
   // For an entry that submit() has no room for, or refuses for its view. ok: it is a retry, and is
   // taken · stale_stream · not_found: the answer of submit() stands.
   [[nodiscard]] virtual Code recognise(const Submission& submission) = 0;
-  // As submit(). If the level is reached now, `done` is its position, and no Resolution follows.
-  [[nodiscard]] virtual Code submit_now(const Submission&, uint64_t now_ns, Position& done) = 0;
+  // As submit(), for a single entry. If the level is reached now, `done` has its position, and no
+  // Resolution follows. Otherwise the position of `done` stays 0.
+  [[nodiscard]] virtual Code submit_now(const Submission&, uint64_t now_ns, Token& done) = 0;
   // Takes one atomic batch (P10): `batch` has the identity of the first entry, and no payload. It
   // resolves once. Codes of submit() and reserve().
   [[nodiscard]] virtual Code submit_batch(const Submission& batch, const Payloads& payloads) = 0;
