@@ -137,8 +137,10 @@ Exit run_bench_idle(const bench::IdleRunOptions& options, bool json) {
   return play_benchmark(
       json, [&](const auto& progress) { return bench::run_idle(options, progress); },
       [](const bench::IdleRunResult& result) {
-        std::printf("%u idle nodes take %.2f %% of one processor together\n",
-                    result.options.replicas, 100 * result.sum());
+        std::printf(
+            "%u idle nodes take %.2f %% of one processor together; "
+            "their wake-ups alone take %.2f %%\n",
+            result.options.replicas, 100 * result.sum(), 100 * result.floor);
       });
 }
 

@@ -4,13 +4,16 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
+#include <future>
 #include <numeric>
 #include <thread>
 
 #include "bench/append_run.hpp"
 #include "bench/loaded_cluster.hpp"
 #include "bench/ticks.hpp"
+#include "core/threads/waiting.hpp"
 
 namespace caisson::bench {
 
@@ -19,6 +22,44 @@ namespace {
 constexpr std::chrono::seconds kLeaderTimeout{30};
 // A node that has just started is not idle yet.
 constexpr std::chrono::seconds kSettle{3};
+
+// The longest sleep of a poller with the default configuration.
+constexpr uint64_t kHeartbeatNs = 10'000'000;
+constexpr double kFloorSecondsMax = 3;
+
+uint64_t time_ns(clockid_t clock) {
+  timespec time{};
+  (void)clock_gettime(clock, &time);
+  return static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(time.tv_nsec);
+}
+
+// The share of a processor that `count` threads take if they only sleep as pollers do, with one
+// word for each node.
+double bare_wake_ups(uint32_t count, double span_s) {
+  const uint32_t unchanged = 0;
+  const std::vector<transport::WakeWord> words(count, {&unchanged, unchanged});
+  const auto sleep = [&](uint32_t index) {
+    engine::ParkingPlace place;
+    place.lie_down(transport::Rest::sleep);
+    std::this_thread::sleep_for(std::chrono::nanoseconds(kHeartbeatNs * index / count));
+    const uint64_t used = time_ns(CLOCK_THREAD_CPUTIME_ID);
+    const uint64_t begun = monotonic_ns();
+    double elapsed = 0;
+    while (elapsed < span_s * 1e9) {
+      if (!place.sleep_on(words, kHeartbeatNs)) {
+        std::this_thread::sleep_for(std::chrono::nanoseconds(kHeartbeatNs));
+      }
+      elapsed = static_cast<double>(monotonic_ns() - begun);
+    }
+    return static_cast<double>(time_ns(CLOCK_THREAD_CPUTIME_ID) - used) / elapsed;
+  };
+  std::vector<std::future<double>> shares;
+  shares.reserve(count);
+  for (uint32_t i = 0; i < count; ++i) shares.push_back(std::async(std::launch::async, sleep, i));
+  double sum = 0;
+  for (auto& share : shares) sum += share.get();
+  return sum;
+}
 
 class IdleCluster {
  public:
@@ -47,12 +88,8 @@ class IdleCluster {
 
   std::vector<uint64_t> processor_ns() const {
     std::vector<uint64_t> used;
-    for (const clockid_t clock : clocks_) {
-      timespec time{};
-      (void)clock_gettime(clock, &time);
-      used.push_back(static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 +
-                     static_cast<uint64_t>(time.tv_nsec));
-    }
+    used.reserve(clocks_.size());
+    for (const clockid_t clock : clocks_) used.push_back(time_ns(clock));
     return used;
   }
 
@@ -70,10 +107,12 @@ Result<IdleRunResult> run_idle(const IdleRunOptions& options,
   tools::ClusterShape shape;
   shape.directory = options.directory / ("caisson-idle-" + std::to_string(getpid()));
   shape.replicas = options.replicas;
-  progress("starting " + std::to_string(options.replicas) + " replicas");
   const auto made = tools::create_cluster(shape);
   if (!made) return tl::unexpected(made.error());
   IdleCluster cluster(*made);
+  progress("waking threads that do nothing else");
+  const double floor = bare_wake_ups(options.replicas, std::min(options.seconds, kFloorSecondsMax));
+  progress("starting " + std::to_string(options.replicas) + " replicas");
   if (const auto started = cluster.start(); !started) return tl::unexpected(started.error());
   std::this_thread::sleep_for(kSettle);
   progress("nothing happens");
@@ -82,7 +121,7 @@ Result<IdleRunResult> run_idle(const IdleRunOptions& options,
   std::this_thread::sleep_for(std::chrono::duration<double>(options.seconds));
   const std::vector<uint64_t> after = cluster.processor_ns();
   const auto elapsed = static_cast<double>(monotonic_ns() - begun);
-  IdleRunResult result{options, {}};
+  IdleRunResult result{options, {}, floor};
   for (size_t i = 0; i < after.size(); ++i) {
     result.shares.push_back(static_cast<double>(after[i] - before[i]) / elapsed);
   }
@@ -97,7 +136,9 @@ nlohmann::ordered_json to_json(const IdleRunResult& result) {
           {"fabric", "shm"},
           {"cpu", processor_name()},
           {"processor_share", result.sum()},
-          {"processor_share_of_each", result.shares}};
+          {"processor_share_of_each", result.shares},
+          {"floor_share", result.floor},
+          {"ratio", result.sum() / result.floor}};
 }
 
 }  // namespace caisson::bench

@@ -22,6 +22,7 @@ struct IdleRunOptions {
 struct IdleRunResult {
   IdleRunOptions options;
   std::vector<double> shares;  // of a processor, by replica
+  double floor = 0;            // the share of as many threads that only wake as often
   double sum() const;
 };
 

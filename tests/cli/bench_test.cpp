@@ -89,6 +89,16 @@ TEST(Bench, LoadGoesOnAfterAPausedFollowerHasLetTheRingFillUp) {
   EXPECT_GT(Json::parse(read_file(output))["loads"][0]["taken_per_s"], 0) << read_file(output);
 }
 
+TEST(Bench, IdleNodesAreMeasuredBesideTheirBareWakeUps) {
+  const Outcome outcome = run({"bench", "idle", "--seconds", "1", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  const Json result = outcome.json();
+  EXPECT_EQ(result["processor_share_of_each"].size(), 3u);
+  ASSERT_GT(result["floor_share"], 0);
+  EXPECT_DOUBLE_EQ(result["ratio"].get<double>() * result["floor_share"].get<double>(),
+                   result["processor_share"].get<double>());
+}
+
 TEST(Bench, EveryWayToReadIsMeasuredOnLeaderAndFollower) {
   const Outcome outcome =
       run({"bench", "reads", "--rounds", "20", "--ring-bytes", "16MiB", "--json"});
