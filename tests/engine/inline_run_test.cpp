@@ -115,6 +115,15 @@ TEST_F(InlineRuns, OpenClaimOfAnotherStreamHoldsAppendsBack) {
   expect_all_acknowledged();
 }
 
+TEST_F(InlineRuns, SynchronousAppendOfARunNeedsItsQuorum) {
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(appender->append(bytes_of("with a quorum")).code, Code::ok);
+  // The successor seals the other follower, while the leader has no turn to learn of it.
+  cluster.sleep(leader);
+  ASSERT_NE(cluster.leader({}, {leader}), 0);
+  const Completion late = appender->append(bytes_of("without one"), {.timeout_ns = kSecondNs / 10});
+  EXPECT_NE(late.code, Code::ok);
+}
+
 struct InlineRunsOfANarrowStream : InlineRuns {
   InlineRunsOfANarrowStream() : InlineRuns({.runs_inline = true}, {.outstanding_max = 21}) {}
 };
