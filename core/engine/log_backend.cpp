@@ -60,9 +60,9 @@ class ShmUpkeep final : public Upkeep {
   }
 
   bool outdated() const override {
-    bool warm = true;
-    for_each(peers_ - cold_, [&](ReplicaId peer) { warm = warm && endpoint_.is_warm(peer); });
-    return !warm;
+    bool changed = false;
+    for_each(peers_, [&](ReplicaId peer) { changed |= endpoint_.changed_since_warm(peer); });
+    return changed;
   }
 
   void look_at_file() override { region_.look_at_name(); }

@@ -290,8 +290,7 @@ class LogImpl {
   uint64_t published_ns_ = 0;
   uint64_t followers_ns_ = 0;
   uint64_t holds_ns_ = 0;
-  uint64_t upkeep_due_ns_ = 0;    // kNever: no upkeep is due
-  uint64_t upkeep_after_ns_ = 0;  // changes at peers make no upkeep due before this time
+  uint64_t upkeep_due_ns_ = 0;  // kNever: no upkeep is due
   uint64_t applied_seen_ = 0;
   Offset filled_to_;  // at the last call of can_pause()
   uint64_t filled_ns_ = 0;

@@ -14,6 +14,10 @@ namespace {
 // does not, this is reported.
 constexpr uint64_t kReconnectBudgetNs = 1'000'000'000;
 
+// If a peer has changed because of an election, the seal arrives within this time, and postpones
+// the upkeep.
+constexpr uint64_t kSealFollowsNs = 2'000'000;
+
 }  // namespace
 
 LogImpl::LogImpl(const LogOptions& options, uint32_t index, ReplicaId self, Poller& poller,
@@ -91,7 +95,6 @@ void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
     return;
   }
   if (work != 0 && now_ns - upkeep_due_ns_ < kUpkeepPatienceNs) return;
-  upkeep_after_ns_ = now_ns + kUpkeepDelayNs;
   upkeep_due_ns_ = parts_.upkeep->run() ? kNever : now_ns + 2 * kUpkeepDelayNs;
 }
 
@@ -371,8 +374,7 @@ void LogImpl::publish_now(uint64_t now_ns) {
   status_.store(status);
   leading_.store(led_.value, std::memory_order_release);
   if (status.promised != last_status_.promised || status.leader != last_status_.leader) {
-    // The seal has revoked grants, here and at the peers.
-    upkeep_due_ns_ = upkeep_after_ns_ = now_ns + kUpkeepDelayNs;
+    upkeep_due_ns_ = now_ns + kUpkeepDelayNs;  // the seal has revoked grants, here and at the peers
   }
   if (now_ns - followers_ns_ >= kPublicationNs) {
     followers_ns_ = now_ns;
@@ -382,8 +384,8 @@ void LogImpl::publish_now(uint64_t now_ns) {
     followers_.store(followers);
     report_pace(followers);
     report_connections(followers, now_ns);
-    if (parts_.upkeep != nullptr && parts_.upkeep->outdated()) {
-      upkeep_due_ns_ = std::min(upkeep_due_ns_, std::max(now_ns, upkeep_after_ns_));
+    if (upkeep_due_ns_ == kNever && parts_.upkeep != nullptr && parts_.upkeep->outdated()) {
+      upkeep_due_ns_ = now_ns + kSealFollowsNs;
     }
   }
   report_changes(last_status_, status);

@@ -188,17 +188,25 @@ TEST_F(ShmEndpointTest, MaintenanceTakesOrphansBackOnceTheirWriterHasFollowed) {
   }
 }
 
-TEST_F(ShmEndpointTest, PeerThatHasRehomedASegmentIsNotWarmUntilMaintenance) {
-  EXPECT_FALSE(c_->endpoint.is_warm(kB));
+TEST_F(ShmEndpointTest, PeerThatHasRehomedASegmentAsksForMaintenance) {
   lead();
   ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
-  EXPECT_TRUE(c_->endpoint.is_warm(kB));
+  EXPECT_FALSE(c_->endpoint.changed_since_warm(kB));
   a_->endpoint.fan_out(both_, Offset{0}, filled(64, 11).data(), 64);
   ASSERT_EQ(b_->endpoint.revoke_all(), Code::ok);
-  EXPECT_FALSE(c_->endpoint.is_warm(kB));
-  EXPECT_TRUE(c_->endpoint.is_warm(kA));
+  EXPECT_TRUE(c_->endpoint.changed_since_warm(kB));
+  EXPECT_FALSE(c_->endpoint.changed_since_warm(kA));
   ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
-  EXPECT_TRUE(c_->endpoint.is_warm(kB));
+  EXPECT_FALSE(c_->endpoint.changed_since_warm(kB));
+}
+
+TEST_F(ShmEndpointTest, PeerWhoseFileIsCutShortAsksForMaintenanceOnlyOnce) {
+  ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
+  const std::string path = b_->region->path();
+  b_.reset();
+  std::filesystem::resize_file(path, 0);
+  ASSERT_EQ(c_->endpoint.maintain(), Code::ok);
+  EXPECT_FALSE(c_->endpoint.changed_since_warm(kB));
 }
 
 TEST(ShmEndpointStart, SlotsComeBackFromAWriterThatStartedBeforeItsTarget) {

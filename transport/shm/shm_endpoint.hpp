@@ -72,8 +72,8 @@ class BasicShmEndpoint final : public Endpoint {
   // to map nothing. Called at start-up, and repeated until it succeeds, because the peer may start
   // later.
   Result<void> warm(ReplicaId target);
-  // False if the peer has re-homed segments, or has started again, since warm(). No system call.
-  bool is_warm(ReplicaId target) const;
+  // True if the peer has re-homed segments, or has started again, since warm(). No system call.
+  bool changed_since_warm(ReplicaId target) const;
 
   // Housekeeping for idle turns, and after every revocation. Takes back old slots to which no
   // writer can store any more, prepares spare ones, and maps the new slots of segments that peers
@@ -119,10 +119,11 @@ class BasicShmEndpoint final : public Endpoint {
   struct Peer {
     std::string path;
     std::unique_ptr<pmem::PeerMapping> mapping;
-    pmem::ProcessIdentity process;  // the target's, when standing_of() last looked at its file
-    bool stale = false;             // that file had been replaced by then
-    bool introduced = false;        // see introduce()
-    TargetCell last_cell;           // the last complete cell that target_cell() read
+    pmem::ProcessIdentity process;   // the target's, when standing_of() last looked at its file
+    bool stale = false;              // that file had been replaced by then
+    bool introduced = false;         // see introduce()
+    TargetCell last_cell;            // the last complete cell that target_cell() read
+    uint64_t warmed_generation = 0;  // of its manifest, when warm() last ran
   };
 
   static Control& control_of(std::span<std::byte> bytes) {

@@ -287,6 +287,7 @@ Result<void> BasicShmEndpoint<Probe>::warm(ReplicaId target) {
   if (!peer.mapping) {
     if (auto opened = open_peer(peer); !opened) return opened;
   }
+  peer.warmed_generation = peer.mapping->owner_generation();
   Code code = follow(target);
   if (code == Code::ok) code = peer.mapping->warm();
   (void)standing_of(target);  // looks at the file of a new process now, and not in an election
@@ -296,11 +297,11 @@ Result<void> BasicShmEndpoint<Probe>::warm(ReplicaId target) {
 }
 
 template <class Probe>
-bool BasicShmEndpoint<Probe>::is_warm(ReplicaId target) const {
+bool BasicShmEndpoint<Probe>::changed_since_warm(ReplicaId target) const {
   const Peer* const peer = mapped_peer(target);
   return peer != nullptr &&
-         peer->mapping->owner_generation() == peer->mapping->manifest_generation() &&
-         read_process(own_control().writers[target.value].line.process) == peer->process;
+         (peer->mapping->owner_generation() != peer->warmed_generation ||
+          read_process(own_control().writers[target.value].line.process) != peer->process);
 }
 
 template <class Probe>
