@@ -7,6 +7,7 @@
 #include "core/replication/election.hpp"
 #include "core/replication/follower.hpp"
 #include "core/replication/leader.hpp"
+#include "core/replication/opened_stream.hpp"
 #include "core/replication/opening.hpp"
 #include "core/replication/peer_memory.hpp"
 #include "core/replication/reads.hpp"
@@ -71,7 +72,9 @@ class ReplicaImpl final : public Replica {
   Code take_apologies(uint64_t client, Position through, uint64_t tag) override {
     return leader_.take_apologies(client, through, tag);
   }
-  OpenedStream opened_stream(uint64_t client, Position session) const override;
+  OpenedStream opened_stream(uint64_t client, Position session) const override {
+    return stream_as_opened(c_.state, client, session);
+  }
   Result<Claim> claim(uint32_t bytes, uint64_t now_ns) override {
     return leader_.claim(bytes, steady(now_ns));
   }
@@ -620,21 +623,6 @@ ReplicaStatus ReplicaImpl::status() const {
   s.stuck_by = follower_.stuck_by();
   s.scrub = scrubber_.status();
   return s;
-}
-
-// Answers with the session that the caller opened, because a later one may still be lost.
-OpenedStream ReplicaImpl::opened_stream(uint64_t client, Position session) const {
-  const auto stream = c_.state.streams().find(client);
-  OpenedStream opened{stream.incarnation, stream.last_sequence,
-                      c_.state.streams().apologies(client)};
-  log::EntryView entry;
-  if (session.value != 0 && c_.state.read(session, entry) == Code::ok &&
-      entry.header.kind == static_cast<uint8_t>(log::Kind::session) &&
-      entry.header.client == client) {
-    opened.incarnation = entry.header.incarnation;
-    opened.last_sequence = entry.header.sequence;
-  }
-  return opened;
 }
 
 void ReplicaImpl::close(uint64_t now_ns) {
