@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a lane carries: submissions to the poller, and completions back.
+// The submissions that a lane carries to the poller, and the completions that it carries back.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a client learns when its stream is open; see Replica::opened_stream().
+// The answer to a client whose stream is open; see Replica::opened_stream().
 #pragma once
 
 #include "core/replication/replica.hpp"
