@@ -253,7 +253,7 @@ void LogImpl::attach_here(std::shared_ptr<Lane> lane) {
 }
 
 void LogImpl::detach(std::shared_ptr<Lane> lane) {
-  const auto orphan = [lane](uint64_t) { lane->orphan(); };
+  const auto orphan = [kept = std::move(lane)](uint64_t) { kept->orphan(); };
   if (poller_.runs_inline()) {
     orphan(0);
   } else {
