@@ -148,27 +148,34 @@ TEST_F(InlineRunsOfANarrowLog, StopAtItsLimit) {
 struct InlineRunsInASmallRing : InlineRuns {
   InlineRunsInASmallRing() : InlineRuns({.runs_inline = true, .ring_bytes = 1 << 20}) {}
 };
-// The entries are the longest that a run takes.
+// The entries are the longest that a run takes. An append with a timeout is in no run.
 TEST_F(InlineRunsInASmallRing, StopWhereSingleAppendsStop) {
-  const auto fills = [&](const AppendOptions& options) {
-    const size_t before = sent_.size();
-    EXPECT_TRUE(cluster.until([&] {
-      while (send(*appender, 255, options) == Code::ok) {
-      }
-      take(*appender);
-      const bool all_see_it = std::ranges::all_of(std::array{1, 2, 3}, [&](int id) {
-        return cluster.log(id).tail() == log().marks().submitted;
+  const auto fill = [](Led& led, const AppendOptions& options) {
+    const std::string payload(255, 'x');
+    std::vector<Completion> completions(1024);
+    int taken = 0;
+    EXPECT_TRUE(led.cluster.until([&] {
+      const bool settled = std::ranges::all_of(std::array{1, 2, 3}, [&](int id) {
+        return led.cluster.log(id).tail() == led.log().marks().submitted;
       });
-      return completed_.size() == sent_.size() && all_see_it &&
-             send(*appender, 255, options) == Code::again;
+      if (!settled) return false;
+      (void)led.appender->completions(completions);
+      const int before = taken;
+      // The last appends before a stream's own limit would be in no run.
+      while (taken < before + 200 &&
+             led.appender->append_async(bytes_of(payload), 0, options) == Code::ok) {
+        ++taken;
+      }
+      return taken == before;
     }));
-    return sent_.size() - before;
+    return taken;
   };
-  const size_t in_runs = fills({});
-  EXPECT_GT(in_runs * 320, size_t{1} << 19);
-  EXPECT_LT(in_runs * 320, (size_t{1} << 20) - (32 << 10));  // the room for later leaders
-  EXPECT_EQ(fills({.timeout_ns = kPatienceNs}), 0u);
-  expect_all_acknowledged();
+  const int in_runs = fill(*this, {});
+  Led twin(cluster.shape());
+  ASSERT_NE(twin.appender, nullptr);
+  const int singly = fill(twin, {.timeout_ns = kPatienceNs});
+  EXPECT_GT(singly * 320, 1 << 19);
+  EXPECT_NEAR(in_runs, singly, 4);  // an election more takes some room
 }
 
 }  // namespace
