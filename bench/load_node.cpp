@@ -8,6 +8,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -46,7 +47,10 @@ class Application {
         options.await_leadership = true;
         options.timeout_ns = kStandbyTurnNs;
         auto opened = log_.appender(options);
-        if (!opened) continue;
+        if (!opened) {
+          trim();  // a stream cannot be opened in a full ring
+          continue;
+        }
         appender_ = std::move(*opened);
       }
       if (cells_.successor.load(std::memory_order_relaxed) != 0) hand_over();
@@ -79,8 +83,7 @@ class Application {
     }
     cells_.last_ack_ns.store(now, std::memory_order_relaxed);
     cells_.acknowledged.fetch_add(1, std::memory_order_relaxed);
-    last_ = completion.position;
-    if (last_.value % kTrimEvery == 0) trim();
+    if (completion.position.value % kTrimEvery == 0) trim();
   }
 
   void pause(const std::atomic<bool>& stop) {
@@ -105,14 +108,14 @@ class Application {
   }
 
   void trim() {
-    if (last_.value > kKept) (void)log_.trim(Position{last_.value - kKept});
+    const uint64_t tail = log_.tail().value;
+    if (tail > kKept) (void)log_.trim(std::min(log_.trimmable(), Position{tail - kKept}));
   }
 
   Log& log_;
   LoadCells& cells_;
   std::unique_ptr<Appender> appender_;
   std::array<std::byte, kPayloadBytes> payload_{};
-  Position last_;
 };
 
 }  // namespace
