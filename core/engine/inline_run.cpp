@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 namespace caisson::engine {
 
@@ -14,11 +15,11 @@ void InlineRun::begin(Lane& lane, const EntryIdentity& next, uint32_t entries_ma
   if (entries_left_ == 0) return;
   lane_ = &lane;
   identity_ = next;
-  end_ticket_ = ticket_ + entries_left_;
+  left_at_submit_ = entries_left_;
 }
 
 void InlineRun::submit() {
-  const uint32_t count = end_ticket_ - entries_left_ - ticket_;
+  const uint32_t count = std::exchange(left_at_submit_, entries_left_) - entries_left_;
   if (count == 0) return;
   [[maybe_unused]] const Code code =
       replica_.submit_run(identity_, lane_->tag_of(ticket_), count, buffer_);

@@ -40,9 +40,9 @@ class InlineRun {
   replication::Replica& replica_;
   Lane* lane_ = nullptr;  // null: there is no run
   uint32_t entries_left_ = 0;
-  uint32_t ticket_ = 0;  // of the buffer's first entry
+  uint32_t left_at_submit_ = 0;  // entries_left_ when the buffer was empty
+  uint32_t ticket_ = 0;          // of the buffer's first entry
   EntryIdentity identity_;
-  uint32_t end_ticket_ = 0;  // the first one that the run has no room for
   log::RunBuffer buffer_;
 };
 

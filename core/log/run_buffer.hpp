@@ -21,6 +21,7 @@ inline uint32_t copy_payload(std::byte* entry, std::span<const std::byte> payloa
 class RunBuffer {
  public:
   static constexpr size_t kPayloadMax = kCrcBulkBytes - 1;  // add() then calls no function
+  static constexpr size_t kFullBytes = 1024;                // docs/decisions.md
 
   // Lies in the place of a missing header.
   struct Note {
@@ -44,11 +45,9 @@ class RunBuffer {
   }
   bool full() const { return used_ >= kFullBytes; }
   std::span<std::byte> entries() { return {bytes_, used_}; }
-  size_t bytes() const { return used_; }
   void clear() { used_ = 0; }
 
  private:
-  static constexpr size_t kFullBytes = 1024;  // docs/decisions.md
   size_t used_ = 0;
   alignas(kCacheLineBytes) std::byte bytes_[kFullBytes + entry_bytes(kPayloadMax)];
 };
