@@ -44,7 +44,8 @@ StreamTable::Entry& StreamTable::obtain(uint64_t client, Position first) {
   if (Entry* known = lookup(client)) return *known;
   Entry& made = streams_[client];
   made.first_position = first;
-  made.window = std::make_unique<Slot[]>(mask_ + 1);
+  // Not cleared, because that would delay a new leader's first append by several page faults.
+  made.window = std::make_unique_for_overwrite<Slot[]>(mask_ + 1);
   last_client_ = client;
   last_ = &made;
   return made;

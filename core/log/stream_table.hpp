@@ -74,7 +74,8 @@ class StreamTable {
   void apply_receipt(const EntryHeader& header, const ReceiptPayload& receipt);
 
   // True if `entries` more of `client` would push its last committed entry out of its window. The
-  // table could then not roll back to that entry, so the appender waits (P25).
+  // table could then not roll back to that entry, so the appender waits (P25). Precondition: the
+  // window has more slots than `entries`.
   bool window_full(uint64_t client, Position committed, uint64_t entries) const {
     Entry* const entry = lookup(client);
     return entry != nullptr && entry->count + entries > mask_ &&
@@ -155,8 +156,8 @@ class StreamTable {
     Position session_position;
     Position first_position;  // of the entry that made this client known
     uint64_t count = 0;       // entries of this client so far; the last one's slot is count & mask
-    std::unique_ptr<Slot[]> window;
-    std::vector<Noted> apologies;  // in log order
+    std::unique_ptr<Slot[]> window;  // only the slots of ordinals 1 to count may be read
+    std::vector<Noted> apologies;    // in log order
   };
   Position last_position(const Entry& entry) const;
   Position first_held(const Entry& entry) const;

@@ -12,7 +12,7 @@ namespace caisson::replication {
 namespace {
 
 Code validate_options(const ReplicaOptions& options, uint64_t ring_bytes) {
-  const bool powers = std::has_single_bit(options.outstanding_max) &&
+  const bool powers = std::has_single_bit(options.outstanding_max) && options.stream_window > 1 &&
                       std::has_single_bit(options.stream_window) && std::has_single_bit(ring_bytes);
   const bool fits = log::entry_bytes(options.entry_bytes_max) <= ring_bytes / 4;
   return powers && fits ? Code::ok : Code::invalid;

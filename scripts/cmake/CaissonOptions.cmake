@@ -45,6 +45,8 @@ find_program(CAISSON_MOLD mold)
 if(CAISSON_MOLD AND PROJECT_IS_TOP_LEVEL)
   add_link_options(-fuse-ld=mold)
 endif()
+# Symbols are bound at the start. A failover runs code for the first time, and would otherwise wait for the dynamic linker.
+add_link_options(LINKER:-z,now)
 # Assertions name their files from the root of the tree, so that copies of the tree share the cached objects.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
