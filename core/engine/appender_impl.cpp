@@ -89,12 +89,19 @@ Code AppenderImpl::ask(LogImpl& log, LogImpl::Opening opening, replication::Open
   opening.done = [asked](Code code, replication::OpenedStream became) {
     asked->code = code;
     asked->opened = std::move(became);
-    asked->done.store(true, std::memory_order_release);
+    asked->done.store(true);
+    asked->caller.wake();
   };
+  const bool sleeps = opening.await_leadership && !log.poller().runs_inline();
   log.open_stream(std::move(opening));
-  const Code code =
-      log.await([&] { return asked->done.load(std::memory_order_acquire); }, deadline_ns);
-  if (code != Code::ok) return code;
+  const auto answered = [&] { return asked->done.load(); };
+  // The lead may be days away. A thread that napped meanwhile would keep taking its poller's core.
+  while (sleeps && !answered()) {
+    const uint64_t now_ns = log.poller().clock().now_ns();
+    if (now_ns >= deadline_ns) return Code::timed_out;
+    asked->caller.sleep(deadline_ns - now_ns, [&] { return !answered(); });
+  }
+  if (const Code code = log.await(answered, deadline_ns); code != Code::ok) return code;
   opened = std::move(asked->opened);
   return asked->code;
 }
@@ -332,8 +339,7 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
     tell(kept_[kept_read_++ & kept_mask_], out[count++]);
   }
   const auto take = [&](const LaneCompletion& next) {
-    if (next.code != Code::ok) [[unlikely]]
-      doubtful_ = true;
+    heed(next);
     tell(next, out[count++]);
   };
   while (count < out.size() && lane_->pop_some(out.size() - count, take) != 0) {

@@ -93,6 +93,7 @@ class AppenderImpl final : public AnyAppender {
     std::atomic<bool> done{false};
     Code code = Code::again;
     replication::OpenedStream opened;
+    ParkingPlace caller;
   };
   static Code ask(LogImpl& log, LogImpl::Opening opening, replication::OpenedStream& opened);
   void took(uint64_t entries) {
@@ -102,9 +103,12 @@ class AppenderImpl final : public AnyAppender {
   LaneRecord record(uint64_t tag, const How& how, uint64_t sequence, size_t payload_bytes) const;
   const LaneCompletion* pop() {
     const LaneCompletion* const next = lane_->pop();
-    if (next != nullptr && next->code != Code::ok) [[unlikely]]
-      doubtful_ = true;
+    if (next != nullptr) heed(*next);
     return next;
+  }
+  void heed(const LaneCompletion& completion) {
+    if (completion.code != Code::ok) [[unlikely]]
+      doubtful_ = true;
   }
   Completion await(uint32_t ticket);
   bool turn_for(uint32_t ticket, Completion& out);

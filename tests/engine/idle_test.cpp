@@ -17,6 +17,13 @@ uint64_t naps(Cluster& cluster) {
   return sum;
 }
 
+// How often the calling thread has slept.
+long sleeps() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
 class Idle_R60 : public testing::Test {
  protected:
   void SetUp() override {
@@ -53,11 +60,6 @@ TEST_F(Idle_R60, ThreadThatWaitsForAnEntrySleeps) {
   Led led;
   ASSERT_NE(led.appender, nullptr);
   const Position next = led.appender->append(bytes_of("before the pause")).position + 1;
-  const auto sleeps = [] {
-    rusage usage{};
-    getrusage(RUSAGE_THREAD, &usage);
-    return usage.ru_nvcsw;
-  };
   EXPECT_TRUE(led.cluster.until([&] {
     const auto before = sleeps();
     return led.log().wait_for(next, 500'000'000) == Code::timed_out && sleeps() - before < 50;
@@ -104,6 +106,22 @@ TEST_F(Idle_R60, StreamThatAwaitsTheLeadLetsItsPollerSleep) {
   const auto appender = opened.get();
   ASSERT_TRUE(appender) << appender.error().message;
   EXPECT_EQ((*appender)->append(bytes_of("after the pause")).code, Code::ok);
+}
+
+TEST_F(Idle_R60, ThreadThatAwaitsTheLeadSleepsWhileAnotherReplicaAppends) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  auto slept = std::async(std::launch::async, [&] {
+    const long before = sleeps();
+    const auto opened = led.cluster.log(led.leader % 3 + 1)
+                            .appender({.await_leadership = true, .timeout_ns = kSecondNs / 2});
+    EXPECT_EQ(opened ? Code::ok : opened.error().code, Code::timed_out);
+    return sleeps() - before;
+  });
+  while (slept.wait_for(std::chrono::microseconds(200)) != std::future_status::ready) {
+    ASSERT_EQ(led.appender->append(bytes_of("news")).code, Code::ok);
+  }
+  EXPECT_LT(slept.get(), 50);
 }
 
 // The poller falls silent again right after each piece of news, so a lost wake-up would last.
