@@ -13,7 +13,7 @@
 #include "bench/append_run.hpp"
 #include "bench/loaded_cluster.hpp"
 #include "bench/ticks.hpp"
-#include "core/threads/waiting.hpp"
+#include "core/engine/poller.hpp"
 
 namespace caisson::bench {
 
@@ -23,8 +23,6 @@ constexpr std::chrono::seconds kLeaderTimeout{30};
 // A node that has just started is not idle yet.
 constexpr std::chrono::seconds kSettle{3};
 
-// The longest sleep of a poller with the default configuration.
-constexpr uint64_t kHeartbeatNs = 10'000'000;
 constexpr double kFloorSecondsMax = 3;
 
 uint64_t time_ns(clockid_t clock) {
@@ -33,21 +31,24 @@ uint64_t time_ns(clockid_t clock) {
   return static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(time.tv_nsec);
 }
 
-// The share of a processor that `count` threads take if they only sleep as pollers do, with one
-// word for each node.
+// The share of a processor that `count` threads take if they only sleep as an idle leader's
+// poller does.
 double bare_wake_ups(uint32_t count, double span_s) {
+  engine::PollerOptions poller;
+  poller.detection.suspect_after_ns = EngineOptions{}.suspect_after_us * 1000;
+  const uint64_t sleep_ns = engine::deep_sleep_ns(poller);
   const uint32_t unchanged = 0;
-  const std::vector<transport::WakeWord> words(count, {&unchanged, unchanged});
+  const transport::WakeWord word{&unchanged, unchanged};
   const auto sleep = [&](uint32_t index) {
     engine::ParkingPlace place;
     place.lie_down(transport::Rest::sleep);
-    std::this_thread::sleep_for(std::chrono::nanoseconds(kHeartbeatNs * index / count));
+    std::this_thread::sleep_for(std::chrono::nanoseconds(sleep_ns * index / count));
     const uint64_t used = time_ns(CLOCK_THREAD_CPUTIME_ID);
     const uint64_t begun = monotonic_ns();
     double elapsed = 0;
     while (elapsed < span_s * 1e9) {
-      if (!place.sleep_on(words, kHeartbeatNs)) {
-        std::this_thread::sleep_for(std::chrono::nanoseconds(kHeartbeatNs));
+      if (!place.sleep_on({&word, 1}, sleep_ns)) {
+        std::this_thread::sleep_for(std::chrono::nanoseconds(sleep_ns));
       }
       elapsed = static_cast<double>(monotonic_ns() - begun);
     }

@@ -213,9 +213,10 @@ class Heartbeats : public Introducible {
  public:
   virtual void beat() = 0;                      // called by the poller, every turn
   virtual Beat read(ReplicaId peer) const = 0;  // one-sided; needs nothing of the peer's processor
-  // The words that the kernel changes when the poller of a peer dies. The kernel also wakes one
-  // thread that sleeps on the word. Returns how many words there are; 0 where a fabric has none.
-  virtual size_t death_words(std::span<WakeWord> /*out*/) const { return 0; }
+  // The words that the kernel changes when the poller of one of `peers` dies. The kernel also wakes
+  // one thread that sleeps on the word. Returns how many words there are; 0 where a fabric has
+  // none.
+  virtual size_t death_words(ReplicaSet /*peers*/, std::span<WakeWord> /*out*/) const { return 0; }
 };
 
 // Carries small messages between nodes. A message is placed one-sidedly where the receiver's poller

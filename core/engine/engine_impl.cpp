@@ -184,6 +184,7 @@ Result<void> EngineImpl::make_pollers() {
   for (uint32_t i = 0; i < count; ++i) {
     PollerOptions poller;
     poller.index = i;
+    poller.alone = count == 1;
     poller.runs_inline = options_.inline_poller;
     poller.core = placement_.seats[i].core;
     poller.idle = options_.idle;

@@ -197,6 +197,7 @@ class LogImpl {
   // trim only entries that it has looked at.
   bool can_pause(uint64_t now_ns, uint64_t span_ns);
   void note_condition();
+  ReplicaId last_leader() const { return last_status_.leader; }  // as published; 0: none
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
     if (!closed()) replica().on_message(from, message, now_ns);
   }

@@ -110,8 +110,7 @@ uint32_t Poller::turn() {
   const bool mail = mailbox_.pending();
   const bool direct = direct_messages_ != nullptr && direct_messages_->pending();
   if (mail || direct || now_ns >= detect_at_ns_) {
-    detect_at_ns_ = now_ns + detection_interval_ns_;
-    if (detector_.poll(now_ns) != 0) report_suspicions();
+    detect(now_ns);
     if (stirred_) wake_followers();
   }
   if (now_ns >= introduce_at_ns_) tell_exchanges(now_ns);
@@ -130,6 +129,14 @@ uint32_t Poller::turn() {
   if (guest_) [[unlikely]]
     guest_();
   return work;
+}
+
+// Advances the own heartbeat, and reads the peers'. True if a suspicion has begun or ended.
+bool Poller::detect(uint64_t now_ns) {
+  detect_at_ns_ = now_ns + detection_interval_ns_;
+  if (detector_.poll(now_ns) == 0) return false;
+  report_suspicions();
+  return true;
 }
 
 void Poller::wake_peers(transport::Postbox::News news) {

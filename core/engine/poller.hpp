@@ -39,8 +39,8 @@ class BeatGate final : public transport::Heartbeats {
         all_((uint64_t{1} << count) - 1) {}
   void beat() override;
   transport::Beat read(ReplicaId peer) const override { return node_.read(peer); }
-  size_t death_words(std::span<transport::WakeWord> out) const override {
-    return node_.death_words(out);
+  size_t death_words(ReplicaSet peers, std::span<transport::WakeWord> out) const override {
+    return node_.death_words(peers, out);
   }
 
  private:
@@ -55,6 +55,7 @@ class Poller;
 
 struct PollerOptions {
   uint32_t index = 0;
+  bool alone = true;  // the node has no other poller
   bool runs_inline = false;
   int core = -1;  // -1: not pinned
   Idle idle = Idle::adaptive;
@@ -64,6 +65,9 @@ struct PollerOptions {
   control::FailureDetectorOptions detection;
   transport::ReplicaSet peers;  // without self
 };
+
+// The time between two heartbeats of a poller that has long had nothing to do; 0: it only naps.
+uint64_t deep_sleep_ns(const PollerOptions& options);
 
 // Handles the direct messages that arrive. Called on the poller's thread.
 class DirectMessageHandler {
@@ -187,6 +191,7 @@ class Poller {
   uint32_t take_direct_messages(uint64_t now_ns);
   void tell_exchanges(uint64_t now_ns);
   void close_logs();
+  bool detect(uint64_t now_ns);
   void report_suspicions();
   void wake_peers(transport::Postbox::News news);
   void wake_followers();

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "core/control/rehearsal.hpp"
 #include "core/engine/poller.hpp"
 #include "core/threads/scheduling.hpp"
 
@@ -25,6 +26,10 @@ constexpr uint64_t kRestAfterNs = 2'000'000;
 // more.
 constexpr uint64_t kRestMinNs = 4 * kNapNs;
 constexpr uint64_t kRestMaxNs = 10'000'000;
+// After a sleep of this length without news, most wake-ups only serve the heartbeats. A turn with
+// cold caches costs as much as the wake-up itself, so there is one only every kDeepTurnNs.
+constexpr uint64_t kDeepAfterNs = 1'000'000'000;
+constexpr uint64_t kDeepTurnNs = 50'000'000;
 constexpr uint64_t kDozeNs = 1'000'000;
 // The time of yielding before the first nap. Appends with shorter pauses never meet a nap. On a
 // shared core, yielding gives whole time slices to threads that never sleep, while a thread that
@@ -49,9 +54,19 @@ uint64_t rest_ns(const control::FailureDetectorOptions& options) {
 
 }  // namespace
 
+// Several pollers keep the shorter sleep, because their node's heartbeat may skip one of their
+// wake-ups (BeatGate). A whole number of sleeps fills the time between two turns.
+uint64_t deep_sleep_ns(const PollerOptions& options) {
+  const uint64_t light_ns = rest_ns(options.detection);
+  if (light_ns == 0) return 0;
+  const uint64_t most_ns = options.alone ? (options.detection.suspect_after_ns + 2) / 3 : light_ns;
+  const uint64_t sleeps = (kDeepTurnNs + most_ns - 1) / most_ns;
+  return (kDeepTurnNs + sleeps - 1) / sleeps;
+}
+
 class Poller::Idler {
  public:
-  explicit Idler(Poller& poller) : poller_(poller) {}
+  Idler(Poller& poller, RealTimeShare& share) : poller_(poller), share_(share) {}
   // Waits, unless the turn has found work.
   void after(uint32_t work, uint64_t now_ns);
 
@@ -61,20 +76,26 @@ class Poller::Idler {
   bool is_calm() const { return std::ranges::all_of(poller_.logs_, &LogImpl::calm); }
   bool lies() const { return wake_word_ && own_.lies() && poller_.postbox_->lies(options_.index); }
   bool rest(Rest kind);
+  bool sleep();
+  bool sleep_deeply();
+  bool sleep_once(uint64_t ns, ReplicaSet watched);
   void nap();
   void get_up();
   void offer_turn();
   void reclaim_turn();
 
   Poller& poller_;
+  RealTimeShare& share_;
   const PollerOptions& options_ = poller_.options_;
   ParkingPlace& own_ = poller_.mailbox_.parking_place();
   const uint64_t give_way_ns_ = options_.core >= 0 ? kYieldNs : 0;
   // The longest sleep; 0: the poller only naps.
   uint64_t rest_ns_ = poller_.postbox_ != nullptr ? rest_ns(options_.detection) : 0;
+  const uint64_t deep_sleep_ns_ = deep_sleep_ns(options_);
   std::optional<transport::WakeWord>
       wake_word_;            // peers wake this poller by it; empty: it is awake
   Rest kind_ = Rest::sleep;  // of wake_word_
+  uint64_t lies_since_ns_ = 0;
   uint64_t idle_since_ns_ = 0;
   uint64_t spin_until_ns_ = 0;
   uint64_t alert_until_ns_ = 0;
@@ -138,22 +159,52 @@ bool Poller::Idler::rest(Rest kind) {
     own_.lie_down(kind);
     if (const auto word = poller_.postbox_->lie_down(options_.index, kind)) {
       wake_word_ = word;
+      lies_since_ns_ = poller_.now_ns_;
       return true;
     }
-  } else {
-    std::array<transport::WakeWord, kWakeWordsMax> words{*wake_word_};
-    const size_t count = 1 + poller_.heartbeats_->death_words(std::span(words).subspan(1));
-    poller_.naps_.fetch_add(1, std::memory_order_relaxed);
-    if (poller_.stirred_) poller_.wake_followers();
-    if (kind == Rest::sleep) poller_.waiting_room_.fall_silent();
-    offer_turn();
-    const bool slept = own_.sleep_on(std::span(words).first(count),
-                                     kind == Rest::doze ? std::min(kDozeNs, rest_ns_) : rest_ns_);
-    reclaim_turn();
-    if (slept) return true;
+  } else if (sleep()) {
+    return true;
   }
   rest_ns_ = 0;  // this kernel cannot do it; sleeping peers are still woken
   return false;
+}
+
+// Sleeps until the next turn is due. False: this kernel cannot do that.
+bool Poller::Idler::sleep() {
+  if (poller_.stirred_) poller_.wake_followers();
+  if (kind_ == Rest::doze) return sleep_once(std::min(kDozeNs, rest_ns_), options_.peers);
+  poller_.waiting_room_.fall_silent();
+  share_.pause();
+  // A leader that misses a peer needs frequent turns to notice that its quorum is lost.
+  const bool deep =
+      poller_.now_ns_ - lies_since_ns_ >= kDeepAfterNs && poller_.suspected_bits_ == 0;
+  return deep ? sleep_deeply() : sleep_once(rest_ns_, options_.peers);
+}
+
+bool Poller::Idler::sleep_deeply() {
+  const uint64_t turn_at_ns = poller_.now_ns_ + kDeepTurnNs;
+  // Each word costs the kernel time in every sleep, and only the death of a leader is urgent.
+  ReplicaSet leaders;
+  for (const LogImpl* const log : poller_.logs_) leaders.add(log->last_leader());
+  do {
+    if (!sleep_once(deep_sleep_ns_, leaders & options_.peers)) return false;
+    if (!lies() || poller_.detect(poller_.look_at_clock())) return true;
+  } while (poller_.now_ns_ < turn_at_ns);
+  for (LogImpl* const log : poller_.logs_) {
+    if (lies()) log->replica().scrub(kDeepTurnNs / kRestMaxNs, poller_.now_ns_);
+  }
+  return true;
+}
+
+// The death of a peer of `watched` ends the sleep.
+bool Poller::Idler::sleep_once(uint64_t ns, ReplicaSet watched) {
+  std::array<transport::WakeWord, kWakeWordsMax> words{*wake_word_};
+  const size_t count = 1 + poller_.heartbeats_->death_words(watched, std::span(words).subspan(1));
+  poller_.naps_.fetch_add(1, std::memory_order_relaxed);
+  offer_turn();
+  const bool slept = own_.sleep_on(std::span(words).first(count), ns);
+  reclaim_turn();
+  return slept;
 }
 
 void Poller::Idler::nap() {
@@ -211,8 +262,10 @@ void Poller::run() {
   // Naps end on time. By default they may end 50 us late.
   prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
   if (options_.priority == 0) prefer_short_turns();
-  Idler idler(*this);
+  // The libraries of the codec bind their symbols at first use, which should not be in a failover.
+  (void)control::rehearse_election();
   RealTimeShare share(options_.priority, throttling());
+  Idler idler(*this, share);
   uint64_t turns = 0;
   while (!stop_.load(std::memory_order_relaxed)) {
     const uint32_t work = turn();

@@ -116,6 +116,9 @@ class ReplicaImpl final : public Replica {
   ReplicaStatus status() const override;
   Term leading() const override { return leader_.serving() ? leader_.term() : Term{0}; }
   bool calm() const override;
+  void scrub(uint32_t turns, uint64_t now_ns) override {
+    if (!closed_ && !poisoned()) scrubber_.make_up(steady(now_ns), turns);
+  }
   const log::LogState& log() const override { return c_.state; }
   void close(uint64_t now_ns) override;
 

@@ -18,7 +18,7 @@ void Scrubber::rest(uint64_t now_ns, uint64_t wait_ns) {
   overdue_ns_ = due_ns_ + kPatienceNs;
 }
 
-void Scrubber::piece(uint64_t now_ns) {
+void Scrubber::verify(uint64_t now_ns, uint32_t pieces) {
   const log::LogState& state = c_.state;
   // The entries at at_ were trimmed, or the log has begun anew after a base.
   if (at_.position < state.trimmed()) {
@@ -26,7 +26,7 @@ void Scrubber::piece(uint64_t now_ns) {
     rotten_ = status_.rotten = Position{};
   }
   uint64_t spent = 0;
-  while (spent < kPieceBytes) {
+  while (spent < pieces * kPieceBytes) {
     if (at_.position >= state.committed()) {
       if (at_.position > state.trimmed()) ++status_.rounds;
       at_ = state.trim_cursor();

@@ -18,7 +18,11 @@ class Scrubber {
   // Verifies one piece, if one is due. `idle`: this turn had nothing else to do.
   void poll(uint64_t now_ns, bool idle) {
     if (now_ns >= (idle ? due_ns_ : overdue_ns_)) [[unlikely]]
-      piece(now_ns);
+      verify(now_ns, 1);
+  }
+  // Verifies so many pieces at once, if one is due.
+  void make_up(uint64_t now_ns, uint32_t pieces) {
+    if (now_ns >= due_ns_) verify(now_ns, pieces);
   }
   const ScrubStatus& status() const { return status_; }
 
@@ -29,7 +33,7 @@ class Scrubber {
   static constexpr uint64_t kPatienceNs = 50'000'000;  // after that, a busy turn reads a piece, too
   static constexpr uint64_t kRetryNs = 20'000'000;     // until a corrupt entry is asked for again
 
-  void piece(uint64_t now_ns);
+  void verify(uint64_t now_ns, uint32_t pieces);
   void rest(uint64_t now_ns, uint64_t wait_ns);
   bool mend();
 

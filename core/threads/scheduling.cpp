@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <fstream>
+#include <utility>
 
 namespace caisson::engine {
 
@@ -61,7 +62,18 @@ RealTimeShare::RealTimeShare(uint32_t priority, const Throttling& throttling)
       real_time_ns_(kRoundNs * throttling.share_permille() / 1000),
       change_at_ns_(priority == 0 || real_time_ns_ == kRoundNs ? UINT64_MAX : 0) {}
 
+void RealTimeShare::pause() {
+  if (change_at_ns_ == UINT64_MAX) return;
+  if (std::exchange(ordinary_, false)) (void)set_priority(pthread_self(), priority_);
+  paused_ = true;
+  change_at_ns_ = 0;
+}
+
 void RealTimeShare::change(uint64_t now_ns) {
+  if (std::exchange(paused_, false)) {
+    change_at_ns_ = now_ns + real_time_ns_;
+    return;
+  }
   ordinary_ = !ordinary_;
   if (ordinary_) {
     const sched_param none{};

@@ -38,6 +38,8 @@ class RealTimeShare {
   void keep(uint64_t now_ns) {
     if (now_ns >= change_at_ns_) change(now_ns);
   }
+  // The thread is about to sleep. It wakes as a real-time one, and its next keep() begins a round.
+  void pause();
 
  private:
   void change(uint64_t now_ns);
@@ -45,6 +47,7 @@ class RealTimeShare {
   const uint64_t real_time_ns_;  // of each round
   uint64_t change_at_ns_;
   bool ordinary_ = false;
+  bool paused_ = false;
 };
 
 // True if this process may run a thread on that core. Every process begins without the cores that

@@ -41,5 +41,21 @@ TEST(RealTimeShare, ABusyThreadIsAnOrdinaryOneForATenthOfTheTime) {
   EXPECT_EQ(policies[2], SCHED_FIFO);
 }
 
+TEST(RealTimeShare, ThreadSleepsWithItsPriorityAndThenBeginsANewRound) {
+  if (!priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  std::thread([] {
+    ASSERT_EQ(set_priority(pthread_self(), 1), 0);
+    RealTimeShare share(1, {950'000, 1'000'000});
+    share.keep(1'000'000'000);
+    ASSERT_EQ(sched_getscheduler(0), SCHED_OTHER);
+    share.pause();
+    EXPECT_EQ(sched_getscheduler(0), SCHED_FIFO);
+    share.keep(2'000'000'000);
+    EXPECT_EQ(sched_getscheduler(0), SCHED_FIFO);
+    share.keep(2'009'000'000);
+    EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+  }).join();
+}
+
 }  // namespace
 }  // namespace caisson::engine

@@ -167,7 +167,9 @@ class PointsHeartbeats final : public Heartbeats {
   Beat read(ReplicaId peer) const override {
     return pass(at("node.beat.read")) ? Beat{} : under_->read(peer);
   }
-  size_t death_words(std::span<WakeWord> out) const override { return under_->death_words(out); }
+  size_t death_words(ReplicaSet peers, std::span<WakeWord> out) const override {
+    return under_->death_words(peers, out);
+  }
 
  private:
   std::unique_ptr<Heartbeats> under_;

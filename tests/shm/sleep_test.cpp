@@ -131,11 +131,12 @@ TEST(Sleep, ThePeersDeathEndsIt) {
     for (;;) ::pause();
   });
   std::array<WakeWord, 2> words;
-  for (int looks = 0; looks < 10'000 && (*mine)->death_words(words) == 0; ++looks) {
+  for (int looks = 0; looks < 10'000 && (*mine)->death_words(just(kB), words) == 0; ++looks) {
     ::usleep(1000);
     (void)(*mine)->connect();
   }
-  ASSERT_EQ((*mine)->death_words(words), 1u);
+  EXPECT_EQ((*mine)->death_words({}, words), 0u);
+  ASSERT_EQ((*mine)->death_words(just(kB), words), 1u);
   std::thread killer([&] {
     ::usleep(20'000);  // the other sleeps by then
     ::kill(peer, SIGKILL);
@@ -144,7 +145,7 @@ TEST(Sleep, ThePeersDeathEndsIt) {
   killer.join();
   exit_status(peer);
   EXPECT_TRUE((*mine)->read(kB).dead);
-  EXPECT_EQ((*mine)->death_words(words), 0u) << "nothing more is to be heard of it";
+  EXPECT_EQ((*mine)->death_words(just(kB), words), 0u) << "nothing more is to be heard of it";
 }
 
 }  // namespace

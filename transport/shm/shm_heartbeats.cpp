@@ -110,16 +110,16 @@ void ShmHeartbeats::tie_to_this_thread(HeartbeatPage& page) {
   }
 }
 
-size_t ShmHeartbeats::death_words(std::span<WakeWord> out) const {
+size_t ShmHeartbeats::death_words(ReplicaSet peers, std::span<WakeWord> out) const {
   size_t count = 0;
-  for (const auto& [id, path] : options_.peers) {
+  for_each(peers, [&](ReplicaId id) {
     const NodeMapping* const file = peers_.of(id);
-    if (file == nullptr || count == out.size()) continue;
+    if (file == nullptr || count == out.size()) return;
     const auto& page = file->as<const HeartbeatPage>();
     const uint32_t word = death_word(page);
-    if ((word & FUTEX_WAITERS) == 0 || (word & FUTEX_OWNER_DIED) != 0) continue;
+    if ((word & FUTEX_WAITERS) == 0 || (word & FUTEX_OWNER_DIED) != 0) return;
     out[count++] = {reinterpret_cast<const uint32_t*>(&page.death.mutex.__data.__lock), word};
-  }
+  });
   return count;
 }
 
