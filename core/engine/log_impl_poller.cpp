@@ -331,8 +331,9 @@ void LogImpl::resolve_opening(const replication::Resolution& resolution) {
   } else {
     opening.done(resolution.code == Code::not_appended ? Code::not_leader : resolution.code, {});
   }
-  // After a failover, the application's first append waits for this.
   poller_.waiting_room().wake_all();
+  // After a failover, the application's first append comes next.
+  if (opening.await_leadership) poller_.make_way();
 }
 
 // ---- Holds, publication, end ----

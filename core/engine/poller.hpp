@@ -136,8 +136,8 @@ class Poller {
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
   // For a thread that waits for its own appends: runs turns of `log` on that thread, if the poller
-  // is thrifty and sleeps. False: the caller has to wake the poller instead.
-  bool borrow_turn(LogImpl& log) { return thrifty_ && run_borrowed(log); }
+  // sleeps, and is thrifty or makes way. False: the caller has to wake the poller instead.
+  bool borrow_turn(LogImpl& log) { return (thrifty_ || loan_.offered()) && run_borrowed(log); }
   // For a thread that waits at a follower, before each look: keeps the poller from dozing.
   void await_entries() {
     if (!thrifty_) return;
@@ -170,6 +170,8 @@ class Poller {
 
   // ---- Poller's thread ----
   uint32_t turn();
+  // This turn has woken a thread that is urgent, and may need the poller's core.
+  void make_way() { makes_way_ = true; }
   // True if a call that has waited so long keeps its core. With frames every append waits, and
   // would otherwise make a system call.
   bool spins_for_frames(uint64_t idle_ns) const {
@@ -216,6 +218,7 @@ class Poller {
   bool stirred_ = false;  // sleeping peers may not have seen this poller's latest writes
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;
+  bool makes_way_ = false;
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
   TurnLoan loan_;

@@ -80,6 +80,7 @@ class Poller::Idler {
   bool sleep_deeply();
   bool sleep_once(uint64_t ns, ReplicaSet watched);
   void nap();
+  void make_way();
   void get_up();
   void offer_turn();
   void reclaim_turn();
@@ -115,6 +116,8 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
     // A borrower would do the next work itself.
     spin_until_ns_ = alert && !lends ? now_ns + options_.spin_ns : 0;
     if (alert || kind_ == Rest::sleep) get_up();
+    if (poller_.makes_way_) [[unlikely]]
+      make_way();
     if (worked) return;
   }
   const uint64_t idle_ns = now_ns - idle_since_ns_;
@@ -215,6 +218,13 @@ void Poller::Idler::nap() {
   reclaim_turn();
 }
 
+// The kernel may have queued the woken thread behind this one, which would spin first. That thread
+// may also borrow the turn during this one nap, and then need not wait for the poller to wake.
+void Poller::Idler::make_way() {
+  if (options_.core < 0 && options_.idle == Idle::adaptive) nap();
+  poller_.makes_way_ = false;
+}
+
 void Poller::Idler::get_up() {
   if (!wake_word_) return;
   own_.get_up();
@@ -224,7 +234,8 @@ void Poller::Idler::get_up() {
 }
 
 void Poller::Idler::offer_turn() {
-  offered_ = poller_.thrifty_ && poller_.now_ns_ >= lend_from_ns_;
+  const bool lends = poller_.thrifty_ || (poller_.makes_way_ && options_.on_shm);
+  offered_ = lends && poller_.now_ns_ >= lend_from_ns_;
   if (offered_) poller_.loan_.offer();
 }
 
