@@ -24,14 +24,8 @@ TEST(DeepSleepTime_R60, AllowsThreeHeartbeatsInASuspiciousSilence) {
   EXPECT_EQ(sleep_ns(100'000, true), 0u) << "the shortest silence allows only naps";
 }
 
-class DeepSleep_R60 : public testing::Test {
+class DeepSleep_R60 : public SleepingPollers {
  protected:
-  void SetUp() override {
-    if (why_not_one_machine() != nullptr) GTEST_SKIP() << "adapters wake no poller";
-    if (!pollers_can_sleep())
-      GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
-  }
-
   static uint64_t naps(Led& led) { return poller_count(led.cluster, led.leader, "naps"); }
   // A lighter sleep has a hundred.
   static uint64_t naps_in_a_second(Led& led) {

@@ -24,16 +24,7 @@ long sleeps() {
   return usage.ru_nvcsw;
 }
 
-class Idle_R60 : public testing::Test {
- protected:
-  void SetUp() override {
-    if (why_not_one_machine() != nullptr) {
-      GTEST_SKIP() << "adapters wake no poller";
-    }
-    if (!pollers_can_sleep())
-      GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
-  }
-};
+using Idle_R60 = SleepingPollers;
 
 // A machine that is busy with something else may take a while; afterwards each poller looks at most
 // a hundred times a second.

@@ -17,6 +17,18 @@ inline bool pollers_can_sleep() {
   return place.sleep_on({}, 1) && transport::shm::heavy_half_available();
 }
 
+// For tests that need pollers which sleep until there is news.
+class SleepingPollers : public testing::Test {
+ protected:
+  void SetUp() override {
+    if (why_not_one_machine() != nullptr) {
+      GTEST_SKIP() << "adapters wake no poller";
+    }
+    if (!pollers_can_sleep())
+      GTEST_SKIP() << "this kernel has no futex_waitv() or membarrier(): pollers nap";
+  }
+};
+
 // A counter in the status of the first poller of replica `id`.
 inline uint64_t poller_count(Cluster& cluster, int id, const char* counter) {
   return nlohmann::json::parse(cluster.engine(id).status_json())["pollers"][0][counter];

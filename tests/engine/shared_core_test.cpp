@@ -72,12 +72,13 @@ class SharedCore : public testing::Test {
     if (why_not_one_machine() != nullptr) GTEST_SKIP() << "pollers of adapters lend no turn";
   }
 
-  static Shape unpinned(Idle idle = Idle::adaptive) {
+  static Shape unpinned(Idle idle = Idle::adaptive, uint32_t priority = 0) {
     Shape shape;
     shape.ring_bytes = 64 << 20;
-    shape.adjust = [idle](EngineOptions& options) {
+    shape.adjust = [idle, priority](EngineOptions& options) {
       options.poller_cores = {-1};
       options.idle = idle;
+      options.poller_priority = priority;
     };
     return shape;
   }
@@ -99,12 +100,7 @@ TEST_F(SharedCore, ThreadThatWaitsForItsAppendRunsTheTurn) {
 // The application may miss the one nap, so it opens its stream again and again.
 TEST_F(SharedCore, RealTimePollerLendsItsTurnOnlyForTheFirstAppendOfAnAwaitedLead) {
   if (!engine::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
-  Shape shape = unpinned();
-  shape.adjust = [](EngineOptions& options) {
-    options.poller_cores = {-1};
-    options.poller_priority = 1;
-  };
-  Led led(shape);
+  Led led(unpinned(Idle::adaptive, 1));
   ASSERT_NE(led.appender, nullptr);
   EXPECT_EQ(borrowed_by_appends(led), 0u);
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
