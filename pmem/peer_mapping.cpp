@@ -43,7 +43,10 @@ Result<std::unique_ptr<PeerMapping>> PeerMapping::open(const std::string& path,
   auto file = BackingFile::open(path, access);
   if (!file) return tl::unexpected(file.error());
   std::unique_ptr<PeerMapping> peer(new PeerMapping());
+  const auto opened = file_of(file->fd());
+  if (!opened) return tl::unexpected(os_error("cannot look at", path, errno));
   peer->file_ = std::move(*file);
+  peer->file_identity_ = opened->identity;
   peer->persistence_ = persistence;
   peer->protection_ = access == BackingFile::Access::onlooker ? PROT_READ : PROT_READ | PROT_WRITE;
   if (auto loaded = peer->load_identity(); !loaded) return tl::unexpected(loaded.error());
@@ -99,8 +102,7 @@ Result<void> PeerMapping::load_identity() {
 bool PeerMapping::replaced() const {
   if (file_.device()) return false;
   const auto there = file_at(file_.path());
-  const auto mapped = file_of(file_.fd());
-  return there && mapped && there->identity != mapped->identity;
+  return there && there->identity != file_identity_;
 }
 
 bool PeerMapping::hold_presence(const ProcessIdentity& self) const {

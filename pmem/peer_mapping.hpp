@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "pmem/backing_file.hpp"
+#include "pmem/file_identity.hpp"
 #include "pmem/manifest.hpp"
 #include "pmem/ring_mapping.hpp"
 
@@ -62,6 +63,7 @@ class PeerMapping {
   Result<Manifest> read_manifest(uint64_t& generation);
 
   BackingFile file_;
+  FileIdentity file_identity_;
   Persistence persistence_ = Persistence::none;
   int protection_ = 0;  // PROT_*
   Geometry geometry_;

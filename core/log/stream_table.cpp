@@ -40,12 +40,16 @@ StreamTable::Entry* StreamTable::find_entry(uint64_t client) const {
   return last_;
 }
 
+// Not cleared, because that would take several page faults.
+std::unique_ptr<StreamTable::Slot[]> StreamTable::new_window() const {
+  return std::make_unique_for_overwrite<Slot[]>(mask_ + 1);
+}
+
 StreamTable::Entry& StreamTable::obtain(uint64_t client, Position first) {
   if (Entry* known = lookup(client)) return *known;
   Entry& made = streams_[client];
   made.first_position = first;
-  // Not cleared, because that would delay a new leader's first append by several page faults.
-  made.window = std::make_unique_for_overwrite<Slot[]>(mask_ + 1);
+  made.window = spare_ != nullptr ? std::move(spare_) : new_window();
   last_client_ = client;
   last_ = &made;
   return made;

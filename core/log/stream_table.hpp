@@ -111,6 +111,12 @@ class StreamTable {
   // The apologies that are not taken yet, oldest first.
   std::vector<Apology> apologies(uint64_t client) const;
 
+  // Allocates the window of the next new client now. That would delay a new leader's first append.
+  void keep_spare() {
+    if (spare_ == nullptr) [[unlikely]]
+      spare_ = new_window();
+  }
+
   bool full() const { return streams_.size() >= streams_max_; }
   bool empty() const { return streams_.empty() && floor_ == 0; }
   // Clients with an incarnation up to this one may have been forgotten.
@@ -176,6 +182,7 @@ class StreamTable {
   }
   Entry* find_entry(uint64_t client) const;
   Entry& open_run(const EntryHeader& header);
+  std::unique_ptr<Slot[]> new_window() const;
   Entry& obtain(uint64_t client, Position first);
   void begin_run(Entry& entry, Position at, uint32_t incarnation, uint64_t base);
   // The window holds a client's entries of all incarnations in log order, so that a rollback only
@@ -191,6 +198,7 @@ class StreamTable {
   bool forgot_named_ = false;  // a named stream was, or may have been, forgotten
   bool carried_forgot_named_ = false;
   std::vector<uint64_t> carried_;     // the clients in the checkpoint taken over last
+  std::unique_ptr<Slot[]> spare_;     // the window of the next new client; null: none yet
   mutable uint64_t last_client_ = 0;  // the hot path asks for the same client again and again
   mutable Entry* last_ = nullptr;
 };

@@ -21,11 +21,11 @@ struct Milestone {
 
 class Milestones {
  public:
+  // Allocates here, because a page fault in begin() would delay a failover.
+  Milestones() : kept_(kKeptMax) { begin(); }
+
   // Forgets all points.
-  void begin() {
-    kept_.assign(1, Milestone{});
-    kept_.reserve(kKeptMax);
-  }
+  void begin() { kept_.assign(1, Milestone{}); }
 
   // `at` is the end of the log now. The caller sets `wanted` if it lies far enough from the point
   // before. Leaving a point out costs precision and nothing else.

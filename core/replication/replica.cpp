@@ -282,6 +282,7 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
     if (follower_.unsure() && c_.state.tail().end > tail) {
       quiet_until_ns_ = std::max(quiet_until_ns_, now_ns + c_.options.leaderless_patience_ns);
     }
+    c_.state.streams().keep_spare();
     election_.poll(now_ns);
     watch(now_ns);
     if (election_.stage() == Election::Stage::won) lead(now_ns);
