@@ -22,8 +22,19 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr uint64_t kTriesPerRound = 4;
 constexpr uint64_t kGoneTimeoutMs = 60'000;
-constexpr uint64_t kPauseEndTimeoutNs = 10'000'000'000;
+constexpr uint64_t kLoadTimeoutNs = 10'000'000'000;
+
+// Waits for the load to change `cell`. False: it has not in time.
+bool changes(const std::atomic<uint64_t>& cell, uint64_t from) {
+  const uint64_t until = monotonic_ns() + kLoadTimeoutNs;
+  while (cell.load() == from) {
+    if (monotonic_ns() > until) return false;
+    std::this_thread::sleep_for(milliseconds(1));
+  }
+  return true;
+}
 
 class FailoverRounds {
  public:
@@ -36,8 +47,12 @@ class FailoverRounds {
 
   Result<FailoverRunResult> operator()() {
     Result<void> done = open();
-    for (uint32_t round = 0; done && round < options_.rounds; ++round) {
-      progress_("round " + std::to_string(round + 1) + " of " + std::to_string(options_.rounds));
+    for (uint64_t tries = 0; done && result_.rounds < options_.rounds; ++tries) {
+      if (tries == uint64_t{options_.rounds} * kTriesPerRound) {
+        return fail(Code::timed_out, "the lead keeps moving by itself: raise --suspect-after-us");
+      }
+      progress_("round " + std::to_string(result_.rounds + 1) + " of " +
+                std::to_string(options_.rounds));
       done = play();
     }
     if (!done) return tl::unexpected(done.error());
@@ -71,6 +86,11 @@ class FailoverRounds {
     const auto process = tools::running(loaded_->cluster(), *leader);
     if (!process) return fail(Code::internal, "the leader's process is gone");
     const uint64_t term = loaded_->highest_term();
+    // The round does not count if the lead has moved meanwhile.
+    if (loaded_->cells(*leader).term.load() != term) {
+      loaded_->cells(*leader).paused.store(0);
+      return {};
+    }
     uint64_t killed_ns = 0;
     if (const auto sent = tools::send_signal(*process, SIGKILL, &killed_ns); !sent) return sent;
     loaded_->cells(*leader).paused.store(0);
@@ -86,20 +106,22 @@ class FailoverRounds {
   // Makes two pauses without appends. The first one ends with a timed append, the second one with
   // the leader's death.
   Result<void> be_idle(LoadCells& cells) {
-    const milliseconds pause(options_.idle_ms);
     cells.next_append_ns.store(0);
-    cells.paused.store(1);
-    std::this_thread::sleep_for(pause);
+    if (const auto paused = pause(cells); !paused) return paused;
     cells.paused.store(0);
-    const uint64_t until = monotonic_ns() + kPauseEndTimeoutNs;
-    while (cells.next_append_ns.load(std::memory_order_acquire) == 0) {
-      if (monotonic_ns() > until) return fail(Code::timed_out, "no append ended the pause");
-      std::this_thread::sleep_for(milliseconds(1));
-    }
+    if (!changes(cells.next_append_ns, 0))
+      return fail(Code::timed_out, "no append ended the pause");
     result_.woken_append_ns.push_back(cells.woken_append_ns.load());
     result_.next_append_ns.push_back(cells.next_append_ns.load());
+    return pause(cells);
+  }
+
+  // The pause counts from when the load has stopped, which may first have to finish a trim.
+  Result<void> pause(LoadCells& cells) const {
+    const uint64_t before = cells.pauses.load();
     cells.paused.store(1);
-    std::this_thread::sleep_for(pause);
+    if (!changes(cells.pauses, before)) return fail(Code::timed_out, "the load does not pause");
+    std::this_thread::sleep_for(milliseconds(options_.idle_ms));
     return {};
   }
 

@@ -87,6 +87,7 @@ class Application {
   }
 
   void pause(const std::atomic<bool>& stop) {
+    cells_.pauses.fetch_add(1);
     while (cells_.paused.load(std::memory_order_relaxed) != 0 && !stop.load()) {
       std::this_thread::sleep_for(kPauseLook);
     }
@@ -125,9 +126,9 @@ Result<std::unique_ptr<MappedCells>> MappedCells::open(const std::filesystem::pa
   const std::string what = "'" + path.string() + "' cannot be shared";
   if (fd < 0) return tl::unexpected(tools::system_error(what, errno));
   const bool sized = ftruncate(fd, sizeof(LoadCells)) == 0;
-  void* const at = sized
-                       ? mmap(nullptr, sizeof(LoadCells), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
-                       : MAP_FAILED;
+  void* const at = sized ? mmap(nullptr, sizeof(LoadCells), PROT_READ | PROT_WRITE,
+                                MAP_SHARED | MAP_POPULATE, fd, 0)
+                         : MAP_FAILED;
   const int error_number = errno;
   close(fd);
   if (at == MAP_FAILED) return tl::unexpected(tools::system_error(what, error_number));

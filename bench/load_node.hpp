@@ -32,6 +32,7 @@ struct LoadCells {
   std::atomic<uint64_t> hand_over_code;
   // Written by the benchmark: while it is not 0, the node appends nothing.
   std::atomic<uint64_t> paused;
+  std::atomic<uint64_t> pauses;  // that the load has begun
   // Duration of the first append after the last pause, and of the next one; 0: not known yet.
   std::atomic<uint64_t> woken_append_ns;
   std::atomic<uint64_t> next_append_ns;

@@ -17,6 +17,12 @@ constexpr milliseconds kLoadLook{5};
 constexpr uint64_t kCaughtUpLag =
     100'000;  // positions: a follower under load is always a little behind
 
+std::string described(const tools::LogStatus& log) {
+  return log.role + " in term " + std::to_string(log.term.value) + ", with " +
+         std::to_string(log.used_bytes) + " of " + std::to_string(log.ring_bytes) +
+         " bytes of its ring in use";
+}
+
 }  // namespace
 
 Result<std::unique_ptr<LoadedCluster>> LoadedCluster::open(const tools::ClusterShape& shape) {
@@ -95,8 +101,10 @@ bool LoadedCluster::follow_closely(const std::vector<tools::ReplicaReport>& repo
     const tools::LogStatus* const log = report.log(log_name());
     const bool follows = log != nullptr && log->leader == leader &&
                          log->marks.delivered.value + kCaughtUpLag >= lead.value;
-    if (follows) continue;
-    why = "replica " + std::to_string(report.id.value) + " lags, or follows another leader";
+    // A dead voter holds the trim, so the successor needs the room that is there.
+    if (follows && log->used_bytes <= log->ring_bytes / 4 * 3) continue;
+    why = "replica " + std::to_string(report.id.value) +
+          (follows ? " has no room" : " lags, or follows another leader");
     return false;
   }
   return true;
@@ -121,7 +129,14 @@ Result<uint64_t> LoadedCluster::await_term_above(uint64_t term) {
     }
     std::this_thread::sleep_for(milliseconds(1));
   }
-  return fail(Code::no_quorum, "no append of a new term was acknowledged within 30 s");
+  std::string text =
+      "no append of a term above " + std::to_string(term) + " was acknowledged within 30 s";
+  for (const auto& report : tools::ask_cluster(cluster_)) {
+    const tools::LogStatus* const log = report.log(log_name());
+    text += "; replica " + std::to_string(report.id.value) + ": " +
+            (log == nullptr ? report.state : described(*log));
+  }
+  return fail(Code::no_quorum, text);
 }
 
 }  // namespace caisson::bench

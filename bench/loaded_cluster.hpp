@@ -30,8 +30,8 @@ class LoadedCluster {
   LoadCells& cells(ReplicaId id) { return **cells_[id.value - 1u]; }
 
   Result<void> start(ReplicaId id);
-  // Waits until a leader acknowledges appends and every replica follows it closely, and returns
-  // that leader.
+  // Waits until a leader acknowledges appends and every replica follows it closely with room in its
+  // ring, and returns that leader.
   Result<ReplicaId> settled();
   // The highest term in which any node has acknowledged an append.
   uint64_t highest_term();
