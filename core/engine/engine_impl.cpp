@@ -192,6 +192,7 @@ Result<void> EngineImpl::make_pollers() {
     poller.priority = options_.poller_priority;
     poller.on_shm = options_.fabric == FabricKind::shm;
     poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000};
+    poller.self = options_.replica;
     poller.peers = others_of(options_);
     pollers_.push_back(std::make_unique<Poller>(
         poller, std::make_unique<BeatGate>(*heartbeats_, beats_arrived_, i, count)));

@@ -70,6 +70,22 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   return work;
 }
 
+void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
+  if (closed()) return;
+  // A thread that awaits the lead takes as long to wake as this replica to begin its term.
+  if (led_ == Term{} && std::holds_alternative<control::SealReply>(message)) {
+    for (const Opening& opening : openings_) {
+      if (opening.soon) opening.soon();
+    }
+  }
+  replica().on_message(from, message, now_ns);
+  // With equal last terms the vote includes the grant, and the candidate seldom asks for more.
+  const auto* const seal = std::get_if<control::Seal>(&message);
+  if (seal == nullptr || seal->term <= last_status_.promised) return;
+  const bool grants = seal->last != Term{} && seal->last == state_.tail().term;
+  if (grants && replica_->status().promised == seal->term) poller_.voted();
+}
+
 bool LogImpl::calm() {
   if (closed_.load(std::memory_order_relaxed)) return true;
   if (!reading_.empty() || open_batch_ != nullptr || !replica_->calm()) return false;

@@ -22,9 +22,12 @@ namespace {
 // far below every silence that counts as suspicious, so it hardly delays a suspicion.
 constexpr uint64_t kDetectionIntervalMaxNs = 50'000;
 
-// After a new suspicion, a poller takes no nap for this long, or until a message arrives. Each nap
-// would delay one message of the election.
+// After a new suspicion, a poller takes no nap for this long, or until a message arrives. A nap
+// hears no message, so each one would delay the election.
 constexpr uint64_t kExpectNs = 300'000;
+
+// A candidate seldom takes longer from a vote to its application's first append.
+constexpr uint64_t kWayForCandidateNs = 250'000;
 
 constexpr uint64_t kIntroductionIntervalNs = 2'000'000;
 
@@ -120,15 +123,29 @@ uint32_t Poller::turn() {
   if (mail) work += mailbox_.run(now_ns);
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
-  if (rehearses_) [[unlikely]] {
-    rehearses_ = false;
-    if (!direct_messages_->pending()) (void)control::rehearse_election();
-  }
+  if (rehearses_) [[unlikely]]
+    rehearse();
   stirred_ |= work != 0;
   alerted_ |= mail || direct;
   if (guest_) [[unlikely]]
     guest_();
   return work;
+}
+
+// Runs the code for the messages of an election, unless a real one has arrived.
+void Poller::rehearse() {
+  rehearses_ = false;
+  rehearsed_ns_ = now_ns_;
+  if (direct_messages_ == nullptr) return;
+  if (!direct_messages_->pending()) (void)direct_messages_->rehearse();
+  if (!direct_messages_->pending()) (void)control::rehearse_election();
+}
+
+// On shared memory, the new leader commits without this poller, but may need its core. A nap hears
+// no direct message, so a node with other logs, whose elections may be under way, takes none.
+void Poller::voted() {
+  if (!options_.on_shm || !options_.alone || logs_.size() != 1 || leads()) return;
+  way_ns_ = std::min(kWayForCandidateNs, options_.detection.suspect_after_ns / 5);
 }
 
 // Advances the own heartbeat, and reads the peers'. True if a suspicion has begun or ended.
@@ -182,7 +199,9 @@ void Poller::report_suspicions() {
       wake_peers(transport::Postbox::News::urgent);
       alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
-      rehearses_ = direct_messages_ != nullptr;
+      lost_leader_ = std::ranges::any_of(
+          logs_, [&](const LogImpl* log) { return log->last_leader() == peer; });
+      rehearses_ = true;
     }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;

@@ -63,8 +63,14 @@ struct PollerOptions {
   uint32_t priority = 0;  // 0: an ordinary thread
   bool on_shm = false;    // any thread may drive this fabric, and appends need no follower
   control::FailureDetectorOptions detection;
+  ReplicaId self;
   transport::ReplicaSet peers;  // without self
 };
+
+// The one peer of `live` whose death ends a sleep of node `self`: the one with the next lower id,
+// or else with the highest. The kernel wakes only one sleeper for a death, and voters stand for
+// election in the order of their ids after the dead leader. Empty if `live` is.
+ReplicaSet watched_by(ReplicaId self, ReplicaSet live);
 
 // The time between two heartbeats of a poller that has long had nothing to do; 0: it only naps.
 uint64_t deep_sleep_ns(const PollerOptions& options);
@@ -171,7 +177,9 @@ class Poller {
   // ---- Poller's thread ----
   uint32_t turn();
   // This turn has woken a thread that is urgent, and may need the poller's core.
-  void make_way() { makes_way_ = true; }
+  void make_way() { way_ns_ = kNapNs; }
+  // This turn has answered a candidate, which has all that it needs from this node.
+  void voted();
   // True if a call that has waited so long keeps its core. With frames every append waits, and
   // would otherwise make a system call.
   bool spins_for_frames(uint64_t idle_ns) const {
@@ -195,6 +203,7 @@ class Poller {
   void close_logs();
   bool detect(uint64_t now_ns);
   void report_suspicions();
+  void rehearse();
   void wake_peers(transport::Postbox::News news);
   void wake_followers();
 
@@ -208,7 +217,9 @@ class Poller {
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
+  bool lost_leader_ = false;       // that election is of a log of this poller
   bool rehearses_ = false;         // for that message, once this turn has sent its own
+  uint64_t rehearsed_ns_ = 0;
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;
@@ -218,7 +229,7 @@ class Poller {
   bool stirred_ = false;  // sleeping peers may not have seen this poller's latest writes
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;
-  bool makes_way_ = false;
+  uint64_t way_ns_ = 0;   // leaves its core to others for this long after this turn
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
   TurnLoan loan_;

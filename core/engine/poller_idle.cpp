@@ -8,6 +8,7 @@
 #include <sys/prctl.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "core/control/rehearsal.hpp"
 #include "core/engine/poller.hpp"
@@ -43,6 +44,10 @@ constexpr int kBorrowedTurnsMax = 16;  // in a row
 // A borrower waits so long for a poller that only takes a look between two dozes.
 constexpr uint64_t kLookBetweenDozesNs = 20'000;
 
+// A follower that naps between entries rehearses an election this often, instead of one nap, so
+// that the code stays in the caches.
+constexpr uint64_t kRehearseEveryNs = 2'000'000;
+
 constexpr uint64_t kTurnsPerReport = 4096;
 
 // The longest sleep of a poller. It still sends several heartbeats within the shortest suspicious
@@ -64,6 +69,12 @@ uint64_t deep_sleep_ns(const PollerOptions& options) {
   return (kDeepTurnNs + sleeps - 1) / sleeps;
 }
 
+ReplicaSet watched_by(ReplicaId self, ReplicaSet live) {
+  if (live.empty()) return {};
+  const uint64_t lower = live.bits & ((uint64_t{1} << self.value) - 1);
+  return {std::bit_floor(lower != 0 ? lower : live.bits)};
+}
+
 class Poller::Idler {
  public:
   Idler(Poller& poller, RealTimeShare& share) : poller_(poller), share_(share) {}
@@ -73,13 +84,18 @@ class Poller::Idler {
  private:
   bool is_alert(bool worked, uint64_t now_ns);
   bool may_doze(uint64_t now_ns);
+  bool awaits_election() const {
+    return poller_.now_ns_ < poller_.expects_until_ns_ && poller_.thrifty_ &&
+           poller_.lost_leader_ && !poller_.leads();
+  }
   bool is_calm() const { return std::ranges::all_of(poller_.logs_, &LogImpl::calm); }
   bool lies() const { return wake_word_ && own_.lies() && poller_.postbox_->lies(options_.index); }
   bool rest(Rest kind);
   bool sleep();
   bool sleep_deeply();
   bool sleep_once(uint64_t ns, ReplicaSet watched);
-  void nap();
+  ReplicaSet watched() const;
+  void nap(uint64_t ns = kNapNs);
   void make_way();
   void get_up();
   void offer_turn();
@@ -116,11 +132,13 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
     // A borrower would do the next work itself.
     spin_until_ns_ = alert && !lends ? now_ns + options_.spin_ns : 0;
     if (alert || kind_ == Rest::sleep) get_up();
-    if (poller_.makes_way_) [[unlikely]]
+    if (poller_.way_ns_ != 0) [[unlikely]]
       make_way();
     if (worked) return;
   }
   const uint64_t idle_ns = now_ns - idle_since_ns_;
+  // A thread that yields may wait long behind a dying process. A woken one gets a free core.
+  if (awaits_election() && rest(Rest::doze)) return;
   if (now_ns < spin_until_ns_) {
     _mm_pause();
   } else if (options_.idle == Idle::yield || idle_ns < give_way_ns_ ||
@@ -129,7 +147,8 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
   } else if (idle_ns >= kRestAfterNs) {
     if (!is_calm() || !rest(Rest::sleep)) nap();
   } else if (alert || !may_doze(now_ns) || !rest(Rest::doze)) {
-    nap();
+    const bool due = now_ns - poller_.rehearsed_ns_ >= kRehearseEveryNs && !poller_.leads();
+    due ? poller_.rehearse() : nap();
   }
 }
 
@@ -175,22 +194,25 @@ bool Poller::Idler::rest(Rest kind) {
 // Sleeps until the next turn is due. False: this kernel cannot do that.
 bool Poller::Idler::sleep() {
   if (poller_.stirred_) poller_.wake_followers();
-  if (kind_ == Rest::doze) return sleep_once(std::min(kDozeNs, rest_ns_), options_.peers);
+  if (kind_ == Rest::doze) {
+    const uint64_t ns = awaits_election() ? poller_.expects_until_ns_ - poller_.now_ns_ : kDozeNs;
+    return sleep_once(std::min(ns, rest_ns_), watched());
+  }
   poller_.waiting_room_.fall_silent();
   share_.pause();
   // A leader that misses a peer needs frequent turns to notice that its quorum is lost.
   const bool deep =
       poller_.now_ns_ - lies_since_ns_ >= kDeepAfterNs && poller_.suspected_bits_ == 0;
-  return deep ? sleep_deeply() : sleep_once(rest_ns_, options_.peers);
+  return deep ? sleep_deeply() : sleep_once(rest_ns_, watched());
 }
 
 bool Poller::Idler::sleep_deeply() {
   const uint64_t turn_at_ns = poller_.now_ns_ + kDeepTurnNs;
-  // Each word costs the kernel time in every sleep, and only the death of a leader is urgent.
-  ReplicaSet leaders;
-  for (const LogImpl* const log : poller_.logs_) leaders.add(log->last_leader());
+  // A word costs the kernel time in every sleep, and no death is urgent for a leader.
+  const bool follows = std::ranges::any_of(
+      poller_.logs_, [](const LogImpl* log) { return log->leading() == Term{}; });
   do {
-    if (!sleep_once(deep_sleep_ns_, leaders & options_.peers)) return false;
+    if (!sleep_once(deep_sleep_ns_, follows ? watched() : ReplicaSet{})) return false;
     if (!lies() || poller_.detect(poller_.look_at_clock())) return true;
   } while (poller_.now_ns_ < turn_at_ns);
   for (LogImpl* const log : poller_.logs_) {
@@ -199,10 +221,20 @@ bool Poller::Idler::sleep_deeply() {
   return true;
 }
 
+ReplicaSet Poller::Idler::watched() const {
+  return watched_by(options_.self, options_.peers - ReplicaSet{poller_.suspected_bits_});
+}
+
 // The death of a peer of `watched` ends the sleep.
 bool Poller::Idler::sleep_once(uint64_t ns, ReplicaSet watched) {
   std::array<transport::WakeWord, kWakeWordsMax> words{*wake_word_};
   const size_t count = 1 + poller_.heartbeats_->death_words(watched, std::span(words).subspan(1));
+  // The next turn has to see a death that ends this sleep, or that came since the last look.
+  poller_.detect_at_ns_ = 0;
+  bool died = false;
+  if (count == 1)
+    for_each(watched, [&](ReplicaId id) { died = poller_.heartbeats_->read(id).dead; });
+  if (died) return true;
   poller_.naps_.fetch_add(1, std::memory_order_relaxed);
   offer_turn();
   const bool slept = own_.sleep_on(std::span(words).first(count), ns);
@@ -210,19 +242,19 @@ bool Poller::Idler::sleep_once(uint64_t ns, ReplicaSet watched) {
   return slept;
 }
 
-void Poller::Idler::nap() {
+void Poller::Idler::nap(uint64_t ns) {
   get_up();
   poller_.naps_.fetch_add(1, std::memory_order_relaxed);
   offer_turn();
-  poller_.mailbox_.sleep(kNapNs);
+  poller_.mailbox_.sleep(ns);
   reclaim_turn();
 }
 
 // The kernel may have queued the woken thread behind this one, which would spin first. That thread
 // may also borrow the turn during this one nap, and then need not wait for the poller to wake.
 void Poller::Idler::make_way() {
-  if (options_.core < 0 && options_.idle == Idle::adaptive) nap();
-  poller_.makes_way_ = false;
+  if (options_.core < 0 && options_.idle == Idle::adaptive) nap(poller_.way_ns_);
+  poller_.way_ns_ = 0;
 }
 
 void Poller::Idler::get_up() {
@@ -234,7 +266,8 @@ void Poller::Idler::get_up() {
 }
 
 void Poller::Idler::offer_turn() {
-  const bool lends = poller_.thrifty_ || (poller_.makes_way_ && options_.on_shm);
+  const bool lends =
+      poller_.thrifty_ || (poller_.way_ns_ != 0 && options_.on_shm && poller_.leads());
   offered_ = lends && poller_.now_ns_ >= lend_from_ns_;
   if (offered_) poller_.loan_.offer();
 }

@@ -20,8 +20,8 @@ void give_way();
 // Sleeps for kNapNs at least; with the thread's timer slack on top.
 void nap();
 
-// A sleeper waits for at most this many words: one of its own, and one of each peer.
-inline constexpr size_t kWakeWordsMax = kReplicaIdMax + 1;
+// A sleeper waits for at most this many words: one of its own, and one of a peer.
+inline constexpr size_t kWakeWordsMax = 2;
 
 // Where one thread sleeps, until it is woken or time is up.
 class ParkingPlace {
