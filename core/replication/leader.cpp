@@ -311,21 +311,21 @@ Code Leader::submit_batch(const Submission& batch, const Payloads& payloads) {
     bytes += payload.size();
     small = small && payload.size() <= run_payload_max_;
   }
-  Submission entry = batch;
-  if (const Code code =
-          reserve(entry.identity.client, static_cast<uint32_t>(payloads.size()), bytes);
-      code != Code::ok) {
-    return code;
+  const auto count = static_cast<uint32_t>(payloads.size());
+  if (const Code code = reserve(batch.identity.client, count, bytes); code != Code::ok) return code;
+  // reserve() has made all other checks of begin_run() for the whole batch.
+  const bool in_view = batch.view.value == 0 || batch.view.value == view_;
+  if (small && in_view && c_.state.streams().is_next(batch.identity)) [[likely]] {
+    run_next_ = batch.identity;
+    run_left_ = count;
+    write_run(payloads, true);
+    enqueue(batch);
+    return Code::ok;
   }
-  for (size_t i = 0; i < payloads.size(); ++i) {
-    const size_t rest = payloads.size() - i;
-    if (i > 0 && small && run_left_ >= rest) {
-      write_run(payloads.subspan(i), true);
-      enqueue(batch);
-      return Code::ok;
-    }
-    entry.payload = payloads[i];
-    entry.batch_end = entry.resolves = rest == 1;
+  Submission entry = batch;
+  for (const auto& payload : payloads) {
+    entry.payload = payload;
+    entry.batch_end = entry.resolves = &payload == &payloads.back();
     // Only the first entry can be refused (see reserve()), because all have the same view.
     if (const Code code = submit(entry); code != Code::ok) return code;
     ++entry.identity.sequence;

@@ -79,6 +79,20 @@ TEST_F(InlineRuns, EntriesOfEveryLengthAndLevelKeepTheOrderOfTheCalls) {
   expect_all_acknowledged(second.get());
 }
 
+TEST_F(InlineRuns, BatchIsCheckedLikeASingleAppend) {
+  const std::array batch{bytes_of("one"), bytes_of("two")};
+  const auto first = cluster.appender(leader, {.client = kClient});
+  ASSERT_NE(first, nullptr);
+  const View view = log().members().view;
+  EXPECT_EQ(first->append_batch_async(batch, 0, {.view = View{view.value + 1}}), Code::wrong_view);
+  ASSERT_EQ(first->append_batch_async(batch, 0, {.view = view}), Code::ok);
+  const auto second = cluster.appender(leader, {.client = kClient});
+  ASSERT_NE(second, nullptr);
+  EXPECT_EQ(first->append_batch_async(batch, 0), Code::stale_stream);
+  ASSERT_EQ(second->append(bytes_of("three")).code, Code::ok);
+  EXPECT_EQ(cluster.contents(leader), (std::vector<std::string>{"one", "two", "three"}));
+}
+
 TEST_F(InlineRuns, MarksCountEveryAppendThatWasTaken) {
   const Position before = log().marks().submitted;
   for (int i = 0; i < 3; ++i) ASSERT_EQ(send(*appender, 8), Code::ok);
