@@ -3,6 +3,7 @@
 // run is verified with the cursor in registers, and without waiting for the length of one entry to
 // find the next.
 #include <algorithm>
+#include <utility>
 
 #include "core/log/log_state.hpp"
 
@@ -66,6 +67,7 @@ uint32_t LogState::take_on_run(uint32_t entries_max, Position& hinted) {
   uint64_t length_word = 0;  // … and its payload length, at the place that it has in a header
   uint64_t last_start = 0;   // the latest offset at which `bytes` fit; 0: `bytes` is not set yet
   uint64_t commit_lag = kCommitLagUnknown;
+  bool ends_batch = false;  // the previous entry of this run does
   StreamTable::Series stream = streams_.begin_series();
   for (; position - first < entries_max; ++position) {
     const std::byte* const entry = ring.at(Offset{end});
@@ -99,14 +101,16 @@ uint32_t LogState::take_on_run(uint32_t entries_max, Position& hinted) {
     }
     if (position % kIndexStride == 0) remember(Position{position}, Offset{end});
     commit_lag = word(entry, 7) >> 32;
+    const bool ended = std::exchange(ends_batch, (word(entry, 4) & kBatchEnd) != 0);
+    if (!ends_batch && ended) [[unlikely]]
+      batch_tail_ = {Position{position - 1}, Offset{end}, Term{term}, static_cast<uint32_t>(chain)};
     chain = next_chain;
     end += bytes;
-    if ((word(entry, 4) & kBatchEnd) != 0) [[likely]]
-      batch_tail_ = {Position{position}, Offset{end}, Term{term}, static_cast<uint32_t>(chain)};
   }
   stream.finish();
   const uint64_t last = position - 1;
   tail_ = {Position{last}, Offset{end}, Term{term}, static_cast<uint32_t>(chain)};
+  if (ends_batch) move(batch_tail_, tail_);
   // Within a term, the commit mark never goes back, so the last entry has the highest.
   if (commit_lag < std::min<uint64_t>(last + 1, kCommitLagUnknown)) {
     hinted = std::max(hinted, Position{last - commit_lag});
