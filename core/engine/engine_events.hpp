@@ -6,6 +6,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 
 #include "caisson/types.hpp"
 #include "core/control/failure_detector.hpp"
@@ -76,6 +77,10 @@ class EventRing {
   }
 
   uint64_t take_dropped() { return dropped_.exchange(0, std::memory_order_relaxed); }
+
+  // The consumer looks seldom while the producer sleeps deeply. The producer wakes it soon after.
+  std::atomic<bool> producer_sleeps{false};
+  std::function<void()> wake_consumer = [] {};
 
  private:
   static constexpr uint64_t kEvents = 1024;

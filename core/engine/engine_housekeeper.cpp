@@ -10,6 +10,7 @@
 #include <chrono>
 #include <filesystem>
 
+#include "core/engine/engine_directory.hpp"
 #include "core/engine/patient_sink.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/lost_memory.hpp"
@@ -22,6 +23,21 @@ constexpr auto kHousekeepingPeriod = std::chrono::milliseconds(20);
 // The period once nothing has happened for a while.
 constexpr auto kQuietPeriod = std::chrono::milliseconds(100);
 constexpr int kQuietTurns = 50;
+// After so many turns, a watch on the files replaces most looks. A deleted file has been recreated
+// by then (DeletionGrace).
+constexpr int kStillTurns = 8;
+constexpr auto kWatchingPeriod = std::chrono::seconds(1);
+
+// The regions are named, too, because they may be links to files elsewhere.
+std::vector<std::string> paths_to_watch(const EngineOptions& options) {
+  std::vector<std::string> paths{options.directory};
+  for (const LogOptions& log : options.logs)
+    paths.push_back(region_path(options.directory, log.name));
+  for (const PeerOptions& peer : options.peers) {
+    if (peer.id != options.replica) paths.push_back(peer.directory);
+  }
+  return paths;
+}
 }  // namespace
 
 // A log file that can be reopened under its name, for programs that rotate logs.
@@ -56,7 +72,10 @@ class Housekeeper::LogFile final : public spdlog::sinks::base_sink<std::mutex> {
 };
 
 Housekeeper::Housekeeper(const EngineOptions& options)
-    : logs_(options.logs), fabric_(options.fabric), said_(options.logs.size()) {}
+    : logs_(options.logs),
+      fabric_(options.fabric),
+      said_(options.logs.size()),
+      watched_paths_(paths_to_watch(options)) {}
 
 Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& options) {
   std::unique_ptr<Housekeeper> keeper(new Housekeeper(options));
@@ -91,12 +110,18 @@ Housekeeper::~Housekeeper() {
     stop_ = true;
   }
   wake_.notify_all();
+  end_watch();
   if (thread_.joinable()) thread_.join();
 }
 
 void Housekeeper::watch(EventRing& ring) {
   const std::lock_guard lock(mutex_);
   rings_.push_back(&ring);
+  // A poller must not wait. If the mutex is taken, this thread is awake, or is being woken.
+  ring.wake_consumer = [this] {
+    const std::unique_lock own(watch_mutex_, std::try_to_lock);
+    if (own && watch_ != nullptr) watch_->wake();
+  };
 }
 
 void Housekeeper::set_chore(std::function<void()> chore) {
@@ -118,6 +143,7 @@ void Housekeeper::problem(const Error& error) {
 }
 
 void Housekeeper::reopen_log() {
+  end_watch();  // the chore may have something to renew, too
   if (file_ == nullptr) return;
   try {
     file_->reopen();
@@ -131,11 +157,41 @@ void Housekeeper::reopen_log() {
 void Housekeeper::run() {
   std::unique_lock lock(mutex_);
   int quiet_turns = 0;
+  int still_turns = 0;  // quiet ones in a row, in which the pollers slept and no file changed
   while (!stop_) {
-    wake_.wait_for(lock, quiet_turns < kQuietTurns ? kHousekeepingPeriod : kQuietPeriod);
+    bool stirred = false;
+    if (watch_ != nullptr && pollers_sleep()) {
+      lock.unlock();
+      stirred = watch_->sleep(kWatchingPeriod);
+      lock.lock();
+    } else {
+      wake_.wait_for(lock, quiet_turns < kQuietTurns ? kHousekeepingPeriod : kQuietPeriod);
+    }
     quiet_turns = look() ? 0 : std::min(quiet_turns + 1, kQuietTurns);
+    const bool still = !stirred && quiet_turns == kQuietTurns && pollers_sleep();
+    still_turns = still ? std::min(still_turns + 1, kStillTurns + 1) : 0;
+    if (!still && watch_ != nullptr) set_watch(nullptr);
+    // The watch begins before the chore, so that no change falls between the two.
+    if (still_turns == kStillTurns) set_watch(FileWatch::open(watched_paths_));
     if (chore_ != nullptr) chore_();
   }
+}
+
+// With mutex_ held.
+bool Housekeeper::pollers_sleep() const {
+  return !rings_.empty() && std::ranges::all_of(rings_, [](const EventRing* ring) {
+    return ring->producer_sleeps.load();
+  });
+}
+
+void Housekeeper::set_watch(std::unique_ptr<FileWatch> watch) {
+  const std::lock_guard lock(watch_mutex_);
+  watch_.swap(watch);
+}
+
+void Housekeeper::end_watch() {
+  const std::lock_guard lock(watch_mutex_);
+  if (watch_ != nullptr) watch_->wake();
 }
 
 // With mutex_ held.

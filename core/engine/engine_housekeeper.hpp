@@ -12,6 +12,7 @@
 
 #include "caisson/options.hpp"
 #include "core/engine/engine_events.hpp"
+#include "core/engine/file_watch.hpp"
 
 namespace spdlog {
 class logger;
@@ -36,7 +37,8 @@ class Housekeeper {
   // A ring is watched until the end, and must outlive the housekeeper.
   void watch(EventRing& ring);
 
-  // Runs `chore` after each look at the rings.
+  // Runs `chore` after each look at the rings. While all pollers sleep deeply, there is a look only
+  // once a second, and when a file of the node or of a peer changes.
   void set_chore(std::function<void()> chore);
 
   // Any thread but a poller's.
@@ -50,6 +52,9 @@ class Housekeeper {
   class LogFile;
   explicit Housekeeper(const EngineOptions& options);
   void run();
+  bool pollers_sleep() const;
+  void set_watch(std::unique_ptr<FileWatch> watch);
+  void end_watch();
   bool look();  // true if there was an event
   void tell(const Event& event);
   void tell_role(const Event& event);
@@ -75,6 +80,9 @@ class Housekeeper {
   std::vector<EventRing*> rings_;  // guarded by mutex_
   std::function<void()> chore_;    // guarded by mutex_
   bool stop_ = false;              // guarded by mutex_
+  const std::vector<std::string> watched_paths_;
+  std::mutex watch_mutex_;            // guards changes of watch_, and its use by other threads
+  std::unique_ptr<FileWatch> watch_;  // not null: thread_ sleeps until a file changes
   std::thread thread_;
 };
 

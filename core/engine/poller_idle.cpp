@@ -31,6 +31,8 @@ constexpr uint64_t kRestMaxNs = 10'000'000;
 // cold caches costs as much as the wake-up itself, so there is one only every kDeepTurnNs.
 constexpr uint64_t kDeepAfterNs = 1'000'000'000;
 constexpr uint64_t kDeepTurnNs = 50'000'000;
+// The housekeeper is woken this long after a deep sleep, so that it delays no election or append.
+constexpr uint64_t kHousekeeperAfterNs = 5'000'000;
 constexpr uint64_t kDozeNs = 1'000'000;
 // The time of yielding before the first nap. Appends with shorter pauses never meet a nap. On a
 // shared core, yielding gives whole time slices to threads that never sleep, while a thread that
@@ -93,6 +95,7 @@ class Poller::Idler {
   bool rest(Rest kind);
   bool sleep();
   bool sleep_deeply();
+  void note_depth(bool deep);
   bool sleep_once(uint64_t ns, ReplicaSet watched);
   ReplicaSet watched() const;
   void nap(uint64_t ns = kNapNs);
@@ -118,10 +121,15 @@ class Poller::Idler {
   uint64_t alert_until_ns_ = 0;
   uint64_t lends_until_ns_ = 0;  // borrowers are expected to serve the appends so long
   uint64_t lend_from_ns_ = 0;    // no loans before this time
+  uint64_t housekeeper_at_ns_ = kNever;
   bool offered_ = false;
 };
 
 void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
+  if (now_ns >= housekeeper_at_ns_) [[unlikely]] {
+    housekeeper_at_ns_ = kNever;
+    poller_.events_.wake_consumer();
+  }
   const bool worked = work != 0 || options_.idle == Idle::busy;
   const bool demand = poller_.thrifty_ && poller_.loan_.take_demand();
   const bool lends = demand && now_ns >= lend_from_ns_;
@@ -203,7 +211,14 @@ bool Poller::Idler::sleep() {
   // A leader that misses a peer needs frequent turns to notice that its quorum is lost.
   const bool deep =
       poller_.now_ns_ - lies_since_ns_ >= kDeepAfterNs && poller_.suspected_bits_ == 0;
+  note_depth(deep);
   return deep ? sleep_deeply() : sleep_once(rest_ns_, watched());
+}
+
+void Poller::Idler::note_depth(bool deep) {
+  if (poller_.events_.producer_sleeps.load(std::memory_order_relaxed) == deep) return;
+  poller_.events_.producer_sleeps.store(deep);
+  if (!deep) housekeeper_at_ns_ = poller_.now_ns_ + kHousekeeperAfterNs;
 }
 
 bool Poller::Idler::sleep_deeply() {
@@ -259,6 +274,7 @@ void Poller::Idler::make_way() {
 
 void Poller::Idler::get_up() {
   if (!wake_word_) return;
+  note_depth(false);
   own_.get_up();
   poller_.postbox_->get_up(options_.index);
   wake_word_.reset();
