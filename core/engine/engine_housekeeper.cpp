@@ -23,10 +23,10 @@ constexpr auto kHousekeepingPeriod = std::chrono::milliseconds(20);
 // The period once nothing has happened for a while.
 constexpr auto kQuietPeriod = std::chrono::milliseconds(100);
 constexpr int kQuietTurns = 50;
-// After so many turns, a watch on the files replaces most looks. A deleted file has been recreated
-// by then (DeletionGrace).
+// The period after so many turns with a watch on the files. A file that was deleted before the
+// watch began has been recreated by then (DeletionGrace).
 constexpr int kStillTurns = 8;
-constexpr auto kWatchingPeriod = std::chrono::seconds(1);
+constexpr auto kWatchingPeriod = std::chrono::milliseconds(1000);
 
 // The regions are named, too, because they may be links to files elsewhere.
 std::vector<std::string> paths_to_watch(const EngineOptions& options) {
@@ -162,17 +162,19 @@ void Housekeeper::run() {
     bool stirred = false;
     if (watch_ != nullptr && pollers_sleep()) {
       lock.unlock();
-      stirred = watch_->sleep(kWatchingPeriod);
+      stirred = watch_->sleep(still_turns < kStillTurns ? kQuietPeriod : kWatchingPeriod);
       lock.lock();
     } else {
       wake_.wait_for(lock, quiet_turns < kQuietTurns ? kHousekeepingPeriod : kQuietPeriod);
     }
     quiet_turns = look() ? 0 : std::min(quiet_turns + 1, kQuietTurns);
     const bool still = !stirred && quiet_turns == kQuietTurns && pollers_sleep();
-    still_turns = still ? std::min(still_turns + 1, kStillTurns + 1) : 0;
-    if (!still && watch_ != nullptr) set_watch(nullptr);
-    // The watch begins before the chore, so that no change falls between the two.
-    if (still_turns == kStillTurns) set_watch(FileWatch::open(watched_paths_));
+    // A watch begins before the chore, so that no change falls between the two. It is closed after
+    // the chore, because that may take milliseconds.
+    std::unique_ptr<FileWatch> ended;
+    if (still != (still_turns != 0))
+      ended = swap_watch(still ? FileWatch::open(watched_paths_) : nullptr);
+    still_turns = still ? std::min(still_turns + 1, kStillTurns) : 0;
     if (chore_ != nullptr) chore_();
   }
 }
@@ -184,9 +186,10 @@ bool Housekeeper::pollers_sleep() const {
   });
 }
 
-void Housekeeper::set_watch(std::unique_ptr<FileWatch> watch) {
+std::unique_ptr<FileWatch> Housekeeper::swap_watch(std::unique_ptr<FileWatch> watch) {
   const std::lock_guard lock(watch_mutex_);
   watch_.swap(watch);
+  return watch;
 }
 
 void Housekeeper::end_watch() {

@@ -53,7 +53,7 @@ class Housekeeper {
   explicit Housekeeper(const EngineOptions& options);
   void run();
   bool pollers_sleep() const;
-  void set_watch(std::unique_ptr<FileWatch> watch);
+  std::unique_ptr<FileWatch> swap_watch(std::unique_ptr<FileWatch> watch);
   void end_watch();
   bool look();  // true if there was an event
   void tell(const Event& event);

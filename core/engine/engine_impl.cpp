@@ -31,8 +31,8 @@ constexpr uint64_t kNodeSampleBytes = 1 << 20;
 
 // At least this many open files should be left for connections once a node has started.
 constexpr uint64_t kFilesForClients = 64;
-// New certificate files are in force after this time at most.
-constexpr auto kCertificatesPeriod = std::chrono::seconds(5);
+// New certificate files are in force within five seconds, because a look may come a second late.
+constexpr auto kCertificatesPeriod = std::chrono::seconds(4);
 
 // No log has this number. It stands for the heartbeats, which nodes share beside their logs.
 constexpr uint64_t kLogOfNode = 0;

@@ -1,115 +1,147 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The thread that looks after the files of an idle node sleeps, and still misses nothing (R60).
+// The log file of an engine: its lines, its levels, and how it is opened anew.
+#include <gmock/gmock.h>
+#include <unistd.h>
+
+#include <filesystem>
 #include <fstream>
+#include <sstream>
 
-#include "core/engine/file_watch.hpp"
-#include "tests/engine/pollers.hpp"
+#include "core/engine/engine_events.hpp"
+#include "core/engine/engine_housekeeper.hpp"
 
-namespace caisson::engine_test {
+namespace caisson::engine {
 namespace {
 
-namespace fs = std::filesystem;
-using engine::FileWatch;
-using namespace std::chrono_literals;
+using replication::Role;
 
-class FileWatchTest : public testing::Test {
- protected:
-  FileWatchTest() {
-    fs::create_directories(directory_);
-    std::ofstream(file_) << "bytes";
+// The lines about `ring` at this level and above, once one of them contains `awaited`.
+std::vector<std::string> written(EventRing& ring, const std::string& level,
+                                 const std::string& awaited) {
+  EngineOptions options;
+  options.logs.resize(1);
+  options.logs[0].name = "main";
+  options.log_file = "/dev/shm/caisson-housekeeper-" + std::to_string(getpid());
+  options.log_level = level;
+  {
+    auto keeper = Housekeeper::start(options);
+    EXPECT_TRUE(keeper) << keeper.error().message;
+    if (!keeper) return {};
+    (*keeper)->watch(ring);
+    for (int i = 0; i < 200; ++i) {
+      usleep(10'000);
+      std::ifstream file(options.log_file);
+      std::ostringstream text;
+      text << file.rdbuf();
+      if (text.str().find(awaited) != std::string::npos) break;
+    }
   }
-  // True if `change` ends a sleep on `path`, which went on before it.
-  static bool notices(const fs::path& path, const std::function<void()>& change) {
-    const auto watch = FileWatch::open({path});
-    if (watch == nullptr || watch->sleep(0ms)) return false;
-    change();
-    return watch->sleep(0ms);
+  std::ifstream file(options.log_file);
+  std::vector<std::string> lines;
+  for (std::string line; std::getline(file, line);) lines.push_back(line);
+  std::filesystem::remove(options.log_file);
+  return lines;
+}
+
+TEST(Housekeeper, SeekingAQuorumInVainIsSaidOnce) {
+  EventRing ring;
+  Event event;
+  event.term = Term{7};
+  for (int i = 0; i < 100; ++i) {
+    event.role = i % 2 == 0 ? Role::asking : Role::follower;
+    ring.put(event);
   }
-
-  const Cluster place_;
-  const fs::path directory_ = place_.home(1);
-  const fs::path file_ = directory_ / "file";
-};
-
-TEST_F(FileWatchTest, NoticesEveryChangeInADirectory) {
-  EXPECT_TRUE(notices(directory_, [&] { fs::resize_file(file_, 1); }));
-  EXPECT_TRUE(notices(directory_, [&] { fs::rename(file_, directory_ / "other"); }));
-  EXPECT_TRUE(notices(directory_, [&] { fs::remove(directory_ / "other"); }));
-  EXPECT_TRUE(notices(directory_, [&] { std::ofstream{file_}.close(); }));
-  EXPECT_TRUE(notices(directory_, [&] { fs::rename(directory_, place_.home(2)); }));
-  EXPECT_EQ(FileWatch::open({place_.home(2), directory_}), nullptr) << "a path is missing";
+  event.term = Term{8};
+  event.role = Role::leader;
+  ring.put(event);
+  const auto lines = written(ring, "info", "leader");
+  ASSERT_EQ(lines.size(), 2u);
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("log main: now asking (term 7"));
+  EXPECT_THAT(lines[1], ::testing::HasSubstr("log main: now leader (term 8"));
 }
 
-TEST_F(FileWatchTest, NoticesThatAnOpenFileBehindALinkIsDeleted) {
-  const fs::path link = place_.home(2);
-  fs::create_symlink(file_, link);
-  const std::ifstream open(file_);
-  EXPECT_TRUE(notices(link, [&] { fs::remove(file_); }));
-}
-
-// How many descriptors of this process watch files.
-int watches() {
-  int count = 0;
-  std::error_code closed;
-  for (const auto& fd : fs::directory_iterator("/proc/self/fd")) {
-    count += fs::read_symlink(fd, closed) == "anon_inode:inotify" ? 1 : 0;
+TEST(Housekeeper, AReplicaThatCannotEndGrantsOnSharedMemoryNamesNoAdapter) {
+  EventRing ring;
+  for (const Code code : {Code::busy, Code::no_space, Code::io}) {
+    Event event;
+    event.kind = Event::Kind::stuck;
+    event.code = code;
+    ring.put(event);
   }
-  return count;
-}
-
-// How often the threads that look after files have slept.
-uint64_t sleeps_of_housekeepers() {
-  constexpr std::string_view kCount = "\nvoluntary_ctxt_switches:";
-  uint64_t sum = 0;
-  for (const auto& task : fs::directory_iterator("/proc/self/task")) {
-    std::string status;
-    std::getline(std::ifstream(task.path() / "status"), status, '\0');
-    if (!status.starts_with("Name:\tcaisson-house")) continue;
-    sum += std::stoull(status.substr(status.find(kCount) + kCount.size()));
+  const auto lines = written(ring, "error", "max_map_count");
+  ASSERT_EQ(lines.size(), 3u);
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("wait for processes that may still write"));
+  EXPECT_THAT(lines[1], ::testing::HasSubstr("free some space"));
+  for (const std::string& line : lines) {
+    EXPECT_THAT(line, ::testing::Not(::testing::HasSubstr("adapter")));
   }
-  return sum;
 }
 
-class IdleHousekeeper_R60 : public SleepingPollers {
- protected:
-  // True if `stir` ends the watch of every node, twice in a row. Each watch has just begun, so a
-  // housekeeper that only notices the stir at its next look takes a second for that.
-  static bool wakes_for(Led& led, const std::function<void()>& stir) {
-    int in_a_row = 0;
-    return led.cluster.until(
-        [&] {
-          if (watches() != 3) return false;
-          stir();
-          in_a_row =
-              led.cluster.until([] { return watches() == 0; }, kSecondNs / 4) ? in_a_row + 1 : 0;
-          return in_a_row == 2;
-        },
-        30 * kSecondNs);
+TEST(Housekeeper, EventThatNeedsAnOperatorIsAnErrorThatNamesTheLogAndTheCure) {
+  EventRing ring;
+  for (const Event::Kind kind : {Event::Kind::closed, Event::Kind::no_room, Event::Kind::fault,
+                                 Event::Kind::recovered, Event::Kind::rot}) {
+    Event event;
+    event.kind = kind;
+    event.committed = Position{41};
+    event.at = 3;
+    ring.put(event);
   }
-};
-
-TEST_F(IdleHousekeeper_R60, LooksOnceASecond) {
-  Led led;
-  ASSERT_NE(led.appender, nullptr);
-  EXPECT_TRUE(led.cluster.until([&] {
-    const uint64_t before = sleeps_of_housekeepers();
-    std::this_thread::sleep_for(1s);
-    const uint64_t looks = sleeps_of_housekeepers() - before;
-    return looks > 0 && looks < 10;
-  }));
+  const auto lines = written(ring, "error", "Look after the memory");
+  ASSERT_EQ(lines.size(), 3u) << "the others are no errors";
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("log main: the salvage area is full"));
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("caisson salvage list"));
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("its size cannot change"));
+  EXPECT_THAT(lines[1], ::testing::HasSubstr("corrupt after position 41"));
+  EXPECT_THAT(lines[2], ::testing::HasSubstr("3 entries have become corrupt"));
 }
 
-TEST_F(IdleHousekeeper_R60, WakesWhenAFileChanges) {
-  Led led;
-  ASSERT_NE(led.appender, nullptr);
-  EXPECT_TRUE(wakes_for(led, [&] { std::ofstream(led.cluster.home(1) + "/note") << "x"; }));
+// As logrotate does it: the file is moved away, then the process is told.
+TEST(Housekeeper, AMovedLogFileIsLeftWhenItIsOpenedAnew) {
+  const std::string directory = "/dev/shm/caisson-logs-" + std::to_string(getpid());
+  std::filesystem::create_directories(directory);
+  EngineOptions options;
+  options.log_file = directory + "/log";
+  const auto text = [&](const char* name) {
+    std::ifstream file(directory + "/" + name);
+    return std::string{std::istreambuf_iterator<char>(file), {}};
+  };
+  {
+    auto keeper = Housekeeper::start(options);
+    ASSERT_TRUE(keeper) << keeper.error().message;
+    (*keeper)->say(false, "one");
+    std::filesystem::rename(directory + "/log", directory + "/log.1");
+    (*keeper)->say(false, "two");
+    (*keeper)->reopen_log();
+    (*keeper)->say(false, "three");
+    // If the log file cannot be opened anew, the housekeeper continues to write to the old one.
+    std::filesystem::rename(directory + "/log", directory + "/log.2");
+    std::filesystem::create_directory(directory + "/log");
+    (*keeper)->reopen_log();
+    (*keeper)->say(false, "four");
+  }
+  EXPECT_THAT(text("log.1"),
+              ::testing::AllOf(::testing::HasSubstr("one"), ::testing::HasSubstr("two")));
+  EXPECT_THAT(text("log.2"),
+              ::testing::AllOf(::testing::HasSubstr("three"), ::testing::HasSubstr("four"),
+                               ::testing::HasSubstr("the old one stays in use")));
+  std::filesystem::remove_all(directory);
 }
 
-TEST_F(IdleHousekeeper_R60, WakesWhenItsPollerDoes) {
-  Led led;
-  ASSERT_NE(led.appender, nullptr);
-  EXPECT_TRUE(wakes_for(led, [&] { (void)led.appender->append(bytes_of("news")); }));
+TEST(Housekeeper, AFileItCannotWriteOrALevelThatIsNoneIsRefused) {
+  EngineOptions options;
+  options.log_file = "/proc/caisson/log";
+  const auto nowhere = Housekeeper::start(options);
+  ASSERT_FALSE(nowhere);
+  EXPECT_EQ(nowhere.error().code, Code::denied);
+  EXPECT_THAT(nowhere.error().message, ::testing::HasSubstr("logging.file"));
+  options.log_file.clear();
+  options.log_level = "loud";
+  const auto loud = Housekeeper::start(options);
+  ASSERT_FALSE(loud);
+  EXPECT_EQ(loud.error().code, Code::invalid);
+  EXPECT_THAT(loud.error().message, ::testing::HasSubstr("\"loud\" is unknown"));
 }
 
 }  // namespace
-}  // namespace caisson::engine_test
+}  // namespace caisson::engine

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The thread that looks after the files of an idle node sleeps, and still misses nothing (R60).
+#include <fstream>
+
+#include "core/engine/file_watch.hpp"
+#include "tests/engine/pollers.hpp"
+
+namespace caisson::engine_test {
+namespace {
+
+namespace fs = std::filesystem;
+using engine::FileWatch;
+using namespace std::chrono_literals;
+
+class FileWatchTest : public testing::Test {
+ protected:
+  FileWatchTest() {
+    fs::create_directories(directory_);
+    std::ofstream(file_) << "bytes";
+  }
+  // True if `change` ends a sleep on `path`, which went on before it.
+  static bool notices(const fs::path& path, const std::function<void()>& change) {
+    const auto watch = FileWatch::open({path});
+    if (watch == nullptr || watch->sleep(0ms)) return false;
+    change();
+    return watch->sleep(0ms);
+  }
+
+  const Cluster place_;
+  const fs::path directory_ = place_.home(1);
+  const fs::path file_ = directory_ / "file";
+};
+
+TEST_F(FileWatchTest, NoticesEveryChangeInADirectory) {
+  EXPECT_TRUE(notices(directory_, [&] { fs::resize_file(file_, 1); }));
+  EXPECT_TRUE(notices(directory_, [&] { fs::rename(file_, directory_ / "other"); }));
+  EXPECT_TRUE(notices(directory_, [&] { fs::remove(directory_ / "other"); }));
+  EXPECT_TRUE(notices(directory_, [&] { std::ofstream{file_}.close(); }));
+  EXPECT_TRUE(notices(directory_, [&] { fs::rename(directory_, place_.home(2)); }));
+  EXPECT_EQ(FileWatch::open({place_.home(2), directory_}), nullptr) << "a path is missing";
+}
+
+TEST_F(FileWatchTest, NoticesThatAnOpenFileBehindALinkIsDeleted) {
+  const fs::path link = place_.home(2);
+  fs::create_symlink(file_, link);
+  const std::ifstream open(file_);
+  EXPECT_TRUE(notices(link, [&] { fs::remove(file_); }));
+}
+
+// How many descriptors of this process watch files.
+int watches() {
+  int count = 0;
+  std::error_code closed;
+  for (const auto& fd : fs::directory_iterator("/proc/self/fd")) {
+    count += fs::read_symlink(fd, closed) == "anon_inode:inotify" ? 1 : 0;
+  }
+  return count;
+}
+
+// How often the threads that look after files have slept.
+uint64_t sleeps_of_housekeepers() {
+  constexpr std::string_view kCount = "\nvoluntary_ctxt_switches:";
+  uint64_t sum = 0;
+  for (const auto& task : fs::directory_iterator("/proc/self/task")) {
+    std::string status;
+    std::getline(std::ifstream(task.path() / "status"), status, '\0');
+    if (!status.starts_with("Name:\tcaisson-house")) continue;
+    sum += std::stoull(status.substr(status.find(kCount) + kCount.size()));
+  }
+  return sum;
+}
+
+class IdleHousekeeper_R60 : public SleepingPollers {
+ protected:
+  // True if `stir` ends the watch of every node, twice in a row. Each stir comes just after the
+  // first long sleeps have begun, so that housekeepers which miss it look only much later.
+  static bool wakes_for(Led& led, const std::function<void()>& stir) {
+    int in_a_row = 0;
+    return led.cluster.until(
+        [&] {
+          if (watches() != 3) return false;
+          std::this_thread::sleep_for(1s);
+          stir();
+          in_a_row =
+              led.cluster.until([] { return watches() == 0; }, kSecondNs / 4) ? in_a_row + 1 : 0;
+          return in_a_row == 2;
+        },
+        30 * kSecondNs);
+  }
+};
+
+TEST_F(IdleHousekeeper_R60, LooksOnceASecond) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  EXPECT_TRUE(led.cluster.until([&] {
+    const uint64_t before = sleeps_of_housekeepers();
+    std::this_thread::sleep_for(1s);
+    const uint64_t looks = sleeps_of_housekeepers() - before;
+    return looks > 0 && looks < 10;
+  }));
+}
+
+TEST_F(IdleHousekeeper_R60, WakesWhenAFileChanges) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  EXPECT_TRUE(wakes_for(led, [&] { std::ofstream(led.cluster.home(1) + "/note") << "x"; }));
+}
+
+TEST_F(IdleHousekeeper_R60, WakesWhenItsPollerDoes) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  EXPECT_TRUE(wakes_for(led, [&] { (void)led.appender->append(bytes_of("news")); }));
+}
+
+}  // namespace
+}  // namespace caisson::engine_test
