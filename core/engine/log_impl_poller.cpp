@@ -78,12 +78,7 @@ void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64
       if (opening.soon) opening.soon();
     }
   }
-  replica().on_message(from, message, now_ns);
-  // With equal last terms the vote includes the grant, and the candidate seldom asks for more.
-  const auto* const seal = std::get_if<control::Seal>(&message);
-  if (seal == nullptr || seal->term <= last_status_.promised) return;
-  const bool grants = seal->last != Term{} && seal->last == state_.tail().term;
-  if (grants && replica_->status().promised == seal->term) poller_.voted();
+  if (replica().on_message(from, message, now_ns)) poller_.voted();
 }
 
 bool LogImpl::calm() {

@@ -202,7 +202,8 @@ class Replica {
 
   // One turn: completions, validation, commit, delivery, elections. Returns 0 if it did nothing.
   virtual uint32_t poll(uint64_t now_ns) = 0;
-  virtual void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) = 0;
+  // True: it has given a candidate its vote, and with it the grant.
+  virtual bool on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) = 0;
 
   // ---- Appending (leader) ----
 
