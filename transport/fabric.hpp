@@ -213,10 +213,10 @@ class Heartbeats : public Introducible {
  public:
   virtual void beat() = 0;                      // called by the poller, every turn
   virtual Beat read(ReplicaId peer) const = 0;  // one-sided; needs nothing of the peer's processor
-  // The words that the kernel changes when the poller of one of `peers` dies. The kernel also wakes
-  // one thread that sleeps on the word. Returns how many words there are; 0 where a fabric has
-  // none.
-  virtual size_t death_words(ReplicaSet /*peers*/, std::span<WakeWord> /*out*/) const { return 0; }
+  // The word that the kernel changes when the poller of `peer` dies. The kernel also wakes one
+  // thread that sleeps on it. The word of a dead peer has changed already, so no sleep on it
+  // begins. Empty where a fabric has none.
+  virtual std::optional<WakeWord> death_notice(ReplicaId /*peer*/) const { return std::nullopt; }
 };
 
 // Carries small messages between nodes. A message is placed one-sidedly where the receiver's poller

@@ -110,7 +110,7 @@ Housekeeper::~Housekeeper() {
     stop_ = true;
   }
   wake_.notify_all();
-  end_watch();
+  end_watch(std::unique_lock(watch_mutex_));
   if (thread_.joinable()) thread_.join();
 }
 
@@ -118,10 +118,7 @@ void Housekeeper::watch(EventRing& ring) {
   const std::lock_guard lock(mutex_);
   rings_.push_back(&ring);
   // A poller must not wait. If the mutex is taken, this thread is awake, or is being woken.
-  ring.wake_consumer = [this] {
-    const std::unique_lock own(watch_mutex_, std::try_to_lock);
-    if (own && watch_ != nullptr) watch_->wake();
-  };
+  ring.wake_consumer = [this] { end_watch(std::unique_lock(watch_mutex_, std::try_to_lock)); };
 }
 
 void Housekeeper::set_chore(std::function<void()> chore) {
@@ -143,7 +140,7 @@ void Housekeeper::problem(const Error& error) {
 }
 
 void Housekeeper::reopen_log() {
-  end_watch();  // the chore may have something to renew, too
+  end_watch(std::unique_lock(watch_mutex_));  // the chore may have something to renew, too
   if (file_ == nullptr) return;
   try {
     file_->reopen();
@@ -192,9 +189,8 @@ std::unique_ptr<FileWatch> Housekeeper::swap_watch(std::unique_ptr<FileWatch> wa
   return watch;
 }
 
-void Housekeeper::end_watch() {
-  const std::lock_guard lock(watch_mutex_);
-  if (watch_ != nullptr) watch_->wake();
+void Housekeeper::end_watch(const std::unique_lock<std::mutex>& watch_lock) {
+  if (watch_lock && watch_ != nullptr) watch_->wake();
 }
 
 // With mutex_ held.

@@ -54,7 +54,7 @@ class Housekeeper {
   void run();
   bool pollers_sleep() const;
   std::unique_ptr<FileWatch> swap_watch(std::unique_ptr<FileWatch> watch);
-  void end_watch();
+  void end_watch(const std::unique_lock<std::mutex>& watch_lock);
   bool look();  // true if there was an event
   void tell(const Event& event);
   void tell_role(const Event& event);

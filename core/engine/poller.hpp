@@ -39,8 +39,8 @@ class BeatGate final : public transport::Heartbeats {
         all_((uint64_t{1} << count) - 1) {}
   void beat() override;
   transport::Beat read(ReplicaId peer) const override { return node_.read(peer); }
-  size_t death_words(ReplicaSet peers, std::span<transport::WakeWord> out) const override {
-    return node_.death_words(peers, out);
+  std::optional<transport::WakeWord> death_notice(ReplicaId peer) const override {
+    return node_.death_notice(peer);
   }
 
  private:
@@ -69,8 +69,8 @@ struct PollerOptions {
 
 // The one peer of `live` whose death ends a sleep of node `self`: the one with the next lower id,
 // or else with the highest. The kernel wakes only one sleeper for a death, and voters stand for
-// election in the order of their ids after the dead leader. Empty if `live` is.
-ReplicaSet watched_by(ReplicaId self, ReplicaSet live);
+// election in the order of their ids after the dead leader. 0 if `live` is empty.
+ReplicaId watched_by(ReplicaId self, ReplicaSet live);
 
 // The time between two heartbeats of a poller that has long had nothing to do; 0: it only naps.
 uint64_t deep_sleep_ns(const PollerOptions& options);

@@ -71,10 +71,10 @@ uint64_t deep_sleep_ns(const PollerOptions& options) {
   return (kDeepTurnNs + sleeps - 1) / sleeps;
 }
 
-ReplicaSet watched_by(ReplicaId self, ReplicaSet live) {
+ReplicaId watched_by(ReplicaId self, ReplicaSet live) {
   if (live.empty()) return {};
   const uint64_t lower = live.bits & ((uint64_t{1} << self.value) - 1);
-  return {std::bit_floor(lower != 0 ? lower : live.bits)};
+  return ReplicaId{static_cast<uint8_t>(std::bit_width(lower != 0 ? lower : live.bits) - 1)};
 }
 
 class Poller::Idler {
@@ -96,8 +96,8 @@ class Poller::Idler {
   bool sleep();
   bool sleep_deeply();
   void note_depth(bool deep);
-  bool sleep_once(uint64_t ns, ReplicaSet watched);
-  ReplicaSet watched() const;
+  bool sleep_once(uint64_t ns, ReplicaId watched);
+  ReplicaId watched() const;
   void nap(uint64_t ns = kNapNs);
   void make_way();
   void get_up();
@@ -227,7 +227,7 @@ bool Poller::Idler::sleep_deeply() {
   const bool follows = std::ranges::any_of(
       poller_.logs_, [](const LogImpl* log) { return log->leading() == Term{}; });
   do {
-    if (!sleep_once(deep_sleep_ns_, follows ? watched() : ReplicaSet{})) return false;
+    if (!sleep_once(deep_sleep_ns_, follows ? watched() : ReplicaId{})) return false;
     if (!lies() || poller_.detect(poller_.look_at_clock())) return true;
   } while (poller_.now_ns_ < turn_at_ns);
   for (LogImpl* const log : poller_.logs_) {
@@ -236,23 +236,18 @@ bool Poller::Idler::sleep_deeply() {
   return true;
 }
 
-ReplicaSet Poller::Idler::watched() const {
+ReplicaId Poller::Idler::watched() const {
   return watched_by(options_.self, options_.peers - ReplicaSet{poller_.suspected_bits_});
 }
 
-// The death of a peer of `watched` ends the sleep.
-bool Poller::Idler::sleep_once(uint64_t ns, ReplicaSet watched) {
-  std::array<transport::WakeWord, kWakeWordsMax> words{*wake_word_};
-  const size_t count = 1 + poller_.heartbeats_->death_words(watched, std::span(words).subspan(1));
-  // The next turn has to see a death that ends this sleep, or that came since the last look.
-  poller_.detect_at_ns_ = 0;
-  bool died = false;
-  if (count == 1)
-    for_each(watched, [&](ReplicaId id) { died = poller_.heartbeats_->read(id).dead; });
-  if (died) return true;
+// The death of `watched` ends the sleep, even if it came since the last look.
+bool Poller::Idler::sleep_once(uint64_t ns, ReplicaId watched) {
+  const auto death = poller_.heartbeats_->death_notice(watched);
+  const std::array words{*wake_word_, death.value_or(transport::WakeWord{})};
+  poller_.detect_at_ns_ = 0;  // the next turn has to see that death
   poller_.naps_.fetch_add(1, std::memory_order_relaxed);
   offer_turn();
-  const bool slept = own_.sleep_on(std::span(words).first(count), ns);
+  const bool slept = own_.sleep_on(std::span(words).first(death ? 2 : 1), ns);
   reclaim_turn();
   return slept;
 }

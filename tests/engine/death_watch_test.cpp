@@ -3,46 +3,41 @@
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/poller.hpp"
 #include "tests/engine/pollers.hpp"
+#include "tests/support/replica_sets.hpp"
 
 namespace caisson::engine_test {
 namespace {
 
-ReplicaSet set_of(std::initializer_list<int> ids) {
-  ReplicaSet set;
-  for (const int id : ids) set.add(ReplicaId{static_cast<uint8_t>(id)});
-  return set;
-}
-
 TEST(WatchedPeer_R60, HasTheNextLowerIdOrElseTheHighest) {
-  EXPECT_EQ(engine::watched_by(ReplicaId{5}, set_of({1, 3, 6, 63})), set_of({3}));
-  EXPECT_EQ(engine::watched_by(ReplicaId{1}, set_of({2, 3, 63})), set_of({63}));
-  EXPECT_EQ(engine::watched_by(ReplicaId{63}, set_of({1, 62})), set_of({62}));
-  EXPECT_EQ(engine::watched_by(ReplicaId{2}, {}), ReplicaSet{});
+  EXPECT_EQ(engine::watched_by(ReplicaId{5}, set_of({1, 3, 6, 63})), ReplicaId{3});
+  EXPECT_EQ(engine::watched_by(ReplicaId{1}, set_of({2, 3, 63})), ReplicaId{63});
+  EXPECT_EQ(engine::watched_by(ReplicaId{63}, set_of({1, 62})), ReplicaId{62});
+  EXPECT_EQ(engine::watched_by(ReplicaId{2}, {}), ReplicaId{});
 }
 
-// Notes the peers whose death would end the latest sleep of a node.
+// Notes the peer whose death would end the latest sleep of a node.
 class NotingHeartbeats final : public transport::Heartbeats {
  public:
-  NotingHeartbeats(std::unique_ptr<transport::Heartbeats> under, std::atomic<uint64_t>& noted)
+  NotingHeartbeats(std::unique_ptr<transport::Heartbeats> under, std::atomic<int>& noted)
       : under_(std::move(under)), noted_(noted) {}
   void beat() override { under_->beat(); }
   transport::Beat read(ReplicaId peer) const override { return under_->read(peer); }
-  size_t death_words(ReplicaSet peers, std::span<transport::WakeWord> out) const override {
-    const size_t count = under_->death_words(peers, out);
-    noted_ = count == 0 ? 0 : peers.bits;
-    return count;
+  std::optional<transport::WakeWord> death_notice(ReplicaId peer) const override {
+    const auto word = under_->death_notice(peer);
+    noted_ = word ? peer.value : 0;
+    return word;
   }
 
  private:
   const std::unique_ptr<transport::Heartbeats> under_;
-  std::atomic<uint64_t>& noted_;
+  std::atomic<int>& noted_;
 };
 
 class DeathWatch_R60 : public SleepingPollers, private engine::FaultHooks {
  protected:
   DeathWatch_R60() { engine::set_fault_hooks(*this); }
   ~DeathWatch_R60() override { engine::set_fault_hooks(before_); }
-  ReplicaSet watched(int id) const { return {noted_.at(static_cast<size_t>(id - 1)).load()}; }
+  int watched(int id) const { return noted_.at(static_cast<size_t>(id - 1)).load(); }
 
  private:
   // A cluster opens its nodes in the order of their ids.
@@ -52,7 +47,7 @@ class DeathWatch_R60 : public SleepingPollers, private engine::FaultHooks {
   }
 
   engine::FaultHooks& before_ = engine::fault_hooks();
-  std::array<std::atomic<uint64_t>, 3> noted_{};
+  std::array<std::atomic<int>, 3> noted_{};
   size_t opened_ = 0;
 };
 
@@ -64,10 +59,10 @@ TEST_F(DeathWatch_R60, SuccessorWatchesTheLeaderInDeepSleep) {
       [&] {
         const int leader = led.cluster.leader();
         const int successor = leader % 3 + 1;
-        if (leader == 0 || !watched(leader).empty()) return false;
+        if (leader == 0 || watched(leader) != 0) return false;
         std::this_thread::sleep_for(std::chrono::milliseconds(500));
-        return watched(leader).empty() && watched(successor) == set_of({leader}) &&
-               watched(successor % 3 + 1) == set_of({successor});
+        return watched(leader) == 0 && watched(successor) == leader &&
+               watched(successor % 3 + 1) == successor;
       },
       30 * kSecondNs));
 }
@@ -77,8 +72,8 @@ TEST_F(DeathWatch_R60, NextNodeTakesOverTheWatchOfADeadOne) {
   ASSERT_NE(led.appender, nullptr);
   const int successor = led.leader % 3 + 1;
   led.cluster.close(successor);
-  EXPECT_TRUE(led.cluster.until([&] { return watched(successor % 3 + 1) == set_of({led.leader}); },
-                                20 * kSecondNs));
+  EXPECT_TRUE(
+      led.cluster.until([&] { return watched(successor % 3 + 1) == led.leader; }, 20 * kSecondNs));
 }
 
 }  // namespace

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The thread that looks after the files of an idle node sleeps, and still misses nothing (R60).
 #include <fstream>
+#include <future>
 
-#include "core/engine/file_watch.hpp"
+#include "core/engine/engine_housekeeper.hpp"
 #include "tests/engine/pollers.hpp"
 
 namespace caisson::engine_test {
@@ -12,8 +13,14 @@ namespace fs = std::filesystem;
 using engine::FileWatch;
 using namespace std::chrono_literals;
 
+constexpr const char* kNoWatch = "the kernel gives this user no more inotify instances";
+bool can_watch() { return FileWatch::open({}) != nullptr; }
+
 class FileWatchTest : public testing::Test {
  protected:
+  void SetUp() override {
+    if (!can_watch()) GTEST_SKIP() << kNoWatch;
+  }
   FileWatchTest() {
     fs::create_directories(directory_);
     std::ofstream(file_) << "bytes";
@@ -57,6 +64,43 @@ int watches() {
   return count;
 }
 
+// A housekeeper whose only poller sleeps deeply.
+class QuietHousekeeper_R60 : public FileWatchTest {
+ protected:
+  // Returns in how many looks in a row, up to `most`, the chore ran with so many `open` watches,
+  // and less than a long sleep after the look before. Only the looks of a quiet housekeeper count.
+  static int prompt_looks(const fs::path& directory, int open, int most) {
+    EngineOptions options;
+    options.directory = directory;
+    engine::EventRing ring;
+    ring.producer_sleeps = true;
+    std::promise<int> result;
+    auto keeper = engine::Housekeeper::start(options);
+    if (!keeper) return -1;
+    (*keeper)->watch(ring);
+    (*keeper)->set_chore([&, looks = 0, prompt = 0, last = Clock::now()]() mutable {
+      const auto pause = Clock::now() - std::exchange(last, Clock::now());
+      if (++looks <= kLooksUntilQuiet || prompt < 0) return;
+      if (pause < 900ms && watches() == open && ++prompt < most) return;
+      result.set_value(std::exchange(prompt, -1));
+    });
+    return result.get_future().get();
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  static constexpr int kLooksUntilQuiet = 50;
+};
+
+// A file that was deleted just before the watch began is recreated after half a second.
+TEST_F(QuietHousekeeper_R60, GoesOnLookingForAWhileAfterItsWatchHasBegun) {
+  EXPECT_EQ(prompt_looks(directory_, 1, 6), 6);
+}
+
+TEST_F(QuietHousekeeper_R60, GoesOnLookingIfItGetsNoWatch) {
+  EXPECT_EQ(prompt_looks(directory_ / "missing", 0, 12), 12);
+}
+
 // How often the threads that look after files have slept.
 uint64_t sleeps_of_housekeepers() {
   constexpr std::string_view kCount = "\nvoluntary_ctxt_switches:";
@@ -72,6 +116,10 @@ uint64_t sleeps_of_housekeepers() {
 
 class IdleHousekeeper_R60 : public SleepingPollers {
  protected:
+  void SetUp() override {
+    if (!can_watch()) GTEST_SKIP() << kNoWatch;
+    SleepingPollers::SetUp();
+  }
   // True if `stir` ends the watch of every node, twice in a row. Each stir comes just after the
   // first long sleeps have begun, so that housekeepers which miss it look only much later.
   static bool wakes_for(Led& led, const std::function<void()>& stir) {

@@ -2,6 +2,7 @@
 // Members through the API: admitted, handed over to, removed; views among the entries; appends that
 // are bound to a view.
 #include "tests/engine/engine_cluster.hpp"
+#include "tests/support/replica_sets.hpp"
 
 namespace caisson::engine_test {
 namespace {
@@ -11,12 +12,6 @@ Shape with_spare() {
   shape.replicas = 4;
   shape.adjust = [](EngineOptions& options) { options.peers[3].spare = true; };
   return shape;
-}
-
-ReplicaSet set_of(std::initializer_list<uint8_t> ids) {
-  ReplicaSet set;
-  for (const uint8_t id : ids) set.add(ReplicaId{id});
-  return set;
 }
 
 // The newcomer may not have said hello yet.

@@ -167,8 +167,8 @@ class PointsHeartbeats final : public Heartbeats {
   Beat read(ReplicaId peer) const override {
     return pass(at("node.beat.read")) ? Beat{} : under_->read(peer);
   }
-  size_t death_words(ReplicaSet peers, std::span<WakeWord> out) const override {
-    return under_->death_words(peers, out);
+  std::optional<WakeWord> death_notice(ReplicaId peer) const override {
+    return under_->death_notice(peer);
   }
 
  private:

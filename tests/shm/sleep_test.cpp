@@ -130,22 +130,24 @@ TEST(Sleep, ThePeersDeathEndsIt) {
     (*theirs)->beat();
     for (;;) ::pause();
   });
-  std::array<WakeWord, 2> words;
-  for (int looks = 0; looks < 10'000 && (*mine)->death_words(just(kB), words) == 0; ++looks) {
+  for (int looks = 0; looks < 10'000 && !(*mine)->death_notice(kB); ++looks) {
     ::usleep(1000);
     (void)(*mine)->connect();
   }
-  EXPECT_EQ((*mine)->death_words({}, words), 0u);
-  ASSERT_EQ((*mine)->death_words(just(kB), words), 1u);
+  EXPECT_FALSE((*mine)->death_notice({}));
+  const auto before = (*mine)->death_notice(kB);
+  ASSERT_TRUE(before);
   std::thread killer([&] {
     ::usleep(20'000);  // the other sleeps by then
     ::kill(peer, SIGKILL);
   });
-  EXPECT_TRUE(woken(words[0]));
+  EXPECT_TRUE(woken(*before));
   killer.join();
   exit_status(peer);
   EXPECT_TRUE((*mine)->read(kB).dead);
-  EXPECT_EQ((*mine)->death_words(just(kB), words), 0u) << "nothing more is to be heard of it";
+  const auto after = (*mine)->death_notice(kB);
+  ASSERT_TRUE(after);
+  EXPECT_TRUE(woken(*after)) << "a death since the sleeper's last look ends its sleep, too";
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/simulator/script.hpp"
+#include "tests/support/replica_sets.hpp"
 
 namespace caisson::simtest {
 namespace {
@@ -18,12 +19,6 @@ WorldOptions with_spares(uint64_t seed, uint8_t replicas, uint8_t spares) {
 bool settled_with(const World& world, ReplicaSet voters) {
   const log::Membership now = world.view();
   return now.settled() && now.voters == voters;
-}
-
-ReplicaSet set_of(std::initializer_list<uint8_t> ids) {
-  ReplicaSet set;
-  for (const uint8_t id : ids) set.add(ReplicaId{id});
-  return set;
 }
 
 // Asks whoever leads, as an operator would: again, since a leader may die before it has told

@@ -110,17 +110,15 @@ void ShmHeartbeats::tie_to_this_thread(HeartbeatPage& page) {
   }
 }
 
-size_t ShmHeartbeats::death_words(ReplicaSet peers, std::span<WakeWord> out) const {
-  size_t count = 0;
-  for_each(peers, [&](ReplicaId id) {
-    const NodeMapping* const file = peers_.of(id);
-    if (file == nullptr || count == out.size()) return;
-    const auto& page = file->as<const HeartbeatPage>();
-    const uint32_t word = death_word(page);
-    if ((word & FUTEX_WAITERS) == 0 || (word & FUTEX_OWNER_DIED) != 0) return;
-    out[count++] = {reinterpret_cast<const uint32_t*>(&page.death.mutex.__data.__lock), word};
-  });
-  return count;
+std::optional<WakeWord> ShmHeartbeats::death_notice(ReplicaId peer) const {
+  const NodeMapping* const file = peers_.of(peer);
+  if (file == nullptr) return std::nullopt;
+  const auto& page = file->as<const HeartbeatPage>();
+  const auto* const at = reinterpret_cast<const uint32_t*>(&page.death.mutex.__data.__lock);
+  const uint32_t word = death_word(page);
+  if (read(peer).dead) return WakeWord{at, ~word};
+  if ((word & FUTEX_WAITERS) == 0 || (word & FUTEX_OWNER_DIED) != 0) return std::nullopt;
+  return WakeWord{at, word};
 }
 
 Beat ShmHeartbeats::read(ReplicaId peer) const {

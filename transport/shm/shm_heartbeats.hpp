@@ -44,7 +44,7 @@ class ShmHeartbeats final : public Heartbeats {
 
   // Thread: any. `known` is false until connect() has found the peer's file.
   Beat read(ReplicaId peer) const override;
-  size_t death_words(ReplicaSet peers, std::span<WakeWord> out) const override;
+  std::optional<WakeWord> death_notice(ReplicaId peer) const override;
 
   // Maps the files of peers that are new or were recreated. Returns how many are missing. Thread:
   // one at a time, and preferably not the poller's.
