@@ -48,15 +48,7 @@ class RunWriter {
     }
   }
 
-  // The entries written so far are now part of the log.
-  void finish(bool batch_end) {
-    stream_.finish();
-    const Cursor tail{Position{position_}, Offset{end_}, Term{term_}, chain_};
-    LogState::move(state_.tail_, tail);
-    if (batch_end) LogState::move(state_.batch_tail_, tail);
-  }
-
- private:
+  // Writes only the header of the next entry.
   [[gnu::always_inline]] void write_header(std::byte* to, uint64_t payload_bytes,
                                            uint32_t payload_crc, bool batch_end) {
     ++position_;
@@ -79,6 +71,15 @@ class RunWriter {
     ++next_.sequence;
   }
 
+  // The entries written so far are now part of the log.
+  void finish(bool batch_end) {
+    stream_.finish();
+    const Cursor tail{Position{position_}, Offset{end_}, Term{term_}, chain_};
+    LogState::move(state_.tail_, tail);
+    if (batch_end) LogState::move(state_.batch_tail_, tail);
+  }
+
+ private:
   LogState& state_;
   StreamTable::Series stream_;
   EntryIdentity next_;

@@ -17,24 +17,6 @@ Leader::Leader(Context& context, Follower& follower, Mender& mender)
       records_(context.options.outstanding_max),
       run_payload_max_(std::min<uint64_t>(context.options.entry_bytes_max, kStagedPayloadMax)) {}
 
-// ---- Writing entries ----
-
-void Leader::write_large_entry(log::EntryHeader header, std::span<const std::byte> payload) {
-  fan_staging();
-  finish(header, stream_out(c_.state.tail().end + log::kHeaderBytes, payload));
-}
-
-void Leader::finish(log::EntryHeader& header, uint32_t payload_crc) {
-  const log::Cursor& tail = c_.state.tail();
-  log::finish_header(header, tail.chain, payload_crc);
-  // The payload has gone to the rings before its header. That is allowed, because no byte of the
-  // entry counts before fanned_end_ has passed it.
-  c_.endpoint.fan_out(in_sync_, tail.end, &header, sizeof header);
-  fanned_end_ = tail.end + log::entry_bytes(header.payload_bytes);
-  ++posts_;
-  join(header, payload_crc);
-}
-
 // ---- Terms ----
 
 void Leader::begin(Term term, uint64_t nonce, uint64_t now_ns) {
@@ -114,25 +96,6 @@ void Leader::step_down() {
 }
 
 // ---- Placing ----
-
-uint32_t Leader::stream_out(Offset at, std::span<const std::byte> payload) {
-  uint32_t crc = log::kCrcSeed;
-  while (payload.size() >= kCacheLineBytes) {
-    const size_t whole = payload.size() / kCacheLineBytes * kCacheLineBytes;
-    const size_t n = std::min(whole, kChunkBytes);
-    crc = log::crc32c(crc, payload.data(), n);
-    c_.endpoint.fan_out(in_sync_, at, payload.data(), n);
-    payload = payload.subspan(n);
-    at = at + n;
-  }
-  if (!payload.empty()) {
-    alignas(kCacheLineBytes) std::byte line[kCacheLineBytes] = {};
-    std::memcpy(line, payload.data(), payload.size());
-    crc = log::crc32c(crc, line, payload.size());
-    c_.endpoint.fan_out(in_sync_, at, line, sizeof line);
-  }
-  return crc;
-}
 
 inline void Leader::fan(std::span<const std::byte> entries) {
   c_.endpoint.fan_out(in_sync_, fanned_end_, entries.data(), entries.size());
@@ -262,10 +225,10 @@ Code Leader::begin_run(const Submission& s) {
 }
 
 // True if the checks of the last begin_run() hold for this submission, too.
-inline bool Leader::continues_run(const Submission& s) const {
+inline bool Leader::continues_run(const Submission& s, uint64_t payload_max) const {
   const Offset end = c_.state.tail().end + log::entry_bytes(s.payload.size());
   return run_left_ != 0 && s.identity == run_next_ && s.view.value == 0 &&
-         s.payload.size() <= run_payload_max_ && end + headroom_bytes_ <= limit_;
+         s.payload.size() <= payload_max && end + headroom_bytes_ <= limit_;
 }
 
 // Appends the next entries of the run.
@@ -283,8 +246,10 @@ inline void Leader::write_run(const Payloads& payloads, bool batch_end) {
 }
 
 Code Leader::submit(const Submission& s) {
-  if (continues_run(s)) [[likely]] {
+  if (continues_run(s, run_payload_max_)) [[likely]] {
     write_run({&s.payload, 1}, s.batch_end);
+  } else if (continues_run(s, c_.options.entry_bytes_max)) {
+    write_large_in_run(s.payload, s.batch_end);
   } else {
     if (const Code code = begin_run(s); code != Code::ok) {
       return code == Code::exists ? Code::ok : code;
@@ -358,7 +323,8 @@ Code Leader::submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count
 
 Code Leader::submit_now(const Submission& s, uint64_t now_ns, Token& done) {
   // The usual append enters the queue only if it does not commit at once.
-  const bool usual = s.level == Durability::persisted && queue_.waiting() == 0 && continues_run(s);
+  const bool usual = s.level == Durability::persisted && queue_.waiting() == 0 &&
+                     continues_run(s, run_payload_max_);
   if (usual) [[likely]] {
     write_run({&s.payload, 1}, true);
   } else if (const Code code = submit(s); code != Code::ok) {

@@ -133,6 +133,7 @@ class Leader : private LeaderConstants {
   // Writes the header of an entry whose payload has been placed already.
   void finish(log::EntryHeader& header, uint32_t payload_crc);
   void write_large_entry(log::EntryHeader header, std::span<const std::byte> payload);
+  void write_large_in_run(std::span<const std::byte> payload, bool batch_end);
   uint32_t stream_out(Offset at, std::span<const std::byte> payload);
   void fan(std::span<const std::byte> entries);
   void fan_staging();
@@ -144,7 +145,7 @@ class Leader : private LeaderConstants {
   Code repeat(const Submission& submission);
   bool window_open(uint64_t client, uint32_t entries) const;
   [[nodiscard]] Code begin_run(const Submission& submission);
-  bool continues_run(const Submission& submission) const;
+  bool continues_run(const Submission& submission, uint64_t payload_max) const;
   [[gnu::always_inline]] void write_run(const Payloads& payloads, bool batch_end);
   void enqueue(const Submission& submission);
   void append_for(uint64_t client, log::EntryHeader header, std::span<const std::byte> payload,
@@ -235,7 +236,7 @@ class Leader : private LeaderConstants {
   alignas(kCacheLineBytes) std::byte staging_[kStagingBytes];
   std::vector<Record> records_;  // there are at most as many batches as outstanding appends
   uint64_t headroom_bytes_ = 0;
-  const uint64_t run_payload_max_;  // longer payloads are written by write_entry()
+  const uint64_t run_payload_max_;  // longer payloads are not staged
 
   bool active_ = false;
   Term term_;

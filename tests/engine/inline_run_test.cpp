@@ -70,7 +70,8 @@ TEST_F(InlineRuns, EntriesOfEveryLengthAndLevelKeepTheOrderOfTheCalls) {
     AppendOptions options;
     if (random() % 40 == 0) options.durability = Durability::replicated;
     if (random() % 40 == 0) options.timeout_ns = kPatienceNs;
-    while (send(*streams[0], i % 300, options) == Code::again) {
+    const size_t bytes = random() % 8 == 0 ? 1000 + i : i % 300;
+    while (send(*streams[0], bytes, options) == Code::again) {
       take(*streams[0]);
       cluster.turn();
     }
@@ -161,20 +162,19 @@ TEST_F(InlineRunsOfANarrowLog, StopAtItsLimit) {
 
 struct InlineRunsInASmallRing : InlineRuns {
   InlineRunsInASmallRing() : InlineRuns({.runs_inline = true, .ring_bytes = 1 << 20}) {}
-};
-// The entries are the longest that a run takes. An append with a timeout is in no run.
-TEST_F(InlineRunsInASmallRing, StopWhereSingleAppendsStop) {
-  const auto fill = [](Led& led, const AppendOptions& options) {
-    const std::string payload(255, 'x');
+
+  // Returns how many entries of this length the ring takes.
+  static size_t fill(Led& led, size_t bytes, const AppendOptions& options) {
+    const std::string payload(bytes, 'x');
     std::vector<Completion> completions(1024);
-    int taken = 0;
+    size_t taken = 0;
     EXPECT_TRUE(led.cluster.until([&] {
       const bool settled = std::ranges::all_of(std::array{1, 2, 3}, [&](int id) {
         return led.cluster.log(id).tail() == led.log().marks().submitted;
       });
       if (!settled) return false;
       (void)led.appender->completions(completions);
-      const int before = taken;
+      const size_t before = taken;
       // The last appends before a stream's own limit would be in no run.
       while (taken < before + 200 &&
              led.appender->append_async(bytes_of(payload), 0, options) == Code::ok) {
@@ -183,14 +183,21 @@ TEST_F(InlineRunsInASmallRing, StopWhereSingleAppendsStop) {
       return taken == before;
     }));
     return taken;
-  };
-  const int in_runs = fill(*this, {});
-  Led twin(cluster.shape());
-  ASSERT_NE(twin.appender, nullptr);
-  const int singly = fill(twin, {.timeout_ns = kPatienceNs});
-  EXPECT_GT(singly * 320, 1 << 19);
-  EXPECT_NEAR(in_runs, singly, 4);  // an election more takes some room
-}
+  }
+  // An append that names a view is in no run.
+  void expect_as_many_as_singly(size_t bytes) {
+    const size_t in_runs = fill(*this, bytes, {});
+    Led twin(cluster.shape());
+    ASSERT_NE(twin.appender, nullptr);
+    const size_t singly = fill(twin, bytes, {.view = twin.log().members().view});
+    EXPECT_GT(singly * (bytes + 64), 1u << 19);
+    // An election more takes some room.
+    EXPECT_LE(std::max(in_runs, singly) - std::min(in_runs, singly), 4u);
+  }
+};
+// The entries are the longest that an appender collects.
+TEST_F(InlineRunsInASmallRing, StopWhereSingleAppendsStop) { expect_as_many_as_singly(255); }
+TEST_F(InlineRunsInASmallRing, LargeEntriesStopThereToo) { expect_as_many_as_singly(3000); }
 
 }  // namespace
 }  // namespace caisson::engine_test
