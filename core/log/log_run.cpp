@@ -11,10 +11,6 @@ namespace caisson::log {
 
 namespace {
 
-// Small entries are read so far ahead, because they come faster than the processor's own
-// prefetching follows a writer's stores.
-constexpr uint64_t kAheadBytes = 1024;
-
 // The length comes from a header that is not verified yet. Longer payloads are left to step(),
 // which verifies the header first.
 constexpr uint64_t kPayloadMax = 64 << 10;
@@ -34,8 +30,8 @@ uint64_t hash_of(const std::byte* header) {
 
 uint64_t crc_of(const std::byte* at, size_t n) {
   if (n >= kCrcBulkBytes) return crc_of_payload(at, n);
-  __builtin_prefetch(at + kAheadBytes);
-  __builtin_prefetch(at + kAheadBytes + kCacheLineBytes);
+  // Small entries come faster than the processor's own prefetching follows a writer's stores.
+  prefetch_ahead_of(at, 2 * kCacheLineBytes);
   uint64_t crc = kCrcSeed;
   for (; n >= 32; n -= 32, at += 32) {
     crc = crc32c_step(crc32c_step(crc, word(at, 0)), word(at, 1));
