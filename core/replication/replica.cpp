@@ -432,7 +432,7 @@ bool ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
-  return promised() != before && follower_.granted();
+  return promised() != before && follower_.granted() && follower_.leader() == from;
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
