@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The leader of one term: it writes entries, fans them out to the followers' rings, counts
-// persisted copies, and commits. leader.cpp is the path of every append; leader_peers.cpp attaches
-// followers and catches them up, leader_pace.cpp judges whether they keep up, and
-// leader_standby.cpp keeps appends within the bounds of the standbys.
+// persisted copies, and commits. leader.cpp is the path of every append, and leader_large.cpp
+// that of large payloads; leader_peers.cpp attaches followers and catches them up, leader_pace.cpp
+// judges whether they keep up, and leader_standby.cpp keeps appends within the bounds of the
+// standbys.
 #pragma once
 
 #include <algorithm>
@@ -130,11 +131,6 @@ class Leader : private LeaderConstants {
   [[nodiscard]] Code append_own(log::Kind kind, std::span<const std::byte> payload) {
     return append_own(kind, std::span(&payload, 1));
   }
-  // Writes the header of an entry whose payload has been placed already.
-  void finish(log::EntryHeader& header, uint32_t payload_crc);
-  void write_large_entry(log::EntryHeader header, std::span<const std::byte> payload);
-  void write_large_in_run(std::span<const std::byte> payload, bool batch_end);
-  uint32_t stream_out(Offset at, std::span<const std::byte> payload);
   void fan(std::span<const std::byte> entries);
   void fan_staging();
   bool room_for(Offset end, uint64_t headroom);
@@ -202,6 +198,13 @@ class Leader : private LeaderConstants {
   void watch_standbys(uint64_t now_ns);
   bool keeps_up(ReplicaId id) const;
   StandbyLag lag_of(const Peer& peer) const;
+
+  // leader_large.cpp
+  // Writes the header of an entry whose payload has been placed already.
+  void finish(log::EntryHeader& header, uint32_t payload_crc);
+  void write_large_entry(log::EntryHeader header, std::span<const std::byte> payload);
+  void write_large_in_run(std::span<const std::byte> payload, bool batch_end);
+  uint32_t stream_out(Offset at, std::span<const std::byte> payload);
 
   // leader_trim.cpp
   uint64_t checkpoint_bytes_max() const { return c_.state.ring().bytes() / 16; }

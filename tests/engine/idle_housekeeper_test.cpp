@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The thread that looks after the files of an idle node sleeps, and still misses nothing (R60).
+#include <sys/inotify.h>
+#include <unistd.h>
+
 #include <fstream>
 #include <future>
 
@@ -14,7 +17,10 @@ using engine::FileWatch;
 using namespace std::chrono_literals;
 
 constexpr const char* kNoWatch = "the kernel gives this user no more inotify instances";
-bool can_watch() { return FileWatch::open({}) != nullptr; }
+bool can_watch() {
+  const int fd = ::inotify_init1(IN_CLOEXEC);
+  return fd >= 0 && ::close(fd) == 0;
+}
 
 class FileWatchTest : public testing::Test {
  protected:
@@ -64,7 +70,7 @@ int watches() {
   return count;
 }
 
-// A housekeeper whose only poller sleeps deeply.
+// A housekeeper whose only poller begins to sleep deeply once it is quiet.
 class QuietHousekeeper_R60 : public FileWatchTest {
  protected:
   // Returns in how many looks in a row, up to `most`, the chore ran with so many `open` watches,
@@ -73,14 +79,14 @@ class QuietHousekeeper_R60 : public FileWatchTest {
     EngineOptions options;
     options.directory = directory;
     engine::EventRing ring;
-    ring.producer_sleeps = true;
     std::promise<int> result;
     auto keeper = engine::Housekeeper::start(options);
     if (!keeper) return -1;
     (*keeper)->watch(ring);
     (*keeper)->set_chore([&, looks = 0, prompt = 0, last = Clock::now()]() mutable {
       const auto pause = Clock::now() - std::exchange(last, Clock::now());
-      if (++looks <= kLooksUntilQuiet || prompt < 0) return;
+      if (++looks == kLooksUntilQuiet) ring.producer_sleeps = true;
+      if (looks <= kLooksUntilQuiet || prompt < 0) return;
       if (pause < 900ms && watches() == open && ++prompt < most) return;
       result.set_value(std::exchange(prompt, -1));
     });
