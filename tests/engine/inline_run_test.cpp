@@ -180,7 +180,7 @@ struct InlineRunsInASmallRing : InlineRuns {
              led.appender->append_async(bytes_of(payload), 0, options) == Code::ok) {
         ++taken;
       }
-      return taken == before;
+      return taken == before || taken * bytes > led.cluster.shape().ring_bytes;
     }));
     return taken;
   }
