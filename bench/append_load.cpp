@@ -59,8 +59,18 @@ Result<void> Load::trim_if_due() {
   if (trim_behind(options_.ring_bytes * kKeptEighths / 8)) return {};
   if ((last_ - trimmed_) * entry_bytes_ < options_.ring_bytes * kFullEighths / 8) return {};
   ++stalls_;
+  return await_trim(options_.ring_bytes * kKeptEighths / 8);
+}
+
+Result<void> Load::make_room() {
+  const uint64_t kept_bytes = options_.ring_bytes / 8;
+  if (last_ - trimmed_ <= kept_bytes / entry_bytes_) return {};
+  return await_trim(kept_bytes);
+}
+
+Result<void> Load::await_trim(uint64_t kept_bytes) {
   const uint64_t until = monotonic_ns() + kStallNs;
-  while (!trim_behind(options_.ring_bytes * kKeptEighths / 8)) {
+  while (!trim_behind(kept_bytes)) {
     engine_.poll();
     if (monotonic_ns() >= until) {
       return fail(Code::held,

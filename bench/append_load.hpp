@@ -38,6 +38,10 @@ class Load {
   // Exactly `count` appends.
   Result<void> run_count(uint64_t count, Samples* samples);
 
+  // Trims all but an eighth of the ring. A load takes all entries to be as long as its own, so the
+  // next one could otherwise fill the ring unawares.
+  Result<void> make_room();
+
   uint64_t appended() const { return acknowledged_; }
   uint64_t ticks_spent() const { return ticks_spent_; }
   uint64_t stalls() const { return stalls_; }
@@ -59,6 +63,7 @@ class Load {
   Code take_completions(Samples* samples);
   void await_room();
   bool trim_behind(uint64_t kept_bytes);
+  Result<void> await_trim(uint64_t kept_bytes);
   Result<void> trim_if_due();
   std::span<const std::byte> next_payload();
   Code submit_batch();

@@ -312,6 +312,7 @@ class Lead {
       if (ran && frames_ != nullptr) ran = run_bare(*frames_, point, *slice, bare);
       if (!ran) return ran;
     } while (monotonic_ns() < until);
+    if (const auto room = load.make_room(); !room) return room;
     json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
     line["caisson"] = engine.to_json();
     if (bare.ns > 0) line["bare"] = bare.to_json();
