@@ -86,7 +86,8 @@ Result<void> Resubmission::append(uint64_t record) {
           }
           begun_ = true;
         }
-        if (++sequence <= session_->resumed_behind()) return true;
+        // The session sends the latest entries that the log holds again, to have them compared.
+        if (++sequence < session_->next_sequence()) return true;
         while (!session_->has_room()) {
           if (const auto turned = session_->turn(kResubmissionWait); !turned) {
             return tl::unexpected(turned.error());

@@ -9,8 +9,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <sstream>
 
+#include "core/replication/orphans.hpp"
 #include "tests/cli/region_bytes.hpp"
 #include "tests/support/program.hpp"
 #include "tests/support/small_disk.hpp"
@@ -223,6 +225,33 @@ TEST_F(Salvage, AKilledResubmissionGoesOnWhereItWas) {
   }
   const int ended = resubmit().exit;
   EXPECT_TRUE(ended == 0 || ended == code(Exit::not_found)) << ended;
+  EXPECT_EQ(replicas_({"read"}).output, log_ + orphans_);
+  EXPECT_TRUE(records().empty());
+}
+
+// A kill seldom hits the short time between two appends, so the first half is appended here.
+TEST_F(Salvage, ResubmissionThatEndedHalfWayAppendsTheRest) {
+  const Json status = replicas_.status();
+  LogIdentity log{.log = status["logs"][0]["id"]};
+  const std::string uuid = status["cluster"];
+  for (size_t i = 0; i < log.cluster.size(); ++i) {
+    log.cluster[i] = static_cast<uint8_t>(std::stoul(uuid.substr(2 * i, 2), nullptr, 16));
+  }
+  const Json& first = record_["entries"][0];
+  const uint64_t stream = replication::resubmission_client(
+      log, Term{first["term"].get<uint64_t>()}, Position{first["position"].get<uint64_t>()});
+  const uint64_t all = count_lines(orphans_);
+  const uint64_t half = (all + 1) / 2;
+  const fs::path begun = replicas_.scratch() / "begun";
+  std::ofstream(begun) << lines_of(orphans_, 1, half);
+  Background append(
+      {"append", "--stream", std::to_string(stream), "--dir", replicas_.directory().string()},
+      begun, replicas_.scratch() / "appended");
+  ASSERT_EQ(append.wait(), 0);
+
+  const Outcome rest = resubmit();
+  ASSERT_EQ(rest.exit, 0) << rest.errors;
+  EXPECT_EQ(rest.json()["appended"], all - half);
   EXPECT_EQ(replicas_({"read"}).output, log_ + orphans_);
   EXPECT_TRUE(records().empty());
 }
