@@ -9,8 +9,8 @@ if(NOT librocksdb_FOUND)
   message(STATUS "caisson::rocksdb is not built, because RocksDB 7.8 or later (librocksdb-dev) is missing")
   return()
 endif()
-add_library(caisson_rocksdb STATIC applier.cpp checkpoint_store.cpp file_system.cpp local_file.cpp rocksdb.cpp
-  transfer.cpp writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
+add_library(caisson_rocksdb STATIC applier.cpp checkpoint_store.cpp database.cpp file_system.cpp local_file.cpp
+  rocksdb.cpp transfer.cpp writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
 add_library(caisson::rocksdb ALIAS caisson_rocksdb)
 target_link_libraries(caisson_rocksdb PUBLIC caisson PkgConfig::librocksdb PRIVATE $<BUILD_INTERFACE:caisson_flags>)
 target_compile_options(caisson_rocksdb PRIVATE $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The open database: the options that RocksDB gets, and the objects that it needs while it is open.
+#pragma once
+
+#include <atomic>
+#include <vector>
+
+#include "caisson/recipes/rocksdb.hpp"
+#include "recipes/rocksdb/checkpoint_store.hpp"
+#include "recipes/rocksdb/writer.hpp"
+
+namespace caisson::recipes {
+
+namespace rocks {
+
+// invalid: the message names an option that cannot work on a log.
+Result<void> check_options(const RocksOpenOptions& options);
+// Describes why RocksDB has not opened the database.
+Error error_of_opening(const rocksdb::Status& status);
+
+}  // namespace rocks
+
+struct RocksDatabase::Parts {
+  Parts(Log& of, const rocks::CheckpointStore& store, std::atomic<bool>& flag)
+      : log(of), directory(store.database_directory()), is_open(flag) {}
+  ~Parts() {
+    for (rocksdb::ColumnFamilyHandle* handle : handles) db->DestroyColumnFamilyHandle(handle);
+    db.reset();
+    // This only frees space. The next opening deletes what is left.
+    (void)rocks::remove_tree(directory);
+    is_open = false;
+  }
+  rocksdb::Status open(const RocksOpenOptions& given, const std::string& info_directory);
+
+  Log& log;
+  const std::string directory;
+  std::atomic<bool>& is_open;
+  std::shared_ptr<rocks::Writer> writer;
+  std::unique_ptr<rocksdb::Env> env;
+  std::unique_ptr<rocksdb::DB> db;
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+};
+
+}  // namespace caisson::recipes
