@@ -25,6 +25,7 @@ struct RecoverOptions {
   unsigned replica = 0;
   std::vector<unsigned> lost;
   bool accept_loss = false;
+  Token highest;
 };
 
 // A stopped replica: its own options, and its cluster, which the advised commands name.
@@ -159,7 +160,7 @@ Exit run_recover(const RecoverOptions& options, bool json) {
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const auto recovered = engine::recover_log(engine, log, lost, trial);
+        const auto recovered = engine::recover_log(engine, log, lost, trial, options.highest.term);
         if (!recovered) return tl::unexpected(recovered.error());
         if (!json && trial == engine::Trial::no) {
           print_recovered(log.name, engine.replica.value, *recovered);
@@ -229,7 +230,7 @@ Exit run_promote(const RecoverOptions& options, bool json) {
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const auto takeover = engine::promote_log(engine, log, trial);
+        const auto takeover = engine::promote_log(engine, log, trial, options.highest.term);
         if (!takeover) return tl::unexpected(takeover.error());
         if (!json && trial == engine::Trial::no) {
           print_takeover(log.name, engine.replica.value, *takeover);
@@ -296,6 +297,7 @@ void add_recover(Commands& commands) {
       ->add_option("--lost", options->lost,
                    "a replica whose region cannot be read and is gone for good; may be repeated")
       ->check(CLI::Range(1, 63));
+  add_highest_token(command, options->highest);
 
   auto back = std::make_shared<RecoverOptions>();
   command = commands.add(
@@ -324,6 +326,7 @@ void add_recover(Commands& commands) {
   add_offline(command, *promote, "the standby")
       ->add_flag("--i-accept-loss", promote->accept_loss,
                  "confirm that the primary will not come back");
+  add_highest_token(command, promote->highest);
 }
 
 }  // namespace caisson::tools

@@ -4,6 +4,7 @@
 #include <sys/random.h>
 
 #include <algorithm>
+#include <ctime>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -12,6 +13,7 @@
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/replication/recovery.hpp"
+#include "core/replication/term_jump.hpp"
 
 namespace caisson::engine {
 
@@ -146,7 +148,7 @@ Done forgiven(const EngineOptions& options, const LogOptions& log, Trial trial, 
 }
 
 Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOptions& named,
-                                       ReplicaSet lost, Trial trial) {
+                                       ReplicaSet lost, Trial trial, Term known) {
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
@@ -163,13 +165,13 @@ Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOpt
   const auto nonce = random_word();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
   auto recovered = replication::recover_alone(*backend.region, {options.cluster, log.id},
-                                              options.replica, *birth, *nonce, trial);
+                                              options.replica, *birth, *nonce, trial, known);
   if (!recovered) return fail(recovered.error().code, where + ": " + recovered.error().message);
   return recovered;
 }
 
 Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const LogOptions& named,
-                                              Trial trial) {
+                                              Trial trial, Term known) {
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
@@ -192,7 +194,7 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
   const auto nonce = random_word();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
   auto taken = replication::promote_standby(*backend.region, {options.cluster, log.id},
-                                            options.replica, *birth, *nonce, trial);
+                                            options.replica, *birth, *nonce, trial, known);
   if (!taken) return fail(taken.error().code, where + ": " + taken.error().message);
   return taken;
 }
@@ -231,14 +233,20 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
 
 }  // namespace
 
+Term term_known_outside(Term named) {
+  return std::max(named, replication::term_by_clock(std::time(nullptr)));
+}
+
 Result<log::Recovered> recover_log(const EngineOptions& options, const LogOptions& log,
-                                   ReplicaSet lost, Trial trial) {
-  return forgiven(options, log, trial, recover_stopped(options, log, lost, trial));
+                                   ReplicaSet lost, Trial trial, Term named) {
+  return forgiven(options, log, trial,
+                  recover_stopped(options, log, lost, trial, term_known_outside(named)));
 }
 
 Result<replication::Takeover> promote_log(const EngineOptions& options, const LogOptions& log,
-                                          Trial trial) {
-  return forgiven(options, log, trial, promote_stopped(options, log, trial));
+                                          Trial trial, Term named) {
+  return forgiven(options, log, trial,
+                  promote_stopped(options, log, trial, term_known_outside(named)));
 }
 
 Result<Position> readmit_log(const EngineOptions& options, const LogOptions& log, Trial trial) {

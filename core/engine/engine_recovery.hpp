@@ -17,19 +17,23 @@ namespace caisson::engine {
 
 using replication::Trial;
 
+// The highest term that is known outside of a log that is set back: the one that the operator has
+// named, or that of this machine's clock (core/replication/term_jump.hpp).
+Term term_known_outside(Term named);
+
 // Has the stopped replica of `options` go on alone in `log`. Entries that only others held are
 // lost. busy: it runs · exists: enough others exist for a quorum, so nothing needs to be given up ·
 // denied: it cannot be seen whether they exist. A region that cannot be read, or whose disk may
 // just not be mounted, counts as lost only if its replica is in `lost` · damaged, amnesia, denied:
 // this replica is no sound basis · not_found, wrong_cluster, io, no_space.
 Result<log::Recovered> recover_log(const EngineOptions& options, const LogOptions& log,
-                                   ReplicaSet lost = {}, Trial trial = Trial::no);
+                                   ReplicaSet lost = {}, Trial trial = Trial::no, Term named = {});
 
 // Has the stopped standby of `options` take over in `log`. busy: it runs, or a voter of the primary
 // runs, as far as can be seen · denied: it is no standby · damaged, amnesia, not_found,
 // wrong_cluster, io, no_space.
 Result<replication::Takeover> promote_log(const EngineOptions& options, const LogOptions& log,
-                                          Trial trial = Trial::no);
+                                          Trial trial = Trial::no, Term named = {});
 
 // Prepares the stopped replica of `options`, which was given up in `log`, to be admitted again.
 // Entries that the others' log lacks go to its salvage area. Returns the last position that it has

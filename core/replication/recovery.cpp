@@ -11,6 +11,7 @@
 #include "core/log/view_entry.hpp"
 #include "core/replication/context.hpp"
 #include "core/replication/salvage.hpp"
+#include "core/replication/term_jump.hpp"
 
 namespace caisson::replication {
 
@@ -138,7 +139,7 @@ void blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
 
 // Appends a view after held.tail in which `self` votes alone.
 Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint64_t birth,
-                                   uint64_t nonce, Trial trial) {
+                                   uint64_t nonce, Trial trial, Term known) {
   log::Superblock next = held.superblock;
   const ReplicaId self = next.replica;
   const log::Membership& last = held.view.membership;
@@ -147,7 +148,7 @@ Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint6
   alone.voters = just(self);
   alone.quorum = last.quorum;
   alone.births[self.value] = birth;
-  const Term term = term_above(std::max(next.promised, held.tail.term), self);
+  const Term term = term_above(jump_over(std::max({next.promised, held.tail.term, known})), self);
   auto [entry, behind] = log::view_entry(held.tail, alone, term);
   // A blank line follows, so that no old entry continues the chain there.
   entry.resize(entry.size() + log::kHeaderBytes);
@@ -189,7 +190,8 @@ Result<void> put_aside(pmem::Region& region, log::Superblock& superblock, const 
 }  // namespace
 
 Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& identity,
-                                     ReplicaId self, uint64_t birth, uint64_t nonce, Trial trial) {
+                                     ReplicaId self, uint64_t birth, uint64_t nonce, Trial trial,
+                                     Term known) {
   const auto held = look_through(region);
   if (!held) return tl::unexpected(held.error());
   if (auto own = expect_own(*held, identity, self); !own) return tl::unexpected(own.error());
@@ -204,7 +206,7 @@ Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& id
                                   " has no vote in the last view that it knows, so it may lack "
                                   "any entry. Recover another survivor");
   }
-  return go_on_alone(region, *held, birth, nonce, trial);
+  return go_on_alone(region, *held, birth, nonce, trial, known);
 }
 
 uint64_t entries_at_most(const StandbyBounds& bounds) {
@@ -213,7 +215,7 @@ uint64_t entries_at_most(const StandbyBounds& bounds) {
 }
 
 Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identity, ReplicaId self,
-                                 uint64_t birth, uint64_t nonce, Trial trial) {
+                                 uint64_t birth, uint64_t nonce, Trial trial, Term known) {
   auto held = look_through(region);
   if (!held) return tl::unexpected(held.error());
   if (auto own = expect_own(*held, identity, self); !own) return tl::unexpected(own.error());
@@ -244,7 +246,7 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
   }
   const log::Cursor& end = held->before_end;
   Takeover takeover{{}, {end.term, end.position}, held->beyond, before.standby_bounds};
-  const auto recovered = go_on_alone(region, *held, birth, nonce, trial);
+  const auto recovered = go_on_alone(region, *held, birth, nonce, trial, known);
   if (!recovered) return tl::unexpected(recovered.error());
   takeover.recovered = *recovered;
   return takeover;

@@ -32,13 +32,14 @@ enum class Trial : uint8_t { no, yes };
 Result<log::ViewRun> last_view(const pmem::Region& region);
 
 // Appends a view to a stopped replica's log in which it votes alone, under the region id `birth`.
-// Everything that it holds then counts as committed. `nonce` and `birth` are random, and not 0. No
-// other process may be able to write to the region any more. A repeated call does the same once
-// more. wrong_cluster · damaged, amnesia: the log is no sound basis · denied: the replica has no
-// vote · no_space: the ring is full.
+// Everything that it holds then counts as committed. `nonce` and `birth` are random, and not 0. The
+// term jumps over `known`, and over all terms in the region (term_jump.hpp). No other process may
+// be able to write to the region any more. A repeated call does the same once more. wrong_cluster ·
+// damaged, amnesia: the log is no sound basis · denied: the replica has no vote · no_space: the
+// ring is full.
 Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& identity,
                                      ReplicaId self, uint64_t birth, uint64_t nonce,
-                                     Trial trial = Trial::no);
+                                     Trial trial = Trial::no, Term known = {});
 
 // The takeover by a standby, and how much may be lost. The leader took an append only if the log
 // would then end at most `bounds` after the last entry of the standby. So every lost entry lies at
@@ -57,7 +58,8 @@ uint64_t entries_at_most(const StandbyBounds& bounds);
 // salvage area. denied: it is no standby in the last view that it knows · no_space: the ring or the
 // salvage area is full.
 Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identity, ReplicaId self,
-                                 uint64_t birth, uint64_t nonce, Trial trial = Trial::no);
+                                 uint64_t birth, uint64_t nonce, Trial trial = Trial::no,
+                                 Term known = {});
 
 // Prepares a replica that was given up to be admitted again, under the region id `birth`. Its
 // entries after `through` go to its salvage area, because the others' log went on without them

@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "core/replication/term_jump.hpp"
 #include "pmem/shell_word.hpp"
 
 namespace caisson::tools {
@@ -57,6 +58,50 @@ CLI::Option* add_position(CLI::App* command, const std::string& name, uint64_t& 
   return command->add_option(name, position, description)
       ->check(CLI::Validator(positive, "", ""))
       ->type_name("POSITION");
+}
+
+namespace {
+
+std::optional<Token> parse_token(std::string_view text) {
+  const auto number = [](std::string_view digits, uint64_t& out) {
+    const char* const end = digits.data() + digits.size();
+    const auto [stop, error] = std::from_chars(digits.data(), end, out);
+    return error == std::errc() && stop == end && out != 0 && out != UINT64_MAX;
+  };
+  Token token;
+  const size_t colon = text.find(':');
+  if (colon == std::string_view::npos || !number(text.substr(0, colon), token.term.value) ||
+      !number(text.substr(colon + 1), token.position.value)) {
+    return std::nullopt;
+  }
+  return token;
+}
+
+}  // namespace
+
+CLI::Option* add_token(CLI::App* command, const std::string& name, Token& token,
+                       const std::string& description) {
+  const auto well_formed = [](const std::string& text) -> std::string {
+    if (parse_token(text)) return "";
+    return "'" + text + "' is not a token: write its term and its position, as in 8403713:50000";
+  };
+  return command
+      ->add_option_function<std::string>(
+          name, [&token](const std::string& text) { token = parse_token(text).value_or(Token{}); },
+          description)
+      ->check(CLI::Validator(well_formed, "", ""))
+      ->type_name("TERM:POSITION");
+}
+
+void add_highest_token(CLI::App* command, Token& token) {
+  const auto leaves_room = [](const std::string& text) -> std::string {
+    if (parse_token(text).value_or(Token{}).term <= replication::kNamedTermMax) return "";
+    return "'" + text + "' leaves no room for later terms: check it; a term is at most " +
+           std::to_string(replication::kNamedTermMax.value);
+  };
+  add_token(command, "--highest-token", token,
+            "the highest fencing token that any resource has seen; all new ones are greater")
+      ->check(CLI::Validator(leaves_room, "", ""));
 }
 
 void add_log_choice(CLI::App* command, LogChoice& choice) {

@@ -36,6 +36,11 @@ void add_cluster_choice(CLI::App* command, LogChoice& choice);
 // An option for a position: a whole number from 1.
 CLI::Option* add_position(CLI::App* command, const std::string& name, uint64_t& position,
                           const std::string& description);
+// An option for a token, written as TERM:POSITION.
+CLI::Option* add_token(CLI::App* command, const std::string& name, Token& token,
+                       const std::string& description);
+// --highest-token, for commands that set a log back.
+void add_highest_token(CLI::App* command, Token& token);
 void add_log_choice(CLI::App* command, LogChoice& choice);
 void add_framing(CLI::App* command, Framing& framing);
 void add_history(CLI::App* command, std::string& file);
