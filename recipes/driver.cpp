@@ -69,6 +69,8 @@ Result<void> Driver::declare(Deadline& deadline) {
 }
 
 Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool for_machine) {
+  if (feed_.refused()) [[unlikely]]
+    return tl::unexpected(*feed_.refused());
   if (options_.read_only) [[unlikely]] {
     return of_log(log_, {Code::denied, "this handle was opened with Options::read_only"});
   }

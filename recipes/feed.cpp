@@ -20,17 +20,33 @@ tl::unexpected<Error> of_log(const Log& log, const Error& error) {
 }
 
 void Feed::rest() {
+  if (subscription_ != nullptr) seen_ = subscription_->seen();
   subscription_.reset();
   has_ahead_ = false;
 }
 
+tl::unexpected<Error> Feed::refuse(const Error& why) {
+  refused_ = of_log(log_, why).value();
+  rest();
+  return tl::unexpected(*refused_);
+}
+
+tl::unexpected<Error> Feed::refuse_as_set_back() {
+  return refuse({Code::set_back,
+                 "it was set back below position " + std::to_string(seen_.position.value) +
+                     ", so this handle has applied commands that are lost: open a new handle, and "
+                     "begin its sessions and watches again"});
+}
+
 Result<void> Feed::subscribe() {
-  const SubscribeOptions options{.name = "recipe", .hold_ttl_ns = kFeedHoldNs};
+  SubscribeOptions options{.name = "recipe", .hold_ttl_ns = kFeedHoldNs, .seen = seen_};
   auto subscription = log_.subscribe(read_ + 1, options);
   if (!subscription && subscription.error().code == Code::trimmed) {
     replay_.seek();
+    options.seen = {};
     subscription = log_.subscribe(Position{0}, options);
   }
+  if (!subscription && subscription.error().code == Code::set_back) return refuse_as_set_back();
   if (!subscription) return tl::unexpected(subscription.error());
   subscription_ = std::move(*subscription);
   return {};
@@ -43,6 +59,7 @@ Result<bool> Feed::interrupted(Code code) {
   }
   rest();
   if (code == Code::trimmed) return true;  // the next step subscribes again
+  if (code == Code::set_back) return refuse_as_set_back();
   return of_log(log_, {code, "position " + std::to_string(read_.value + 1) +
                                  " cannot be read: " + std::string(name(code))});
 }
@@ -64,11 +81,7 @@ Result<bool> Feed::step(uint64_t wait_ns) {
   const Code code = subscription_->next(ahead_);
   has_ahead_ = code == Code::ok;
   if (!has_ahead_ && code != Code::not_yet) return interrupted(code);
-  if (const auto fed = replay_.feed(entry); !fed) {
-    refused_ = of_log(log_, fed.error()).value();
-    rest();
-    return tl::unexpected(*refused_);
-  }
+  if (const auto fed = replay_.feed(entry); !fed) return refuse(fed.error());
   read_ = has_ahead_ ? Position{ahead_.position.value - 1} : subscription_->passed();
   return true;
 }
@@ -86,6 +99,7 @@ Result<void> Feed::follow_to(Position position, Deadline& deadline) {
   Position end;  // of the log, after the search for a snapshot has begun
   uint64_t wait_ns = 0;
   uint64_t look_ns = kFeedLookMinNs;
+  if (refused_) return tl::unexpected(*refused_);
   while (passed() < position) {
     if (subscription_ == nullptr) end = {};
     const auto more = step(wait_ns);

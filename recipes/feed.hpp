@@ -23,21 +23,26 @@ class Feed {
   Result<void> follow_to(Position position, Deadline& deadline);  // timed_out
   // Ends the subscription until the next call.
   void rest();
+  // Why the feed takes no further entry, for good.
+  const std::optional<Error>& refused() const { return refused_; }
 
  private:
   Result<void> subscribe();
   // False: no entry came.
   Result<bool> step(uint64_t wait_ns);
   Result<bool> interrupted(Code code);
+  tl::unexpected<Error> refuse(const Error& why);
+  tl::unexpected<Error> refuse_as_set_back();
 
   Log& log_;
   Replay& replay_;
   std::unique_ptr<Subscription> subscription_;
   Position read_{1};  // the replay has got all entries through here; the first is the engine's own
+  Token seen_;        // by the last subscription
   Entry ahead_;       // delivered, and not fed yet
   bool has_ahead_ = false;
   std::string copy_;
-  std::optional<Error> refused_;  // by the replay, which then takes no further entry
+  std::optional<Error> refused_;
 };
 
 }  // namespace caisson::recipes

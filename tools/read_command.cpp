@@ -23,6 +23,7 @@ struct ReadOptions {
   LogChoice choice;
   unsigned replica = 0;
   uint64_t from = 0;
+  Token after;
   uint64_t to = UINT64_MAX;
   uint64_t wait_for = 0;
   uint64_t minimum = 0;
@@ -102,7 +103,9 @@ Exit run_read(const ReadOptions& options, bool json) {
   ReadSessionOptions session_options;
   session_options.log = (*log)->name;
   session_options.replica = ReplicaId{static_cast<uint8_t>(options.replica)};
-  session_options.from = Position{options.from};
+  session_options.seen = options.after;
+  session_options.from =
+      options.after != Token{} ? options.after.position + 1 : Position{options.from};
   session_options.to = Position{options.to};
   session_options.wait_for = Position{std::max(options.wait_for, options.minimum)};
   session_options.linearizable = path_of(options.linearizable);
@@ -155,6 +158,7 @@ void add_read(Commands& commands) {
       "  caisson read --dir D > FILE\n"
       "  caisson read --dir D --replica 3 --wait-for 50000 --to 50000\n"
       "  caisson read --dir D --follow --positions\n"
+      "  caisson read --dir D --json --after 8403713:50000\n"
       "  caisson read --dir D --linearizable leader\n"
       "  caisson read --dir D --replica 2 --linearizable proof\n"
       "  caisson read --dir D --replica 3 --min-position 50000\n\n"
@@ -175,8 +179,12 @@ void add_read(Commands& commands) {
       ->add_option("--replica", options->replica,
                    "read what this replica knows; the leader if not given")
       ->check(CLI::Range(1, 63));
-  add_position(command, "--from", options->from,
-               "first position; the first one that the log holds if not given");
+  CLI::Option* const from =
+      add_position(command, "--from", options->from,
+                   "first position; the first one that the log holds if not given");
+  add_token(command, "--after", options->after,
+            "go on after this entry of an earlier read; exit code 27 if the log has lost it")
+      ->excludes(from);
   add_position(command, "--to", options->to, "last position");
   add_position(command, "--wait-for", options->wait_for, "wait until this position is committed");
   add_position(command, "--min-position", options->minimum,

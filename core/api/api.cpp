@@ -159,6 +159,7 @@ Code Subscription::next_wait(Entry& out, uint64_t timeout_ns) {
 }
 Code Subscription::flush(uint64_t timeout_ns) { return impl_->flush(timeout_ns); }
 Position Subscription::passed() const { return impl_->passed(); }
+Token Subscription::seen() const { return impl_->seen(); }
 
 // ---- ReaderHold ----
 

@@ -59,6 +59,7 @@ Result<std::unique_ptr<Subscription>> Log::subscribe(Position from,
   const auto wrap = [](auto impl) {
     return std::unique_ptr<Subscription>(new Subscription(std::move(impl)));
   };
+  if (from == Position{} && options.seen.position != Position{}) from = options.seen.position + 1;
   return guarded([&] {
     if (impl_ == nullptr) return remote_->subscribe(from, options).map(wrap);
     return engine::SubscriptionImpl::open(*impl_, from, options).map(wrap);

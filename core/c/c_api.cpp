@@ -6,6 +6,7 @@
 #include "caisson/caisson.h"
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
+#include "core/client/handles.hpp"
 #include "core/control/wire_code.hpp"
 
 using namespace caisson;  // NOLINT(google-build-using-namespace): C functions are in no namespace
@@ -364,13 +365,14 @@ caisson_code caisson_log_subscribe(caisson_log* log, uint64_t from,
       SubscribeOptions wanted;
       if (in.name != nullptr) wanted.name = in.name;
       if (in.hold_ttl_ns != 0) wanted.hold_ttl_ns = in.hold_ttl_ns;
+      wanted.seen = {Term{in.seen_term}, Position{in.seen_position}};
       return hand_out(of(log)->subscribe(Position{from}, wanted), out);
     });
   });
 }
 caisson_code caisson_subscription_next(caisson_subscription* subscription, caisson_entry* out,
                                        uint64_t timeout_ns) {
-  return call({subscription, out}, [&] {
+  return call({subscription, out}, [&]() -> Result<void> {
     Entry entry;
     const Code code = timeout_ns == 0 ? of(subscription)->next(entry)
                                       : of(subscription)->next_wait(entry, timeout_ns);
@@ -378,11 +380,20 @@ caisson_code caisson_subscription_next(caisson_subscription* subscription, caiss
             entry.term.value,
             in_c(entry.identity),
             {entry.payload.data(), entry.payload.size()}};
-    return code;
+    if (code != Code::set_back) return result_of(code);
+    return fail(code, engine::why_set_back(of(subscription)->seen()));
   });
 }
 caisson_code caisson_subscription_passed(caisson_subscription* subscription, uint64_t* position) {
   return call({subscription, position}, [&] { *position = of(subscription)->passed().value; });
+}
+caisson_code caisson_subscription_seen(caisson_subscription* subscription, uint64_t* term,
+                                       uint64_t* position) {
+  return call({subscription, term, position}, [&] {
+    const Token seen = of(subscription)->seen();
+    *term = seen.term.value;
+    *position = seen.position.value;
+  });
 }
 void caisson_subscription_free(caisson_subscription* subscription) { delete of(subscription); }
 

@@ -106,12 +106,14 @@ struct Read {
   Position to;                  // … through here; 0: as far as there is
   uint32_t entries_max = 1024;  // per Entries; 1 … kBatchEntriesMax
   uint64_t bytes_max =
-      kBatchBytesMax / 2;    // per Entries, as kBatchBytesMax counts; 1 … kBatchBytesMax
-  uint64_t timeout_us = 0;   // how long to wait for the first entry that is not there yet
-  bool follow = false;       // go on until cancelled, or until `to` is reached
-  bool views = false;        // send views, too
-  bool progress = false;     // answer at once, and whenever `next` moves, also without entries
-  uint64_t hold_ttl_us = 0;  // for so long a congested reader holds the trim; 0, and at most: 10 s
+      kBatchBytesMax / 2;   // per Entries, as kBatchBytesMax counts; 1 … kBatchBytesMax
+  uint64_t timeout_us = 0;  // how long to wait for the first entry that is not there yet
+  bool follow = false;      // go on until cancelled, or until `to` is reached
+  bool views = false;       // send views, too
+  bool progress = false;    // answer at once, and whenever `next` moves, also without entries
+  // A congested reader holds the trim for so long after its last request. 0: 10 s; at most 12 s.
+  uint64_t hold_ttl_us = 0;
+  Token seen{};  // as SubscribeOptions::seen; releases up to 9bd5b93 ignore it
   bool operator==(const Read&) const = default;
 };
 struct Trim {
@@ -177,7 +179,7 @@ struct Request {
 
 struct LogDetails {
   // False: the node is of release 460d687. It sends no details, and ignores OpenLog::watch, the
-  // last three fields of a Read, and the last four of an Append.
+  // fields of a Read from `views` on, and the last four of an Append.
   bool known = false;
   uint64_t batch_bytes_max = 0;  // ring bytes of an atomic Append
   Marks marks;
@@ -235,7 +237,13 @@ struct Entries {
   std::vector<ReadEntry> entries;  // ascending; entries that caisson writes for itself are left out
   Position next;                   // a Read from here goes on
   Position committed;
-  bool last = false;  // nothing more follows under this id
+  bool last = false;   // nothing more follows under this id
+  Term passed_term{};  // of the entry before `next`; 0: not known
+  // The Read::seen of a Read that goes on after this reply. `before`: that of the Read itself.
+  Token seen(Token before) const {
+    if (passed_term != Term{}) return {passed_term, Position{next.value - 1}};
+    return entries.empty() ? before : Token{entries.back().term, entries.back().position};
+  }
   bool operator==(const Entries&) const = default;
 };
 struct Trimmed {

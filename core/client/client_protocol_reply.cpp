@@ -83,6 +83,7 @@ void put(const Entries& body, pb::Reply& out) {
   to.set_next(body.next.value);
   to.set_committed(body.committed.value);
   to.set_last(body.last);
+  to.set_passed_term(body.passed_term.value);
   to.mutable_entries()->Reserve(static_cast<int>(body.entries.size()));
   for (const ReadEntry& entry : body.entries) {
     pb::Entry& one = *to.add_entries();
@@ -227,6 +228,7 @@ Result<ReplyBody> get(pb::Entries& in) {
     return refuse("Entries holds more than 8192 entries");
   }
   Entries out{in.log(), {}, Position{in.next()}, Position{in.committed()}, in.last()};
+  out.passed_term = Term{in.passed_term()};
   out.entries.reserve(static_cast<size_t>(in.entries_size()));
   for (pb::Entry& entry : *in.mutable_entries()) {
     if (entry.kind() < log::kKindFirst || entry.kind() > log::kKindLast) {

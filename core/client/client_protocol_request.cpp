@@ -66,6 +66,8 @@ void put(const Read& body, pb::Request& out) {
   to.set_views(body.views);
   to.set_progress(body.progress);
   to.set_hold_ttl_us(body.hold_ttl_us);
+  to.set_seen_term(body.seen.term.value);
+  to.set_seen_position(body.seen.position.value);
 }
 
 void put(const Trim& body, pb::Request& out) {
@@ -189,7 +191,8 @@ Result<RequestBody> get(const pb::Read& in) {
   }
   return RequestBody{Read{in.log(), Position{in.from()}, Position{in.to()}, in.entries_max(),
                           in.bytes_max(), in.timeout_us(), in.follow(), in.views(), in.progress(),
-                          in.hold_ttl_us()}};
+                          in.hold_ttl_us(),
+                          Token{Term{in.seen_term()}, Position{in.seen_position()}}}};
 }
 
 Result<RequestBody> get(const pb::ChangeMembers& in) {

@@ -60,4 +60,12 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
   }
 }
 
+std::string why_set_back(Token seen) {
+  return "the log no longer holds the entry of term " + std::to_string(seen.term.value) +
+         " at position " + std::to_string(seen.position.value) +
+         ", which this reader has seen. A restore, a takeover or a recovery has set the log back, "
+         "or the log was made anew. Undo the effects of the lost entries, and read again from the "
+         "first lost position, which that command has printed";
+}
+
 }  // namespace caisson::engine

@@ -18,6 +18,8 @@ uint64_t random_client();
 // Says why an append to `log` ended with `code`, and what to do. `without_names`: as ReplicaStatus.
 std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max,
                         ReplicaSet without_names = {});
+// The message of Code::set_back, for a reader whose last entry was `seen`.
+std::string why_set_back(Token seen);
 
 class AppenderImpl;
 
@@ -55,6 +57,7 @@ class AnySubscription {
   virtual Code next_wait(Entry& out, uint64_t timeout_ns) = 0;
   virtual Code flush(uint64_t timeout_ns) = 0;
   virtual Position passed() const = 0;
+  virtual Token seen() const = 0;
   OneCaller& caller() { return caller_; }
 
  private:

@@ -87,6 +87,7 @@ class LeaderLink::Impl {
   }
   void read_on();  // once the caller has taken all replies
   void run(uint64_t deadline_ns);
+  void exchange(uint64_t wait_ns);
   void ask_connected(Node& node);
   void lose(Node& node, const Error& why);
 
@@ -298,6 +299,16 @@ void LeaderLink::Impl::read_on() {
   if (current != nullptr) current->stream->pause_reading(false);
 }
 
+void LeaderLink::Impl::exchange(uint64_t wait_ns) {
+  if (current != nullptr && search_ns == 0) {
+    current->stream->drive(wait_ns);
+  } else if (wait_ns == 0) {
+    io.poll();
+  } else {
+    io.run_one_for(std::chrono::nanoseconds(wait_ns));
+  }
+}
+
 void LeaderLink::Impl::run(uint64_t deadline_ns) {
   read_on();
   const uint64_t now_ns = link_now_ns();
@@ -307,13 +318,7 @@ void LeaderLink::Impl::run(uint64_t deadline_ns) {
     context.meanwhile()();
     wait_ns = 0;
   }
-  if (current != nullptr && search_ns == 0) {
-    current->stream->drive(wait_ns);
-  } else if (wait_ns == 0) {
-    io.poll();
-  } else {
-    io.run_one_for(std::chrono::nanoseconds(wait_ns));
-  }
+  exchange(wait_ns);
   // Silence counts only up to the last look at the connections. After that look this thread may
   // have lost its core for long, while the answer arrived.
   tend(std::min(link_now_ns(), now_ns + wait_ns));
@@ -361,6 +366,13 @@ void LeaderLink::recheck() {
   Impl::Node* const node = impl_->current;
   if (node != nullptr && node->asked_ns == 0 && link_now_ns() >= node->said_ns + kBelievedNs)
     impl_->ask_connected(*node);
+}
+
+// Nodes of every release take a Cancel of an unknown request, and do not answer it.
+void LeaderLink::show_life() {
+  if (impl_->current == nullptr) return;
+  send(client::Cancel{});
+  impl_->exchange(0);
 }
 
 void LeaderLink::give_up(const Error& why) {

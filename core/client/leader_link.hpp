@@ -53,6 +53,9 @@ class LeaderLink {
   // Asks the node whether it still leads, unless it has said so lately. A deposed leader still
   // answers reads.
   void recheck();
+  // Tells the node that this client is at work, so that the node keeps its entries. The replies of
+  // the node may be waiting meanwhile, so its silence is not judged.
+  void show_life();
   // Ends the connection, because its node cannot serve the caller.
   void give_up(const Error& why);
 

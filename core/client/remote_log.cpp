@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/replication/term_jump.hpp"
 #include "core/threads/clock.hpp"
 
 namespace caisson::engine {
@@ -101,7 +102,10 @@ client::LogOpened RemoteLog::describe() {
     now = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
   }
   const std::lock_guard lock(mutex_);
-  const Position committed = described_.committed;
+  // The tail never goes back, unless the log was set back.
+  const bool set_back = now && now->term.value > described_term_.value + replication::kTermJump / 2;
+  if (now) described_term_ = std::max(described_term_, now->term);
+  const Position committed = set_back ? Position{} : described_.committed;
   described_.leader = {};
   if (now) described_ = std::move(*now);
   described_.committed = std::max(described_.committed, committed);

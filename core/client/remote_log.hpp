@@ -67,6 +67,7 @@ class RemoteLog {
   std::mutex mutex_;  // guards the rest
   std::vector<std::unique_ptr<LeaderLink>> idle_;
   client::LogOpened described_;
+  Term described_term_;  // the highest one in any description
 };
 
 }  // namespace caisson::engine

@@ -72,7 +72,8 @@ class RemoteSubscription final : public AnySubscription {
       : context_(log.context()),
         request_(log),
         views_(options.views),
-        hold_ttl_us_(options.hold_ttl_ns / 1000 + 1) {
+        hold_ttl_ns_(std::min(options.hold_ttl_ns, kHoldTtlMaxNs)),
+        seen_(options.seen) {
     page_.next = from;
     passed_ = Position{from.value - 1};
   }
@@ -94,12 +95,19 @@ class RemoteSubscription final : public AnySubscription {
       const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
       while (taken_ == page_.entries.size()) {
         passed_ = Position{page_.next.value - 1};
-        if (const auto fetched = fetch(deadline_ns); !fetched) return fetched.error().code;
+        seen_ = page_.seen(seen_);
+        const auto fetched = fetch(deadline_ns);
+        if (fetched) continue;
+        // A node renews the hold by itself while it has nothing to send.
+        if (fetched.error().code == Code::timed_out) renewed_ns_ = Clock::instance().now_ns();
+        return fetched.error().code;
       }
     }
+    renew_hold();
     const client::ReadEntry& entry = page_.entries[taken_++];
     out = {entry.position, entry.term, entry.identity, std::as_bytes(std::span(entry.payload))};
     passed_ = entry.position;
+    seen_ = out.token();
     if (entry.kind != log::Kind::view) return Code::ok;
     const auto view = log::decode_view(out.payload);
     if (!view) return Code::damaged;
@@ -111,8 +119,21 @@ class RemoteSubscription final : public AnySubscription {
     return context_.closed() ? Code::closed : Code::ok;
   }
   Position passed() const override { return passed_; }
+  Token seen() const override { return seen_; }
 
  private:
+  static constexpr uint64_t kHoldTtlMaxNs = 10'000'000'000;
+  // Calls within this time after a renewal send none. The node holds the entries that much longer.
+  uint64_t renewal_pause_ns() const { return hold_ttl_ns_ / 8; }
+
+  // The buffers of the connection may last for minutes, in which the node sees no progress.
+  void renew_hold() {
+    const uint64_t now_ns = Clock::instance().now_ns();
+    if (now_ns < renewed_ns_ + renewal_pause_ns()) return;
+    renewed_ns_ = now_ns;
+    request_.link().show_life();
+  }
+
   Result<void> fetch(uint64_t deadline_ns) {
     auto page = request_.next<client::Entries>(
         deadline_ns, [&](const client::LogOpened& node) -> Result<client::RequestBody> {
@@ -121,7 +142,8 @@ class RemoteSubscription final : public AnySubscription {
           read.from = page_.next;
           read.follow = read.progress = true;
           read.views = views_;
-          read.hold_ttl_us = hold_ttl_us_;
+          read.hold_ttl_us = (hold_ttl_ns_ + renewal_pause_ns()) / 1000 + 1;
+          read.seen = seen_;
           return read;
         });
     if (!page) return tl::unexpected(page.error());
@@ -133,7 +155,9 @@ class RemoteSubscription final : public AnySubscription {
   ClientContext& context_;
   LastingRequest request_;
   const bool views_;
-  const uint64_t hold_ttl_us_;
+  const uint64_t hold_ttl_ns_;
+  Token seen_;
+  uint64_t renewed_ns_ = Clock::instance().now_ns();
   client::Entries page_;
   size_t taken_ = 0;  // of its entries
   Position passed_;

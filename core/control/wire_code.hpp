@@ -45,6 +45,7 @@ inline constexpr std::array kWireCodes = {
     Code::internal,
     Code::wrong_view,
     Code::revoked,
+    Code::set_back,
 };
 
 constexpr uint32_t code_to_wire(Code code) {

@@ -14,7 +14,9 @@ Result<std::unique_ptr<SubscriptionImpl>> SubscriptionImpl::open(LogImpl& log, P
       leased ? log.poller().clock().deadline_ns(options.hold_ttl_ns) : ReaderHolds::kNone;
   const auto seat = take_seat(log, from, options.name, expires_ns);
   if (!seat) return tl::unexpected(seat.error());
-  return std::unique_ptr<SubscriptionImpl>(new SubscriptionImpl(log, **seat, from, options));
+  std::unique_ptr<SubscriptionImpl> opened(new SubscriptionImpl(log, **seat, from, options));
+  if (opened->continuity_.check(log) != Code::set_back) return opened;
+  return fail(Code::set_back, "log '" + log.name() + "': " + why_set_back(options.seen));
 }
 
 // True for entries of the application, and for views if the subscription asks for them.
@@ -43,6 +45,8 @@ Code SubscriptionImpl::next(Entry& out) {
     return Code::closed;
   if (leased_ && !hold_.renew(log_.poller().clock().deadline_ns(options_.hold_ttl_ns)))
     return Code::trimmed;
+  if (const Code code = continuity_.check(log_); code != Code::ok) [[unlikely]]
+    return code;
   if (speculative_) return next_speculative(out);
   const log::LogState& state = log_.state();
   for (;;) {
@@ -56,6 +60,7 @@ Code SubscriptionImpl::next(Entry& out) {
     if (code != Code::ok) return code;
     found_ = true;
     before_ = view.cursor;
+    seen_ = {before_.term, before_.position};
     if (!shown(view.header, view.payload, true)) [[unlikely]]
       continue;
     // The hold stays below this entry until the next call.
@@ -72,6 +77,7 @@ Code SubscriptionImpl::next_speculative(Entry& out) {
     if (log_.poisoned()) [[unlikely]]
       return Code::damaged;
     if (code != Code::ok) return code;
+    if (entry.committed) seen_ = {Term{entry.header.term}, Position{entry.header.position}};
     if (!shown(entry.header, entry.payload, entry.committed)) continue;
     hand_out(entry.header, entry.payload, entry.committed, out);
     return Code::ok;
@@ -79,6 +85,7 @@ Code SubscriptionImpl::next_speculative(Entry& out) {
 }
 
 bool SubscriptionImpl::something_new() const {
+  if (!continuity_.decided()) return true;
   return speculative_ ? speculative_->worth_asking() : log_.state().committed() > before_.position;
 }
 

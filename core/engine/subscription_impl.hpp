@@ -6,6 +6,7 @@
 
 #include "caisson/caisson.hpp"
 #include "core/client/handles.hpp"
+#include "core/engine/continuity.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/speculative_reader.hpp"
 
@@ -26,6 +27,7 @@ class SubscriptionImpl final : public AnySubscription {
   Position passed() const override {
     return speculative_ ? speculative_->last() : before_.position;
   }
+  Token seen() const override { return seen_ != Token{} ? seen_ : continuity_.seen(); }
 
  private:
   SubscriptionImpl(LogImpl& log, ReaderHolds::Seat& hold, Position from,
@@ -34,6 +36,7 @@ class SubscriptionImpl final : public AnySubscription {
         hold_(hold),
         options_(options),
         leased_(options.hold_ttl_ns != kNoDeadline),
+        continuity_(options.seen),
         before_{Position{from.value - 1}, Offset{}, Term{}, 0} {
     if (options.speculative) speculative_.emplace(log, before_.position);
   }
@@ -47,6 +50,8 @@ class SubscriptionImpl final : public AnySubscription {
   ReaderHolds::Seat& hold_;
   const SubscribeOptions options_;
   const bool leased_;
+  Continuity continuity_;
+  Token seen_;
   Members members_;     // of the view handed out last
   log::Cursor before_;  // of the entry handed out last; only its position while `found_` is false
   bool found_ = false;

@@ -271,6 +271,14 @@ Code LogState::read_next(const Cursor& cursor, EntryView& out) const {
   return verified(cursor, out);
 }
 
+Code LogState::committed_term(Position p, Term& out) const {
+  if (p > committed()) return Code::not_yet;
+  Cursor cursor;
+  const Code code = find(p, cursor);
+  if (code == Code::ok) out = cursor.term;
+  return code;
+}
+
 Position committed_beyond(const Ring& ring, const Cursor& tail, Offset window_end) {
   Position highest;
   for (Offset at = tail.end; at + kHeaderBytes <= window_end; at = at + kEntryAlignBytes) {

@@ -113,6 +113,8 @@ class LogState {
   Code read(Position p, EntryView& out) const;
   // The entry after `cursor`, a cursor got from read() or read_next(). Same results as read().
   Code read_next(const Cursor& cursor, EntryView& out) const;
+  // The term of the committed entry at p, which may also be the trim point. Same results as read().
+  Code committed_term(Position p, Term& out) const;
 
  private:
   friend class RunWriter;

@@ -55,9 +55,14 @@ bool ServerSession::check_tails() {
 }
 
 // Adds the committed entries to the reply, as far as they fit. ok: the reply is full, or `to` is
-// reached · not_yet: there are no more · trimmed, damaged.
+// reached · not_yet: there are no more · trimmed, set_back, damaged.
 Code ServerSession::gather(Reading& reading, client::Entries& entries) {
+  if (const Code code = reading.continuity.check(*reading.log); code != Code::ok) return code;
   const log::LogState& state = reading.log->state();
+  if (!reading.found) {
+    // The term stays 0 if that entry is not committed yet.
+    (void)state.committed_term(Position{reading.next.value - 1}, reading.before.term);
+  }
   size_t payload_bytes = 0;
   while (entries.entries.size() < reading.asked.entries_max) {
     if (reading.asked.to.value != 0 && reading.next > reading.asked.to) return Code::ok;
@@ -94,22 +99,29 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
   return Code::ok;
 }
 
-uint64_t ServerSession::hold_end_ns(const client::Read& asked) {
-  const uint64_t asked_ns = std::min(asked.hold_ttl_us, kReaderTtlNs / 1000) * 1000;
-  return Clock::instance().now_ns() + (asked_ns != 0 ? asked_ns : kReaderTtlNs);
+// Keeps the entries that the reading has yet to send. A log has a limited number of seats for that.
+// A reader without a seat gets an error if its entries are trimmed.
+void ServerSession::hold(Reading& reading) {
+  const uint64_t asked_ns = std::min(reading.asked.hold_ttl_us, kReaderTtlMaxNs / 1000) * 1000;
+  const uint64_t end_ns = Clock::instance().now_ns() + (asked_ns != 0 ? asked_ns : kReaderTtlNs);
+  const Position before{reading.next.value - 1};
+  if (reading.seat != nullptr) {
+    reading.seat->move(before);
+    if (reading.seat->renew(end_ns)) return;
+  }
+  ReaderHolds& holds = reading.log->holds();
+  reading.seat = {holds.take(before, "client " + caller_->name(), end_ns), {&holds}};
 }
 
 bool ServerSession::advance(Reading& reading) {
   if (caller_->congested()) return false;
-  if (reading.seat != nullptr) {
-    reading.seat->move(Position{std::max(reading.next.value, uint64_t{1}) - 1});
-    if (!reading.seat->renew(hold_end_ns(reading.asked))) reading.seat.reset();
-  }
+  if (reading.seat != nullptr) hold(reading);
   client::Entries entries;
   entries.log = reading.asked.log;
   const Position from = reading.next;
   const Code code = reading.log->closed() ? Code::closed : gather(reading, entries);
   entries.next = reading.next;
+  entries.passed_term = reading.before.term;
   entries.committed = reading.log->state().committed();
   if (code != Code::ok && code != Code::not_yet && entries.entries.empty()) {
     std::string message = "log '" + reading.log->name() + "', position " +
@@ -119,6 +131,7 @@ bool ServerSession::advance(Reading& reading) {
       message +=
           "; the oldest entry held is " + std::to_string(reading.log->state().trimmed().value + 1);
     }
+    if (code == Code::set_back) message += "; " + why_set_back(reading.asked.seen);
     if (code == Code::damaged) {
       message +=
           reading.log->poisoned()

@@ -40,6 +40,7 @@ void ServerSession::on_frame(std::string frame) {
     const std::lock_guard lock(mutex_);
     inbox_.push_back({std::move(*request), bytes});
   }
+  heard_.store(true, std::memory_order_relaxed);
   bell_->ring();
 }
 
@@ -56,6 +57,10 @@ bool ServerSession::turn() {
   if (hung_up_.load(std::memory_order_acquire)) {
     end();
     return true;
+  }
+  // A client that works through a backlog may keep its connection congested for long.
+  if (heard_.load(std::memory_order_relaxed) && heard_.exchange(false)) {
+    for (Reading& reading : readings_) hold(reading);
   }
   bool worked = false;
   // Answers come first, because each one makes room for new requests.
@@ -212,12 +217,8 @@ void ServerSession::handle(uint64_t id, const client::Read& request) {
   reading.asked = request;
   reading.next = request.from;
   reading.deadline_ns = deadline_after_us(request.timeout_us);
-  // A log has a limited number of seats, each of which keeps entries from being trimmed. A reader
-  // without a seat gets an error if its entries are trimmed.
-  const Position before{std::max(request.from.value, uint64_t{1}) - 1};
-  ReaderHolds::Seat* const seat =
-      log->holds().take(before, "client " + caller_->name(), hold_end_ns(request));
-  reading.seat = {seat, {&log->holds()}};
+  reading.continuity = Continuity(request.seen);
+  hold(reading);
   readings_.push_back(std::move(reading));
 }
 

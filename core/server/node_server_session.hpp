@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/client/client_protocol.hpp"
+#include "core/engine/continuity.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/links/links.hpp"
 #include "core/server/append_service.hpp"
@@ -68,7 +69,7 @@ class ServerSession final : public ClientHandler {
   static constexpr uint32_t kOutstandingMax = 4096;
   static constexpr size_t kRequestsMax = 1024;  // reads, waits and openings under way
   static constexpr uint64_t kReaderTtlNs = 10'000'000'000;
-  static uint64_t hold_end_ns(const client::Read& asked);
+  static constexpr uint64_t kReaderTtlMaxNs = 12'000'000'000;
 
   struct Arrived {
     client::Request request;
@@ -111,6 +112,7 @@ class ServerSession final : public ClientHandler {
     uint64_t request = 0;
     LogImpl* log = nullptr;
     client::Read asked;
+    Continuity continuity;
     Position next;
     uint64_t deadline_ns = kNever;
     log::Cursor before;
@@ -154,6 +156,7 @@ class ServerSession final : public ClientHandler {
   // node_server_reads.cpp
   void make_sure(uint64_t id, const client::Tail& request, LogImpl& log);
   bool check_tails();
+  void hold(Reading& reading);
   bool advance(Reading& reading);
   Code gather(Reading& reading, client::Entries& entries);
 
@@ -167,6 +170,7 @@ class ServerSession final : public ClientHandler {
   mutable std::mutex mutex_;
   std::deque<Arrived> inbox_;  // guarded by mutex_
   std::atomic<bool> hung_up_{false};
+  std::atomic<bool> heard_{false};  // a request has come since the server thread last looked
 
   // The server thread's.
   bool over_ = false;

@@ -58,6 +58,7 @@ enum {
   CAISSON_INTERNAL = 29,
   CAISSON_WRONG_VIEW = 30,
   CAISSON_REVOKED = 31,
+  CAISSON_SET_BACK = 32,
 };
 enum {
   CAISSON_VOLATILE = 1,
@@ -189,6 +190,7 @@ typedef struct caisson_subscription caisson_subscription;
 typedef struct {
   uint64_t size, hold_ttl_ns;
   const char* name;
+  uint64_t seen_term, seen_position; /* SubscribeOptions::seen */
 } caisson_subscribe_options;
 typedef struct {
   uint64_t position, term;
@@ -202,6 +204,8 @@ caisson_code caisson_log_subscribe(caisson_log* log, uint64_t from,
 caisson_code caisson_subscription_next(caisson_subscription* subscription, caisson_entry* out,
                                        uint64_t timeout_ns);
 caisson_code caisson_subscription_passed(caisson_subscription* subscription, uint64_t* position);
+caisson_code caisson_subscription_seen(caisson_subscription* subscription, uint64_t* term,
+                                       uint64_t* position);
 void caisson_subscription_free(caisson_subscription* subscription);
 
 typedef struct caisson_events caisson_events;

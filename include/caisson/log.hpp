@@ -77,7 +77,8 @@ class Log {
   [[nodiscard]] Result<Position> read_point(ReadPath path, uint64_t timeout_ns);
 
   // Delivers the entries from `from` on. Position{0} begins at the oldest entry that the log still
-  // has. trimmed · closed · too_large: 1024 subscriptions and holds exist already.
+  // has. trimmed · set_back (SubscribeOptions::seen) · closed · too_large: 1024 subscriptions and
+  // holds exist already.
   Result<std::unique_ptr<Subscription>> subscribe(Position from,
                                                   const SubscribeOptions& options = {});
 

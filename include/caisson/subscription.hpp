@@ -40,6 +40,11 @@ struct SubscribeOptions {
   uint64_t hold_ttl_ns = kNoDeadline;
   // Deliver entries as soon as this replica holds them, before they are committed (R32).
   bool speculative = false;
+  // For a reader that goes on where an earlier one stopped: its Subscription::seen(), or the token
+  // of the last entry that it took. If the log does not hold that entry any more, the subscription
+  // fails with set_back, and delivers nothing (R66). With term 0, only the position has to be
+  // committed. Log::subscribe(Position{0}) then begins after this entry.
+  Token seen{};
 };
 
 // Delivers committed entries in order, in place (R6). A subscription keeps its next entry, and all
@@ -54,8 +59,9 @@ class Subscription {
   // next call of next() or the end of the subscription, also if this replica loses the lead,
   // because committed bytes never change. Entries that caisson wrote for itself are skipped, except
   // views if SubscribeOptions::views is set. not_yet: no new entry · timed_out · trimmed: the log
-  // was trimmed beyond the next entry · damaged · closed. If a page of the memory is lost while a
-  // payload is read, the page reads as zeros, and the next call returns damaged (R44).
+  // was trimmed beyond the next entry · set_back: the log has lost an entry that this reader has
+  // seen · damaged · closed. If a page of the memory is lost while a payload is read, the page
+  // reads as zeros, and the next call returns damaged (R44).
   [[nodiscard]] Code next(Entry& out);
   [[nodiscard]] Code next_wait(Entry& out, uint64_t timeout_ns);
 
@@ -63,6 +69,9 @@ class Subscription {
   // position, and skipped caisson's own. To reach a Log::read_point(), apply the delivered entries
   // until passed() is at least as high. Position{0}: nothing was read yet.
   Position passed() const;
+  // The last committed entry that the subscription has passed. Store it together with the effects
+  // of the entries, and pass it as SubscribeOptions::seen after a restart. Position 0: none yet.
+  Token seen() const;
 
   // On a speculative subscription, next() delivers copies. Entry::committed says whether the entry
   // was committed when it was copied. next() may also return revoked: the delivered entries from

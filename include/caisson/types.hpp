@@ -228,6 +228,10 @@ enum class Code : uint8_t {
   io,
   // An invariant does not hold, which is a bug in caisson. Report it.
   internal,
+  // The log no longer holds an entry that this reader has seen (R66). A restore, a takeover or a
+  // recovery gave the entry up, and other entries use its position. Undo the effects of the lost
+  // entries, and read again from the first lost position, which that command has printed.
+  set_back,
 };
 
 std::string_view name(Code code);

@@ -37,6 +37,7 @@ enum class Exit : int {
   missed = 24,
   wrong_view = 25,
   apology = 26,
+  set_back = 27,
 };
 
 struct ExitRow {
@@ -80,11 +81,13 @@ inline constexpr std::array kExitTable = {
             "`append`: some lines are definitely not in the log"},
     ExitRow{Exit::io, "io", "the operating system reported a failure"},
     ExitRow{Exit::missed, "missed",
-            "`bench`, `doctor`: it ran, and a required result was not reached"},
+            "`bench`, `doctor`, `backup verify`: it ran, and a required result was not reached"},
     ExitRow{Exit::wrong_view, "wrong_view",
             "the command needs one view, and another one is in force"},
     ExitRow{Exit::apology, "apology",
             "`append`: lines acknowledged below `persisted` are lost; the result names them"},
+    ExitRow{Exit::set_back, "set_back",
+            "`read`: the log no longer holds an entry that was read before"},
 };
 
 constexpr Exit exit_of(Code code) {
@@ -120,6 +123,7 @@ constexpr Exit exit_of(Code code) {
     case Code::amnesia: return Exit::amnesia;
     case Code::no_space: return Exit::no_space;
     case Code::io: return Exit::io;
+    case Code::set_back: return Exit::set_back;
     case Code::internal: return Exit::failure;
   }
   return Exit::failure;

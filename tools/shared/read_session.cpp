@@ -93,17 +93,36 @@ Result<bool> ReadSession::take_entries(const protocol::Entries& entries, const T
   }
   note_hidden(entries.next);
   next_ = std::max(next_, entries.next);
+  seen_ = entries.seen(seen_);
   return next_ <= limit_;
+}
+
+// A read with nothing to deliver must not pass for one that is up to date.
+Result<void> ReadSession::confirm_seen(NodeLink& link) {
+  if (seen_.position == Position{}) return {};
+  protocol::Read read;
+  read.log = link.log();
+  read.from = read.to = seen_.position;
+  read.timeout_us = microseconds_of(kCallTimeout);
+  read.seen = seen_;
+  const auto found = link.call<protocol::Entries>(read, kAnswerTimeout);
+  // The node compares the entry first, also if it is the last trimmed one.
+  if (!found && found.error().code != Code::trimmed) return tl::unexpected(found.error());
+  if (!found || found->next > seen_.position) return {};
+  return fail(Code::not_yet, link.who() + " has not committed position " +
+                                 std::to_string(seen_.position.value) +
+                                 " yet: ask the leader, or repeat the command");
 }
 
 Result<bool> ReadSession::read_from(NodeLink& link, const TakeEntry& take, const Pause& pause) {
   if (const auto begun = begin(link); !begun) return tl::unexpected(begun.error());
-  if (next_ > limit_) return false;
+  if (next_ > limit_) return confirm_seen(link).map([] { return false; });
   protocol::Read read;
   read.log = link.log();
   read.from = next_;
   read.to = limit_.value == UINT64_MAX ? Position{} : limit_;
   read.follow = options_.follow;
+  read.seen = seen_;
   read.timeout_us = microseconds_of(kCallTimeout);
   const uint64_t id = link.send(read);
   if (id == 0) return fail(Code::closed, link.who() + " has closed the connection");

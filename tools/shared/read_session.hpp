@@ -18,6 +18,7 @@ struct ReadSessionOptions {
   std::string log;
   ReplicaId replica;  // 0: the leader, which holds every acknowledged entry
   Position from;      // 0: the first one that the log still holds
+  Token seen;         // as SubscribeOptions::seen
   Position to{UINT64_MAX};
   Position wait_for;                     // 0: do not wait
   std::optional<ReadPath> linearizable;  // include every entry acknowledged before the read
@@ -33,7 +34,7 @@ using Pause = std::function<Result<bool>()>;
 class ReadSession {
  public:
   ReadSession(const Cluster& cluster, const ReadSessionOptions& options)
-      : options_(options), links_(cluster, options.log) {}
+      : options_(options), links_(cluster, options.log), seen_(options.seen) {}
 
   // Calls `take` for each entry in order, and `pause` whenever there is no further entry for now.
   // Both end the read by returning false.
@@ -42,6 +43,7 @@ class ReadSession {
  private:
   Result<NodeLink*> connect();
   Result<void> begin(NodeLink& link);
+  Result<void> confirm_seen(NodeLink& link);
   // False: the read has ended. True: it continues at another node.
   Result<bool> read_from(NodeLink& link, const TakeEntry& take, const Pause& pause);
   Result<bool> take_entries(const protocol::Entries& entries, const TakeEntry& take);
@@ -49,6 +51,7 @@ class ReadSession {
 
   ReadSessionOptions options_;
   NodeLinks links_;
+  Token seen_;
   bool begun_ = false;
   Position next_;
   Position limit_;

@@ -40,6 +40,11 @@ struct RocksOpenOptions {
   // How long one append may wait for room in the ring and for a quorum. After that, every write
   // fails until the database is opened again.
   uint64_t write_timeout_ns = 30'000'000'000;
+  // The directory of an ordinary RocksDB that no process has open. If the log holds no database
+  // yet, the opening first copies this one into the log, and leaves the directory as it is. An
+  // interrupted import begins anew. Openings after a finished one do not look at the directory.
+  // exists: the log holds a database that was not imported.
+  std::string import_from{};
 };
 
 // The database, open on the leader for one term. Any thread may use it. It must not outlive its

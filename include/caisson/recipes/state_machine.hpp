@@ -22,6 +22,8 @@
 //  - trimmed: the log was trimmed beyond its last snapshot. Or the command was applied, and its
 //    answer of more than 256 bytes was lost in a trim, or with an earlier handle of this name.
 //  - denied: the handle has Options::read_only, or the client lacks the right.
+//  - set_back: a restore, a takeover or a recovery has lost commands that this handle has applied.
+//    Open a new handle.
 //  - wrong_version: a newer caisson has written to the log.
 //  - no_quorum, closed, damaged: as Log returns them.
 #pragma once
