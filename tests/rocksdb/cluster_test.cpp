@@ -2,101 +2,10 @@
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 
-#include "bench/rocksdb/local_cluster.hpp"
-#include "tests/rocksdb/support.hpp"
+#include "tests/rocksdb/cluster_fixture.hpp"
 
 namespace caisson::rocks_test {
 namespace {
-
-using recipes::RocksDatabase;
-using recipes::RocksOpenOptions;
-using recipes::RocksReplica;
-
-#define ASSERT_DONE(status) ASSERT_EQ((status).ToString(), "OK")
-
-// Begins with the database open at the leader. RocksDB has its defaults, so a memtable is 64 times
-// as large as the ring.
-struct RocksCluster : testing::Test {
-  void SetUp() override {
-    options.rocksdb.create_if_missing = true;
-    options.lead_timeout_ns = kPatienceNs;
-    ASSERT_OK(cluster.choose_ports());
-    for (int id = 1; id <= 3; ++id) ASSERT_OK(Engine::create(cluster.options(id)));
-    for (int id = 1; id <= 3; ++id) replicas[id] = cluster.open(id).value();
-    // The first leader of a new cluster may lose the lead while the last replica starts.
-    ASSERT_TRUE(eventually([&] {
-      for (leader = 1; leader <= 3; ++leader) {
-        if (log(leader).leadership().is_self && open()) return true;
-      }
-      return false;
-    }));
-  }
-
-  Log& log(int id) { return replicas.at(id)->log(); }
-  rocksdb::DB& db() { return database->db(); }
-  int follower() const { return leader % 3 + 1; }
-  static ReplicaId id_of(int id) { return ReplicaId{static_cast<uint8_t>(id)}; }
-
-  Result<void> open() {
-    database.reset();
-    auto opened = replicas.at(leader)->open_database(options);
-    if (!opened) return tl::unexpected(opened.error());
-    database = std::move(*opened);
-    return {};
-  }
-  bool move_lead(int to) {
-    const bool moved = eventually([&] {
-      (void)log(leader).hand_over(id_of(to), kPatienceNs);
-      return log(to).leadership().is_self;
-    });
-    leader = to;
-    return moved;
-  }
-  std::string get(const std::string& key) {
-    std::string value;
-    const auto status = db().Get({}, key, &value);
-    return status.ok() ? value : status.ToString();
-  }
-
-  static std::string value_of(int number) {
-    return std::to_string(number) + std::string(2000, 'v');
-  }
-  // Puts numbered values until a put fails, or until they are `rings` times as large as the ring.
-  rocksdb::Status fill(int rings) {
-    for (const int end = filled + rings * 520; filled < end; ++filled) {
-      auto status = db().Put({}, std::to_string(filled), value_of(filled));
-      if (!status.ok()) return status;
-    }
-    return {};
-  }
-  int missing() {
-    int count = 0;
-    for (int i = 0; i < filled; ++i) count += get(std::to_string(i)) != value_of(i) ? 1 : 0;
-    return count;
-  }
-  // Returns the path that makes every checkpoint of that replica fail until it is removed.
-  std::string break_checkpoints(int id) const {
-    const std::string obstacle = cluster.files_directory(id) + "/checkpoint.new";
-    std::error_code ignored;
-    EXPECT_TRUE(eventually([&] { return std::filesystem::create_directory(obstacle, ignored); }));
-    return obstacle;
-  }
-  // Puts values until the ring is full. Only this database gives up early.
-  std::string fill_until_refused() {
-    options.write_timeout_ns = 500'000'000;
-    const auto opened = open();
-    options.write_timeout_ns = kPatienceNs;
-    return opened ? fill(3).ToString() : opened.error().message;
-  }
-
-  Scratch scratch;
-  bench::LocalCluster cluster{.directory = scratch.path, .ring_bytes = 1 << 20};
-  std::map<int, std::unique_ptr<RocksReplica>> replicas;
-  RocksOpenOptions options;
-  int leader = 0;
-  int filled = 0;
-  std::unique_ptr<RocksDatabase> database;
-};
 
 TEST_F(RocksCluster, WritesLargerThanTheRingReachTheNextLeaderWithoutAFlush) {
   ASSERT_DONE(fill(5));
