@@ -12,6 +12,9 @@ namespace {
 // node would send each entry by itself.
 constexpr uint32_t kUnreadSendsMax = 128;
 constexpr int kExpiriesAtOnce = 64;
+// A log that keeps an entry waiting for so long may have kept renewals waiting, too. An idle handle
+// prevents a trim for a fifth of this time.
+constexpr uint64_t kRenewalPatienceNs = 1000 * kMillisecondNs;
 
 uint64_t random_caller() {
   uint64_t caller = 0;
@@ -96,21 +99,40 @@ Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool fo
   return {};
 }
 
+// True if a renewal would get through now. The entry that proves it changes nothing. It also lets
+// the renewals pass that have waited, and shows the present term.
+bool Driver::takes_renewals(Deadline& deadline) {
+  Deadline for_room(std::min(kRenewalPatienceNs, options_.timeout_ns));
+  return room_.has_room(for_room) &&
+         send_and_follow({Record::Kind::declare, 0, 0, 0, kind_}, deadline);
+}
+
+bool Driver::any_lease_due() {
+  timer_.update(replay_.leases(), replay_.term(), steady_ns());
+  return timer_.next_due_ns() <= steady_ns();
+}
+
 // A failure needs no report, because the timers of all handles go on.
 void Driver::end_leases(Deadline& deadline) {
   Leases& leases = replay_.leases();
   if (options_.read_only) return leases.changed.clear();
-  if (leases.running.empty() && leases.changed.empty()) return;
-  timer_.update(leases, replay_.term(), steady_ns());
-  if (timer_.next_due_ns() > steady_ns()) return;
-  if (!feed_.drain()) return;  // it may bring a renewal
-  timer_.update(leases, replay_.term(), steady_ns());
-  for (int count = 0; count < kExpiriesAtOnce; ++count) {
-    const auto proposal = timer_.take_due(leases, steady_ns());
-    if (!proposal || !sender_.make_ready(deadline)) break;
-    sender_.post(*proposal, feed_.passed());
+  if (leases.running.empty() && leases.changed.empty() && !leases.all_changed) return;
+  if (!any_lease_due() || !feed_.drain() || !any_lease_due()) return;  // it may bring a renewal
+  const bool was_crowded = room_.was_crowded_lately();
+  const uint64_t asked_ns = steady_ns();
+  const bool takes = takes_renewals(deadline);
+  if (!any_lease_due()) return;
+  if (!takes) return timer_.suspend(leases, steady_ns());
+  const bool doubt = was_crowded || steady_ns() - asked_ns >= kRenewalPatienceNs;
+  // Between two runs, the handle learns of the leases that other handles have ended.
+  for (int count = kExpiriesAtOnce; count == kExpiriesAtOnce && any_lease_due();) {
+    for (count = 0; count < kExpiriesAtOnce; ++count) {
+      const auto proposal = timer_.take_due(leases, steady_ns(), doubt);
+      if (!proposal || !sender_.make_ready(deadline)) break;
+      sender_.post(*proposal, feed_.passed());
+    }
+    if (!room_.catch_up(deadline)) return;
   }
-  (void)room_.catch_up(deadline);
 }
 
 Record Driver::next_command(std::string_view command) {
@@ -219,6 +241,11 @@ Result<void> Driver::poll(uint64_t timeout_ns) {
   if (auto drained = feed_.drain(std::min(timeout_ns, due_ns - std::min(due_ns, now_ns))); !drained)
     return drained;
   Deadline afterwards(options_.timeout_ns);
+  // A handle that polls rarely would otherwise never reach the leases that have begun since.
+  if (feed_.is_behind()) {
+    const auto followed = feed_.follow_to(log_.tail(), afterwards);
+    if (!followed && !is_passing(followed.error().code)) return followed;
+  }
   end_leases(afterwards);
   if (!options_.read_only) room_.trim_if_cheap();
   return {};

@@ -35,6 +35,8 @@ class Driver {
   Result<void> confirm(Deadline& deadline);
   Result<void> settle(Deadline& deadline);
   Result<Answer> await_answer(Deadline& deadline);
+  bool takes_renewals(Deadline& deadline);
+  bool any_lease_due();
   void end_leases(Deadline& deadline);
 
   Log& log_;

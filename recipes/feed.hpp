@@ -21,6 +21,8 @@ class Feed {
   // first one.
   Result<void> drain(uint64_t wait_ns = 0);
   Result<void> follow_to(Position position, Deadline& deadline);  // timed_out
+  // True if drain() has stopped at its limit, or within the search for a snapshot.
+  bool is_behind() const { return has_ahead_ || replay_.seeking(); }
   // Ends the subscription until the next call.
   void rest();
   // Why the feed takes no further entry, for good.

@@ -58,6 +58,13 @@ bool Room::crowded() const {
   return replay_.log_bytes() - oldest.began_at >= limits_.ring_bytes / 2;
 }
 
+// Commands wait once two snapshots in a row and their commands take half of the ring.
+bool Room::was_crowded_lately() const {
+  const uint64_t latest_at = replay_.latest().began_at;
+  return std::max(latest_at - replay_.previous().began_at, replay_.log_bytes() - latest_at) >=
+         limits_.ring_bytes / 4;
+}
+
 Result<void> Room::make(std::string_view command, bool for_machine, Deadline& deadline) {
   // The handle estimates its unread bytes as if each unread entry had the size of `command`. After
   // a pause it asks the log for its tail, because other handles may have appended.

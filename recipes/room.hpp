@@ -42,6 +42,10 @@ class Room {
   Result<void> snapshot(Deadline& deadline);
   // Returns once all records of this handle are committed, and it has applied them.
   Result<void> catch_up(Deadline& deadline);
+  // True if a command that enlarges nothing would be taken by the deadline.
+  bool has_room(Deadline& deadline) { return !crowded() || make({}, false, deadline); }
+  // True if commands may have waited for room since the last snapshot but one.
+  bool was_crowded_lately() const;
   // For handles that only follow. The handles that write may lack the right to trim.
   void trim_if_cheap();
 

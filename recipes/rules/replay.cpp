@@ -50,7 +50,8 @@ Result<void> Replay::take(Token token, uint64_t caller, std::string_view payload
 }
 
 Result<void> Replay::declare(std::string_view kind) {
-  if (kind != kind_ && !(kind_.ends_with('/') && kind.starts_with(kind_))) {
+  const bool is_prefix = kind_.empty() || kind_.ends_with('/');
+  if (is_prefix ? !kind.starts_with(kind_) : kind != kind_) {
     return fail(Code::invalid, "it belongs to the recipe '" + std::string(kind.substr(0, 80)) +
                                    "', and not to '" + kind_ + "': open another log");
   }

@@ -28,8 +28,8 @@ struct SnapshotRound {
 
 class Replay final : private Context {
  public:
-  // A `kind` that ends in '/' matches every kind that begins with it. `self` is the client of this
-  // handle's stream.
+  // A `kind` that is empty or ends in '/' matches every kind that begins with it. `self` is the
+  // client of this handle's stream.
   Replay(Machine& machine, std::string kind, uint64_t self)
       : machine_(machine), kind_(std::move(kind)), self_(self) {}
 
@@ -45,6 +45,7 @@ class Replay final : private Context {
 
   Position applied() const { return token_.position; }
   Term term() const { return token_.term; }
+  const std::string& kind() const { return state_.kind; }  // of the log
   bool declared() const { return !state_.kind.empty(); }
   uint64_t log_bytes() const { return state_.log_bytes; }  // of all entries since the first
   const SnapshotRound& round() const { return state_.round; }

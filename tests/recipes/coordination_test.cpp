@@ -67,6 +67,54 @@ TEST(Sessions, SilentSessionLosesItsLeadItsEntriesAndItsService) {
   EXPECT_TRUE(must(observer.instances("web")).empty());
 }
 
+TEST(Sessions, HolderKeepsItsLockWhileAnAbsentVoterStopsRenewals) {
+  constexpr uint64_t kTtlNs = 500 * kMsNs;
+  Site site;
+  const Options brief{.timeout_ns = 100 * kMsNs};
+  Coordinator holder = must(Coordinator::open(site.at_leader(), brief));
+  Coordinator rival = must(Coordinator::open(site.at_leader(), brief));
+  const Session own = must(rival.open_session(kLongNs));
+  const int absent = site.leader() % 3 + 1;
+  site.close(absent);
+  const Session session = must(holder.open_session(kTtlNs));
+  const Token held = must(holder.lock(session, "job", 0));
+  while (rival.set_ephemeral(own, "load", std::string(4000, 'x')) && holder.renew(session)) {
+  }
+  const auto renew_and_poll = [&] {
+    (void)rival.poll(10 * kMsNs);
+    return holder.renew(session).has_value();
+  };
+  // A lease that was due all this time would have ended.
+  (void)site.until([&] { return renew_and_poll() && false; }, 3 * kTtlNs);
+  expect_error(holder.renew(session), Code::again, "replica " + std::to_string(absent));
+  site.open(absent);
+  ASSERT_TRUE(site.until(renew_and_poll, 20 * kSecondNs));
+  EXPECT_EQ(must(holder.lock(session, "job", 0)), held);
+
+  Coordinator heir = must(Coordinator::open(site.at_leader(), kPatient));
+  EXPECT_GT(must(heir.lock(own, "job", kPatienceNs)), held) << "nobody renews the session any more";
+}
+
+TEST(Sessions, LeaseEndsThroughAHandleThatLoadsASnapshotInEveryPoll) {
+  Site site;
+  Coordinator reaper = must(Coordinator::open(site.at_leader(), kPatient));
+  const Session dead = must(reaper.open_session(kSecondNs));
+  must(reaper.set_ephemeral(dead, "dead", ""));
+  Coordinator observer =
+      must(Coordinator::open(site.at_leader(), {.timeout_ns = kPatienceNs, .read_only = true}));
+  for (int round = 0; round < 12 && !must(observer.ephemerals("dead")).empty(); ++round) {
+    // Each job ends before it could propose the end of the lease itself.
+    while (site.at_leader().marks().trimmed <= reaper.applied()) {
+      Coordinator job = must(Coordinator::open(site.at_leader(), kPatient));
+      const Session own = must(job.open_session(kLongNs));
+      for (int i = 0; i < 20; ++i) must(job.set_ephemeral(own, "job", std::string(4000, 'x')));
+      must(job.close_session(own));
+    }
+    must(reaper.poll());
+  }
+  EXPECT_TRUE(must(observer.ephemerals("dead")).empty());
+}
+
 TEST(Claims, NameKeepsItsOwnerUntilTheOwnerReleasesIt) {
   Site site;
   Coordinator names = must(Coordinator::open(site.at_leader(), kPatient));

@@ -113,6 +113,31 @@ TEST(Leases, NewLeaderRestartsTheLeaseInFull) {
   EXPECT_FALSE(lease.survives(lease.due(2901).value(), 2901));
 }
 
+TEST(Leases, LoadedSnapshotRestartsOnlyTheLeasesThatWereRenewed) {
+  for (const bool renewed : {false, true}) {
+    OneLease lease;
+    Leases loaded = lease.replay.leases();
+    if (renewed) loaded.running.at(lease.session).renewed = Position{99};
+    loaded.all_changed = true;
+    lease.timer.update(loaded, lease.replay.term(), 900);
+    EXPECT_EQ(lease.timer.next_due_ns(), renewed ? 1901u : 1001u);
+  }
+}
+
+TEST(Leases, HolderGetsAFullTimeAfterTheLogHasRefusedRenewals) {
+  OneLease lease;
+  lease.timer.suspend(lease.replay.leases(), 1001);
+  EXPECT_FALSE(lease.due(2002)) << "the log may have taken renewals for a moment only";
+  EXPECT_FALSE(lease.due(3002));
+  EXPECT_TRUE(lease.due(3003));
+}
+
+TEST(Leases, DoubtSparesALeaseOnlyOnce) {
+  OneLease lease;
+  EXPECT_FALSE(lease.timer.take_due(lease.replay.leases(), 1001, /*doubt=*/true));
+  EXPECT_TRUE(lease.timer.take_due(lease.replay.leases(), 2002, /*doubt=*/true));
+}
+
 TEST(Replay, SnapshotAmongOtherEntriesGivesTheStateOfAFullReplay) {
   ToyLog log;
   Tally whole;
