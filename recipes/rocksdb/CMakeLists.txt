@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The format and the rules need no RocksDB, so their fuzzer is in every build.
-caisson_add_library(caisson_rocksdb_rules SOURCES catalog.cpp rocksdb_format.cpp PUBLIC tl::expected)
+# The format, the rules and the checkpoint need no RocksDB, so their fuzzer and the commands are in every build.
+caisson_add_library(caisson_rocksdb_rules PUBLIC tl::expected SOURCES catalog.cpp checkpoint_copy.cpp
+  checkpoint_files.cpp checkpoint_store.cpp local_file.cpp rocksdb_format.cpp whereabouts.cpp)
 target_compile_options(caisson_rocksdb_rules PRIVATE $<$<CONFIG:Release>:-O2>)
 
 # caisson::rocksdb is an archive of its own, so that no other user of caisson needs RocksDB.
@@ -9,7 +10,7 @@ if(NOT librocksdb_FOUND)
   message(STATUS "caisson::rocksdb is not built, because RocksDB 7.8 or later (librocksdb-dev) is missing")
   return()
 endif()
-add_library(caisson_rocksdb STATIC applier.cpp checkpoint_store.cpp database.cpp file_system.cpp local_file.cpp
+add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_scrubber.cpp file_system.cpp import.cpp
   rocksdb.cpp transfer.cpp writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
 add_library(caisson::rocksdb ALIAS caisson_rocksdb)
 target_link_libraries(caisson_rocksdb PUBLIC caisson PkgConfig::librocksdb PRIVATE $<BUILD_INTERFACE:caisson_flags>)

@@ -3,6 +3,8 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+#include <bit>
 #include <chrono>
 
 namespace caisson::recipes::rocks {
@@ -25,6 +27,10 @@ constexpr uint64_t kUnsavedOwnEntriesMax = 64;
 constexpr auto kNap = std::chrono::milliseconds(1);
 constexpr uint64_t kIdleWaitNs = 20'000'000;
 constexpr auto kRetryAfter = std::chrono::milliseconds(100);
+// A leader gives up the lead after so many failures in a row, which take about 3 s, and again after
+// twice as many. The lead therefore comes to rest if every replica fails.
+constexpr uint64_t kFailuresAsLeader = 32;
+constexpr uint64_t kHandOverNs = 1'000'000'000;
 
 }  // namespace
 
@@ -36,6 +42,27 @@ tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log
                   std::to_string(store.checkpoint()->position.value) +
                   ". Either the path is wrong, or the directory was lost. If it was lost: " +
                   kRejoinAdvice);
+}
+
+tl::unexpected<Error> checkpoint_of_another_history(const CheckpointStore& store, const Log& log) {
+  return fail(Code::set_back,
+              "the checkpoint in " + store.directory() + " ends at position " +
+                  std::to_string(store.checkpoint()->position.value) +
+                  " of another history than log '" + log.name() +
+                  "' has: the log was set back, or its regions were made anew. If other replicas "
+                  "have the database: " +
+                  kRejoinAdvice +
+                  ". Otherwise save it with `caisson rocksdb export`, and import it into a new "
+                  "cluster (RocksOpenOptions::import_from)");
+}
+
+void give_up_the_lead(Log& log) {
+  const Leadership lead = log.leadership();
+  const ReplicaSet voters = log.members().voters;
+  for (uint8_t step = 1; step <= kReplicaIdMax && log.leadership().is_self; ++step) {
+    const ReplicaId next{static_cast<uint8_t>((lead.leader.value + step) % (kReplicaIdMax + 1))};
+    if (voters.has(next)) (void)log.hand_over(next, kHandOverNs);  // else the next one is tried
+  }
 }
 
 Applier::Applier(Log& log, CheckpointStore& store, uint64_t ring_bytes)
@@ -56,7 +83,8 @@ Applier::~Applier() {
 Result<void> Applier::await_checkpoint(Position position) {
   std::unique_lock guard(mutex_);
   wanted_ = position.value;
-  for (const uint64_t errors = errors_; store_.checkpoint()->position < position;) {
+  for (const uint64_t errors = errors_;
+       !store_.confirmed() || store_.checkpoint()->position < position;) {
     if (errors_ != errors && error_) return tl::unexpected(*error_);
     changed_.wait(guard);
   }
@@ -71,6 +99,7 @@ std::optional<Error> Applier::error() const {
 void Applier::report(std::optional<Error> error) {
   const std::lock_guard guard(mutex_);
   if (error) ++errors_;
+  failures_in_a_row_ = error ? failures_in_a_row_ + 1 : 0;
   error_ = std::move(error);
   changed_.notify_all();
 }
@@ -81,30 +110,68 @@ void Applier::run() {
     const auto followed = follow();
     if (followed) continue;
     report(followed.error());
+    if (failures_in_a_row_ >= kFailuresAsLeader && std::has_single_bit(failures_in_a_row_)) {
+      give_up_the_lead(log_);
+    }
     std::unique_lock guard(mutex_);
     changed_.wait_for(guard, kRetryAfter, [&] { return stopping_.load(); });
   }
 }
 
+Error Applier::explain(Code code, Position passed) const {
+  if (code == Code::trimmed) return checkpoint_too_old(store_, log_).value();
+  if (code == Code::set_back) return checkpoint_of_another_history(store_, log_).value();
+  return {code, "log '" + log_.name() + "' cannot be read after position " +
+                    std::to_string(passed.value) + " (" + std::string(name(code)) +
+                    "). See the status of this replica"};
+}
+
+// The subscription has found the last entry of the checkpoint in the log. A checkpoint of version 1
+// has no term to compare, so the log must at least have created its files, as far as it still holds
+// these entries.
+Result<void> Applier::confirm(const Listing& checkpoint) {
+  std::vector<std::byte> entry;
+  for (const auto& [id, file] : checkpoint.files) {
+    if (checkpoint.term != Term{}) break;
+    const Code code = log_.read(id, entry);
+    if (code == Code::trimmed) continue;
+    if (code != Code::ok && code != Code::not_found) return tl::unexpected(explain(code, id));
+    const auto record = decode_record(code == Code::ok ? as_text(entry) : std::string_view());
+    if (!record || record->kind != Kind::create) return checkpoint_of_another_history(store_, log_);
+  }
+  const std::lock_guard guard(mutex_);
+  store_.set_confirmed(true);
+  changed_.notify_all();
+  return {};
+}
+
 // Follows the log from the checkpoint on. ok: the thread stops, or a transfer has replaced the
 // checkpoint.
 Result<void> Applier::follow() {
-  Position saved = store_.rewind();
-  auto entries = log_.subscribe(saved + 1, {.name = "RocksDB checkpoint"});
-  if (!entries && entries.error().code == Code::trimmed) return checkpoint_too_old(store_, log_);
-  if (!entries) return tl::unexpected(entries.error());
+  Token saved = store_.rewind();
+  auto entries = log_.subscribe(saved.position + 1, {.name = "RocksDB checkpoint", .seen = saved});
+  if (!entries) return tl::unexpected(explain(entries.error().code, saved.position));
   uint64_t unsaved_bytes = 0;
   uint64_t untrimmed_bytes = 0;  // since the last attempt
   auto saved_at = Clock::now();
-  while (!stopping_ && store_.checkpoint()->position == saved) {
-    const auto applied_bytes = apply_some(**entries, /*waits=*/unsaved_bytes == 0);
+  // The last round saves what is left, so that a replica that was closed has every entry on disk.
+  for (bool last = false; !last && store_.checkpoint()->position == saved.position;) {
+    last = stopping_;
+    const bool comparable = log_.tail() >= saved.position;
+    const auto applied_bytes = apply_some(**entries, /*waits=*/unsaved_bytes == 0 && !last);
     if (!applied_bytes) return tl::unexpected(applied_bytes.error());
     unsaved_bytes += *applied_bytes;
-    const Position passed = (*entries)->passed();
+    if (!comparable) continue;
+    if (!store_.confirmed()) {
+      if (auto ours = confirm(*store_.checkpoint()); !ours) return ours;
+    }
+    const Token passed = (*entries)->seen();
     const Position wanted{wanted_};
-    const bool worth_saving = unsaved_bytes != 0 || passed > saved + kUnsavedOwnEntriesMax;
-    if (unsaved_bytes >= unsaved_bytes_max_ || (saved < wanted && wanted <= passed) ||
-        (worth_saving && Clock::now() - saved_at >= kCheckpointAfter)) {
+    const bool worth_saving = unsaved_bytes != 0 || saved.term == Term{} ||
+                              passed.position > saved.position + kUnsavedOwnEntriesMax;
+    if (unsaved_bytes >= unsaved_bytes_max_ ||
+        (saved.position < wanted && wanted <= passed.position) ||
+        (worth_saving && (last || Clock::now() - saved_at >= kCheckpointAfter))) {
       if (auto done = store_.save(passed); !done) return done;
       saved = passed;
       saved_at = Clock::now();
@@ -115,7 +182,7 @@ Result<void> Applier::follow() {
     if (*applied_bytes == 0 || untrimmed_bytes >= unsaved_bytes_max_ / kTrimsPerCheckpoint ||
         unsaved_bytes == 0) {
       untrimmed_bytes = 0;
-      release_room(saved);
+      release_room(saved.position);
     }
     if (*applied_bytes < unsaved_bytes_max_) std::this_thread::sleep_for(kNap);
   }
@@ -130,11 +197,7 @@ Result<uint64_t> Applier::apply_some(Subscription& entries, bool waits) {
     const Code code =
         waits && bytes == 0 ? entries.next_wait(entry, kIdleWaitNs) : entries.next(entry);
     if (code == Code::not_yet || code == Code::timed_out) break;
-    if (code != Code::ok) {
-      return fail(code, "log '" + log_.name() + "' cannot be read after position " +
-                            std::to_string(entries.passed().value) + " (" +
-                            std::string(name(code)) + "). See the status of this replica");
-    }
+    if (code != Code::ok) return tl::unexpected(explain(code, entries.passed()));
     if (auto applied = store_.apply(entry); !applied) return tl::unexpected(applied.error());
     bytes += entry.payload.size() + kEntryOverheadBytes;
   }
@@ -147,7 +210,9 @@ void Applier::release_room(Position saved) {
   const Marks marks = log_.marks();
   if (marks.applied < saved) (void)log_.mark_applied(saved);
   if (marks.trimmed >= saved || !log_.leadership().is_self) return;
-  if (const Position through = log_.trimmable(); through > marks.trimmed) (void)log_.trim(through);
+  // `caisson node` may have run on these regions, and has then marked every entry as applied.
+  const Position through = std::min(log_.trimmable(), saved);
+  if (through > marks.trimmed) (void)log_.trim(through);
 }
 
 }  // namespace caisson::recipes::rocks

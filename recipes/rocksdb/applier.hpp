@@ -19,20 +19,26 @@ namespace caisson::recipes::rocks {
 
 // The error of a replica whose log is trimmed beyond its checkpoint.
 tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log& log);
+// The error of a replica whose checkpoint has an entry that its log lacks.
+tl::unexpected<Error> checkpoint_of_another_history(const CheckpointStore& store, const Log& log);
+// If this replica leads, hands the lead to another voter, which may be able to open the database.
+void give_up_the_lead(Log& log);
 
 class Applier {
  public:
   Applier(Log& log, CheckpointStore& store, uint64_t ring_bytes);
   ~Applier();
 
-  // Waits until the checkpoint includes `position`, which is committed. Returns the first error
-  // that the thread meets after the call.
+  // Waits until the checkpoint is confirmed, and includes `position`, which is committed. Returns
+  // the first error that the thread meets after the call.
   Result<void> await_checkpoint(Position position);
   std::optional<Error> error() const;
 
  private:
   void run();
   Result<void> follow();
+  Error explain(Code code, Position passed) const;
+  Result<void> confirm(const Listing& checkpoint);
   Result<uint64_t> apply_some(Subscription& entries, bool waits);
   void release_room(Position saved);
   void report(std::optional<Error> error);
@@ -48,6 +54,7 @@ class Applier {
   uint64_t errors_ = 0;
   std::condition_variable changed_;
 
+  uint64_t failures_in_a_row_ = 0;  // only the thread uses it
   std::thread thread_;
 };
 

@@ -22,12 +22,14 @@ Result<Effect> Catalog::apply(const Entry& entry) {
                                    : ". The files cannot be brought beyond it. Check that the "
                                      "directory was made from this log"));
   }
-  listing_.position = entry.position;
+  pass(entry.token());
   return effect;
 }
 
-void Catalog::pass(Position position) {
-  if (position > listing_.position) listing_.position = position;
+void Catalog::pass(Token entry) {
+  if (entry.position < listing_.position) return;
+  listing_.position = entry.position;
+  listing_.term = entry.term;
 }
 
 Result<Effect> Catalog::perform(const Record& record, Position position) {
@@ -47,6 +49,7 @@ Result<Effect> Catalog::perform(const Record& record, Position position) {
                                        ", but that file has " + std::to_string(file->second.bytes));
       }
       file->second.bytes += record.data.size();
+      file->second.checksum = extend_checksum(file->second.checksum, record.data);
       return Effect{record.file, record.offset_bytes, record.data};
     }
     case Kind::rename:

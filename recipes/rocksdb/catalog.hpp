@@ -28,8 +28,8 @@ class Catalog {
   // Takes the next committed entry. Entries at or below the listing's position, and those of other
   // clients, change nothing. damaged · wrong_version: the catalog stays as it was.
   Result<Effect> apply(const Entry& entry);
-  // Notes that the log has no further entry of a client through `position`.
-  void pass(Position position);
+  // Notes that the log has no further entry of a client through this one.
+  void pass(Token entry);
 
   const Listing& listing() const { return listing_; }
 

@@ -11,42 +11,15 @@ namespace caisson::recipes::rocks {
 
 namespace {
 
-constexpr const char* kListingName = "checkpoint";
-constexpr const char* kNextListingName = "checkpoint.new";
-constexpr size_t kCopyBytes = 1 << 20;
-
-Result<void> write_listing(const std::string& directory, const Listing& listing) {
-  const std::string next = directory + "/" + kNextListingName;
-  auto file = LocalFile::open(next, O_WRONLY | O_CREAT | O_TRUNC);
-  if (!file) return tl::unexpected(file.error());
-  Result<void> done = file->write(0, encode(listing));
-  if (done) done = file->sync();
-  if (done) done = rename_file(next, directory + "/" + kListingName);
-  if (done) done = sync_directory(directory);
-  return done;
-}
-
-Result<Listing> read_listing(const std::string& path) {
-  const auto bytes = file_bytes(path);
-  if (!bytes) return tl::unexpected(bytes.error());
-  auto file = LocalFile::open(path, O_RDONLY);
-  if (!file) return tl::unexpected(file.error());
-  std::string content(*bytes, '\0');
-  if (auto done = file->read(0, content); !done) return tl::unexpected(done.error());
-  auto listing = decode_listing(content);
-  if (listing) return listing;
-  const Error& why = listing.error();
-  return fail(why.code,
-              path + " " + why.message + ". " +
-                  (why.code == Code::wrong_version ? "Use a newer caisson" : kRejoinAdvice));
-}
-
 // The store deletes files that it does not know, so it begins only in an empty directory.
 Result<Listing> read_or_begin(const std::string& directory, const LogIdentity& log) {
   auto names = names_in(directory);
   if (!names) return tl::unexpected(names.error());
-  if (std::ranges::count(*names, kListingName) != 0) {
-    return read_listing(directory + "/" + kListingName);
+  if (std::ranges::count(*names, kListingName) != 0) return read_listing(directory);
+  if (std::ranges::count(*names, "CURRENT") != 0) {
+    return fail(Code::exists, directory +
+                                  " holds an ordinary RocksDB. Name an empty directory, and "
+                                  "name this one in RocksOpenOptions::import_from");
   }
   std::erase(*names, kNextListingName);
   if (!names->empty()) {
@@ -61,18 +34,28 @@ Result<Listing> read_or_begin(const std::string& directory, const LogIdentity& l
   return empty;
 }
 
-Result<void> copy_prefix(const std::string& from, const std::string& to, uint64_t bytes) {
-  auto source = LocalFile::open(from, O_RDONLY);
-  if (!source) return tl::unexpected(source.error());
-  auto target = LocalFile::open(to, O_WRONLY | O_CREAT | O_EXCL);
-  if (!target) return tl::unexpected(target.error());
-  std::string piece;
-  for (uint64_t copied = 0; copied < bytes; copied += piece.size()) {
-    piece.resize(std::min<uint64_t>(kCopyBytes, bytes - copied));
-    if (auto done = source->read(copied, piece); !done) return done;
-    if (auto done = target->write(copied, piece); !done) return done;
+Result<void> expect_lengths(const std::string& directory, const Listing& listing) {
+  for (const auto& [id, file] : listing.files) {
+    const std::string path = stored_path(directory, id);
+    const auto bytes = file_bytes(path);
+    if (!bytes && bytes.error().code != Code::not_found) return tl::unexpected(bytes.error());
+    if (!bytes || *bytes < file.bytes) {
+      return fail(Code::damaged, path + " is missing or too short, so the checkpoint lacks " +
+                                     file.name + ". " + kRejoinAdvice);
+    }
   }
   return {};
+}
+
+// The only change is the atomic replacement of the listing, so a crash leaves either version.
+Result<void> add_checksums(const std::string& directory, Listing& listing) {
+  for (auto& [id, file] : listing.files) {
+    Listed found{file.name};
+    if (auto done = read_on(stored_path(directory, id), found, file.bytes); !done) return done;
+    file = found;
+  }
+  listing.has_checksums = true;
+  return write_listing(directory, listing);
 }
 
 }  // namespace
@@ -89,11 +72,12 @@ Result<std::shared_ptr<CheckpointStore>> CheckpointStore::open(const std::string
     return fail(Code::wrong_cluster, directory + " holds the RocksDB of another cluster or log. " +
                                          "Name the directory of this log, or an empty one");
   }
-  auto store = std::make_shared<CheckpointStore>(directory, std::move(*lock), std::move(*saved));
-  Result<void> done = make_directory(directory + "/files");
+  Result<void> done = make_directory(directory + "/" + kFilesName);
   // A process may have died between renaming the listing and persisting that name.
   if (done) done = sync_directory(directory);
-  if (done) done = store->verify_files();
+  if (done) done = expect_lengths(directory, *saved);
+  if (done && !saved->has_checksums) done = add_checksums(directory, *saved);
+  auto store = std::make_shared<CheckpointStore>(directory, std::move(*lock), std::move(*saved));
   if (done) done = store->delete_unlisted();
   if (done) done = remove_tree(store->incoming_directory());
   if (done) done = remove_tree(store->database_directory());
@@ -105,11 +89,11 @@ CheckpointStore::CheckpointStore(std::string directory, LocalFile lock, Listing 
     : directory_(std::move(directory)),
       lock_(std::move(lock)),
       catalog_(saved),
-      saved_(std::make_shared<const Listing>(std::move(saved))) {}
-
-std::string CheckpointStore::path_of(Position id) const {
-  return directory_ + "/files/" + std::to_string(id.value);
+      saved_(std::make_shared<const Listing>(std::move(saved))) {
+  for (const auto& [id, file] : saved_->files) unverified_.insert(id);
 }
+
+std::string CheckpointStore::path_of(Position id) const { return stored_path(directory_, id); }
 
 std::string CheckpointStore::incoming_path_of(Position id) const {
   return incoming_directory() + "/" + std::to_string(id.value);
@@ -120,24 +104,38 @@ std::shared_ptr<const Listing> CheckpointStore::checkpoint() const {
   return saved_;
 }
 
-Result<void> CheckpointStore::verify_files() const {
-  for (const auto& [id, file] : saved_->files) {
-    const auto bytes = file_bytes(path_of(id));
-    if (!bytes && bytes.error().code != Code::not_found) return tl::unexpected(bytes.error());
-    if (!bytes || *bytes < file.bytes) {
-      return fail(Code::damaged, path_of(id) +
-                                     " is missing or too short, so the checkpoint lacks " +
-                                     file.name + ". " + kRejoinAdvice);
-    }
+Result<void> CheckpointStore::verify(Position id, const Listed& file, const TakePiece& take) {
+  auto done = verify_file(path_of(id), file, take);
+  const std::lock_guard guard(saved_mutex_);
+  const auto latest = saved_->files.find(id);
+  if (latest == saved_->files.end()) return done;
+  if (!done && done.error().code == Code::damaged) damaged_[id] = done.error();
+  // A file that has grown meanwhile may be damaged further on.
+  if (done && latest->second == file) {
+    damaged_.erase(id);
+    unverified_.erase(id);
   }
-  return {};
+  return done;
 }
 
-Position CheckpointStore::rewind() {
+bool CheckpointStore::known_sound(Position id) const {
+  const std::lock_guard guard(saved_mutex_);
+  return !unverified_.contains(id) && !damaged_.contains(id);
+}
+
+std::optional<Error> CheckpointStore::damage() const {
+  const std::lock_guard guard(saved_mutex_);
+  for (const auto& [id, error] : damaged_) {
+    if (saved_->files.contains(id)) return error;
+  }
+  return std::nullopt;
+}
+
+Token CheckpointStore::rewind() {
   const std::lock_guard guard(mutex_);
   unsaved_.clear();
   catalog_ = Catalog(*saved_);
-  return saved_->position;
+  return saved_->token();
 }
 
 Result<void> CheckpointStore::apply(const Entry& entry) {
@@ -156,7 +154,7 @@ Result<void> CheckpointStore::apply(const Entry& entry) {
   return file->second.append(effect->data);
 }
 
-Result<void> CheckpointStore::save(Position passed) {
+Result<void> CheckpointStore::save(Token passed) {
   const std::lock_guard guard(mutex_);
   catalog_.pass(passed);
   if (auto persisted = persist_unsaved(); !persisted) return persisted;
@@ -187,7 +185,11 @@ Result<void> CheckpointStore::install(const Listing& listing) {
     if (auto moved = rename_file(incoming_path_of(id), path_of(id)); !moved) return moved;
   }
   auto committed = commit(listing);
-  if (saved_->position == listing.position) catalog_ = Catalog(listing);
+  if (saved_->position != listing.position) return committed;
+  catalog_ = Catalog(listing);
+  const std::lock_guard findings(saved_mutex_);
+  damaged_.clear();
+  unverified_.clear();
   return committed;
 }
 
@@ -221,7 +223,7 @@ Result<void> CheckpointStore::delete_unlisted() {
   return {};
 }
 
-Result<void> CheckpointStore::check_out() const {
+Result<void> CheckpointStore::check_out() {
   // An earlier opening may have left files that the log never committed.
   if (auto removed = remove_tree(database_directory()); !removed) return removed;
   if (auto made = make_directory(database_directory()); !made) return made;
@@ -230,8 +232,16 @@ Result<void> CheckpointStore::check_out() const {
     const std::string target = database_directory() + "/" + file.name;
     // RocksDB never changes these files, so they can share their bytes with the checkpoint.
     const bool constant = file.name.ends_with(".sst") || file.name.ends_with(".blob");
-    if (constant && link(path_of(id).c_str(), target.c_str()) == 0) continue;
-    if (auto copied = copy_prefix(path_of(id), target, file.bytes); !copied) return copied;
+    if (constant && link(path_of(id).c_str(), target.c_str()) == 0) {
+      if (auto sound = known_sound(id) ? Result<void>{} : verify(id, file); !sound) return sound;
+      continue;
+    }
+    auto copy = LocalFile::open(target, O_WRONLY | O_CREAT | O_EXCL);
+    if (!copy) return tl::unexpected(copy.error());
+    auto copied = verify(id, file, [&](uint64_t offset_bytes, std::string_view piece) {
+      return copy->write(offset_bytes, piece);
+    });
+    if (!copied) return copied;
   }
   return {};
 }

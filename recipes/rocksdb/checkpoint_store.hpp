@@ -7,41 +7,53 @@
 //   db/          the files under their names, while the database is open
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "recipes/rocksdb/catalog.hpp"
-#include "recipes/rocksdb/local_file.hpp"
+#include "recipes/rocksdb/checkpoint_files.hpp"
 
 namespace caisson::recipes::rocks {
 
-// The way to rebuild a replica whose checkpoint is unusable, as the end of a message.
-inline constexpr const char* kRejoinAdvice =
-    "Delete this replica's region and its RocksDB directory, and admit it again as a new member";
-
 class CheckpointStore {
  public:
-  // exists · busy · wrong_cluster · wrong_version · damaged · errors of the file system.
+  // Gives a checkpoint of version 1 the checksums of its present bytes. exists · busy ·
+  // wrong_cluster · wrong_version · damaged · errors of the file system.
   static Result<std::shared_ptr<CheckpointStore>> open(const std::string& directory,
                                                        const LogIdentity& log);
   CheckpointStore(std::string directory, LocalFile lock, Listing saved);
 
-  // Forgets the entries after the checkpoint, and returns its position. The caller goes on with the
+  // Forgets the entries after the checkpoint, and returns its last one. The caller goes on with the
   // next entry. It has to do so after every error of apply() and save().
-  Position rewind();
+  Token rewind();
   Result<void> apply(const Entry& entry);
   // Makes a checkpoint of the applied entries. The log has no other ones through `passed`.
-  Result<void> save(Position passed);
+  Result<void> save(Token passed);
 
   // The latest checkpoint. Its files are not deleted while the pointer exists.
   std::shared_ptr<const Listing> checkpoint() const;
 
   // Makes the files in incoming/ the checkpoint. They have to be durable.
   Result<void> install(const Listing& listing);
-  // Replaces db/ by the files of the checkpoint.
-  Result<void> check_out() const;
+  // Replaces db/ by the files of the checkpoint. damaged: one of them does not match its checksum.
+  // A table or blob file that this process has written or verified is not read again, because
+  // RocksDB checks each of its blocks.
+  Result<void> check_out();
+
+  // Reads a file of a checkpoint, and notes whether it is damaged.
+  Result<void> verify(Position id, const Listed& file, const TakePiece& take = nullptr);
+  // Describes a file of the checkpoint that was found damaged, and was not mended since.
+  std::optional<Error> damage() const;
+
+  // True once the log is known to hold the last entry of the checkpoint. Until then the directory
+  // may be of another history, and neither RocksDB nor another replica gets its files.
+  bool confirmed() const { return confirmed_; }
+  void set_confirmed(bool confirmed) { confirmed_ = confirmed; }
 
   const std::string& directory() const { return directory_; }
   std::string database_directory() const { return directory_ + "/db"; }
@@ -50,7 +62,7 @@ class CheckpointStore {
   std::string incoming_path_of(Position id) const;
 
  private:
-  Result<void> verify_files() const;
+  bool known_sound(Position id) const;
   Result<void> persist_unsaved();
   Result<void> commit(const Listing& listing);
   Result<void> delete_unlisted();
@@ -65,6 +77,9 @@ class CheckpointStore {
 
   mutable std::mutex saved_mutex_;  // never held during I/O; writers hold both mutexes
   std::shared_ptr<const Listing> saved_;
+  std::map<Position, Error> damaged_;  // guarded by saved_mutex_, as is the next
+  std::set<Position> unverified_;      // files that this process has found, and not read yet
+  std::atomic<bool> confirmed_{false};
 };
 
 }  // namespace caisson::recipes::rocks

@@ -68,6 +68,12 @@ Result<void> LocalFile::read(uint64_t offset_bytes, std::span<char> out) {
   return {};
 }
 
+Result<uint64_t> LocalFile::bytes() const {
+  struct stat status {};
+  if (fstat(descriptor_, &status) != 0) return file_error("examine", path_, errno);
+  return static_cast<uint64_t>(status.st_size);
+}
+
 Result<void> LocalFile::sync() {
   if (fsync(descriptor_) != 0) return file_error("persist", path_, errno);
   return {};
@@ -107,6 +113,28 @@ Result<uint64_t> file_bytes(const std::string& path) {
   struct stat status {};
   if (stat(path.c_str(), &status) != 0) return file_error("find", path, errno);
   return static_cast<uint64_t>(status.st_size);
+}
+
+Result<std::string> read_whole(const std::string& path) {
+  auto file = LocalFile::open(path, O_RDONLY);
+  if (!file) return tl::unexpected(file.error());
+  const auto bytes = file->bytes();
+  if (!bytes) return tl::unexpected(bytes.error());
+  std::string content(*bytes, '\0');
+  if (auto done = file->read(0, content); !done) return tl::unexpected(done.error());
+  return content;
+}
+
+Result<void> replace_file(const std::string& directory, const std::string& name,
+                          std::string_view content) {
+  const std::string path = directory + "/" + name;
+  auto file = LocalFile::open(path + ".new", O_WRONLY | O_CREAT | O_TRUNC);
+  if (!file) return tl::unexpected(file.error());
+  Result<void> done = file->write(0, content);
+  if (done) done = file->sync();
+  if (done) done = rename_file(path + ".new", path);
+  if (done) done = sync_directory(directory);
+  return done;
 }
 
 Result<std::vector<std::string>> names_in(const std::string& directory) {

@@ -26,6 +26,7 @@ class LocalFile {
 
   Result<void> write(uint64_t offset_bytes, std::string_view bytes);
   Result<void> read(uint64_t offset_bytes, std::span<char> out);  // damaged: the file ends earlier
+  Result<uint64_t> bytes() const;
   Result<void> sync();
   Result<void> lock();  // until the file is closed. busy: it is locked already
 
@@ -54,6 +55,11 @@ class BufferedFile {
 };
 
 Result<uint64_t> file_bytes(const std::string& path);
+// Reads a small file, also while another process replaces it.
+Result<std::string> read_whole(const std::string& path);
+// Replaces a small file atomically, by way of NAME.new. It is durable on return.
+Result<void> replace_file(const std::string& directory, const std::string& name,
+                          std::string_view content);
 Result<std::vector<std::string>> names_in(const std::string& directory);
 Result<void> make_directory(const std::string& path);  // durably, with missing parents
 Result<void> remove_tree(const std::string& path);     // ok if nothing is there

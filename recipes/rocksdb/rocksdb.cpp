@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "caisson/recipes/rocksdb.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <tuple>
 
 #include "recipes/rocksdb/applier.hpp"
 #include "recipes/rocksdb/database.hpp"
+#include "recipes/rocksdb/file_scrubber.hpp"
+#include "recipes/rocksdb/import.hpp"
 #include "recipes/rocksdb/transfer.hpp"
+#include "recipes/rocksdb/whereabouts.hpp"
 
 namespace caisson::recipes {
 
@@ -25,16 +31,56 @@ Result<std::string> absolute_directory(const std::string& directory) {
   return text;
 }
 
+tl::unexpected<Error> of_the_parent() {
+  return fail(Code::closed,
+              "this process is a forked child, and the replica belongs to its parent. Use the "
+              "database in the parent");
+}
+
 }  // namespace
 
 struct RocksReplica::Parts {
+  Result<void> expect_usable_checkpoint() const;
+  Result<void> check_out(const RocksOpenOptions& options, rocks::Writer& writer,
+                         Position opening) const;
+  // A forked child has none of the threads, and its parent goes on using the files.
+  bool inherited() const { return getpid() != process; }
+
+  const pid_t process = getpid();
   std::shared_ptr<rocks::CheckpointStore> store;
   std::unique_ptr<Engine> engine;
   Log* log = nullptr;
   uint32_t entry_bytes_max = 0;
   std::unique_ptr<rocks::Applier> applier;
+  std::optional<rocks::FileScrubber> scrubber;
   std::atomic<bool> database_is_open{false};
 };
+
+// A replica that fails here must not run, because it could take the lead and never open the
+// database. If its log is behind the checkpoint, the Applier compares the two later.
+Result<void> RocksReplica::Parts::expect_usable_checkpoint() const {
+  // A transfer raises the checkpoint before the trim point, so the trim point is read first.
+  const Position trimmed = log->marks().trimmed;
+  const Token last = store->checkpoint()->token();
+  if (trimmed > last.position) return rocks::checkpoint_too_old(*store, *log);
+  const auto entries = log->subscribe(last.position + 1, {.seen = last});
+  if (entries || entries.error().code != Code::set_back) return {};
+  return rocks::checkpoint_of_another_history(*store, *log);
+}
+
+// Builds the directory of the database as the log has it at `opening`, after an import if one is
+// due.
+Result<void> RocksReplica::Parts::check_out(const RocksOpenOptions& options, rocks::Writer& writer,
+                                            Position opening) const {
+  if (auto saved = applier->await_checkpoint(opening); !saved) return saved;
+  const rocks::Listing present = *store->checkpoint();
+  const auto imported = rocks::import_if_due(options, present, writer);
+  if (!imported) return tl::unexpected(imported.error());
+  Result<void> done = *imported ? applier->await_checkpoint(log->tail()) : Result<void>{};
+  if (done) done = store->check_out();
+  if (!done && store->damage()) rocks::give_up_the_lead(*log);
+  return done;
+}
 
 Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
                                                          const RocksReplicaOptions& options) {
@@ -54,7 +100,9 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
                                    std::to_string(rocks::kEntryBytesMin) + " or more");
   }
   auto store = absolute_directory(options.directory).and_then([&](const std::string& directory) {
-    return rocks::CheckpointStore::open(directory, {engine.cluster, log->id});
+    return rocks::take_restored(engine, log->name, directory).and_then([&] {
+      return rocks::CheckpointStore::open(directory, {engine.cluster, log->id});
+    });
   });
   if (!store) return tl::unexpected(store.error());
 
@@ -70,21 +118,22 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
   const auto found = parts->engine->open_log(options.log);
   if (!found) return tl::unexpected(found.error());
   parts->log = *found;
-  // Such a replica must not run, because it could take the lead and never open the database. A
-  // transfer raises the checkpoint before the trim point, so the trim point is read first.
-  const Position trimmed = parts->log->marks().trimmed;
-  if (trimmed > parts->store->checkpoint()->position) {
-    return rocks::checkpoint_too_old(*parts->store, *parts->log);
-  }
+  Result<void> usable = parts->expect_usable_checkpoint();
+  if (usable) usable = rocks::note_directory(engine, log->name, parts->store->directory());
+  if (!usable) return tl::unexpected(usable.error());
+  if (log->scrub_bytes_per_s != 0) parts->scrubber.emplace(*parts->store, log->scrub_bytes_per_s);
   parts->applier = std::make_unique<rocks::Applier>(*parts->log, *parts->store, log->ring_bytes);
   return std::unique_ptr<RocksReplica>(new RocksReplica(std::move(parts)));
 }
 
 RocksReplica::RocksReplica(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
-RocksReplica::~RocksReplica() = default;
+RocksReplica::~RocksReplica() {
+  if (parts_->inherited()) std::ignore = parts_.release();
+}
 
 Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
     const RocksOpenOptions& options) {
+  if (parts_->inherited()) return of_the_parent();
   if (auto allowed = rocks::check_options(options); !allowed) {
     return tl::unexpected(allowed.error());
   }
@@ -98,8 +147,7 @@ Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
       std::make_shared<rocks::Writer>(log(), parts_->entry_bytes_max, options.write_timeout_ns);
   const auto opening = database->writer->open(options.lead_timeout_ns);
   if (!opening) return tl::unexpected(opening.error());
-  Result<void> ready = parts_->applier->await_checkpoint(*opening);
-  if (ready) ready = parts_->store->check_out();
+  const auto ready = parts_->check_out(options, *database->writer, *opening);
   if (!ready) return tl::unexpected(ready.error());
   const auto status = database->open(options, parts_->store->directory() + "/info");
   if (auto usable = database->writer->check(); !usable) return tl::unexpected(usable.error());
@@ -111,10 +159,11 @@ Engine& RocksReplica::engine() { return *parts_->engine; }
 Log& RocksReplica::log() { return *parts_->log; }
 
 RocksStatus RocksReplica::status() const {
+  if (parts_->inherited()) return {.checkpoint = {}, .error = of_the_parent().value()};
   const auto listing = parts_->store->checkpoint();
-  RocksStatus status{listing->position, listing->files.size(), 0, parts_->applier->error()};
-  for (const auto& [id, file] : listing->files) status.bytes += file.bytes;
-  return status;
+  const auto error = parts_->applier->error();
+  return {listing->position, listing->files.size(), listing->bytes(),
+          error ? error : parts_->store->damage()};
 }
 
 }  // namespace caisson::recipes

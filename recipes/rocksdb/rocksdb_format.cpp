@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/rocksdb/rocksdb_format.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <set>
 
@@ -21,16 +22,10 @@ bool take(std::string_view& bytes, T& value) {
   return true;
 }
 
-uint32_t crc32c(std::string_view bytes) {
-  uint32_t crc = UINT32_MAX;
-  for (const char byte : bytes) crc = __builtin_ia32_crc32qi(crc, static_cast<uint8_t>(byte));
-  return ~crc;
-}
-
-tl::unexpected<Error> other_version(uint8_t version) {
+tl::unexpected<Error> other_version(uint8_t version, uint8_t newest) {
   return fail(Code::wrong_version, "has format " + std::to_string(version) +
-                                       ", and this program reads only format " +
-                                       std::to_string(kFormatVersion));
+                                       ", and the newest that this program reads is " +
+                                       std::to_string(newest));
 }
 
 bool fits_its_kind(const Record& record) {
@@ -46,6 +41,31 @@ bool fits_its_kind(const Record& record) {
 }
 
 }  // namespace
+
+uint64_t Listing::bytes() const {
+  uint64_t sum = 0;
+  for (const auto& [id, file] : files) sum += file.bytes;
+  return sum;
+}
+
+bool Listing::has(std::string_view name) const {
+  return std::ranges::any_of(files, [&](const auto& each) { return each.second.name == name; });
+}
+
+Listing without_checksums(Listing listing) {
+  listing.term = {};
+  listing.has_checksums = false;
+  for (auto& [id, file] : listing.files) file.checksum = 0;
+  return listing;
+}
+
+uint32_t extend_checksum(uint32_t checksum, std::string_view bytes) {
+  uint64_t wide = ~checksum;
+  for (uint64_t word = 0; take(bytes, word);) wide = __builtin_ia32_crc32di(wide, word);
+  auto crc = static_cast<uint32_t>(wide);
+  for (const char byte : bytes) crc = __builtin_ia32_crc32qi(crc, static_cast<uint8_t>(byte));
+  return ~crc;
+}
 
 bool is_file_name(std::string_view name) {
   return !name.empty() && name.size() <= kNameBytesMax && name != "." && name != ".." &&
@@ -68,7 +88,7 @@ Result<Record> decode_record(std::string_view bytes) {
   if (!take(bytes, header) || header.magic != kRecordMagic) {
     return fail(Code::damaged, "is no record of a RocksDB");
   }
-  if (header.version != kFormatVersion) return other_version(header.version);
+  if (header.version != kFormatVersion) return other_version(header.version, kFormatVersion);
   if (header.name_bytes > bytes.size()) return fail(Code::damaged, "ends inside of a name");
   const Record record{Kind{header.kind},
                       Term{header.term},
@@ -82,16 +102,21 @@ Result<Record> decode_record(std::string_view bytes) {
 
 std::string encode(const Listing& listing) {
   std::string out;
-  put(ListingHeader{.files = static_cast<uint32_t>(listing.files.size()),
+  put(ListingHeader{.version = listing.has_checksums ? kListingVersion : kFormatVersion,
+                    .files = static_cast<uint32_t>(listing.files.size()),
                     .cluster = listing.log.cluster,
                     .log = listing.log.log,
                     .position = listing.position.value},
       out);
+  if (listing.has_checksums) put(listing.term.value, out);
   for (const auto& [id, file] : listing.files) {
-    put(ListedHeader{id.value, file.bytes, static_cast<uint8_t>(file.name.size())}, out);
+    put(
+        ListedHeader{
+            id.value, file.bytes, static_cast<uint8_t>(file.name.size()), {}, file.checksum},
+        out);
     out += file.name;
   }
-  put(crc32c(out), out);
+  put(extend_checksum(0, out), out);
   return out;
 }
 
@@ -101,8 +126,14 @@ Result<Listing> decode_listing(std::string_view bytes) {
   if (!take(bytes, header) || header.magic != kListingMagic) {
     return fail(Code::damaged, "is no checkpoint of a RocksDB");
   }
-  if (header.version != kFormatVersion) return other_version(header.version);
+  if (header.version != kFormatVersion && header.version != kListingVersion) {
+    return other_version(header.version, kListingVersion);
+  }
   Listing listing{{header.cluster, header.log}, Position{header.position}, {}};
+  listing.has_checksums = header.version == kListingVersion;
+  if (listing.has_checksums && !take(bytes, listing.term.value)) {
+    return fail(Code::damaged, "ends inside of its header");
+  }
   std::set<std::string_view> names;
   for (uint32_t i = 0; i < header.files; ++i) {
     ListedHeader file;
@@ -115,7 +146,8 @@ Result<Listing> decode_listing(std::string_view bytes) {
         !names.insert(name).second) {
       return fail(Code::damaged, "lists an impossible file");
     }
-    listing.files[Position{file.id}] = {std::string(name), file.bytes};
+    listing.files[Position{file.id}] = {std::string(name), file.bytes,
+                                        listing.has_checksums ? file.checksum : 0};
   }
   // One comparison checks the checksum, the order of the files, and the reserved bytes.
   if (encode(listing) != whole) return fail(Code::damaged, "does not match its checksum");

@@ -14,7 +14,8 @@
 
 namespace caisson::recipes::rocks {
 
-inline constexpr uint8_t kFormatVersion = 1;
+inline constexpr uint8_t kFormatVersion = 1;   // of a record, and of a listing without checksums
+inline constexpr uint8_t kListingVersion = 2;  // of a listing with its term and checksums
 inline constexpr uint32_t kRecordMagic = 0x524b5243;            // "CRKR"
 inline constexpr uint64_t kListingMagic = 0x5453494c'4b525343;  // "CSRKLIST"
 inline constexpr size_t kNameBytesMax = 255;
@@ -58,8 +59,8 @@ struct Record {
   std::string_view data{};
 };
 
-// Followed by `files` times a ListedHeader with its name, by ascending id. The CRC-32C of all
-// earlier bytes is the last four.
+// Followed in version 2 by the term (8 bytes), and then by `files` times a ListedHeader with its
+// name, by ascending id. The CRC-32C of all earlier bytes is the last four.
 struct ListingHeader {
   uint64_t magic = kListingMagic;
   uint8_t version = kFormatVersion;
@@ -76,13 +77,16 @@ struct ListedHeader {
   uint64_t id = 0;
   uint64_t bytes = 0;
   uint8_t name_bytes = 0;
-  uint8_t reserved[7] = {};
+  uint8_t reserved[3] = {};
+  uint32_t checksum = 0;  // 0 in version 1
 };
-static_assert(sizeof(ListedHeader) == 24 && offsetof(ListedHeader, name_bytes) == 16);
+static_assert(sizeof(ListedHeader) == 24 && offsetof(ListedHeader, name_bytes) == 16 &&
+              offsetof(ListedHeader, checksum) == 20);
 
 struct Listed {
   std::string name;
   uint64_t bytes = 0;
+  uint32_t checksum = 0;  // CRC-32C of these bytes
   bool operator==(const Listed&) const = default;
 };
 
@@ -91,8 +95,19 @@ struct Listing {
   LogIdentity log;
   Position position;
   std::map<Position, Listed> files;  // by id
+  Term term{};                       // of the entry at `position`; 0: not known yet
+  bool has_checksums = true;         // false: version 1, whose term and checksums are 0
   bool operator==(const Listing&) const = default;
+
+  Token token() const { return {term, position}; }
+  uint64_t bytes() const;  // of all files
+  bool has(std::string_view name) const;
 };
+
+// The listing in version 1, which replicas of every release read.
+Listing without_checksums(Listing listing);
+// Continues the CRC-32C `checksum` of earlier bytes. That of no bytes is 0.
+uint32_t extend_checksum(uint32_t checksum, std::string_view bytes);
 
 // True if the name stays inside of its directory, and fits a record.
 bool is_file_name(std::string_view name);

@@ -10,12 +10,6 @@ namespace caisson::recipes::rocks {
 
 namespace {
 
-uint64_t bytes_of_files(const Listing& listing) {
-  uint64_t bytes = 0;
-  for (const auto& [id, file] : listing.files) bytes += file.bytes;
-  return bytes;
-}
-
 // Takes the files as one sequence, and calls visit(id, offset in the file, bytes) for each part of
 // the range.
 template <class Visit>
@@ -52,13 +46,19 @@ Result<StateSnapshot> Transfer::begin_reading(Position wanted, uint64_t identity
   if (position < wanted) {
     return fail(Code::not_yet, "the checkpoint of this replica is too old. Ask again later");
   }
-  const std::string encoded = encode(*listing);
+  if (!store_->confirmed()) {
+    return fail(Code::not_yet,
+                "the checkpoint of this replica is not known to belong to its log. "
+                "Ask another replica, or again later");
+  }
+  if (const auto damage = store_->damage()) return tl::unexpected(*damage);
+  verified_ = {};
+  const std::string encoded = encode(without_checksums(*listing));
   const uint64_t listing_bytes = encoded.size();
   outgoing_head_.assign(reinterpret_cast<const char*>(&listing_bytes), sizeof listing_bytes);
   outgoing_head_ += encoded;
   outgoing_ = std::move(listing);
-  return StateSnapshot{position.value, position,
-                       outgoing_head_.size() + bytes_of_files(*outgoing_)};
+  return StateSnapshot{position.value, position, outgoing_head_.size() + outgoing_->bytes()};
 }
 
 Result<size_t> Transfer::read(uint64_t offset, std::span<std::byte> out) {
@@ -68,6 +68,10 @@ Result<size_t> Transfer::read(uint64_t offset, std::span<std::byte> out) {
   const auto done = for_each_part(
       *outgoing_, offset + filled - outgoing_head_.size(), out.size() - filled,
       [&](Position id, uint64_t offset_bytes, uint64_t bytes) -> Result<void> {
+        if (id != verified_) {
+          if (auto sound = store_->verify(id, outgoing_->files.at(id)); !sound) return sound;
+          verified_ = id;
+        }
         auto file = LocalFile::open(store_->path_of(id), O_RDONLY);
         if (!file) return tl::unexpected(file.error());
         return file->read(offset_bytes, {to + std::exchange(filled, filled + bytes), bytes});
@@ -97,12 +101,14 @@ Result<void> Transfer::take_head(std::string_view& bytes) {
   incoming_head_.resize(head_bytes);
   auto listing = decode_listing(std::string_view(incoming_head_).substr(sizeof listing_bytes));
   if (!listing) return bad_checkpoint(listing.error().code, listing.error().message);
-  incoming_ = std::move(*listing);
+  incoming_ = without_checksums(std::move(*listing));
+  incoming_->has_checksums = true;  // write() computes them
   return {};
 }
 
 Result<void> Transfer::write(uint64_t offset, std::span<const std::byte> bytes) {
-  incoming_bytes_ = offset + bytes.size();
+  if (offset != incoming_bytes_) return bad_checkpoint(Code::damaged, "is out of order");
+  incoming_bytes_ += bytes.size();
   std::string_view rest = as_text(bytes);
   if (!incoming_) {
     if (auto taken = take_head(rest); !taken) return taken;
@@ -115,12 +121,14 @@ Result<void> Transfer::write(uint64_t offset, std::span<const std::byte> bytes) 
         if (!file) return tl::unexpected(file.error());
         const std::string_view part = rest.substr(0, part_bytes);
         rest.remove_prefix(part_bytes);
+        uint32_t& checksum = incoming_->files.at(id).checksum;
+        checksum = extend_checksum(checksum, part);
         return file->write(offset_bytes, part);
       });
 }
 
 Result<void> Transfer::finish() {
-  if (!incoming_ || incoming_bytes_ != incoming_head_.size() + bytes_of_files(*incoming_)) {
+  if (!incoming_ || incoming_bytes_ != incoming_head_.size() + incoming_->bytes()) {
     return bad_checkpoint(Code::damaged, "is not as long as its list of files says");
   }
   for (const auto& [id, listed] : incoming_->files) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries a checkpoint to a replica that needs trimmed entries. The bytes are: the length of the
 // listing (8 bytes), the listing, and the files by ascending id.
+//
+// The listing travels in version 1, which every release reads. The source verifies each file before
+// it sends the first byte, and the target computes the checksums from the bytes that arrive.
 #pragma once
 
 #include <memory>
@@ -33,6 +36,7 @@ class Transfer final : public StateHook {
   // At a source.
   std::shared_ptr<const Listing> outgoing_;
   std::string outgoing_head_;
+  Position verified_;  // the file that was read last
 
   // At a target.
   std::string incoming_head_;

@@ -21,8 +21,13 @@ void rocksdb_seeds(const AddSeed& add) {
     all.append(1, static_cast<char>(one.size())).append(one);
     add(all);
   }
-  add(rocks::encode(rocks::Listing{
-      {{}, 1}, Position{9}, {{Position{2}, {"CURRENT", 16}}, {Position{7}, {"000004.log", 0}}}}));
+  const rocks::Listing listing{
+      {{}, 1},
+      Position{9},
+      {{Position{2}, {"CURRENT", 16, 77}}, {Position{7}, {"000004.log", 0}}},
+      term};
+  add(rocks::encode(listing));
+  add(rocks::encode(rocks::without_checksums(listing)));
 }
 
 }  // namespace caisson::fuzz

@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <sys/ptrace.h>
+#include <sys/wait.h>
+
+#include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/transfer.hpp"
+#include "recipes/rocksdb/whereabouts.hpp"
 #include "tests/rocksdb/support.hpp"
 
 namespace caisson::rocks_test {
@@ -8,23 +13,42 @@ namespace {
 using recipes::rocks::CheckpointStore;
 using recipes::rocks::Transfer;
 
+// Runs `work` in a child, and kills it before its system call with this number. False: the work was
+// done earlier.
+bool killed_at(int call, const std::function<void()>& work) {
+  const pid_t child = fork();
+  if (child == 0) {
+    if (ptrace(PTRACE_TRACEME, 0, nullptr, nullptr) != 0 || raise(SIGSTOP) != 0) _exit(1);
+    work();
+    _exit(0);
+  }
+  int status = 0;
+  // The child stops before and after each call.
+  for (int stops = 0; waitpid(child, &status, 0) == child && WIFSTOPPED(status); ++stops) {
+    stops <= 2 * call ? ptrace(PTRACE_SYSCALL, child, nullptr, nullptr) : kill(child, SIGKILL);
+  }
+  EXPECT_TRUE(status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL)) << status;
+  return WIFSIGNALED(status);
+}
+
 // Begins with a checkpoint at position 15: 1.sst is "table", 2.log is "abc", and 3.log is empty.
 struct RocksStore : testing::Test {
   void SetUp() override {
     store = open("a").value();
+    store->set_confirmed(true);
     log.last = Position{10};
     ASSERT_OK(store->apply(log.create("1.sst")));
     ASSERT_OK(store->apply(log.create("2.log")));
     ASSERT_OK(store->apply(log.create("3.log")));
     ASSERT_OK(store->apply(log.append(11, 0, "table")));
     ASSERT_OK(store->apply(log.append(12, 0, "abc")));
-    ASSERT_OK(store->save(log.last));
+    ASSERT_OK(store->save({log.term, log.last}));
   }
   Result<std::shared_ptr<CheckpointStore>> open(const std::string& name, uint64_t log_id = 1) {
     return CheckpointStore::open(scratch.path + "/" + name, {{}, log_id});
   }
   // "name=content " for each file that RocksDB would find.
-  static std::string checked_out(const CheckpointStore& from) {
+  static std::string checked_out(CheckpointStore& from) {
     if (const auto done = from.check_out(); !done) return done.error().message;
     std::map<std::string, std::string> files;
     for (const auto& file : std::filesystem::directory_iterator(from.database_directory())) {
@@ -47,11 +71,11 @@ TEST_F(RocksStore, CrashBeforeTheNextCheckpointLeavesTheLastOneWhole) {
   ASSERT_OK(store->apply(log.create("4.sst")));
   // The next checkpoint fails at its last step.
   std::filesystem::create_directory(scratch.path + "/a/checkpoint.new");
-  EXPECT_TRUE(is(error_of(store->save(log.last)), Code::io, "checkpoint.new"));
+  EXPECT_TRUE(is(error_of(store->save({log.term, log.last})), Code::io, "checkpoint.new"));
   store.reset();
   const auto again = open("a");
   ASSERT_OK(again);
-  EXPECT_EQ((*again)->rewind().value, 15U);
+  EXPECT_EQ((*again)->rewind().position.value, 15U);
   EXPECT_EQ(checked_out(**again), kSaved);
   EXPECT_FALSE(std::filesystem::exists((*again)->path_of(log.last)));
 }
@@ -69,7 +93,7 @@ TEST_F(RocksStore, TransferDeliversItsCheckpointWhileTheSourceGoesOn) {
   const StateSnapshot snapshot = source.begin_reading(Position{15}, 0).value();
   ASSERT_OK(store->apply(log.remove("1.sst")));
   ASSERT_OK(store->apply(log.append(12, 3, "def")));
-  ASSERT_OK(store->save(log.last));
+  ASSERT_OK(store->save({log.term, log.last}));
   for (const size_t piece_bytes : {1U, 7U, 4096U}) {
     const auto empty = open(std::to_string(piece_bytes)).value();
     Transfer target(empty);
@@ -84,9 +108,72 @@ TEST_F(RocksStore, TransferDeliversItsCheckpointWhileTheSourceGoesOn) {
     EXPECT_EQ(checked_out(*empty), kSaved);
   }
   source.end_reading();
-  ASSERT_OK(store->save(log.last));
+  ASSERT_OK(store->save({log.term, log.last}));
   EXPECT_FALSE(std::filesystem::exists(store->path_of(Position{11})));
   EXPECT_TRUE(is(error_of(source.begin_reading({}, snapshot.identity)), Code::not_found));
+}
+
+TEST_F(RocksStore, DamagedFileIsNeitherOpenedNorSentNorCopied) {
+  for (const char* const id : {"11", "12"}) {
+    const std::string path = scratch.path + "/a/files/" + id;
+    store.reset();
+    flip_bit(path);
+    store = open("a").value();
+    store->set_confirmed(true);
+    {
+      Transfer source(std::move(store));
+      std::vector<std::byte> all(source.begin_reading({}, 0).value().bytes);
+      EXPECT_TRUE(is(error_of(source.read(0, all)), Code::damaged, path));
+      EXPECT_TRUE(is(error_of(source.begin_reading({}, 0)), Code::damaged, path));
+    }
+    EXPECT_TRUE(is(error_of(open("a").value()->check_out()), Code::damaged, path));
+    recipes::rocks::CheckpointCopy copy(scratch.path + "/a", scratch.path + "/copy");
+    EXPECT_TRUE(is(error_of(copy.catch_up()), Code::damaged, path));
+    flip_bit(path);
+  }
+  EXPECT_EQ(checked_out(*open("a").value()), kSaved);
+}
+
+TEST_F(RocksStore, CheckpointThatIsNotKnownToBelongToTheLogIsNotSent) {
+  store->set_confirmed(false);
+  EXPECT_TRUE(is(error_of(Transfer(store).begin_reading({}, 0)), Code::not_yet, "not known"));
+}
+
+TEST_F(RocksStore, ListingOfVersionOneIsMigratedWithACrashAtEveryStep) {
+  const recipes::rocks::Listing saved = *std::exchange(store, nullptr)->checkpoint();
+  const std::string old = encode(without_checksums(saved));
+  ASSERT_EQ(old[8], 1);
+  int call = 0;
+  for (bool killed = true; killed; ++call) {
+    write_file(scratch.path + "/a/checkpoint", old);
+    killed = killed_at(call, [&] { (void)open("a"); });
+    const auto again = open("a");
+    ASSERT_OK(again) << call;
+    ASSERT_EQ(checked_out(**again), kSaved) << call;
+    ASSERT_EQ(recipes::rocks::read_listing(scratch.path + "/a").value().files, saved.files);
+  }
+  EXPECT_GT(call, 20);
+}
+
+TEST_F(RocksStore, RestoredCheckpointMovesIntoTheDirectoryWithACrashAtEveryStep) {
+  store.reset();
+  EngineOptions node;
+  node.directory = scratch.path + "/node";
+  const std::string restored = recipes::rocks::restored_directory(node, "main");
+  const auto take = [&] {
+    return recipes::rocks::take_restored(node, "main", scratch.path + "/b");
+  };
+  int call = 0;
+  for (bool killed = true; killed; ++call) {
+    std::filesystem::remove_all(scratch.path + "/b");
+    std::filesystem::create_directories(restored);
+    std::filesystem::copy(scratch.path + "/a", restored, std::filesystem::copy_options::recursive);
+    killed = killed_at(call, [&] { (void)take(); });
+    ASSERT_OK(take()) << call;
+    ASSERT_EQ(checked_out(*open("b").value()), kSaved) << call;
+    ASSERT_FALSE(std::filesystem::exists(restored)) << call;
+  }
+  EXPECT_GT(call, 20);
 }
 
 TEST_F(RocksStore, UnusableDirectoryIsRefusedWithItsReason) {

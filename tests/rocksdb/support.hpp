@@ -44,6 +44,13 @@ inline void write_file(const std::string& path, const std::string& content) {
   std::ofstream(path, std::ios::binary) << content;
 }
 
+inline void flip_bit(const std::string& path) {
+  std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
+  const auto middle = static_cast<std::streamoff>(std::filesystem::file_size(path) / 2);
+  const int byte = file.seekg(middle).get();
+  file.seekp(middle).put(static_cast<char>(byte ^ 1));
+}
+
 template <class T>
 Error error_of(const Result<T>& result) {
   return result ? Error{Code::ok, "no error"} : result.error();

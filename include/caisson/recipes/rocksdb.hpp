@@ -80,7 +80,9 @@ struct RocksStatus {
   Position checkpoint;  // this replica durably holds the files as they were at this position
   uint64_t files = 0;
   uint64_t bytes = 0;
-  std::optional<Error> error;  // why the checkpoint does not advance; the replica keeps trying
+  // Why the checkpoint does not advance; the replica keeps trying. set_back: the checkpoint is of
+  // another history of the log. Or damaged: a stored file does not match its checksum.
+  std::optional<Error> error;
 };
 
 // One replica of the database: an engine, and a thread that keeps the checkpoint and trims the log.
@@ -90,8 +92,9 @@ class RocksReplica {
   // Opens the engine, with auto_apply and the state hook of the log replaced. Its regions have to
   // exist (Engine::create). not_found: no such log · invalid · unsupported: an inline poller ·
   // exists: the directory holds other files · busy: another process uses it · wrong_cluster ·
-  // wrong_version · damaged · amnesia: the log is trimmed beyond the checkpoint · no_space · denied
-  // · io · the errors of Engine::open().
+  // wrong_version · damaged · amnesia: the log is trimmed beyond the checkpoint · set_back: the
+  // directory is of another history of the log · no_space · denied · io · the errors of
+  // Engine::open().
   static Result<std::unique_ptr<RocksReplica>> open(EngineOptions engine,
                                                     const RocksReplicaOptions& options);
   ~RocksReplica();
@@ -101,8 +104,8 @@ class RocksReplica {
   // Waits until this replica leads, and opens the database as the log has it. not_leader: it did
   // not lead in time · fenced: it lost the lead meanwhile · busy: the RocksDatabase of an earlier
   // call still exists · held: the ring is full, and the message names the replica that prevents a
-  // trim · timed_out · invalid: RocksDB or this recipe refuses an option · closed · damaged · the
-  // error of status().
+  // trim · timed_out · invalid: RocksDB or this recipe refuses an option · closed · damaged: a
+  // stored file does not match its checksum, and the lead is handed on · the error of status().
   Result<std::unique_ptr<RocksDatabase>> open_database(const RocksOpenOptions& options);
 
   Engine& engine();
