@@ -18,6 +18,12 @@ bool waits_to_be_admitted(const LogStatus& status) {
 std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const LogStatus* status) {
   if (!report.problem.empty()) return report.problem;
   if (report.state != "running") return report.state;
+  if (const Json differences = differences_of(report); !differences.empty()) {
+    const Json& first = differences.front();
+    return "it refuses replica " + first.value("replica", Json()).dump() + ", which has another " +
+           first.value("key", "") + "; for the values and the remedy run " +
+           command_on(cluster, "status");
+  }
   if (status == nullptr) return "does not have this log";
   if (status->raw.value("poison", Json::object()).value("poisoned", false)) {
     return "its region is damaged or deleted, and it takes part in nothing";

@@ -156,7 +156,9 @@ Exit run_status(const StatusOptions& options, bool json) {
   const bool led = std::ranges::all_of(cluster->logs, [&](const ClusterLog& log) {
     return leader_of(reports, log.name).value != 0;
   });
-  return answered && (led || !options.strict) ? Exit::ok : Exit::unreachable;
+  const bool alike = std::ranges::all_of(
+      reports, [](const ReplicaReport& one) { return differences_of(one).empty(); });
+  return answered && ((led && alike) || !options.strict) ? Exit::ok : Exit::unreachable;
 }
 
 }  // namespace
@@ -197,7 +199,9 @@ void add_status(Commands& commands) {
   CLI::Option* const one =
       command->add_option("--replica", options->replica, "ask only this replica")
           ->check(CLI::Range(1, 63));
-  command->add_flag("--strict", options->strict, "exit code 16 also if a log has no leader")
+  command
+      ->add_flag("--strict", options->strict,
+                 "exit code 16 also if a log has no leader, or the settings of two nodes differ")
       ->excludes(one);
 }
 

@@ -11,9 +11,9 @@
 #include "core/control/introduction_format.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/node_settings.hpp"
 #include "core/links/greeting.hpp"
 #include "core/links/open_files.hpp"
-#include "core/links/utc.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/shell_word.hpp"
 
@@ -67,15 +67,6 @@ void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
         &replica.fault_after_ns, &replica.slow_after_ns}) {
     *patience = *patience * round_trip_us / 1'000;
   }
-}
-
-// The used part of the ring: from the first entry held to the tail.
-uint64_t used_bytes(const LogImpl& log) {
-  const uint64_t tail = log.status().tail_end.value;
-  log::EntryView first;
-  if (log.state().read(log.state().trimmed() + 1, first) != Code::ok) return 0;
-  const uint64_t begin = first.cursor.end.value - log::entry_bytes(first.payload.size());
-  return tail > begin ? tail - begin : 0;
 }
 
 }  // namespace
@@ -362,8 +353,9 @@ void EngineImpl::make_courier() {
 }
 
 Result<void> EngineImpl::start_links() {
-  auto links = Links::start(links_options(options_),
-                            fault_hooks().arrivals(static_cast<LinksHandler&>(*this)));
+  LinksOptions options = links_options(options_);
+  options.settings = NodeSettings(options_, logs_);
+  auto links = Links::start(options, fault_hooks().arrivals(static_cast<LinksHandler&>(*this)));
   if (!links) return tl::unexpected(links.error());
   links_ = std::move(*links);
   sender_.store(links_.get(), std::memory_order_release);
@@ -575,81 +567,6 @@ Code EngineImpl::wait_ready(uint64_t timeout_ns) {
     if (code != Code::ok) return code;
   }
   return Code::ok;
-}
-
-// Null without TLS. `warning` is there if a certificate ends soon.
-nlohmann::json EngineImpl::certificates_json() const {
-  const auto ends = closed() ? std::nullopt : links_->certificate_ends();
-  if (!ends) return nullptr;
-  nlohmann::json json{{"ends", utc_text(ends->own)}, {"authority_ends", utc_text(ends->authority)}};
-  const std::string text = ending_text(ends->first(), std::chrono::system_clock::now());
-  if (!text.empty()) json["warning"] = text;
-  return json;
-}
-
-std::string EngineImpl::status_json() const {
-  nlohmann::json pollers = nlohmann::json::array();
-  for (size_t i = 0; i < pollers_.size(); ++i) {
-    const Poller& poller = *pollers_[i];
-    const BatcherCounts sent = poller.outgoing().counts();
-    pollers.push_back({{"index", i},
-                       {"inline", poller.runs_inline()},
-                       {"core", placement_.seats[i].core},
-                       {"pinned", placement_.seats[i].core >= 0},
-                       {"running_on", poller.running_on()},
-                       {"numa_node", placement_.seats[i].numa_node},
-                       {"idle", std::string(name(options_.idle))},
-                       {"priority", options_.poller_priority},
-                       {"control_messages", sent.messages},
-                       {"control_frames", sent.frames},
-                       {"seals", sent.seals},
-                       {"seal_frames", sent.seal_frames},
-                       {"turns", poller.turns()},
-                       {"borrowed_turns", poller.borrowed_turns()},
-                       {"naps", poller.naps()}});
-  }
-  nlohmann::json logs = nlohmann::json::array();
-  for (const auto& log : logs_) {
-    nlohmann::json status = nlohmann::json::parse(log->status_json());
-    status["numa_node"] = memory_nodes_[log->index()];
-    status["used_bytes"] = closed() ? 0 : used_bytes(*log);
-    logs.push_back(std::move(status));
-  }
-  nlohmann::json links = nlohmann::json::object();
-  nlohmann::json peers = nlohmann::json::array();
-  for (const PeerOptions& peer : options_.peers) {
-    peers.push_back(
-        {{"id", peer.id.value}, {"host", peer.host}, {"port", peer.port}, {"spare", peer.spare}});
-    if (peer.id == options_.replica) continue;
-    links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";
-  }
-  const nlohmann::json json = {{"version", std::string(version())},
-                               {"cluster", to_hex(options_.cluster)},
-                               {"replica", options_.replica.value},
-                               {"closed", closed()},
-                               {"directory", options_.directory},
-                               {"port", options_.listen_port},
-                               {"tls", options_.tls.enabled},
-                               {"certificates", certificates_json()},
-                               {"fabric", std::string(name(options_.fabric))},
-                               {"adapter", adapter_site_.name},
-                               {"adapter_numa_node", adapter_site_.numa_node},
-                               {"adapter_fault", adapter_ != nullptr ? adapter_->fault() : ""},
-                               {"persistence", std::string(name(options_.persistence))},
-                               {"clock", Clock::instance().invariant() ? "tsc" : "kernel"},
-                               {"cores_allowed", placement_.cores_allowed},
-                               {"numa_nodes", placement_.numa_nodes},
-                               {"warning", placement_.warning},
-                               {"pollers", pollers},
-                               {"links", links},
-                               {"peers", peers},
-                               {"problems", neighbours_->problems()},
-                               {"express",
-                                {{"sent", direct_messages_->sent()},
-                                 {"received", direct_messages_->received()},
-                                 {"refused", direct_messages_->refused()}}},
-                               {"logs", logs}};
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace caisson::engine

@@ -29,6 +29,13 @@ FrameQueue::Push FrameQueue::push(std::string frame) {
   return std::exchange(wake_pending_, true) ? Push::queued : Push::queued_wake;
 }
 
+void FrameQueue::push_first(std::string frame) {
+  const std::lock_guard lock(mutex_);
+  if (closed_) return;
+  bytes_ += wire_bytes(frame);
+  frames_.push_front(std::move(frame));
+}
+
 void FrameQueue::take(std::string& out, size_t enough_bytes) {
   const std::lock_guard lock(mutex_);
   wake_pending_ = false;

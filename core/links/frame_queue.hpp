@@ -24,6 +24,9 @@ class FrameQueue {
   // A frame is taken even if it alone exceeds bytes_max, provided that the queue is empty.
   Push push(std::string frame);
 
+  // Puts a frame before all others, also beyond bytes_max. The caller is the taker.
+  void push_first(std::string frame);
+
   // Moves frames, each after its 4-byte length, to the end of `out`, until it holds at least
   // `enough_bytes` or nothing is left. The next push asks for a wake again.
   void take(std::string& out, size_t enough_bytes);

@@ -13,6 +13,8 @@ namespace {
 
 constexpr uint32_t kGreetingMagic = 0x53494143;  // "CAIS"
 constexpr size_t kMessageTextBytesMax = 1000;
+// The settings of 256 logs with the longest names take about a quarter of this.
+constexpr size_t kSettingsBytesMax = size_t{1} << 20;
 // Release 460d687 says only by this text that a node serves no clients.
 constexpr std::string_view kNoClients460d687 = "this node takes no clients: try another node";
 
@@ -21,15 +23,15 @@ tl::unexpected<Error> refuse(std::string_view what) {
 }
 
 template <class T>
-bool parse(std::span<const std::byte> bytes, T& out) {
-  return bytes.size() <= kGreetingBytesMax &&
+bool parse(std::span<const std::byte> bytes, T& out, size_t bytes_max = kGreetingBytesMax) {
+  return bytes.size() <= bytes_max &&
          out.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
          out.magic() == kGreetingMagic;
 }
 
 // People will read this text, which comes from elsewhere. So only plain characters are kept.
-std::string plain_text(const std::string& text) {
-  std::string out = text.substr(0, kMessageTextBytesMax);
+std::string plain_text(const std::string& text, size_t bytes_max = kMessageTextBytesMax) {
+  std::string out = text.substr(0, bytes_max);
   std::replace_if(
       out.begin(), out.end(), [](char c) { return c < 0x20 || c == 0x7f; }, '?');
   return out;
@@ -60,6 +62,30 @@ std::string encode(const Welcome& welcome) {
   out.set_identity(to_uri(welcome.self));
   out.set_no_clients(welcome.no_clients);
   return out.SerializeAsString();
+}
+
+std::string encode(const Settings& settings) {
+  pb::Settings out;
+  out.set_magic(kGreetingMagic);
+  for (const auto& [key, setting] : settings) {
+    pb::Setting& one = *out.add_settings();
+    one.set_key(key);
+    one.set_value(setting.value);
+    one.set_binding(setting.binding);
+  }
+  return out.SerializeAsString();
+}
+
+Result<Settings> decode_settings(std::span<const std::byte> bytes) try {
+  pb::Settings in;
+  if (!parse(bytes, in, kSettingsBytesMax)) return refuse("no settings");
+  Settings settings;
+  for (const pb::Setting& one : in.settings()) {
+    settings[one.key()] = {plain_text(one.value(), kSettingsBytesMax), one.binding()};
+  }
+  return settings;
+} catch (const std::exception&) {
+  return refuse("out of memory");
 }
 
 Result<Greeting> decode_greeting(std::span<const std::byte> bytes) try {

@@ -13,14 +13,17 @@
 
 #include "caisson/types.hpp"
 #include "core/links/identity.hpp"
+#include "core/links/settings.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::engine {
 
 // 2: several control messages in a frame (core/control/batch_format.hpp).
-inline constexpr uint32_t kLinkVersion = 2;     // newest spoken
+// 3: a node sends its settings first (settings.hpp).
+inline constexpr uint32_t kLinkVersion = 3;     // newest spoken
 inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
 inline constexpr uint32_t kLinkVersionBatches = 2;
+inline constexpr uint32_t kLinkVersionSettings = 3;
 inline constexpr size_t kGreetingBytesMax = 4096;
 
 struct Greeting {
@@ -40,9 +43,11 @@ struct Welcome {
 
 std::string encode(const Greeting& greeting);
 std::string encode(const Welcome& welcome);
+std::string encode(const Settings& settings);
 // Code::invalid for all other bytes.
 Result<Greeting> decode_greeting(std::span<const std::byte> bytes);
 Result<Welcome> decode_welcome(std::span<const std::byte> bytes);
+Result<Settings> decode_settings(std::span<const std::byte> bytes);
 
 // How `self` answers a greeting. `certificate`: the identity that TLS has proven; none without TLS.
 Welcome judge(const Greeting& greeting, const std::optional<Identity>& certificate,

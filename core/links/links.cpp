@@ -194,14 +194,16 @@ void Links::Impl::set_peer(const LinkPeer& peer) {
   asio::post(io, [added = slot] { added->dial(); });
 }
 
-void Links::Impl::on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream) {
+void Links::Impl::on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream,
+                                    uint32_t version) {
   // The newest connection counts, because the peer may have restarted before the end of the old one
   // was seen.
   auto& input = inputs_[peer.value];
   if (input) input->stop();
   input = std::make_shared<PeerInput>(*this, peer, stream);
-  const auto key = stream->key();
-  handler.on_link_key(peer, LinkHalf::receiving, key ? &*key : nullptr);
+  handler.on_link_key(peer, LinkHalf::receiving, nullptr);
+  set_differences(peer, {});
+  if (version < kLinkVersionSettings) input->admit();
   if (const auto back = link(peer)) back->dial_now();
   stream->take_over(input, kFrameBytesMax);
 }
@@ -210,6 +212,19 @@ void Links::Impl::on_peer_lost(const PeerInput* input, ReplicaId peer) {
   if (inputs_[peer.value].get() != input) return;
   inputs_[peer.value].reset();
   handler.on_link_key(peer, LinkHalf::receiving, nullptr);
+  set_differences(peer, {});
+}
+
+void Links::Impl::set_differences(ReplicaId peer, std::vector<Difference> differences) {
+  const std::lock_guard lock(mutex_);
+  differences_[peer] = std::move(differences);
+}
+
+std::vector<Difference> Links::Impl::differences() const {
+  std::vector<Difference> all;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [peer, its] : differences_) all.insert(all.end(), its.begin(), its.end());
+  return all;
 }
 
 // ---- The port ----------------------------------------------------------------------------------
@@ -327,6 +342,7 @@ uint32_t Links::version(ReplicaId peer) const {
   return peer_link ? peer_link->version() : 0;
 }
 
+std::vector<Difference> Links::differences() const { return impl_->differences(); }
 void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
 Result<void> Links::reload_certificates() { return impl_->load_certificates(true); }
 std::optional<CertificateEnds> Links::certificate_ends() const {

@@ -23,6 +23,7 @@
 #include "core/links/certs.hpp"
 #include "core/links/identity.hpp"
 #include "core/links/link_key.hpp"
+#include "core/links/settings.hpp"
 
 namespace caisson::engine {
 
@@ -49,6 +50,7 @@ struct LinksOptions {
   uint32_t backoff_min_ms = 5;
   uint32_t backoff_max_ms = 500;
   uint32_t greeting_timeout_ms = 5'000;  // from accept, or connect, to an authorised link
+  std::function<Settings()> settings = [] { return Settings(); };  // called on the links thread
 };
 
 LinksOptions links_options(const EngineOptions& options);
@@ -118,6 +120,9 @@ class Links {
   // The protocol version that both ends agreed on when the link to `peer` last came up; 0: it never
   // did. Any thread.
   uint32_t version(ReplicaId peer) const;
+
+  // The settings in which the peers that are connected now differ from this node. Any thread.
+  std::vector<Difference> differences() const;
 
   // Adds a peer, or moves it to another address: dials it at once. Any thread.
   void set_peer(const LinkPeer& peer);

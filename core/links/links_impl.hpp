@@ -85,15 +85,19 @@ class PeerInput : public FrameStream::Owner {
  public:
   PeerInput(Links::Impl& links, ReplicaId peer, std::shared_ptr<FrameStream> stream)
       : links_(links), peer_(peer), stream_(std::move(stream)) {}
+  void admit();  // from now on, the frames and direct messages of the peer count
   void stop() { stream_->close(); }
 
  private:
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
+  void take_settings(const std::string& frame);
 
   Links::Impl& links_;
   ReplicaId peer_;
   std::shared_ptr<FrameStream> stream_;
+  // A refused peer stays connected, so that the difference is known until that peer ends.
+  enum class State : uint8_t { awaits_settings, admitted, refused } state_ = State::awaits_settings;
 };
 
 class ClientSession;
@@ -169,7 +173,9 @@ class Links::Impl {
   std::shared_ptr<PeerLink> link(ReplicaId peer) const;  // any thread
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }
 
-  void on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream);
+  void on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream, uint32_t version);
+  void set_differences(ReplicaId peer, std::vector<Difference> differences);
+  std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);
   void forget(const std::shared_ptr<Incoming>& incoming);
   // Reports a refused connection from `who`, or counts it.
@@ -204,6 +210,7 @@ class Links::Impl {
   // Guarded by mutex_.
   TlsContext tls_;
   std::array<std::shared_ptr<PeerLink>, kReplicaIdMax + 1> links_;
+  std::map<ReplicaId, std::vector<Difference>> differences_;
   bool stopping_ = false;
 
   std::thread thread_;

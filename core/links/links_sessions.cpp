@@ -69,6 +69,8 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   // an older version could not read them.
   const bool understands = dialled->version >= version();
   queue_->keep_newest(understands ? kFramesKeptOverReconnect : 0);
+  if (dialled->version >= kLinkVersionSettings)
+    queue_->push_first(encode(links_.options.settings()));
   stream_->open(shared_from_this(), queue_, kGreetingBytesMax);
   version_.store(dialled->version, std::memory_order_release);
   up_.store(true, std::memory_order_release);
@@ -200,7 +202,7 @@ void Incoming::on_stream_frame(std::string frame) {
   stream_->configure(kPeerLostAfterMs);
   queue_->push(encode(welcome));
   stream_->pump();
-  links_.on_peer_connected(greeting->self.node, std::move(stream_));
+  links_.on_peer_connected(greeting->self.node, std::move(stream_), welcome.version);
 }
 
 // True: a session has taken over the stream.
@@ -239,8 +241,33 @@ void Incoming::stop() {
 
 // ---- PeerInput ---------------------------------------------------------------------------------
 
+void PeerInput::admit() {
+  state_ = State::admitted;
+  const auto key = stream_->key();
+  if (key) links_.handler.on_link_key(peer_, LinkHalf::receiving, &*key);
+}
+
 void PeerInput::on_stream_frame(std::string frame) {
-  links_.handler.on_frame(peer_, std::move(frame));
+  if (state_ == State::admitted) return links_.handler.on_frame(peer_, std::move(frame));
+  if (state_ == State::awaits_settings) take_settings(frame);
+}
+
+void PeerInput::take_settings(const std::string& frame) {
+  const auto theirs = decode_settings(std::as_bytes(std::span(frame)));
+  if (!theirs) {
+    state_ = State::refused;
+    links_.on_refused(stream_->who(),
+                      {theirs.error().code, stream_->who() + ": " + theirs.error().message});
+    stream_->close();
+    return links_.on_peer_lost(this, peer_);
+  }
+  std::vector<Difference> differences = compare(links_.options.settings(), peer_, *theirs);
+  if (differences.empty()) return admit();
+  state_ = State::refused;
+  for (const Difference& each : differences) {
+    links_.handler.on_problem({Code::invalid, describe(each, links_.options.self)});
+  }
+  links_.set_differences(peer_, std::move(differences));
 }
 
 void PeerInput::on_stream_closed(const Error&) { links_.on_peer_lost(this, peer_); }

@@ -75,6 +75,7 @@ void direct_messages_seeds(const AddSeed& add) {
 void greeting_seeds(const AddSeed& add) {
   engine::ClusterUuid cluster;
   cluster.fill(0x5a);
+  add(engine::encode(engine::Settings{{"log[main].id", {"1"}}, {"logs", {"[]", false}}}));
   engine::Greeting greeting;
   greeting.self = engine::Identity::of_node(cluster, ReplicaId{2});
   greeting.expected_node = ReplicaId{1};

@@ -10,6 +10,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using caisson::fuzz::require;
   const auto bytes = fuzz::as_bytes(data, size);
 
+  if (const auto settings = engine::decode_settings(bytes)) {
+    const std::string encoded = engine::encode(*settings);
+    require(engine::decode_settings(fuzz::as_bytes(encoded.data(), encoded.size())) == *settings,
+            "settings that were decoded can be encoded and decoded again");
+    require(engine::compare(*settings, ReplicaId{2}, *settings).empty(),
+            "equal settings do not differ");
+  }
+
   const auto greeting = engine::decode_greeting(bytes);
   if (greeting) {
     const std::string encoded = engine::encode(*greeting);

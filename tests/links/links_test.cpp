@@ -40,6 +40,24 @@ TEST_F(LinksTest, FramesArriveInOrderBothWays) {
   }
 }
 
+TEST_F(LinksTest, NoFrameIsTakenFromAPeerWhoseSettingsDiffer) {
+  NodeRecorder a_told, b_told;
+  auto a_options = node_options(one_, {two_}), b_options = node_options(two_, {one_});
+  a_options.settings = [] { return engine::Settings{{"ring", {"1"}}, {"only at a", {"x"}}}; };
+  b_options.settings = [] { return engine::Settings{{"ring", {"2"}}}; };
+  auto a = start(a_options, a_told);
+  auto b = start(b_options, b_told);
+  a->send(two_, "queued before the link");
+  connect_both(*a, one_, *b, two_);
+  ASSERT_TRUE(b_told.wait_problem("ring is 1 there, and 2 at replica 2", Code::invalid));
+  a->send(two_, "sent over the link");
+  std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  EXPECT_EQ(b->differences(), std::vector({engine::Difference{one_, "ring", "2", "1"}}));
+  const std::lock_guard lock(b_told.mutex);
+  EXPECT_TRUE(b_told.frames.empty());
+  EXPECT_FALSE(b_told.receiving_keys[one_]) << "nor any direct message";
+}
+
 TEST_F(LinksTest, FramesOfEverySizeUpToTheLimitArriveWhole) {
   NodeRecorder a_told, b_told;
   auto a = start(node_options(one_, {two_}), a_told);

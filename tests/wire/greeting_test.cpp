@@ -49,6 +49,15 @@ TEST(Identity, ComesBackFromItsUri) {
             "caisson://abababababababababababababababab/node/12");
 }
 
+TEST(Settings, ComeBackAndDifferOnlyInBindingKeysThatBothSidesHave) {
+  const Settings ours{{"a", {"1"}}, {"b", {"1", false}}, {"c", {"1", false}}, {"new", {"1"}}};
+  EXPECT_EQ(decode_settings(as_bytes(encode(ours))), ours);
+  EXPECT_TRUE(compare(ours, ReplicaId{2}, {}).empty());
+  const Settings theirs{{"a", {"1"}}, {"b", {"2", false}}, {"c", {"2"}}, {"newer", {"2"}}};
+  EXPECT_EQ(compare(ours, ReplicaId{2}, theirs),
+            std::vector({Difference{ReplicaId{2}, "c", "1", "2"}}));
+}
+
 TEST(Identity, IsRefusedUnlessExact) {
   const std::string start = "caisson://" + to_hex(uuid(1));
   const std::vector<std::string> wrong = {"",

@@ -181,6 +181,10 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
   return reports;
 }
 
+Json differences_of(const ReplicaReport& report) {
+  return report.node.is_object() ? report.node.value("differences", Json::array()) : Json::array();
+}
+
 Json newest_view(const std::vector<ReplicaReport>& reports, const std::string& log) {
   Json view = Json::object();
   for (const ReplicaReport& report : reports) {

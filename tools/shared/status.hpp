@@ -54,6 +54,9 @@ Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::st
 std::vector<ReplicaReport> ask_cluster(const Cluster& cluster,
                                        uint64_t timeout_ms = kStatusTimeoutMs);
 
+// The settings in which the node's peers differ from it: `differences` in its status.
+Json differences_of(const ReplicaReport& report);
+
 // The newest view of the log that any replica knows: `members` in its status. Empty: none is known.
 Json newest_view(const std::vector<ReplicaReport>& reports, const std::string& log);
 
