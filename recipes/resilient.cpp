@@ -33,7 +33,8 @@ Result<ResilientProcess> ResilientProcess::open(Log& log, std::string_view kind,
                                                 std::shared_ptr<Process> process,
                                                 const Options& options) {
   auto rules = process == nullptr ? nullptr : std::make_shared<ResilientRules>(std::move(process));
-  return Handle::open(log, "resilient process: " + std::string(kind), std::move(rules), options)
+  return Handle::open(log, std::string(kResilientKind) + std::string(kind), std::move(rules),
+                      options)
       .map([&](Handle handle) { return ResilientProcess(std::move(handle), options.timeout_ns); });
 }
 

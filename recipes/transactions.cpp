@@ -7,18 +7,12 @@
 
 namespace caisson::recipes {
 
-namespace {
-
-constexpr std::string_view kParticipantKind = "participant/";
-
-}  // namespace
-
 std::string_view name(Verdict verdict) {
   return verdict == Verdict::commit ? "commit" : verdict == Verdict::abort ? "abort" : "undecided";
 }
 
 Result<Decisions> Decisions::open(Log& log, const Options& options) {
-  return Handle::open(log, "decisions", std::make_shared<DecisionRules>(), options)
+  return Handle::open(log, kDecisionsKind, std::make_shared<DecisionRules>(), options)
       .map([](Handle handle) { return Decisions(std::move(handle)); });
 }
 

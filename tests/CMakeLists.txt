@@ -64,6 +64,10 @@ foreach(area IN LISTS areas)
     endif()
     target_link_libraries(test_${area} PRIVATE
       caisson_flags GTest::gtest_main GTest::gmock rapidcheck)
+    # The sanitizer builds leave out the tests of this area that run the program.
+    if(area STREQUAL "rocksdb" AND TARGET caisson_cli AND CMAKE_BUILD_TYPE STREQUAL "Release")
+      add_dependencies(test_${area} caisson_cli)
+    endif()
     if(TARGET caisson_dpdk AND area MATCHES "^(transport|engine|cli|process|allocations|vm)$")
       add_dependencies(test_${area} caisson_dpdk)
     endif()

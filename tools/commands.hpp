@@ -19,6 +19,7 @@ void add_log_files(Commands& commands);  // log verify, log dump
 void add_salvage(Commands& commands);
 void add_backup(Commands& commands);  // backup make, backup verify
 void add_restore(Commands& commands);
+void add_rocksdb(Commands& commands);  // rocksdb export
 void add_transactions(Commands& commands);
 void add_doctor(Commands& commands);
 void add_cert(Commands& commands);

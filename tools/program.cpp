@@ -116,6 +116,7 @@ int run_program(int argc, const char* const* argv) {
   add_salvage(commands);
   add_backup(commands);
   add_restore(commands);
+  add_rocksdb(commands);
   add_transactions(commands);
   add_bench(commands);
   add_doctor(commands);

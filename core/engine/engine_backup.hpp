@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Copies a log up to a position while the log goes on, and makes new logs of such copies (R43).
+// Copies a log up to a position while the log goes on (R43). engine_restore.hpp makes new logs of
+// such copies.
 //
 // A backup is a region file of its own. It has the entries at their old offsets, and a superblock
 // that ends at the last position of the backup. Its cluster is the original's with every bit
@@ -7,11 +8,16 @@
 // its new cluster. Links and regions of the two logs therefore never mix.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "caisson/options.hpp"
+#include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
 #include "core/log/quorum.hpp"
+#include "core/log/superblock_format.hpp"
+#include "pmem/region.hpp"
 
 namespace caisson::engine {
 
@@ -25,33 +31,76 @@ struct BackupReport {
   log::QuorumSystem quorum;  // of the original, and of each log that is restored from it (R17)
 };
 
-// Copies this node's region of `log` into a new `file`, whether the node runs or not. exists ·
-// amnesia: there is no region · damaged: the region is damaged, or was trimmed faster than it could
-// be copied · no_space …
+// The entries in a backup's file.
+struct CopiedLog {
+  log::Superblock superblock;  // `validated` is the last committed entry
+  log::Ring ring;
+  log::Cursor tail;  // in a draft, entries that are not known to be committed may follow
+  BackupReport report;
+
+  using Visit = std::function<void(const log::EntryHeader&, std::span<const std::byte> payload)>;
+  // Visits all entries through the tail. False: the file has changed since it was verified.
+  bool for_each(const Visit& visit) const;
+  Term term_at(Position position) const;   // 0: it lies below the trim point, or beyond the tail
+  bool has_stream(uint64_t client) const;  // also if all entries of the client are trimmed
+};
+
+// An entry of a client, as a subscription would deliver it.
+inline Entry entry_of(const log::EntryHeader& header, std::span<const std::byte> payload) {
+  return {Position{header.position},
+          Term{header.term},
+          {header.client, header.incarnation, header.sequence},
+          payload};
+}
+
+// A copy of a log that is no backup yet, because its end is still open. The destructor deletes the
+// file of a draft that was not finished.
+class BackupDraft {
+ public:
+  // Copies this node's region of `log` into a new `file`, whether the node runs or not. `earlier`,
+  // if given, is a superblock of that region: the copy begins at its trim point, if the ring still
+  // has these entries. exists · amnesia: there is no region · not_found: the replica has never
+  // been admitted · damaged: the region is damaged, or was trimmed faster than it could be copied ·
+  // no_space …
+  static Result<std::unique_ptr<BackupDraft>> copy(const EngineOptions& options,
+                                                   const LogOptions& log, const std::string& file,
+                                                   const log::Superblock* earlier = nullptr);
+  BackupDraft(std::string file, std::unique_ptr<pmem::Region> region)
+      : file_(std::move(file)), region_(std::move(region)) {}
+  ~BackupDraft();
+  BackupDraft(const BackupDraft&) = delete;
+  BackupDraft& operator=(const BackupDraft&) = delete;
+
+  const CopiedLog& log() const { return log_; }
+  // Makes the backup, which ends with the last whole batch through `through`. Every entry up to
+  // there has to be committed.
+  Result<BackupReport> finish(Position through);
+
+  // Copies the entries of `from` after the trim point of `superblock`. again: they were overwritten
+  // meanwhile.
+  Result<void> fill(const log::Ring& from, const log::Superblock& superblock, Position committed);
+
+ private:
+  const std::string file_;
+  const std::unique_ptr<pmem::Region> region_;
+  CopiedLog log_;
+  bool finished_ = false;
+};
+
+// A backup of everything that this node's region knows to be committed. Codes as
+// BackupDraft::copy().
 Result<BackupReport> backup_log(const EngineOptions& options, const LogOptions& log,
                                 const std::string& file);
 
 // The position that this node's region knows to be committed; 0: there is no region.
 Position committed_in_file(const EngineOptions& options, const LogOptions& log);
 
+struct OpenBackup {
+  std::unique_ptr<const pmem::Region> region;
+  CopiedLog log;
+};
 // Reads a whole backup. damaged: it has changed since it was written · invalid: it is no backup.
+Result<OpenBackup> open_backup(const std::string& file);
 Result<BackupReport> verify_backup(const std::string& file);
-
-// Finds out beforehand what restore_log() would refuse, as far as possible, and makes nothing.
-// invalid: `log` names another quorum system than the backup in `file` has. The quorum system of a
-// log never changes, because each election must find every entry that an earlier commit quorum has
-// persisted.
-Result<void> expect_restorable(const EngineOptions& options, const LogOptions& log,
-                               const BackupReport& backup, const std::string& file);
-
-// Makes this node's region of a new log that continues the backup. It has the same entries at the
-// same positions, the same streams, and after them a first view of the nodes of `options`. Do this
-// once on each founding node, instead of creating it. wrong_cluster: `options` name the cluster of
-// the original log, but a restored log needs a new one · exists · too_large: the ring is too small
-// · invalid: as above.
-Result<BackupReport> restore_log(const EngineOptions& options, const LogOptions& log,
-                                 const std::string& file);
-// Removes the region that restore_log() has made, before any node has opened it.
-Result<void> undo_restore(const EngineOptions& options, const LogOptions& log);
 
 }  // namespace caisson::engine

@@ -15,8 +15,9 @@ namespace caisson::engine {
 // election would choose, with the highest last term and position. No replica commits to such a log
 // any more. So entries that are not known to be committed are copied, too, because some of them may
 // have been acknowledged. A source may be a descriptor of a running process, in /proc. Codes as
-// backup_log(); not_found: no source is a region.
-Result<BackupReport> rescue_log(const std::vector<std::string>& sources, const std::string& file);
+// BackupDraft::copy(); not_found: no source is a region.
+Result<std::unique_ptr<BackupDraft>> rescue_log(const std::vector<std::string>& sources,
+                                                const std::string& file);
 
 // The superblock of the region at `path`, of whatever log. Nothing if the file holds none.
 std::optional<log::Superblock> superblock_at(const std::string& path);

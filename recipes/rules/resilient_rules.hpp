@@ -9,6 +9,8 @@
 
 namespace caisson::recipes {
 
+inline constexpr std::string_view kResilientKind = "resilient process: ";
+
 struct ResilientCommand {
   enum class Op : uint8_t { input = 1, input_from, sent };
   Op op = Op::input;

@@ -10,6 +10,9 @@
 
 namespace caisson::recipes {
 
+inline constexpr std::string_view kDecisionsKind = "decisions";
+inline constexpr std::string_view kParticipantKind = "participant/";
+
 struct DecisionCommand {
   // The names are the participants; those that voted yes; the one that has applied the verdict.
   enum class Op : uint8_t { begin = 1, propose, applied };
@@ -37,12 +40,14 @@ class DecisionRules final : public Machine {
   // The committed transactions that this participant has not reported as applied.
   std::vector<Position> awaiting(const std::string& participant) const;
 
- private:
   struct Decision {
     Verdict verdict = Verdict::undecided;
     std::set<std::string> awaited;
     auto fields() { return std::tie(verdict, awaited); }
   };
+  const std::map<Position, Decision>& transactions() const { return transactions_; }
+
+ private:
   void decide(Position transaction, Verdict verdict);
   void end(Position transaction);
 

@@ -112,6 +112,10 @@ TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
                                            {"bench", "transfer"},
                                            {"bench", "recipes"},
                                            {"transactions", "list"},
+                                           {"backup", "make"},
+                                           {"backup", "verify"},
+                                           {"restore"},
+                                           {"rocksdb", "export"},
                                            {"cert", "make"},
                                            {"cert", "show"}};
   for (Arguments command : commands) {

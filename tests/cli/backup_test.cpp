@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/cli/region_bytes.hpp"
-#include "tests/support/program.hpp"
+#include "tests/cli/restored.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
@@ -14,35 +14,6 @@ namespace {
 using ::testing::HasSubstr;
 using tools::Exit;
 namespace fs = std::filesystem;
-
-std::string replaced(std::string text, const std::string& from, const std::string& to) {
-  EXPECT_NE(text.find(from), std::string::npos) << text;
-  for (size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size()) {
-    text.replace(at, from.size(), to);
-  }
-  return text;
-}
-
-// A cluster that was restored; stopped at the end.
-class Restored {
- public:
-  Restored(const fs::path& backup, fs::path directory) : directory_(std::move(directory)) {
-    made = run({"restore", "--from", backup, "--dir", directory_, "--json"});
-    if (made.exit == 0) started = run({"cluster", "start", "--dir", directory_, "--json"});
-  }
-  ~Restored() { (void)run({"cluster", "stop", "--dir", directory_}); }
-  Restored(const Restored&) = delete;
-  Restored& operator=(const Restored&) = delete;
-  Outcome operator()(Arguments arguments, const std::string& input = "") const {
-    arguments.insert(arguments.end(), {"--dir", directory_.string()});
-    return run(arguments, input);
-  }
-  Outcome made;
-  Outcome started;
-
- private:
-  const fs::path directory_;
-};
 
 class Backup : public testing::Test {
  protected:

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <thread>
 
-#include "core/engine/engine_backup.hpp"
+#include "core/engine/engine_restore.hpp"
 #include "core/engine/log_backend.hpp"
 #include "tests/engine/engine_cluster.hpp"
 

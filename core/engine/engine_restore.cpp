@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/engine_restore.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <vector>
+
+#include "core/config/config.hpp"
+#include "core/engine/engine_directory.hpp"
+#include "core/engine/log_backend.hpp"
+#include "core/log/view_entry.hpp"
+#include "core/replication/context.hpp"
+#include "core/replication/recovery.hpp"
+#include "core/replication/term_jump.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+// The entries of a backup, chained anew under another identity.
+class Rewriter {
+ public:
+  Rewriter(const LogIdentity& identity, const log::Superblock& from, pmem::Region& to)
+      : to_(to), cursor_(from.trim) {
+    // If the first entries of the log were trimmed, their chain values cannot be computed for the
+    // new identity. The position of the trim point then stands in for them.
+    cursor_.chain = log::chain_seed(identity);
+    if (cursor_.position != Position{}) {
+      cursor_.chain = log::crc32c_u64(cursor_.chain, cursor_.position.value);
+    }
+  }
+
+  void put(log::EntryHeader header, std::span<const std::byte> payload) {
+    log::finish_header(header, cursor_.chain,
+                       log::crc32c(log::kCrcSeed, payload.data(), payload.size()));
+    const uint64_t bytes = log::entry_bytes(payload.size());
+    entry_.assign(bytes, std::byte{0});
+    std::memcpy(entry_.data(), &header, sizeof header);
+    if (!payload.empty()) {
+      std::memcpy(entry_.data() + sizeof header, payload.data(), payload.size());
+    }
+    store(entry_,
+          {Position{header.position}, cursor_.end + bytes, Term{header.term}, header.chain});
+  }
+  // Appends the view of the founders of the new cluster. It is the same on each of them.
+  void put(const log::Membership& founders) {
+    const ReplicaId first{static_cast<uint8_t>(__builtin_ctzll(founders.voters.bits))};
+    const Term term = replication::term_above(cursor_.term, first);
+    const log::ViewEntry entry = log::view_entry(cursor_, founders, term);
+    store(entry.bytes, entry.behind);
+  }
+  const log::Cursor& cursor() const { return cursor_; }
+
+ private:
+  void store(std::span<const std::byte> entry, const log::Cursor& behind) {
+    to_.store_ring(cursor_.end, entry.data(), entry.size());
+    to_.persist_ring(cursor_.end, entry.size());
+    cursor_ = behind;
+  }
+
+  pmem::Region& to_;
+  log::Cursor cursor_;
+  std::vector<std::byte> entry_;
+};
+
+Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
+                            const CopiedLog& backup, Term promised, pmem::Region& region) {
+  const LogIdentity identity{options.cluster, log.id};
+  Rewriter rewriter(identity, backup.superblock, region);
+  log::Superblock next = backup.superblock;
+  next.trim.chain = rewriter.cursor().chain;
+  View last = next.membership.view;
+  const bool whole =
+      backup.for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
+        if (static_cast<log::Kind>(header.kind) == log::Kind::view) {
+          if (const auto view = log::decode_view(payload)) last = view->view;
+        }
+        rewriter.put(header, payload);
+      });
+  if (!whole) return fail(Code::damaged, "the backup has changed");
+  log::Membership founders;
+  founders.view = replication::decreed_after(last);
+  founders.voters = voters_of(options);
+  founders.quorum = backup.report.quorum;
+  rewriter.put(founders);
+  next.identity = identity;
+  next.replica = options.replica;
+  next.ring_bytes = region.geometry().ring_bytes;
+  next.recovered = {};
+  next.membership.quorum = founders.quorum;
+  next.membership.births = {};  // the region ids are those of the original
+  next.validated = rewriter.cursor();
+  next.committed = next.validated.position;
+  // The founders are restored at different times, so the jump is in their promises, and not in the
+  // view that they have in common. The first leader hears of all these promises.
+  next.promised = replication::term_above(
+      std::max(promised, replication::jump_over(backup.tail.term)), options.replica);
+  next.founded_at = next.committed;
+  const Code code = region.write_superblock(log::encode(next), pmem::Region::Slots::both);
+  if (code != Code::ok) return fail(code, "the superblock cannot be written");
+  return {};
+}
+
+Result<void> expect_quorum_of(const BackupReport& backup, const LogOptions& log,
+                              const std::string& file) {
+  if (backup.quorum == quorum_of(log)) return {};
+  const std::string theirs = quorum_text(backup.quorum);
+  return fail(Code::invalid, "log '" + log.name + "': the log that was copied to " + file +
+                                 " was created with " + theirs + ", the configuration says " +
+                                 quorum_text(quorum_of(log)) +
+                                 ". A quorum system never changes: write " + theirs +
+                                 " into the configuration of every node");
+}
+
+Result<void> expect_nothing(const EngineOptions& options, const LogOptions& log) {
+  const std::string path = region_path(options.directory, log.name);
+  if (!may_exist(path)) return expect_never_ran(options, log);
+  return fail(Code::exists, path + " is there: a log is restored into nothing");
+}
+
+}  // namespace
+
+// An eighth of the ring stays free for new entries, and for the checkpoint that a trim needs
+// (docs/protocol.md).
+uint64_t ring_bytes_for(const BackupReport& backup) {
+  uint64_t ring_bytes = kRingBytesMin;
+  while (backup.bytes + ring_bytes / 8 > ring_bytes) ring_bytes *= 2;
+  return ring_bytes;
+}
+
+Result<void> expect_restorable(const EngineOptions& options, const LogOptions& named,
+                               const BackupReport& report, const std::string& file) {
+  if (const auto checked = check(options); !checked) return checked;
+  const auto log = std::find_if(options.logs.begin(), options.logs.end(),
+                                [&](const LogOptions& each) { return each.name == named.name; });
+  if (log == options.logs.end()) {
+    return fail(Code::not_found, "the configuration has no log '" + named.name + "'");
+  }
+  if (report.original.cluster == options.cluster) {
+    return fail(Code::wrong_cluster,
+                "a restored log needs a cluster of its own: cluster.uuid is the original's, and a "
+                "clone must never pose as the original. Choose another one");
+  }
+  if (const auto same = expect_quorum_of(report, *log, file); !same) return same;
+  if (log->ring_bytes < ring_bytes_for(report)) {
+    return fail(Code::too_large, "log '" + log->name + "': a ring of " +
+                                     bytes_text(log->ring_bytes) + " is too small for " +
+                                     bytes_text(report.bytes) +
+                                     " of entries, and room to go on: choose a larger one, of " +
+                                     bytes_text(ring_bytes_for(report)) + " or more");
+  }
+  return expect_nothing(options, *log);
+}
+
+Result<BackupReport> restore_log(const EngineOptions& wanted, const LogOptions& named,
+                                 const std::string& file, Term promised) {
+  if (const auto checked = check(wanted); !checked) return tl::unexpected(checked.error());
+  const EngineOptions options = completed(wanted);
+  const auto backup = open_backup(file);
+  if (!backup) return tl::unexpected(backup.error());
+  if (const auto may = expect_restorable(options, named, backup->log.report, file); !may) {
+    return tl::unexpected(may.error());
+  }
+  const LogOptions& log = *std::find_if(options.logs.begin(), options.logs.end(),
+                                        [&](const auto& each) { return each.name == named.name; });
+  if (const auto there = make_directory(options.directory); !there) {
+    return tl::unexpected(there.error());
+  }
+  const auto lock = NodeLock::take(options.directory);
+  if (!lock) return tl::unexpected(lock.error());
+  // Look again under the lock, because another command may have made the region since.
+  if (const auto nothing = expect_nothing(options, log); !nothing) {
+    return tl::unexpected(nothing.error());
+  }
+  const auto made = create_log_backend_with(options, log, [&](pmem::Region& region) {
+    return write_restored(options, log, backup->log, promised, region);
+  });
+  if (!made) return tl::unexpected(made.error());
+  return backup->log.report;
+}
+
+Result<void> undo_restore(const EngineOptions& options, const LogOptions& log) {
+  const auto lock = NodeLock::take(options.directory);
+  if (!lock) return tl::unexpected(lock.error());
+  return remove_log_backend(completed(options), log);
+}
+
+}  // namespace caisson::engine

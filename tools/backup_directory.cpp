@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/backup_directory.hpp"
+
+#include <cinttypes>
+#include <cstdio>
+
+#include "core/config/config.hpp"
+#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "tools/backup_cut.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+using engine::BackupReport;
+
+constexpr int kBackupFormat = 1;
+
+// A row of backup.json. The rows must never change their form, because `verify` compares them.
+// Further facts are in the copy itself.
+Json row_of(const std::string& log, const BackupReport& report) {
+  return {{"log", log},
+          {"id", report.original.log},
+          {"cluster", engine::to_hex(report.original.cluster)},
+          {"trimmed", report.trimmed.value},
+          {"through", report.through.value},
+          {"entries", report.entries},
+          {"bytes", report.bytes},
+          {"ring_bytes", report.ring_bytes}};
+}
+
+tl::unexpected<Error> of_another_backup(const std::filesystem::path& backup,
+                                        const std::filesystem::path& part) {
+  return fail(Code::damaged, part.string() + " is not the copy that " +
+                                 backup_list(backup).string() +
+                                 " names: the two belong to different backups");
+}
+
+Result<Json> read_list(const std::filesystem::path& backup) {
+  const std::filesystem::path list = backup_list(backup);
+  const auto text = read_text(list);
+  if (!text) return tl::unexpected(text.error());
+  Json whole = Json::parse(*text, nullptr, false);
+  const auto names_a_log = [](const Json& row) {
+    return row.is_object() && row.contains("log") && row["log"].is_string() &&
+           engine::log_name_allowed(row["log"].get<std::string>());
+  };
+  if (whole.is_object() && whole["format"].is_number() && whole["format"] > kBackupFormat) {
+    return fail(Code::wrong_version, list.string() + " has a newer format: use a newer caisson");
+  }
+  if (whole.is_object() && whole["logs"].is_array() && !whole["logs"].empty() &&
+      std::all_of(whole["logs"].begin(), whole["logs"].end(), names_a_log)) {
+    return whole;
+  }
+  return fail(Code::invalid,
+              list.string() + " is not the list of a backup: the backup is incomplete or damaged");
+}
+
+Result<recipes::rocks::Listing> read_rocksdb(const std::filesystem::path& backup,
+                                             const std::string& name,
+                                             const engine::CopiedLog& log) {
+  const std::filesystem::path directory = backup_rocksdb(backup, name);
+  auto listing = recipes::rocks::verify_checkpoint(directory);
+  if (!listing && listing.error().code == Code::not_found) {
+    return fail(
+        Code::damaged,
+        directory.string() + " is missing, so this backup lacks its RocksDB: use another one");
+  }
+  if (listing && !continues(log, *listing)) return of_another_backup(backup, directory);
+  return listing;
+}
+
+// Releases up to 9bd5b93 copied one log after the other, and do not say that they made a cut.
+void judge_cut(const std::vector<LogTies>& ties, bool made_as_a_cut, Backup& backup) {
+  const std::vector<std::string> splits = splits_of(ties);
+  backup.cut = splits.empty();
+  for (const std::string& split : splits) {
+    backup.warnings.push_back("this backup is no consistent cut: " + split);
+  }
+  const auto unproven = participant_without_evidence(ties);
+  if (made_as_a_cut || !unproven || !splits.empty()) return;
+  backup.cut.reset();
+  backup.warnings.push_back(
+      "this backup may be no consistent cut: an earlier release has made it, and all atomic "
+      "commits of log '" +
+      *unproven + "' are trimmed");
+}
+
+Json shown_row_of(const BackedUpLog& log) {
+  Json row = row_of(log.name, log.report);
+  row["quorum"] = quorum_word(log.report.quorum);
+  row["rocksdb"] = nullptr;
+  if (log.rocksdb) {
+    row["rocksdb"] = {{"position", log.rocksdb->position.value},
+                      {"files", log.rocksdb->files.size()},
+                      {"bytes", log.rocksdb->bytes()}};
+  }
+  return row;
+}
+
+void print_row(const char* verb, const BackedUpLog& log) {
+  const BackupReport& report = log.report;
+  std::printf(
+      "log %s: %s positions %" PRIu64 " to %" PRIu64 " (%" PRIu64 " entries, %s, quorum %s)\n",
+      log.name.c_str(), verb, report.trimmed.value + 1, report.through.value, report.entries,
+      human_bytes(static_cast<double>(report.bytes)).c_str(), quorum_word(report.quorum).c_str());
+  if (!log.rocksdb) return;
+  std::printf("  with its RocksDB (%zu files, %s)\n", log.rocksdb->files.size(),
+              human_bytes(static_cast<double>(log.rocksdb->bytes())).c_str());
+}
+
+}  // namespace
+
+std::filesystem::path backup_list(const std::filesystem::path& backup) {
+  return backup / "backup.json";
+}
+
+std::filesystem::path backup_file(const std::filesystem::path& backup, const std::string& log) {
+  return backup / log / "backup";
+}
+
+std::filesystem::path backup_rocksdb(const std::filesystem::path& backup, const std::string& log) {
+  return backup / log / "rocksdb";
+}
+
+std::string quorum_word(log::QuorumSystem quorum) {
+  if (quorum.commit == log::QuorumSystem::kMajority) return "majority";
+  return quorum.commit == log::QuorumSystem::kAll ? "all" : std::to_string(quorum.commit);
+}
+
+bool needs_rocksdb_files(const engine::CopiedLog& log) {
+  return log.report.trimmed > Position{1} && log.has_stream(recipes::rocks::kWalClient);
+}
+
+bool continues(const engine::CopiedLog& log, const recipes::rocks::Listing& checkpoint) {
+  const Term term = log.term_at(checkpoint.position);
+  return checkpoint.log == log.report.original && term != Term{} &&
+         (checkpoint.term == Term{} || checkpoint.term == term);
+}
+
+Result<void> write_backup_list(const std::filesystem::path& backup,
+                               const std::vector<BackedUpLog>& logs) {
+  Json whole{{"format", kBackupFormat},
+             {"logs", Json::array()},
+             {"cut", true},
+             {"rocksdb", Json::array()}};
+  for (const BackedUpLog& log : logs) {
+    whole["logs"].push_back(row_of(log.name, log.report));
+    if (log.rocksdb) whole["rocksdb"].push_back(log.name);
+  }
+  return write_text(backup_list(backup), whole.dump(2) + "\n");
+}
+
+Result<Backup> read_backup(const std::filesystem::path& backup) {
+  auto list = read_list(backup);
+  if (!list) return tl::unexpected(list.error());
+  const Json with_rocksdb = (*list)["rocksdb"];
+  const bool made_as_a_cut = (*list)["cut"] == true;
+  Backup found;
+  std::vector<LogTies> ties;
+  for (const Json& row : (*list)["logs"]) {
+    const std::string name = row["log"];
+    const auto opened = engine::open_backup(backup_file(backup, name).string());
+    if (!opened) return tl::unexpected(opened.error());
+    const engine::CopiedLog& log = opened->log;
+    // A tool that has rewritten the list may have sorted its keys.
+    if (nlohmann::json(row_of(name, log.report)) != nlohmann::json(row)) {
+      return of_another_backup(backup, backup_file(backup, name));
+    }
+    found.logs.push_back({name, log.report, log.tail.term, std::nullopt});
+    ties.push_back(read_ties(name, log));
+    if (std::count(with_rocksdb.begin(), with_rocksdb.end(), Json(name)) != 0) {
+      auto listing = read_rocksdb(backup, name, log);
+      if (!listing) return tl::unexpected(listing.error());
+      found.logs.back().rocksdb = std::move(*listing);
+    } else if (needs_rocksdb_files(log)) {
+      found.warnings.push_back(
+          "log '" + name +
+          "' holds a RocksDB, whose files this backup lacks. Save the database "
+          "from the directory of a replica, with `caisson rocksdb export`");
+    }
+  }
+  judge_cut(ties, made_as_a_cut, found);
+  return found;
+}
+
+void print_backup(const Backup& backup, const char* verb, bool json, Json more) {
+  for (const std::string& warning : backup.warnings) {
+    std::fprintf(stderr, "caisson: %s\n", warning.c_str());
+  }
+  if (!json) {
+    for (const BackedUpLog& log : backup.logs) print_row(verb, log);
+    if (backup.logs.size() > 1 && backup.cut == true) {
+      std::printf("the logs are a consistent cut: no atomic commit is split\n");
+    }
+    return;
+  }
+  Json rows = Json::array();
+  for (const BackedUpLog& log : backup.logs) rows.push_back(shown_row_of(log));
+  Json whole{{"ok", true},
+             {"logs", rows},
+             {"cut", backup.cut ? Json(*backup.cut) : Json(nullptr)},
+             {"warnings", backup.warnings}};
+  whole.update(more);
+  print_json(whole);
+}
+
+}  // namespace caisson::tools

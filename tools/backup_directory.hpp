@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The directory of a backup: reads it, judges it, and prints it.
+//
+//   backup.json     the list of logs; written last, so a directory without it is no backup
+//   LOG/backup      the entries
+//   LOG/rocksdb/    the checkpoint of a RocksDB on that log
+//   restored-term   the term of the last restore, if that could write here
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/engine/engine_backup.hpp"
+#include "recipes/rocksdb/rocksdb_format.hpp"
+#include "tools/shared/command.hpp"
+
+namespace caisson::tools {
+
+struct BackedUpLog {
+  std::string name;
+  engine::BackupReport report;
+  Term term;  // of the last entry
+  std::optional<recipes::rocks::Listing> rocksdb;
+};
+
+struct Backup {
+  std::vector<BackedUpLog> logs;      // in the order of the original's configuration
+  std::optional<bool> cut;            // no entry lacks its cause in another log; nothing: unknown
+  std::vector<std::string> warnings;  // what a cluster that is restored from it would lack
+};
+
+std::filesystem::path backup_list(const std::filesystem::path& backup);
+std::filesystem::path backup_file(const std::filesystem::path& backup, const std::string& log);
+std::filesystem::path backup_rocksdb(const std::filesystem::path& backup, const std::string& log);
+
+// As `cluster start --quorum` takes it.
+std::string quorum_word(log::QuorumSystem quorum);
+// True if the log holds a RocksDB, whose files cannot be built from these entries alone.
+bool needs_rocksdb_files(const engine::CopiedLog& log);
+// True if the entries after the checkpoint are those of `log`.
+bool continues(const engine::CopiedLog& log, const recipes::rocks::Listing& checkpoint);
+
+Result<void> write_backup_list(const std::filesystem::path& backup,
+                               const std::vector<BackedUpLog>& logs);
+// Reads every byte that counts, and compares it with the list. damaged · invalid · wrong_version.
+Result<Backup> read_backup(const std::filesystem::path& backup);
+
+// `verb` says what has become of each log. `more` has further members of the JSON object.
+void print_backup(const Backup& backup, const char* verb, bool json, Json more = Json::object());
+
+}  // namespace caisson::tools

@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/backup_making.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <thread>
+
+#include "core/config/config.hpp"
+#include "core/engine/engine_directory.hpp"
+#include "core/engine/engine_rescue.hpp"
+#include "core/engine/log_backend.hpp"
+#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/rocksdb/whereabouts.hpp"
+#include "tools/backup_cut.hpp"
+#include "tools/backup_directory.hpp"
+#include "tools/shared/cluster.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+// A replica writes its commit mark to its region within 5 ms.
+constexpr auto kCommitMarksArrive = std::chrono::milliseconds(25);
+constexpr int kBackupAttempts = 5;
+
+// One log on its way into the backup.
+struct CopyJob {
+  std::string name;
+  EngineOptions node;
+  LogOptions log;
+  std::vector<std::string> lost_sources;  // not empty: the log is copied from these instead
+  std::string rocksdb_directory;
+  std::optional<recipes::rocks::CheckpointCopy> rocksdb;
+  std::optional<log::Superblock> start;  // of the region, before any log was copied
+  std::unique_ptr<engine::BackupDraft> draft;
+};
+
+Result<log::Superblock> superblock_of(const EngineOptions& node, const LogOptions& log) {
+  return engine::peer_superblock(node, log, engine::region_path(node.directory, log.name));
+}
+
+Result<std::vector<EngineOptions>> nodes_of(const BackupSource& source) {
+  const auto alone = [](const EngineOptions& node) { return std::vector{node}; };
+  if (!source.choice.configuration.empty())
+    return engine::load_config(source.choice.configuration).map(alone);
+  if (source.choice.directory.empty()) {
+    return fail(Code::invalid, "name what to copy: --dir, or --config");
+  }
+  const auto cluster = load_cluster(source.choice.directory);
+  if (!cluster) return tl::unexpected(cluster.error());
+  if (source.replica != 0) {
+    const auto replica = cluster->replica(id_of(source.replica));
+    if (!replica) return tl::unexpected(replica.error());
+    return engine::load_config(cluster->configuration((*replica)->id)).map(alone);
+  }
+  std::vector<EngineOptions> nodes;
+  Error why{Code::not_found, "the cluster has no replica"};
+  for (const ClusterReplica& replica : cluster->replicas) {
+    auto node = engine::load_config(cluster->configuration(replica.id));
+    if (node) nodes.push_back(std::move(*node));
+    if (!node) why = node.error();
+  }
+  if (nodes.empty()) return tl::unexpected(why);
+  return nodes;
+}
+
+// The replica whose files show the highest committed position of the log. A replica that a recovery
+// has given up may hold more entries, but they are of another history.
+const EngineOptions& farthest(const std::vector<EngineOptions>& nodes, const LogOptions& log) {
+  const EngineOptions* best = &nodes.front();
+  std::pair<Term, Position> reached;
+  for (const EngineOptions& node : nodes) {
+    const auto superblock = superblock_of(node, log);
+    if (!superblock && superblock.error().code != Code::amnesia && nodes.size() > 1) {
+      std::fprintf(stderr, "caisson: replica %u cannot be read, and may hold newer entries: %s\n",
+                   unsigned{node.replica.value}, superblock.error().message.c_str());
+    }
+    if (!superblock) continue;
+    const std::pair known{superblock->validated.term, superblock->committed};
+    if (known <= reached) continue;
+    best = &node;
+    reached = known;
+  }
+  return *best;
+}
+
+Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vector<LostLog>& lost) {
+  std::vector<CopyJob> jobs;
+  const auto nodes = nodes_of(source);
+  // The configurations may be lost, too.
+  if (!nodes && lost.empty()) return tl::unexpected(nodes.error());
+  for (const LogOptions& log : nodes ? nodes->front().logs : std::vector<LogOptions>()) {
+    CopyJob& job = jobs.emplace_back();
+    job.name = log.name;
+    job.node = farthest(*nodes, log);
+    job.log = log;
+  }
+  for (const LostLog& log : lost) {
+    const auto known = std::ranges::find(jobs, log.name, &CopyJob::name);
+    CopyJob& job = known != jobs.end() ? *known : jobs.emplace_back();
+    job.name = log.name;
+    job.lost_sources = log.sources;
+  }
+  const std::string& only = source.choice.log;
+  std::erase_if(jobs, [&](const CopyJob& job) { return !only.empty() && job.name != only; });
+  if (jobs.empty()) return fail(Code::not_found, "there is no log '" + only + "'");
+  return jobs;
+}
+
+Result<void> find_rocksdb(const BackupSource& source, const std::filesystem::path& to,
+                          std::vector<CopyJob>& jobs) {
+  std::vector<std::string> names;
+  for (const CopyJob& job : jobs) names.push_back(job.name);
+  auto named = rocksdb_directories(source.rocksdb, names);
+  if (!named) return tl::unexpected(named.error());
+  for (CopyJob& job : jobs) {
+    job.rocksdb_directory = (*named)[job.name];
+    if (job.rocksdb_directory.empty() && !job.node.directory.empty()) {
+      const auto found = recipes::rocks::find_directory(job.node, job.name);
+      if (!found) return tl::unexpected(found.error());
+      job.rocksdb_directory = *found;
+    }
+    if (!job.rocksdb_directory.empty())
+      job.rocksdb.emplace(job.rocksdb_directory, backup_rocksdb(to, job.name));
+  }
+  return {};
+}
+
+std::string name_the_directory(const CopyJob& job) {
+  return "Name the RocksDB directory of a replica with --rocksdb " + job.name + "=DIR";
+}
+
+Result<void> copy_rocksdb(std::vector<CopyJob>& jobs) {
+  for (CopyJob& job : jobs) {
+    const auto copied = job.rocksdb ? job.rocksdb->catch_up() : Result<void>{};
+    if (copied) continue;
+    if (copied.error().code != Code::not_found) return copied;
+    return fail(Code::not_found, job.rocksdb_directory +
+                                     " holds no checkpoint of the RocksDB on log '" + job.name +
+                                     "'. " + name_the_directory(job) +
+                                     ". If the log holds no RocksDB any more, delete " +
+                                     recipes::rocks::note_path(job.node, job.name));
+  }
+  return {};
+}
+
+// again: the log was trimmed beyond the checkpoint while other logs were copied.
+Result<void> expect_rocksdb_to_fit(const CopyJob& job) {
+  const engine::CopiedLog& log = job.draft->log();
+  if (!job.rocksdb) {
+    // The last copy of a log is saved in any case.
+    if (!needs_rocksdb_files(log) || !job.lost_sources.empty()) return {};
+    return fail(Code::not_found,
+                "log '" + job.name +
+                    "' holds a RocksDB, and its entries alone cannot restore that. " +
+                    name_the_directory(job));
+  }
+  const recipes::rocks::Listing& checkpoint = job.rocksdb->listing();
+  if (continues(log, checkpoint)) return {};
+  const std::string what = "the checkpoint in " + job.rocksdb_directory;
+  if (checkpoint.log == log.report.original && checkpoint.position < log.report.trimmed) {
+    return fail(Code::again, what + " is older than the first entry of log '" + job.name +
+                                 "'. Repeat the command. " + name_the_directory(job) +
+                                 " that is up to date");
+  }
+  return fail(Code::wrong_cluster, what + " is not of this replica's log '" + job.name +
+                                       "', or of another history of it. " +
+                                       name_the_directory(job));
+}
+
+// All trim points and first commit marks are read before the pause, and all ends after it. A moment
+// in between is then a consistent cut that every copy reaches, and that no copy has trimmed.
+Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
+  for (CopyJob& job : jobs) {
+    job.draft.reset();
+    const auto start = superblock_of(job.node, job.log);
+    job.start = start && job.lost_sources.empty() ? std::optional(*start) : std::nullopt;
+  }
+  if (auto copied = copy_rocksdb(jobs); !copied) return copied;
+  std::this_thread::sleep_for(kCommitMarksArrive);
+  for (CopyJob& job : jobs) {
+    const std::string file = backup_file(to, job.name);
+    auto draft =
+        !job.lost_sources.empty()
+            ? engine::rescue_log(job.lost_sources, file)
+            : engine::BackupDraft::copy(job.node, job.log, file, job.start ? &*job.start : nullptr);
+    if (!draft) return tl::unexpected(draft.error());
+    job.draft = std::move(*draft);
+    if (auto fits = expect_rocksdb_to_fit(job); !fits) return fits;
+  }
+  return {};
+}
+
+BackupCut cut_of(const std::vector<CopyJob>& jobs) {
+  std::vector<LogTies> ties;
+  std::vector<Position> settled;
+  for (const CopyJob& job : jobs) {
+    ties.push_back(read_ties(job.name, job.draft->log()));
+    settled.push_back(job.start ? job.start->committed : ties.back().committed);
+  }
+  return cut_backup(ties, settled);
+}
+
+Result<std::vector<Position>> copy_to_a_cut(std::vector<CopyJob>& jobs,
+                                            const std::filesystem::path& to) {
+  // The first copy of a database may take longer than its ring lasts.
+  if (auto copied = copy_rocksdb(jobs); !copied) return tl::unexpected(copied.error());
+  for (int attempt = 1;; ++attempt) {
+    const auto copied = copy_logs(jobs, to);
+    const bool last = attempt == kBackupAttempts;
+    if (!copied && (last || copied.error().code != Code::again))
+      return tl::unexpected(copied.error());
+    if (!copied) continue;
+    BackupCut cut = cut_of(jobs);
+    if (last || !cut.trimmed_too_far) return std::move(cut.ends);
+  }
+}
+
+Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>& ends,
+                        const std::filesystem::path& to) {
+  std::vector<BackedUpLog> logs;
+  for (CopyJob& job : jobs) {
+    // A checkpoint holds only committed entries, also if the region does not know that yet.
+    const Position checkpoint = job.rocksdb ? job.rocksdb->listing().position : Position{};
+    const auto report = job.draft->finish(std::max(ends[logs.size()], checkpoint));
+    if (!report) return tl::unexpected(report.error());
+    logs.push_back({job.name, *report, job.draft->log().tail.term, std::nullopt});
+    if (!job.rocksdb) continue;
+    if (auto finished = job.rocksdb->finish(report->original); !finished) return finished;
+    logs.back().rocksdb = job.rocksdb->listing();
+  }
+  return write_backup_list(to, logs);
+}
+
+Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
+  std::vector<std::filesystem::path> parts{backup_list(to)};
+  for (const CopyJob& job : jobs) {
+    parts.insert(parts.end(), {backup_file(to, job.name), backup_rocksdb(to, job.name)});
+  }
+  for (const std::filesystem::path& part : parts) {
+    if (!engine::may_exist(part.string())) continue;
+    return fail(Code::exists, part.string() + " exists: name another directory");
+  }
+  return {};
+}
+
+void remove_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
+  std::error_code ignored;
+  for (const CopyJob& job : jobs) {
+    std::filesystem::remove(backup_file(to, job.name), ignored);
+    std::filesystem::remove_all(backup_rocksdb(to, job.name), ignored);
+    std::filesystem::remove(to / job.name, ignored);  // if the directory is empty
+  }
+}
+
+}  // namespace
+
+void add_backup_source(CLI::App* command, BackupSource& source, const std::string& of_log) {
+  add_directory(command, source.choice.directory)->required(false);
+  command->add_option("--log", source.choice.log, of_log);
+  command->add_option("--replica", source.replica, "the replica to copy")->check(CLI::Range(1, 63));
+  command->add_option("--config", source.choice.configuration,
+                      "instead of --dir: the configuration file of a node");
+  command
+      ->add_option("--rocksdb", source.rocksdb,
+                   "the replica's RocksDB directory, if it has moved or has not run this release")
+      ->type_name("[LOG=]DIR");
+}
+
+Result<std::map<std::string, std::string>> rocksdb_directories(
+    const std::vector<std::string>& values, const std::vector<std::string>& logs) {
+  std::map<std::string, std::string> directories;
+  for (const std::string& value : values) {
+    const size_t equals = value.find('=');
+    const bool names_a_log =
+        equals != std::string::npos && std::ranges::count(logs, value.substr(0, equals)) != 0;
+    const bool misnames = !names_a_log && equals != std::string::npos &&
+                          engine::log_name_allowed(value.substr(0, equals));
+    const std::string directory = names_a_log ? value.substr(equals + 1) : value;
+    if (directory.empty() || misnames || (!names_a_log && logs.size() != 1)) {
+      std::string known;
+      for (const std::string& log : logs) known += " " + log;
+      return fail(Code::invalid,
+                  "--rocksdb '" + value + "' names no log and its directory: write LOG=DIR. " +
+                      (logs.empty() ? "But no log here has a RocksDB" : "The logs are:" + known));
+    }
+    directories[names_a_log ? value.substr(0, equals) : logs.front()] =
+        std::filesystem::absolute(directory).lexically_normal();
+  }
+  return directories;
+}
+
+std::vector<LostLog> lost_of(const BackupSource& source) {
+  const LogChoice& choice = source.choice;
+  if (!choice.given()) return {};
+  if (choice.configuration.empty()) {
+    const auto cluster = load_cluster(choice.directory);
+    return cluster ? lost_logs(*cluster) : lost_logs(choice.directory);
+  }
+  const auto node = engine::load_config(choice.configuration);
+  return node ? lost_logs(node->directory, &*node) : std::vector<LostLog>();
+}
+
+Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>& lost,
+                         const std::filesystem::path& to) {
+  auto jobs = jobs_of(source, lost);
+  if (!jobs) return tl::unexpected(jobs.error());
+  if (auto found = find_rocksdb(source, to, *jobs); !found) return found;
+  if (auto made = make_directories(to); !made) return made;
+  const auto lock = FileLock::take(to / ".lock");
+  if (!lock) return tl::unexpected(lock.error());
+  if (auto vacant = expect_no_copies(*jobs, to); !vacant) return vacant;
+  Result<void> done;
+  for (size_t i = 0; done && i < jobs->size(); ++i) done = make_directories(to / (*jobs)[i].name);
+  if (done) {
+    done = copy_to_a_cut(*jobs, to).and_then(
+        [&](const auto& ends) { return finish_all(*jobs, ends, to); });
+  }
+  if (!done) remove_copies(*jobs, to);
+  return done;
+}
+
+}  // namespace caisson::tools

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Makes a backup: chooses a replica for each log, copies the logs and their RocksDB files, and ends
+// them at a consistent cut.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <filesystem>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "caisson/types.hpp"
+#include "tools/shared/lost_regions.hpp"
+#include "tools/shared/options.hpp"
+
+namespace caisson::tools {
+
+// The replica and the logs to copy.
+struct BackupSource {
+  LogChoice choice;
+  unsigned replica = 0;              // 0: for each log, the one that has got farthest
+  std::vector<std::string> rocksdb;  // the values of --rocksdb
+};
+// --dir, --config, --replica and --log.
+void add_backup_source(CLI::App* command, BackupSource& source, const std::string& of_log);
+
+// The directory that the values of --rocksdb, each DIR or LOG=DIR, name for each of `logs`.
+// invalid: a value names no such log.
+Result<std::map<std::string, std::string>> rocksdb_directories(
+    const std::vector<std::string>& values, const std::vector<std::string>& logs);
+
+// Logs whose files were lost while processes use them. They are copied from these processes.
+std::vector<LostLog> lost_of(const BackupSource& source);
+// After an error, no copy is left.
+Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>& lost,
+                         const std::filesystem::path& to);
+
+}  // namespace caisson::tools

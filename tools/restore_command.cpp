@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// `restore`: makes a new cluster of a backup, or one of its founding nodes (R43, R65).
+#include <algorithm>
+#include <charconv>
+#include <cinttypes>
+#include <cstdio>
+
+#include "core/config/config.hpp"
+#include "core/engine/engine_recovery.hpp"
+#include "core/engine/engine_restore.hpp"
+#include "core/replication/term_jump.hpp"
+#include "pmem/shell_word.hpp"
+#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/rocksdb/whereabouts.hpp"
+#include "tools/backup_directory.hpp"
+#include "tools/backup_making.hpp"
+#include "tools/commands.hpp"
+#include "tools/shared/cluster.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+struct RestoreOptions {
+  std::string from;
+  std::string directory;
+  std::string configuration;
+  unsigned replicas = 0;    // 0: three, or as many as a commit needs
+  uint64_t ring_bytes = 0;  // 0: the least that holds every log, and is as large as its original
+  Token highest;
+  std::vector<std::string> rocksdb;
+};
+
+// Makes the files of each node from one backup.
+class Restorer {
+ public:
+  Restorer(const RestoreOptions& options, const Backup& backup,
+           std::map<std::string, std::string> rocksdb)
+      : options_(options), backup_(backup), rocksdb_(std::move(rocksdb)), term_(choose_term()) {}
+  // Removes the copies of RocksDB, unless the restore is complete.
+  ~Restorer() {
+    std::error_code ignored;
+    for (const std::string& copy : copies_) {
+      std::filesystem::remove(copy + "/" + recipes::rocks::kListingName, ignored);
+      std::filesystem::remove_all(copy + "/" + recipes::rocks::kFilesName, ignored);
+      std::filesystem::remove(copy, ignored);  // if the directory is empty
+    }
+  }
+  Restorer(const Restorer&) = delete;
+  Restorer& operator=(const Restorer&) = delete;
+
+  Term term() const { return term_; }  // every leader of the new cluster has a higher one
+  Result<void> restore(const EngineOptions& node);
+  void complete() {
+    copies_.clear();
+    // If the backup is read-only, the next restore goes by its clock.
+    (void)write_text(term_file(), std::to_string(term_.value) + "\n");
+  }
+
+ private:
+  std::filesystem::path term_file() const {
+    return std::filesystem::path(options_.from) / "restored-term";
+  }
+  Term choose_term() const;
+  const BackedUpLog* find(const std::string& log) const;
+  std::string rocksdb_of(const EngineOptions& node, const std::string& log) const;
+  Result<void> expect_restorable(const EngineOptions& node) const;
+  Result<void> restore_rocksdb(const EngineOptions& node, const LogOptions& log);
+
+  const RestoreOptions& options_;
+  const Backup& backup_;
+  const std::map<std::string, std::string> rocksdb_;  // directories that the operator has named
+  const Term term_;
+  std::vector<std::string> copies_;
+};
+
+Term Restorer::choose_term() const {
+  Term last_restore;
+  const std::string noted = first_line(term_file());
+  std::from_chars(noted.data(), noted.data() + noted.size(), last_restore.value);
+  Term known = engine::term_known_outside(options_.highest.term);
+  // The note may be damaged, but a term that was named may also have jumped many times since.
+  if (last_restore.value < replication::kNamedTermMax.value / 2 * 3)
+    known = std::max(known, last_restore);
+  for (const BackedUpLog& log : backup_.logs) known = std::max(known, log.term);
+  return replication::jump_over(known);
+}
+
+const BackedUpLog* Restorer::find(const std::string& log) const {
+  const auto found = std::ranges::find(backup_.logs, log, &BackedUpLog::name);
+  return found != backup_.logs.end() ? &*found : nullptr;
+}
+
+std::string Restorer::rocksdb_of(const EngineOptions& node, const std::string& log) const {
+  const auto named = rocksdb_.find(log);
+  if (named == rocksdb_.end()) return recipes::rocks::restored_directory(node, log);
+  if (options_.directory.empty()) return named->second;
+  return std::filesystem::path(named->second) / std::to_string(node.replica.value);
+}
+
+Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
+  const bool founds = std::ranges::any_of(
+      node.peers, [&](const PeerOptions& peer) { return peer.id == node.replica && !peer.spare; });
+  if (!founds) {
+    return fail(Code::invalid, "replica " + std::to_string(node.replica.value) +
+                                   " is a spare: create it with caisson node --config " +
+                                   shell_word(options_.configuration) + " --create");
+  }
+  if (node.logs.size() != backup_.logs.size()) {
+    return fail(Code::invalid, "the backup has " + std::to_string(backup_.logs.size()) +
+                                   " logs, the configuration " + std::to_string(node.logs.size()) +
+                                   ": list the same ones");
+  }
+  for (const LogOptions& log : node.logs) {
+    const BackedUpLog* const found = find(log.name);
+    if (found == nullptr) return fail(Code::not_found, "the backup has no log '" + log.name + "'");
+    auto may =
+        engine::expect_restorable(node, log, found->report, backup_file(options_.from, log.name));
+    if (!may) return may;
+    const std::string directory = rocksdb_of(node, log.name);
+    if (rocksdb_.contains(log.name) &&
+        !recipes::rocks::names_in(directory).value_or(std::vector<std::string>()).empty()) {
+      return fail(Code::exists, directory + " is not empty: name a new directory with --rocksdb");
+    }
+  }
+  return {};
+}
+
+Result<void> Restorer::restore_rocksdb(const EngineOptions& node, const LogOptions& log) {
+  const std::string directory = rocksdb_of(node, log.name);
+  // The node has no region, so a checkpoint in its data directory is that of an earlier attempt.
+  Result<void> done =
+      recipes::rocks::remove_tree(recipes::rocks::restored_directory(node, log.name));
+  if (!done || !find(log.name)->rocksdb) return done;
+  copies_.push_back(directory);
+  recipes::rocks::CheckpointCopy copy(backup_rocksdb(options_.from, log.name), directory);
+  done = copy.catch_up();
+  if (done) done = copy.finish({node.cluster, log.id});
+  if (done) done = recipes::rocks::note_directory(node, log.name, directory);
+  if (done || done.error().code != Code::no_space) return done;
+  return fail(Code::no_space, done.error().message + ", or name another place with --rocksdb");
+}
+
+// The regions come last, so that no node starts without its RocksDB.
+Result<void> Restorer::restore(const EngineOptions& node) {
+  if (auto may = expect_restorable(node); !may) return may;
+  for (const LogOptions& log : node.logs) {
+    if (auto restored = restore_rocksdb(node, log); !restored) return restored;
+  }
+  for (size_t i = 0; i < node.logs.size(); ++i) {
+    const LogOptions& log = node.logs[i];
+    const auto restored =
+        engine::restore_log(node, log, backup_file(options_.from, log.name), term_);
+    if (restored) continue;
+    // Remove the logs that were restored before this one, so that the next attempt finds none.
+    while (i-- > 0) (void)engine::undo_restore(node, node.logs[i]);
+    return tl::unexpected(restored.error());
+  }
+  return {};
+}
+
+Result<ClusterShape> shape_for(const RestoreOptions& options, const Backup& backup) {
+  ClusterShape shape;
+  shape.directory = options.directory;
+  shape.logs.clear();
+  if (options.replicas != 0) shape.replicas = options.replicas;
+  for (const BackedUpLog& log : backup.logs) {
+    shape.logs.push_back(log.name);
+    shape.ring_bytes =
+        std::max({shape.ring_bytes, log.report.ring_bytes, engine::ring_bytes_for(log.report)});
+    shape.quorum_of[log.name] = quorum_word(log.report.quorum);
+    const uint8_t commit = log.report.quorum.commit;
+    if (commit == log::QuorumSystem::kAll || commit <= shape.replicas) continue;
+    if (options.replicas != 0) {
+      return fail(Code::invalid, "log '" + log.name + "' commits with " + std::to_string(commit) +
+                                     " copies: restore it with --replicas " +
+                                     std::to_string(commit) + " or more");
+    }
+    shape.replicas = commit;
+  }
+  if (options.ring_bytes != 0) shape.ring_bytes = options.ring_bytes;
+  return shape;
+}
+
+Result<void> restore_cluster(const RestoreOptions& options, const Backup& backup,
+                             Restorer& restorer) {
+  if (cluster_exists(options.directory)) {
+    return fail(Code::exists, "'" + options.directory + "' holds a cluster: name a new directory");
+  }
+  auto shape = shape_for(options, backup);
+  if (!shape) return tl::unexpected(shape.error());
+  shape->make_regions = [&](const EngineOptions& node) { return restorer.restore(node); };
+  return create_cluster(*shape).map([](const Cluster& /*made*/) {});
+}
+
+Exit run_restore(const RestoreOptions& options, bool json) {
+  if (options.directory.empty() == options.configuration.empty()) {
+    return report_usage(
+        "name the target: --dir for a new cluster, or --config for one of its nodes", json);
+  }
+  const auto backup = read_backup(options.from);
+  if (!backup) return report(backup.error(), json);
+  std::vector<std::string> with_rocksdb;
+  for (const BackedUpLog& log : backup->logs) {
+    if (log.rocksdb) with_rocksdb.push_back(log.name);
+  }
+  const auto rocksdb = rocksdb_directories(options.rocksdb, with_rocksdb);
+  if (!rocksdb) return report(rocksdb.error(), json);
+  Restorer restorer(options, *backup, *rocksdb);
+  const auto done =
+      !options.directory.empty()
+          ? restore_cluster(options, *backup, restorer)
+          : engine::load_config(options.configuration).and_then([&](const auto& node) {
+              return restorer.restore(node);
+            });
+  if (!done) return report(done.error(), json);
+  restorer.complete();
+  print_backup(*backup, "restored", json, {{"term", restorer.term().value}});
+  if (!json)
+    std::printf("new fencing tokens have terms above %" PRIu64 "\n", restorer.term().value);
+  return Exit::ok;
+}
+
+}  // namespace
+
+void add_restore(Commands& commands) {
+  auto options = std::make_shared<RestoreOptions>();
+  CLI::App* command = commands.add(
+      commands.app, "restore", "make a new cluster that continues the logs of a backup",
+      "  caisson restore --from B --dir D2                     a new local cluster\n"
+      "  caisson restore --from B --dir D2 --ring-bytes 1GiB   with larger rings\n"
+      "  caisson restore --from B --config node.toml           a founding node; run it on each\n\n"
+      "Entries, positions, streams and quorum system are those of the original. The cluster has a\n"
+      "new identity, so that the two never mix. Every founding node needs the same backup.\n",
+      options, run_restore);
+  command->add_option("--from", options->from, "the backup's directory")->required();
+  auto* dir = command->add_option("--dir", options->directory, "a new cluster's directory");
+  auto* configuration = command
+                            ->add_option("--config", options->configuration,
+                                         "the configuration file of one founding node")
+                            ->excludes(dir);
+  command
+      ->add_option("--replicas", options->replicas,
+                   "with --dir: the number of replicas; 3, or as many as a commit needs")
+      ->check(CLI::Range(1, 7));
+  add_bytes(command, "--ring-bytes", options->ring_bytes,
+            "with --dir: of each log, a power of two; else one that fits")
+      ->excludes(configuration);
+  add_highest_token(command, options->highest);
+  command
+      ->add_option("--rocksdb", options->rocksdb,
+                   "the replica's RocksDB directory; with --dir, replica N gets DIR/N")
+      ->type_name("[LOG=]DIR");
+}
+
+}  // namespace caisson::tools
