@@ -73,7 +73,17 @@ static void use(caisson_log* log) {
          entry.identity.sequence == 5);
   assert(caisson_subscription_next(entries, &entry, 0) == CAISSON_NOT_YET);
   assert(caisson_subscription_passed(entries, &number) == CAISSON_OK && number == last.position);
+  caisson_subscribe_options after = {.size = sizeof after};
+  assert(caisson_subscription_seen(entries, &after.seen_term, &after.seen_position) == CAISSON_OK &&
+         after.seen_term == entry.term && after.seen_position == last.position);
   caisson_subscription_free(entries);
+  after.seen_term += 1; /* an entry that the log does not hold */
+  caisson_code code = caisson_log_subscribe(log, 0, &after, &entries);
+  if (code == CAISSON_OK) {
+    code = caisson_subscription_next(entries, &entry, PATIENCE_NS);
+    caisson_subscription_free(entries);
+  }
+  assert(code == CAISSON_SET_BACK);
 
   caisson_events* events = NULL;
   caisson_event event;

@@ -2,6 +2,7 @@
 // The key-value map.
 #include "caisson/recipes/map.hpp"
 
+#include "tests/client/set_back.hpp"
 #include "tests/recipes/site.hpp"
 
 namespace caisson::recipes {
@@ -70,6 +71,24 @@ TEST(Map, WatchGetsEveryChangeOrSaysThatItMissedSome) {
   EXPECT_EQ(must(watcher.next_change(watch, kPatienceNs)), (Change{"app/a", std::nullopt, at}));
   for (int i = 0; i < 1500; ++i) must(writer.put_async("app/b", std::string(1000, 'x')));
   expect_error(watcher.next_change(watch, kPatienceNs), Code::trimmed, "begin a new one");
+}
+
+TEST(Map, HandleAndWatchThatHaveAppliedLostCommandsFail) {
+  Site site;
+  Map ahead = must(Map::open(site.of_client(), kPatient));
+  Map watcher = must(Map::open(site.of_client(), kPatient));
+  must(ahead.put("key", "kept"));
+  Watch watch = must(watcher.watch(""));
+  ASSERT_NO_FATAL_FAILURE(engine_test::set_back(site, [&] {
+    must(ahead.put("key", "lost"));
+    EXPECT_EQ(must(watcher.next_change(watch, kPatienceNs)).value, "lost");
+  }));
+  Map fresh = must(Map::open(site.log(3), kPatient));
+  for (int i = 0; i < 20; ++i) must(fresh.increment("count"));
+  expect_error(watcher.next_change(watch, kPatienceNs), Code::set_back, "open a new handle");
+  expect_error(ahead.get("key"), Code::set_back, "open a new handle");
+  expect_error(ahead.put("key", "stale"), Code::set_back, "open a new handle");
+  EXPECT_EQ(must(fresh.get("key")).value().bytes, "kept");
 }
 
 }  // namespace

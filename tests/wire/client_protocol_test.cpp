@@ -57,6 +57,7 @@ Read any_read() {
   read.bytes_max = *rc::gen::inRange<uint64_t>(1, kBatchBytesMax + 1);
   read.timeout_us = any();
   read.follow = coin();
+  read.seen = {Term{wide()}, Position{wide()}};
   return read;
 }
 
@@ -110,6 +111,7 @@ AppendResult any_append_result() {
 
 Entries any_entries() {
   Entries entries{wide(), {}, Position{wide()}, Position{wide()}, coin()};
+  entries.passed_term = Term{wide()};
   const int count = *rc::gen::inRange(0, 20);
   Position position{from_one()};
   for (int i = 0; i < count; ++i) {
@@ -373,7 +375,7 @@ TEST(ClientProtocol, RefusesAppendResultsOutOfRange) {
         result, [change](pb::Reply& raw) { change(*raw.mutable_append_result()); }, named);
   };
   refused([](pb::AppendResult& raw) { raw.add_terms(1); }, "length");
-  refused([](pb::AppendResult& raw) { raw.set_codes(0, 32); }, "unknown code");
+  refused([](pb::AppendResult& raw) { raw.set_codes(0, 33); }, "unknown code");
   refused([](pb::AppendResult& raw) { raw.set_counts(0, 0); }, "run");
   refused([](pb::AppendResult& raw) { raw.set_counts(0, kBatchEntriesMax + 1); }, "8192");
   refused([](pb::AppendResult& raw) { raw.set_counts(0, 0xffffffffu); }, "8192");
@@ -402,7 +404,7 @@ TEST(ClientProtocol, RefusesOtherRepliesOutOfRange) {
   expect_reply_refused(
       Trimmed{}, [](pb::Reply& raw) { raw.mutable_trimmed()->set_holder(64); }, "Trimmed");
   expect_reply_refused(
-      Waited{}, [](pb::Reply& raw) { raw.mutable_waited()->set_code(32); }, "Waited");
+      Waited{}, [](pb::Reply& raw) { raw.mutable_waited()->set_code(33); }, "Waited");
   expect_reply_refused(
       Failed{}, [](pb::Reply& raw) { raw.mutable_failed()->set_code(0); }, "Failed");
   expect_reply_refused(
