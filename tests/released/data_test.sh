@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The data of earlier releases opens whole, and can be appended to. F is a stopped cluster of four replicas
-# with the logs main and audit. It has been trimmed, and has seen a change of members and a death of the
-# leader. B is its backup.
+# The data of earlier releases opens whole, and can be appended to. F is a stopped cluster, and B is its backup.
+# README.md says what they hold.
 set -euo pipefail
 work=$(mktemp -d /dev/shm/caisson-released-XXXXXX)
 caisson=$CAISSON_PROGRAM
@@ -42,7 +41,7 @@ for stored in "$CAISSON_SOURCE_DIR"/tests/released/*/data.tar.xz; do
   "$caisson" cluster start --dir F >/dev/null
   diff <("$caisson" read --dir F | tail -n "+$((before + 1))") <(seq 1000)
 
-  "$caisson" backup verify --from B >/dev/null
+  "$caisson" backup verify --from B --strict >/dev/null
   "$caisson" restore --from B --dir restored >/dev/null
   "$caisson" cluster start --dir restored >/dev/null
   while read -r log digest; do

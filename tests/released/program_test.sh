@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Programs written against the headers of earlier releases compile with this one's, unchanged, and run.
 set -euo pipefail
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+work=$(mktemp -d -p /dev/shm)
+caisson=$CAISSON_PROGRAM released=$CAISSON_SOURCE_DIR/tests/released
+trap '"$caisson" cluster stop --dir "$work/F" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cmake --install "$CAISSON_BUILD_DIR" --prefix "$work/prefix" >"$work/install.log"
 cache() { sed -n "s/^$1:[A-Z]*=//p" "$CAISSON_BUILD_DIR/CMakeCache.txt"; }
 sanitizer=$(cache CAISSON_SANITIZE)
@@ -12,12 +13,39 @@ export PKG_CONFIG_PATH
 read -ra flags <<<"${sanitizer:+-fsanitize=$sanitizer} $(pkg-config --cflags caisson)"
 read -ra libraries <<<"$(pkg-config --libs caisson)"
 
-for program in "$CAISSON_SOURCE_DIR"/tests/released/*/program.cpp; do
-  release=$(basename "$(dirname "$program")")
-  "$(cache CMAKE_CXX_COMPILER)" -std=c++20 "${flags[@]}" "$program" -o "$work/$release" "${libraries[@]}"
-  said=$("$work/$release" "$work/data-$release")
-  if [[ $said != ok ]]; then
-    echo "the program of release $release says: $said" >&2
+# RELEASE LIBRARY…
+compile() {
+  "$(cache CMAKE_CXX_COMPILER)" -std=c++20 "${flags[@]}" "$released/$1/program.cpp" -o "$work/$1" "${@:2}"
+}
+# RELEASE ARGUMENT…
+run() {
+  local said
+  if ! said=$("$work/$1" "${@:2}") || [[ $said != ok ]]; then
+    echo "the program of release $1 says: $said" >&2
     exit 1
   fi
-done
+}
+
+compile 460d687 "${libraries[@]}"
+run 460d687 "$work/data"
+
+if ! pkg-config --exists 'rocksdb >= 7.8'; then
+  echo "the program of release 9bd5b93 is skipped, because RocksDB is missing. Install librocksdb-dev"
+  exit 77
+fi
+read -ra libraries <<<"-lcaisson-rocksdb $(pkg-config --libs caisson rocksdb)"
+compile 9bd5b93 "${libraries[@]}"
+cd "$work"
+tar -xJf "$released/9bd5b93/data.tar.xz"
+# The certificates end a year after the release was made.
+for cluster in F R; do "$caisson" cert renew --dir "$cluster" >/dev/null; done
+# The RocksDB as that release has stored it is backed up, too.
+"$caisson" backup make --dir R --replica 1 --rocksdb R/rocksdb-1 --to backup-of-R >/dev/null
+"$caisson" cluster start --dir F >/dev/null
+run 9bd5b93 check .
+"$caisson" cluster stop --dir F >/dev/null
+rm -r F R
+"$caisson" restore --from B --dir F >/dev/null
+"$caisson" restore --from backup-of-R --dir R >/dev/null
+"$caisson" cluster start --dir F >/dev/null
+run 9bd5b93 check .
