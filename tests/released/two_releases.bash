@@ -20,7 +20,7 @@ fi
 
 work=$(mktemp -d)
 processes=()
-trap 'kill "${processes[@]}" 2>/dev/null || true; wait; "$new" cluster stop --dir "$work/D" >/dev/null || true; rm -rf "$work"' EXIT
+trap 'kill "${processes[@]}" 2>/dev/null || true; wait; "$new" cluster stop --dir "$work/D" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cd "$work" || exit
 export LD_LIBRARY_PATH=$root/build/lib
 patiently() { for _ in {1..100}; do "$@" >/dev/null 2>&1 && return; sleep 0.2; done; "$@"; }
