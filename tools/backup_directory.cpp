@@ -185,7 +185,7 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
   return found;
 }
 
-void print_backup(const Backup& backup, const char* verb, bool json, Json more) {
+void print_backup(const Backup& backup, const char* verb, bool json, const Json& more) {
   for (const std::string& warning : backup.warnings) {
     std::fprintf(stderr, "caisson: %s\n", warning.c_str());
   }

@@ -48,6 +48,7 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
 Result<Backup> read_backup(const std::filesystem::path& backup);
 
 // `verb` says what has become of each log. `more` has further members of the JSON object.
-void print_backup(const Backup& backup, const char* verb, bool json, Json more = Json::object());
+void print_backup(const Backup& backup, const char* verb, bool json,
+                  const Json& more = Json::object());
 
 }  // namespace caisson::tools

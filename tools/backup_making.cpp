@@ -111,6 +111,7 @@ Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vect
 Result<void> find_rocksdb(const BackupSource& source, const std::filesystem::path& to,
                           std::vector<CopyJob>& jobs) {
   std::vector<std::string> names;
+  names.reserve(jobs.size());
   for (const CopyJob& job : jobs) names.push_back(job.name);
   auto named = rocksdb_directories(source.rocksdb, names);
   if (!named) return tl::unexpected(named.error());

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "recipes/rocksdb/checkpoint_files.hpp"
 
@@ -136,7 +137,8 @@ Result<void> send_all(const std::string& directory, const std::vector<std::strin
   }
   for (const std::string& name : names) {
     if (!holds_data(name)) continue;
-    if (auto sent = send_file(directory + "/" + name, name, writer); !sent) return sent;
+    const std::string path = std::filesystem::path(directory) / name;
+    if (auto sent = send_file(path, name, writer); !sent) return sent;
   }
   return send_file(directory + "/" + std::string(kCurrent), kUnfinishedCurrent, writer)
       .and_then([&] { return writer.rename(kUnfinishedCurrent, kCurrent); });

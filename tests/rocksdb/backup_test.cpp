@@ -31,10 +31,10 @@ struct Deployment {
     for (int id = 1; id <= 3; ++id) {
       const std::string number = std::to_string(id);
       EngineOptions engine =
-          read_configuration(directory + "/replica-" + number + "/node.toml").value();
+          read_configuration(fs::path(directory) / ("replica-" + number) / "node.toml").value();
       engine.suspect_after_us = 500'000;
       engine.log_level = "off";
-      auto opened = RocksReplica::open(engine, {.directory = directory + "-db/" + number});
+      auto opened = RocksReplica::open(engine, {.directory = fs::path(directory + "-db") / number});
       if (!opened) throw std::runtime_error(opened.error().message);
       replicas.push_back(std::move(*opened));
     }
