@@ -55,7 +55,7 @@ TEST_P(RocksHistory, DirectoryOfEarlierRegionsIsRefusedAlsoOnceTheLogIsAsLong) {
   }
   for (int id = 1; id <= 3; ++id) ASSERT_OK(Engine::create(cluster.options(id)));
   for (int id = 1; id <= 2; ++id) replicas[id] = cluster.open(id).value();
-  EXPECT_TRUE(is(refusal_of(3), Code::set_back, "another history"));
+  ASSERT_TRUE(is(refusal_of(3), Code::set_back, "another history"));
 
   // Entries of another kind shift the positions of the new database.
   ASSERT_TRUE(eventually([&] {
