@@ -18,7 +18,8 @@ file(GLOB engine_messages CONFIGURE_DEPENDS ${engine_messages})
 caisson_add_messages(caisson_engine_messages ${engine_messages})
 list(TRANSFORM engine_folders APPEND /*.cpp OUTPUT_VARIABLE engine_sources)
 file(GLOB engine_sources CONFIGURE_DEPENDS ${engine_sources})
+list(FILTER engine_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archive has it
 caisson_add_library(caisson_engine SOURCES ${engine_sources}
-  PUBLIC caisson_core caisson_verbs caisson_message_fabric caisson_asio OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
+  PUBLIC caisson_core caisson_verbs caisson_message_fabric caisson_asio OpenSSL::SSL OpenSSL::Crypto caisson_spdlog
          PkgConfig::hwloc
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)

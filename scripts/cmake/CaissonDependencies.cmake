@@ -4,7 +4,6 @@ find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Protobuf REQUIRED)
-find_package(spdlog REQUIRED)
 find_package(tl-expected REQUIRED)
 pkg_check_modules(libpmem REQUIRED IMPORTED_TARGET libpmem)
 pkg_check_modules(libpmem2 REQUIRED IMPORTED_TARGET libpmem2)
@@ -16,10 +15,18 @@ pkg_check_modules(libdpdk QUIET IMPORTED_TARGET libdpdk>=22.11)
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(ibv_wr_flush infiniband/verbs.h CAISSON_HAVE_RDMA_FLUSH)
 
-# These libraries are header-only. The tree uses them, and users of the installed library do not need them.
+# The tree uses only the headers of these libraries. Users of the installed library do not need them, and may have other
+# versions of them (CaissonPrivateSymbols.cmake).
 find_package(nlohmann_json REQUIRED)
 find_path(CAISSON_ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_path(CAISSON_TOML_INCLUDE_DIR toml++/toml.h REQUIRED)
+find_path(CAISSON_SPDLOG_INCLUDE_DIR spdlog/spdlog.h REQUIRED)
+add_library(caisson_spdlog INTERFACE)
+target_compile_definitions(caisson_spdlog INTERFACE FMT_HEADER_ONLY)
+target_include_directories(caisson_spdlog SYSTEM INTERFACE ${CAISSON_SPDLOG_INCLUDE_DIR})
+if(NOT EXISTS ${CAISSON_SPDLOG_INCLUDE_DIR}/spdlog/fmt/bundled)
+  target_compile_definitions(caisson_spdlog INTERFACE SPDLOG_FMT_EXTERNAL=1)
+endif()
 add_library(caisson_asio INTERFACE)
 # Without the last definition, asio chooses its allocator by the headers that were included before it. One file then
 # allocates with aligned_alloc what another one frees with operator delete, and a program with an operator new of its

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Installs the public headers, one archive, the C library, the program, a CMake package and pkg-config files. The
-# archive holds the very objects that the tree's own programs link.
+# archive holds the objects that the tree's own programs link, with some of their symbols renamed.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -10,7 +10,7 @@ foreach(target caisson_pmem caisson_transport caisson_verbs caisson_log caisson_
   caisson_objects(of_target ${target})
   list(APPEND objects ${of_target})
 endforeach()
-add_library(caisson STATIC ${objects})
+add_library(caisson STATIC ${objects} core/api/static_objects.cpp)
 add_library(caisson::caisson ALIAS caisson)
 set_target_properties(caisson PROPERTIES LINKER_LANGUAGE CXX)
 target_compile_features(caisson INTERFACE cxx_std_20)
@@ -19,7 +19,13 @@ target_include_directories(caisson INTERFACE
 target_link_libraries(caisson
   PUBLIC tl::expected Threads::Threads
   PRIVATE PkgConfig::libpmem2 PkgConfig::libpmem PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs
-          PkgConfig::librdmacm OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf spdlog::spdlog)
+          PkgConfig::librdmacm OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf)
+set(private_symbols ${CMAKE_CURRENT_LIST_DIR}/CaissonPrivateSymbols.cmake)
+add_custom_command(TARGET caisson POST_BUILD VERBATIM COMMAND ${CMAKE_COMMAND}
+  -DARCHIVE=$<TARGET_FILE:caisson> -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY} -P ${private_symbols})
+# A change of the script has to make the archive anew, and CMake ignores LINK_DEPENDS of an archive.
+set_source_files_properties(core/api/static_objects.cpp PROPERTIES
+  OBJECT_DEPENDS ${private_symbols} SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The C interface exports only the functions of caisson.h. It is never unloaded, because it installs a signal handler.
 add_library(caisson_c SHARED core/c/c_api.cpp)

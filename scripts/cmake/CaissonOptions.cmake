@@ -50,6 +50,13 @@ add_link_options(LINKER:-z,now)
 # Assertions name their files from the root of the tree, so that copies of the tree share the cached objects.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
+# The symbols of an object that waits for link-time optimisation cannot be renamed (CaissonPrivateSymbols.cmake). A
+# project around this one may ask for it in many ways.
+set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)
+if(NOT PROJECT_IS_TOP_LEVEL OR CMAKE_CXX_FLAGS MATCHES "-flto")
+  add_compile_options(-fno-lto)
+endif()
+
 # Everything that is compiled from this tree uses this target; nothing that is installed does.
 add_library(caisson_flags INTERFACE)
 target_compile_options(caisson_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow -Werror)
