@@ -7,6 +7,8 @@
 #include <span>
 #include <utility>
 
+#include "transport/openssl_use.hpp"
+
 namespace caisson::engine {
 namespace {
 
@@ -28,15 +30,19 @@ std::array<uint8_t, kNonceBytes> nonce_of(uint64_t counter) {
 
 }  // namespace
 
-// AES-256-GCM under one key, in one direction.
+// AES-256-GCM under one key, in one direction. run() touches no global state of OpenSSL.
 class AeadContext {
  public:
   AeadContext(const LinkKey& key, bool encrypts)
       : context_(EVP_CIPHER_CTX_new()), encrypts_(encrypts) {
-    ready_ = context_ != nullptr && EVP_CipherInit_ex(context_, EVP_aes_256_gcm(), nullptr,
-                                                      key.data(), nullptr, encrypts_ ? 1 : 0) == 1;
+    const transport::OpenSslUse use;
+    ready_ = use && context_ != nullptr &&
+             EVP_CipherInit_ex(context_, EVP_aes_256_gcm(), nullptr, key.data(), nullptr,
+                               encrypts_ ? 1 : 0) == 1;
   }
-  ~AeadContext() { EVP_CIPHER_CTX_free(context_); }  // wipes the key
+  ~AeadContext() {
+    if (const transport::OpenSslUse use; use) EVP_CIPHER_CTX_free(context_);  // wipes the key
+  }
   AeadContext(const AeadContext&) = delete;
   AeadContext& operator=(const AeadContext&) = delete;
 

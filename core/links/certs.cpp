@@ -22,6 +22,7 @@
 #include <system_error>
 #include <utility>
 
+#include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
 
 namespace caisson::engine {
@@ -133,7 +134,7 @@ Result<void> replace_file(const std::filesystem::path& path, const std::string& 
 Result<Certificate> read_certificate(const std::filesystem::path& path) {
   auto bio = open_pem(path);
   if (!bio) return tl::unexpected(std::move(bio.error()));
-  Certificate certificate(PEM_read_bio_X509(bio->get(), nullptr, nullptr, nullptr));
+  Certificate certificate(PEM_read_bio_X509(bio->get(), nullptr, refuse_pass_phrase, nullptr));
   ERR_clear_error();
   if (!certificate) {
     return fail(Code::invalid, path.string() +
@@ -143,13 +144,13 @@ Result<Certificate> read_certificate(const std::filesystem::path& path) {
   return certificate;
 }
 
-int no_passphrase(char*, int, int, void*) { return 0; }
-
 Result<Key> read_key(const std::filesystem::path& path) {
   auto bio = open_pem(path);
   if (!bio) return tl::unexpected(std::move(bio.error()));
-  Key key(PEM_read_bio_PrivateKey(bio->get(), nullptr, no_passphrase, nullptr));
+  bool encrypted = false;
+  Key key(PEM_read_bio_PrivateKey(bio->get(), nullptr, refuse_pass_phrase, &encrypted));
   ERR_clear_error();
+  if (!key && encrypted) return refuse_encrypted_key(path.string());
   if (!key) {
     return fail(Code::invalid, path.string() +
                                    ": holds no unencrypted PEM private key; name the "

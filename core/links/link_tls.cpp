@@ -15,7 +15,9 @@
 #include <optional>
 #include <utility>
 
+#include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
+#include "transport/openssl_use.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -24,6 +26,14 @@ constexpr const char* kIssueCure = "issue a new one with `caisson cert make`";
 constexpr const char* kRenewCure = "renew it, see `caisson cert renew --help`";
 
 using Time = std::chrono::system_clock::time_point;
+
+tl::unexpected<Error> openssl_has_ended() {
+  return fail(Code::closed, "this process has ended OpenSSL, so it can use TLS no more");
+}
+
+void free_context(asio::ssl::context* context) {
+  if (const transport::OpenSslUse use; use) delete context;
+}
 
 Result<void> expect_readable(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -162,7 +172,9 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
       return tl::unexpected(std::move(readable.error()));
     }
   }
-  auto context = std::make_shared<asio::ssl::context>(asio::ssl::context::tls);
+  const transport::OpenSslUse use;
+  if (!use) return openssl_has_ended();
+  const TlsContext context(new asio::ssl::context(asio::ssl::context::tls), free_context);
   SSL_CTX* native = context->native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION);
   SSL_CTX_set_num_tickets(native, 0);  // links stay up, so no session is ever resumed
@@ -175,18 +187,23 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
   SSL_CTX_set_ciphersuites(native,
                            "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                            "TLS_CHACHA20_POLY1305_SHA256");
+  SSL_CTX_set_default_passwd_cb(native, refuse_pass_phrase);
   const bool authority = SSL_CTX_load_verify_file(native, options.ca_file.c_str()) == 1;
   const bool certificate =
       SSL_CTX_use_certificate_chain_file(native, options.certificate_file.c_str()) == 1;
+  bool encrypted = false;
+  SSL_CTX_set_default_passwd_cb_userdata(native, &encrypted);
   const bool key =
       SSL_CTX_use_PrivateKey_file(native, options.key_file.c_str(), SSL_FILETYPE_PEM) == 1 &&
       SSL_CTX_check_private_key(native) == 1;
+  SSL_CTX_set_default_passwd_cb_userdata(native, nullptr);  // asio would delete it
   ERR_clear_error();
   if (!authority) {
     return fail(Code::invalid, options.ca_file + ": holds no PEM certificate of an authority");
   }
   if (!certificate)
     return fail(Code::invalid, options.certificate_file + ": holds no PEM certificate");
+  if (!key && encrypted) return refuse_encrypted_key(options.key_file);
   if (!key) {
     return fail(Code::invalid,
                 options.key_file + ": is not the PEM key of " + options.certificate_file);
@@ -198,6 +215,8 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
 }
 
 Result<Identity> own_identity(const TlsOptions& options, asio::ssl::context& context) {
+  const transport::OpenSslUse use;
+  if (!use) return openssl_has_ended();
   X509* certificate = SSL_CTX_get0_certificate(context.native_handle());
   const auto identity = certificate != nullptr ? identity_of(certificate) : std::nullopt;
   if (!identity) {
@@ -209,6 +228,8 @@ Result<Identity> own_identity(const TlsOptions& options, asio::ssl::context& con
 }
 
 std::optional<CertificateEnds> certificate_ends(SSL_CTX* context) {
+  const transport::OpenSslUse use;
+  if (!use) return std::nullopt;
   X509* own = SSL_CTX_get0_certificate(context);
   if (own == nullptr) return std::nullopt;
   CertificateEnds ends{time_of(X509_get0_notBefore(own)), time_of(X509_get0_notAfter(own)), {}};
@@ -225,6 +246,8 @@ std::optional<CertificateEnds> certificate_ends(SSL_CTX* context) {
 }
 
 Result<void> check_acceptable(const TlsOptions& options, asio::ssl::context& context) {
+  const transport::OpenSslUse use;
+  if (!use) return openssl_has_ended();
   SSL_CTX* native = context.native_handle();
   using Judge = std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)>;
   const Judge judge(X509_STORE_CTX_new(), &X509_STORE_CTX_free);
@@ -245,6 +268,8 @@ Result<void> check_acceptable(const TlsOptions& options, asio::ssl::context& con
 }
 
 Result<Identity> proven_identity(SSL* ssl) {
+  const transport::OpenSslUse use;
+  if (!use) return openssl_has_ended();
   X509* certificate = SSL_get0_peer_certificate(ssl);
   const auto identity = certificate != nullptr && SSL_get_verify_result(ssl) == X509_V_OK
                             ? identity_of(certificate)
@@ -257,6 +282,8 @@ Result<Identity> proven_identity(SSL* ssl) {
 }
 
 std::optional<LinkKey> derive_key(SSL* ssl) {
+  const transport::OpenSslUse use;
+  if (!use) return std::nullopt;
   constexpr std::string_view kLabel = "EXPORTER-caisson-express";
   LinkKey key;
   if (SSL_export_keying_material(ssl, key.data(), key.size(), kLabel.data(), kLabel.size(), nullptr,
@@ -267,7 +294,9 @@ std::optional<LinkKey> derive_key(SSL* ssl) {
 }
 
 Error explain(const asio::error_code& error, SSL* ssl, const std::string& who) {
+  const transport::OpenSslUse use;
   if (ssl != nullptr) {
+    if (!use) return openssl_has_ended().value();
     if (const long result = SSL_get_verify_result(ssl); result != X509_V_OK) {
       return explain_verification(result, ssl, who);
     }

@@ -9,7 +9,22 @@
 #include <cstring>
 #include <new>
 
+#include "transport/openssl_use.hpp"
+
 namespace caisson::engine {
+
+namespace {
+
+SSL* new_session(asio::ssl::context& context) {
+  const transport::OpenSslUse use;
+  return use ? SSL_new(context.native_handle()) : nullptr;
+}
+
+void free_session(SSL* ssl) {
+  if (const transport::OpenSslUse use; use) SSL_free(ssl);
+}
+
+}  // namespace
 
 // OpenSSL reads `input_` and writes `output_` through these functions.
 const BIO_METHOD* TlsSession::method() {
@@ -44,11 +59,10 @@ const BIO_METHOD* TlsSession::method() {
 }
 
 TlsSession::TlsSession(TlsContext context, Side side, std::string& output)
-    : context_(std::move(context)),
-      output_(output),
-      ssl_(SSL_new(context_->native_handle()), &SSL_free) {
-  BIO* const bio = ssl_ ? BIO_new(method()) : nullptr;
-  if (bio == nullptr) throw std::bad_alloc();
+    : context_(std::move(context)), output_(output), ssl_(new_session(*context_), &free_session) {
+  const transport::OpenSslUse use;
+  BIO* const bio = use && ssl_ ? BIO_new(method()) : nullptr;
+  if (bio == nullptr) return;  // handshake() reports it
   BIO_set_data(bio, this);
   BIO_set_init(bio, 1);
   SSL_set_bio(native(), bio, bio);
@@ -68,6 +82,9 @@ asio::error_code TlsSession::failure() const {
 }
 
 asio::error_code TlsSession::handshake() {
+  const transport::OpenSslUse use;
+  if (!use) return asio::error::shut_down;
+  if (!ssl_ || SSL_get_rbio(native()) == nullptr) return asio::error::no_memory;
   ERR_clear_error();
   if (SSL_do_handshake(native()) == 1) return {};
   // The first error is the cause, and later ones are its consequences.
@@ -79,6 +96,11 @@ asio::error_code TlsSession::handshake() {
 }
 
 size_t TlsSession::decrypt(std::span<char> out, asio::error_code& error) {
+  const transport::OpenSslUse use;
+  if (!use) {
+    error = asio::error::shut_down;
+    return 0;
+  }
   size_t bytes = 0;
   if (SSL_read_ex(native(), out.data(), out.size(), &bytes) == 1) return bytes;
   if (const auto why = failure(); why != asio::error::would_block) error = why;
@@ -86,6 +108,8 @@ size_t TlsSession::decrypt(std::span<char> out, asio::error_code& error) {
 }
 
 asio::error_code TlsSession::encrypt(std::string_view bytes) {
+  const transport::OpenSslUse use;
+  if (!use) return asio::error::shut_down;
   size_t written = 0;
   return SSL_write_ex(native(), bytes.data(), bytes.size(), &written) == 1 ? asio::error_code()
                                                                            : failure();

@@ -5,6 +5,8 @@
 #include <openssl/hmac.h>
 #include <openssl/modes.h>
 
+#include "transport/openssl_use.hpp"
+
 namespace caisson::transport::message {
 
 namespace {
@@ -31,14 +33,18 @@ struct Authenticator::State {
 Authenticator::Authenticator() : state_(std::make_unique<State>()) {}
 
 Authenticator::~Authenticator() {
+  const OpenSslUse use;
+  if (!use) return;
   CRYPTO_gcm128_release(state_->gcm);
   EVP_CIPHER_CTX_free(state_->aes);
 }
 
 bool Authenticator::set_key(const Key& key) {
   State& state = *state_;
-  state.usable = state.aes != nullptr && EVP_EncryptInit_ex(state.aes, EVP_aes_256_ecb(), nullptr,
-                                                            chars(key.data()), nullptr) == 1;
+  const OpenSslUse use;
+  state.usable =
+      use && state.aes != nullptr &&
+      EVP_EncryptInit_ex(state.aes, EVP_aes_256_ecb(), nullptr, chars(key.data()), nullptr) == 1;
   if (!state.usable) return false;
   CRYPTO_gcm128_release(state.gcm);
   state.gcm = CRYPTO_gcm128_new(&state, State::encrypt_block);
@@ -69,9 +75,10 @@ bool Authenticator::genuine(Bytes frame) {
 
 std::optional<Key> derive_key(const Key& first, const Key& second) {
   Key key;
+  const OpenSslUse use;
   const bool made =
-      HMAC(EVP_sha256(), first.data(), sizeof first, chars(second.data()), sizeof second,
-           reinterpret_cast<unsigned char*>(key.data()), nullptr) != nullptr;
+      use && HMAC(EVP_sha256(), first.data(), sizeof first, chars(second.data()), sizeof second,
+                  reinterpret_cast<unsigned char*>(key.data()), nullptr) != nullptr;
   return made ? std::optional(key) : std::nullopt;
 }
 
