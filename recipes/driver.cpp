@@ -206,6 +206,8 @@ Result<void> Driver::post(std::string_view command) {
   Deadline deadline(options_.timeout_ns);
   if (auto admitted = admit(command, deadline); !admitted) return admitted;
   sender_.post(next_command(command), feed_.passed());
+  if (sender_.refused()) [[unlikely]]
+    return tl::unexpected(*sender_.refused());
   return {};
 }
 

@@ -37,6 +37,8 @@ class Sender {
   // Returns once all records are committed. timed_out: they stay taken.
   Result<void> flush(Deadline& deadline) { return wait_for_room(0, deadline); }
 
+  // Set once the stream has ended for good. Its remaining records are not committed by this sender.
+  const std::optional<Error>& refused() const { return refused_; }
   size_t outstanding() const { return window_.size(); }
   Position committed() const { return committed_; }  // of the last committed record
   // True once a record had to be sent again. The log may refuse commands from then on, until the

@@ -16,7 +16,12 @@ Result<Handle> Handle::open(Log& log, std::string_view kind, std::shared_ptr<Mac
   if (machine == nullptr || kind.empty() || kind.size() > 128) {
     return of_log(log, {Code::invalid, "a recipe needs its rules, and a kind of 1 to 128 bytes"});
   }
-  if (log.mark_applied(Position{0}) == Code::ok) {
+  const Code marked = log.mark_applied(Position{0});
+  if (marked == Code::closed) {
+    return of_log(
+        log, {marked, "its engine is closed, or this process has inherited it through fork()"});
+  }
+  if (marked == Code::ok) {
     return of_log(log, {Code::invalid,
                         "a recipe keeps its snapshots in the log, and marks nothing as applied: "
                         "set auto_apply = true"});

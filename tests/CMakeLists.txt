@@ -28,7 +28,7 @@ set(layers_links caisson_engine caisson_engine_messages)
 set(layers_engine caisson_engine)
 set(layers_client caisson_engine)
 set(layers_recipes caisson_recipes)
-set(layers_embedding caisson_engine)
+set(layers_embedding caisson_recipes caisson_c)
 set(layers_rocksdb caisson_rocksdb)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
@@ -95,5 +95,12 @@ foreach(area IN LISTS areas)
       SKIP_RETURN_CODE 77 LABELS ${area} ENVIRONMENT "${test_environment}")
   endforeach()
 endforeach()
+
+# The program that tests/embedding/exit_test.cpp runs. It links the libraries that are installed.
+add_executable(embedding_host embedding/host/host_program.cpp)
+target_include_directories(embedding_host SYSTEM PRIVATE ${CAISSON_ASIO_INCLUDE_DIR})
+target_compile_options(embedding_host PRIVATE -O0)
+target_link_libraries(embedding_host PRIVATE caisson caisson_c caisson_flags OpenSSL::SSL)
+add_dependencies(test_embedding embedding_host)
 
 add_subdirectory(fuzz)

@@ -6,6 +6,7 @@
 
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
+#include "core/api/handle_access.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/appender_impl.hpp"
 #include "core/engine/engine_impl.hpp"
@@ -26,6 +27,8 @@ Code check(const AppendOptions& options, bool single) {
                                                       : Code::ok;
 }
 
+bool is_inherited(const Engine& engine) { return engine::HandleAccess::inherited(engine); }
+
 }  // namespace
 
 // ---- Claim ----
@@ -42,8 +45,12 @@ Claim& Claim::operator=(Claim&& other) noexcept {
   return *this;
 }
 
+std::span<std::byte> Claim::payload() const {
+  return appender_ != nullptr && appender_->inherited() ? std::span<std::byte>() : payload_;
+}
+
 Claim::~Claim() {
-  if (appender_ == nullptr) return;
+  if (appender_ == nullptr || appender_->inherited()) return;
   (void)guarded_code([&] {
     appender_->abandon(number_);
     return Code::ok;
@@ -53,10 +60,14 @@ Claim::~Claim() {
 // ---- Appender ----
 
 Appender::Appender(std::unique_ptr<engine::AnyAppender> impl) : impl_(std::move(impl)) {}
-Appender::~Appender() = default;
+Appender::~Appender() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
 
 Code Appender::append_async(std::span<const std::byte> payload, uint64_t tag,
                             const AppendOptions& options) {
+  if (impl_->inherited()) [[unlikely]]
+    return Code::closed;
   if (const Code code = check(options, true); code != Code::ok) [[unlikely]]
     return code;
   const engine::OneCaller::Call call(impl_->caller());
@@ -65,12 +76,15 @@ Code Appender::append_async(std::span<const std::byte> payload, uint64_t tag,
 
 Code Appender::append_batch_async(std::span<const std::span<const std::byte>> payloads,
                                   uint64_t tag, const AppendOptions& options) {
+  if (impl_->inherited()) return Code::closed;
   if (const Code code = check(options, false); code != Code::ok) return code;
   const engine::OneCaller::Call call(impl_->caller());
   return impl_->append_batch_async(payloads, tag, options);
 }
 
 Completion Appender::append(std::span<const std::byte> payload, const AppendOptions& options) {
+  if (impl_->inherited()) [[unlikely]]
+    return {0, Code::closed, {}, {}};
   if (const Code code = check(options, true); code != Code::ok) [[unlikely]]
     return {0, code, {}, {}};
   const engine::OneCaller::Call call(impl_->caller());
@@ -78,6 +92,7 @@ Completion Appender::append(std::span<const std::byte> payload, const AppendOpti
 }
 
 Result<Claim> Appender::claim(uint32_t payload_bytes) {
+  if (impl_->inherited()) return engine::refuse_inherited();
   const engine::OneCaller::Call call(impl_->caller());
   return guarded([&]() -> Result<Claim> {
     if (impl_->local() == nullptr)
@@ -97,6 +112,7 @@ Result<Claim> Appender::claim(uint32_t payload_bytes) {
 Code Appender::submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
                       const AppendOptions& options) {
   Claim used = std::move(claim);
+  if (impl_->inherited()) return Code::closed;
   if (used.appender_ == nullptr || used.appender_ != impl_->local())
     return used.appender_ == nullptr ? Code::fenced : Code::invalid;
   if (const Code code = check(options, false); code != Code::ok) return code;
@@ -110,19 +126,23 @@ Code Appender::submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
 }
 
 size_t Appender::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return 0;
   const engine::OneCaller::Call call(impl_->caller());
   return impl_->completions_wait(out, timeout_ns);
 }
 
 size_t Appender::completions(std::span<Completion> out) {
+  if (impl_->inherited()) return 0;
   const engine::OneCaller::Call call(impl_->caller());
   return impl_->completions(out);
 }
 Code Appender::flush(uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
   const engine::OneCaller::Call call(impl_->caller());
   return impl_->flush(timeout_ns);
 }
 Code Appender::make_durable(uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
   const engine::OneCaller::Call call(impl_->caller());
   return impl_->make_durable(engine::Clock::instance().deadline_ns(timeout_ns));
 }
@@ -130,49 +150,88 @@ Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns) {
   if (appenders.empty()) return Code::ok;
   const uint64_t deadline_ns = engine::Clock::instance().deadline_ns(timeout_ns);
   for (Appender* const appender : appenders) {
+    if (appender->impl_->inherited()) return Code::closed;
     if (const Code code = appender->impl_->make_durable(deadline_ns); code != Code::ok) return code;
   }
   return Code::ok;
 }
-EntryIdentity Appender::last_identity() const { return impl_->last_identity(); }
-EntryIdentity Appender::acknowledged() const { return impl_->acknowledged(); }
-const std::vector<Apology>& Appender::apologies() const { return impl_->apologies(); }
+EntryIdentity Appender::last_identity() const {
+  return impl_->inherited() ? EntryIdentity{} : impl_->last_identity();
+}
+EntryIdentity Appender::acknowledged() const {
+  return impl_->inherited() ? EntryIdentity{} : impl_->acknowledged();
+}
+const std::vector<Apology>& Appender::apologies() const {
+  static constinit const std::vector<Apology> kNone;
+  return impl_->inherited() ? kNone : impl_->apologies();
+}
 Code Appender::take_apologies(Position through, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
   return guarded_code([&] { return impl_->take_apologies(through, timeout_ns); });
 }
 std::string Appender::explain(Code code) const {
-  return guarded_value([&] { return impl_->explain(code); });
+  return guarded_value(
+      [&] { return impl_->inherited() ? engine::kInheritedMessage : impl_->explain(code); });
 }
+
+bool engine::HandleAccess::inherited(const Appender& appender) {
+  return appender.impl_->inherited();
+}
+bool engine::HandleAccess::closed(const Appender& appender) { return appender.impl_->closed(); }
 
 // ---- Subscription ----
 
 Subscription::Subscription(std::unique_ptr<engine::AnySubscription> impl)
     : impl_(std::move(impl)) {}
-Subscription::~Subscription() = default;
+Subscription::~Subscription() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
 Code Subscription::next(Entry& out) {
+  if (impl_->inherited()) return Code::closed;
   const engine::OneCaller::Call call(impl_->caller());
   return guarded_code([&] { return impl_->next(out); });
 }
 Code Subscription::next_wait(Entry& out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
   const engine::OneCaller::Call call(impl_->caller());
   return guarded_code([&] { return impl_->next_wait(out, timeout_ns); });
 }
-Code Subscription::flush(uint64_t timeout_ns) { return impl_->flush(timeout_ns); }
-Position Subscription::passed() const { return impl_->passed(); }
-Token Subscription::seen() const { return impl_->seen(); }
+Code Subscription::flush(uint64_t timeout_ns) {
+  return impl_->inherited() ? Code::closed : impl_->flush(timeout_ns);
+}
+Position Subscription::passed() const { return impl_->inherited() ? Position{} : impl_->passed(); }
+Token Subscription::seen() const { return impl_->inherited() ? Token{} : impl_->seen(); }
+
+bool engine::HandleAccess::inherited(const Subscription& subscription) {
+  return subscription.impl_->inherited();
+}
 
 // ---- ReaderHold ----
 
 ReaderHold::ReaderHold(std::unique_ptr<engine::ReaderHoldImpl> impl) : impl_(std::move(impl)) {}
-ReaderHold::~ReaderHold() = default;
-Code ReaderHold::renew() { return impl_->renew(); }
-Code ReaderHold::advance(Position from) { return impl_->advance(from); }
-Position ReaderHold::from() const { return impl_->from(); }
+ReaderHold::~ReaderHold() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
+Code ReaderHold::renew() { return impl_->inherited() ? Code::closed : impl_->renew(); }
+Code ReaderHold::advance(Position from) {
+  return impl_->inherited() ? Code::closed : impl_->advance(from);
+}
+Position ReaderHold::from() const { return impl_->inherited() ? Position{} : impl_->from(); }
 
 // ---- Engine ----
 
 Engine::Engine(std::unique_ptr<engine::EngineImpl> impl) : impl_(std::move(impl)) {}
-Engine::~Engine() = default;
+Engine::~Engine() {
+  if (is_inherited(*this)) {
+    engine::leave(impl_);
+  } else {
+    close();
+  }
+}
+
+bool engine::HandleAccess::inherited(const Engine& engine) {
+  return engine.impl_->forwarding().inherited();
+}
 
 Result<void> Engine::create(const EngineOptions& options, Creation creation) {
   if (creation > Creation::joining) {
@@ -207,16 +266,29 @@ Result<std::unique_ptr<Engine>> Engine::open(const std::string& configuration_fi
 }
 
 Result<Log*> Engine::open_log(std::string_view name) {
+  if (is_inherited(*this)) return engine::refuse_inherited();
   return guarded([&]() -> Result<Log*> { return impl_->open_log(name); });
 }
 
-uint32_t Engine::poll() { return impl_->poll(); }
-Code Engine::wait_ready(uint64_t timeout_ns) { return impl_->wait_ready(timeout_ns); }
-std::string Engine::status_json() const {
-  return guarded_value([&] { return impl_->status_json(); }, "{}");
+uint32_t Engine::poll() { return is_inherited(*this) ? 0 : impl_->poll(); }
+Code Engine::wait_ready(uint64_t timeout_ns) {
+  return is_inherited(*this) ? Code::closed : impl_->wait_ready(timeout_ns);
 }
-ReplicaSet Engine::suspected() const { return impl_->suspected(); }
-void Engine::close() { impl_->close(); }
+std::string Engine::status_json() const {
+  return guarded_value([&] { return is_inherited(*this) ? "{}" : impl_->status_json(); }, "{}");
+}
+ReplicaSet Engine::suspected() const {
+  return is_inherited(*this) ? ReplicaSet{} : impl_->suspected();
+}
+
+Code Engine::close_within(uint64_t timeout_ns) {
+  if (is_inherited(*this)) return Code::closed;
+  impl_->forwarding().await_pending(timeout_ns);
+  impl_->close();
+  return impl_->forwarding().pending().outcome();
+}
+
+void Engine::close() { (void)close_within(engine::kLingerNs); }
 
 Result<EngineOptions> read_configuration(const std::string& file) {
   return guarded([&] { return engine::load_config(file); });

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "core/api/guarded.hpp"
+#include "core/api/handle_access.hpp"
 #include "core/client/remote_log.hpp"
 
 namespace caisson {
@@ -20,7 +21,17 @@ struct Client::Impl {
 };
 
 Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-Client::~Client() = default;
+Client::~Client() {
+  if (impl_->context.inherited()) {
+    engine::leave(impl_);
+  } else {
+    close();
+  }
+}
+
+bool engine::HandleAccess::inherited(const Client& client) {
+  return client.impl_->context.inherited();
+}
 
 Result<std::unique_ptr<Client>> Client::connect(const ClientOptions& options) {
   return guarded([&]() -> Result<std::unique_ptr<Client>> {
@@ -42,6 +53,7 @@ Result<std::unique_ptr<Client>> Client::connect(const std::string& configuration
 
 Result<Log*> Client::open_log(std::string_view name) {
   return guarded([&]() -> Result<Log*> {
+    if (impl_->context.inherited()) return engine::refuse_inherited();
     if (impl_->context.closed()) return fail(Code::closed, "the client is closed");
     if (!engine::log_name_allowed(name))
       return fail(Code::not_found, "no log has such a name: use 1 to 64 of a-z 0-9 - _");
@@ -57,7 +69,15 @@ Result<Log*> Client::open_log(std::string_view name) {
   });
 }
 
-void Client::close() { impl_->context.close(); }
+Code Client::close_within(uint64_t timeout_ns) {
+  engine::ClientContext& context = impl_->context;
+  if (context.inherited()) return Code::closed;
+  context.await_pending(timeout_ns);
+  context.close();
+  return context.pending().outcome();
+}
+
+void Client::close() { (void)close_within(engine::kLingerNs); }
 
 Result<ClientOptions> read_client_configuration(const std::string& file) {
   return guarded([&] { return engine::load_client_config(file); });

@@ -2,6 +2,7 @@
 // The public classes Log and Events. A call goes to the replica in this process, or over a
 // connection.
 #include "core/api/guarded.hpp"
+#include "core/api/handle_access.hpp"
 #include "core/client/remote_appender.hpp"
 #include "core/engine/appender_impl.hpp"
 #include "core/engine/reader_hold_impl.hpp"
@@ -15,24 +16,44 @@ tl::unexpected<Error> needs_replica(const std::string& what) {
   return fail(Code::unsupported, what + " a replica in this process: use Engine::open");
 }
 
+bool is_inherited(const Log& log) { return engine::HandleAccess::inherited(log); }
+
+// The answer of an inherited log to a call that returns a `Value`.
+template <class Value>
+Value answer_in_child() {
+  if constexpr (std::is_same_v<Value, Code>) {
+    return Code::closed;
+  } else if constexpr (requires(Value value) { value.error(); }) {
+    return engine::refuse_inherited();
+  } else {
+    return {};
+  }
+}
+
 }  // namespace
+
+bool engine::HandleAccess::inherited(const Log& log) { return log.remote_->context().inherited(); }
 
 // Returns a function that makes `call` on the log, wherever it is.
 template <class Call>
 auto Log::at_log(Call call) const {
-  return [this, call] { return impl_ != nullptr ? call(*impl_) : call(*remote_); };
+  return [this, call] {
+    if (is_inherited(*this)) return answer_in_child<decltype(call(*impl_))>();
+    return impl_ != nullptr ? call(*impl_) : call(*remote_);
+  };
 }
 
 const std::string& Log::name() const { return remote_->name(); }
 
 Result<std::unique_ptr<Appender>> Log::appender(const AppenderOptions& options) {
+  if (is_inherited(*this)) return engine::refuse_inherited();
   const auto wrap = [](auto impl) {
     return std::unique_ptr<Appender>(new Appender(std::move(impl)));
   };
   return guarded([&] {
     if (impl_ == nullptr || options.forward)
       return engine::RemoteAppender::open(*remote_, options).map(wrap);
-    return engine::AppenderImpl::open(*impl_, options).map(wrap);
+    return engine::AppenderImpl::open(*impl_, options, remote_->context().pending()).map(wrap);
   });
 }
 
@@ -56,6 +77,7 @@ Result<Position> Log::read_point(ReadPath path, uint64_t timeout_ns) {
 
 Result<std::unique_ptr<Subscription>> Log::subscribe(Position from,
                                                      const SubscribeOptions& options) {
+  if (is_inherited(*this)) return engine::refuse_inherited();
   const auto wrap = [](auto impl) {
     return std::unique_ptr<Subscription>(new Subscription(std::move(impl)));
   };
@@ -87,6 +109,7 @@ Leadership Log::leadership() const {
 Token Log::token() const { return {leadership().term, tail()}; }
 
 Result<std::unique_ptr<ReaderHold>> Log::hold(Position from, const HoldOptions& options) {
+  if (is_inherited(*this)) return engine::refuse_inherited();
   if (impl_ == nullptr) return needs_replica("a hold needs");
   const auto wrap = [](auto impl) {
     return std::unique_ptr<ReaderHold>(new ReaderHold(std::move(impl)));
@@ -104,6 +127,7 @@ Code Log::trim(Position position, TrimHolder& holder) {
   return guarded_code(at_log([&](auto& log) { return log.trim(position, holder); }));
 }
 Code Log::trim_at_leader(Position position, TrimHolder& holder) {
+  if (is_inherited(*this)) return Code::closed;
   return guarded_code([&] { return remote_->trim(position, holder); });
 }
 Position Log::trimmable() {
@@ -129,31 +153,40 @@ Code Log::hand_over(ReplicaId to, uint64_t timeout_ns) {
 }
 
 Result<Orphans> Log::orphans(OrphanPayloads payloads) {
+  if (is_inherited(*this)) return engine::refuse_inherited();
   if (impl_ == nullptr) return needs_replica("orphans need caisson salvage, or");
   return guarded([&] { return impl_->orphans(payloads); });
 }
 Code Log::discard_orphans(uint64_t id) {
+  if (is_inherited(*this)) return Code::closed;
   if (impl_ == nullptr) return Code::unsupported;
   return guarded_code([&] { return impl_->discard_orphans(id); });
 }
 
 Code Log::mark_applied(Position position) {
+  if (is_inherited(*this)) return Code::closed;
   return impl_ == nullptr ? Code::unsupported : impl_->mark_applied(position);
 }
 std::string Log::status_json() const {
+  if (is_inherited(*this)) return "{}";
   return guarded_value(at_log([](auto& log) { return log.status_json(); }), "{}");
 }
 
 // ---- Events ----
 
 Events::Events(std::unique_ptr<engine::EventSource> impl) : impl_(std::move(impl)) {}
-Events::~Events() = default;
+Events::~Events() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
 Code Events::next(LogEvent& out) {
   const Code code = next_wait(out, 0);
   return code == Code::timed_out ? Code::not_yet : code;
 }
 Code Events::next_wait(LogEvent& out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
   return guarded_code([&] { return impl_->next(out, timeout_ns); });
 }
+
+bool engine::HandleAccess::inherited(const Events& events) { return events.impl_->inherited(); }
 
 }  // namespace caisson

@@ -6,14 +6,31 @@
 #include "caisson/caisson.h"
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
+#include "core/api/handle_access.hpp"
 #include "core/client/handles.hpp"
+#include "core/client/pending_appends.hpp"
 #include "core/control/wire_code.hpp"
 
 using namespace caisson;  // NOLINT(google-build-using-namespace): C functions are in no namespace
 
 namespace {
 
-thread_local std::string last_message;
+struct ThreadBuffers {
+  std::string message;
+  std::string json;
+  std::vector<std::byte> payload;
+  std::vector<Completion> completions;
+};
+
+// The end of a thread empties its buffers, and does not destroy them. exit() ends the objects of
+// its thread first, and then runs handlers that may still call this library.
+ThreadBuffers& buffers() {
+  const auto empty = [](ThreadBuffers* used) { const ThreadBuffers freed = std::move(*used); };
+  alignas(ThreadBuffers) thread_local std::byte room[sizeof(ThreadBuffers)];
+  thread_local ThreadBuffers* const kept = new (room) ThreadBuffers;
+  thread_local const std::unique_ptr<ThreadBuffers, decltype(empty)> emptied_at_end(kept);
+  return *kept;
+}
 
 Engine* of(caisson_engine* handle) { return reinterpret_cast<Engine*>(handle); }
 Client* of(caisson_client* handle) { return reinterpret_cast<Client*>(handle); }
@@ -35,12 +52,32 @@ Result<void> explained(caisson_appender* appender, Code code) {
   return fail(code, of(appender)->explain(code));
 }
 
-// Runs `work`, which returns nothing, a Code or a Result, unless one of `needed` is null.
+Result<void> closed_with(Code code) {
+  if (code == Code::ok) return {};
+  return fail(code, "the handle is closed, but asynchronous appends were dropped or refused (" +
+                        std::string(name(code)) +
+                        "). Open their stream again with `resume`, to learn which ones the log "
+                        "holds. To wait longer, call caisson_appender_flush before the close");
+}
+
+// A pointer that a call needs. It may be a handle.
+struct Needed {
+  template <class Pointee>
+  Needed(Pointee* pointer) : null(pointer == nullptr) {  // NOLINT(google-explicit-constructor)
+    if constexpr (requires { of(pointer); })
+      inherited = !null && engine::HandleAccess::inherited(*of(pointer));
+  }
+  bool null;
+  bool inherited = false;
+};
+
+// Runs `work`, which returns nothing, a Code or a Result, unless one of `needed` cannot be used.
 template <class Work>
-caisson_code call(std::initializer_list<const void*> needed, const Work& work) noexcept {
+caisson_code call(std::initializer_list<Needed> needed, const Work& work) noexcept {
   Result<void> done = guarded([&]() -> Result<void> {
-    if (std::ranges::count(needed, nullptr) != 0)
+    if (std::ranges::any_of(needed, &Needed::null))
       return fail(Code::invalid, "a required pointer is NULL; see caisson.h");
+    if (std::ranges::any_of(needed, &Needed::inherited)) return engine::refuse_inherited();
     if constexpr (std::is_void_v<decltype(work())>) {
       work();
       return {};
@@ -49,7 +86,7 @@ caisson_code call(std::initializer_list<const void*> needed, const Work& work) n
     }
   });
   if (done) return CAISSON_OK;
-  last_message = std::move(done.error().message);
+  buffers().message = std::move(done.error().message);
   return number_of(done.error().code);
 }
 
@@ -118,7 +155,7 @@ const char* caisson_code_name(caisson_code code) {
   const auto known = control::code_from_wire(static_cast<uint32_t>(code));
   return known ? name(*known).data() : "unknown";  // the names are literals, so they end with a 0
 }
-const char* caisson_message() { return last_message.c_str(); }
+const char* caisson_message() { return buffers().message.c_str(); }
 
 // ---- Engines and clients ----
 
@@ -145,7 +182,7 @@ caisson_code caisson_engine_suspected(caisson_engine* engine, uint64_t* replicas
   return call({engine, replicas}, [&] { *replicas = of(engine)->suspected().bits; });
 }
 caisson_code caisson_engine_close(caisson_engine* engine) {
-  return call({engine}, [&] { of(engine)->close(); });
+  return call({engine}, [&] { return closed_with(of(engine)->close_within(engine::kLingerNs)); });
 }
 void caisson_engine_free(caisson_engine* engine) { delete of(engine); }
 
@@ -167,7 +204,7 @@ caisson_code caisson_client_open_log(caisson_client* client, const char* name, c
   return call({client, name, out}, [&] { return hand_out(of(client)->open_log(name), out); });
 }
 caisson_code caisson_client_close(caisson_client* client) {
-  return call({client}, [&] { of(client)->close(); });
+  return call({client}, [&] { return closed_with(of(client)->close_within(engine::kLingerNs)); });
 }
 void caisson_client_free(caisson_client* client) { delete of(client); }
 
@@ -176,7 +213,7 @@ void caisson_client_free(caisson_client* client) { delete of(client); }
 caisson_code caisson_log_read(caisson_log* log, uint64_t position, caisson_bytes* payload,
                               uint64_t* term) {
   return call({log, payload, term}, [&] {
-    thread_local std::vector<std::byte> bytes;
+    std::vector<std::byte>& bytes = buffers().payload;
     Token token;
     const Code code = of(log)->read(Position{position}, bytes, &token);
     *payload = {bytes.data(), code == Code::ok ? bytes.size() : 0};
@@ -218,7 +255,7 @@ caisson_code caisson_log_members(caisson_log* log, caisson_members* out) {
 }
 caisson_code caisson_log_status_json(caisson_log* log, const char** out) {
   return call({log, out}, [&] {
-    thread_local std::string json;
+    std::string& json = buffers().json;
     json = of(log)->status_json();
     *out = json.c_str();
   });
@@ -311,12 +348,18 @@ caisson_code caisson_append_batch_async(caisson_appender* appender, const caisso
 }
 caisson_code caisson_appender_completions(caisson_appender* appender, caisson_completion* out,
                                           size_t room, uint64_t timeout_ns, size_t* count) {
+  if (count != nullptr) *count = 0;
   return call({appender, out, count}, [&] {
-    thread_local std::vector<Completion> taken(256);
+    std::vector<Completion>& taken = buffers().completions;
+    taken.resize(256);
+    // It is read first, because a close that comes later may bring more completions.
+    const bool closed = engine::HandleAccess::closed(*of(appender));
     const auto some = std::span(taken).first(std::min(room, taken.size()));
     *count = timeout_ns == 0 ? of(appender)->completions(some)
                              : of(appender)->completions_wait(some, timeout_ns);
     for (size_t i = 0; i < *count; ++i) out[i] = in_c(some[i]);
+    const bool in_vain = closed && *count == 0 && room != 0 && timeout_ns != 0;
+    return explained(appender, in_vain ? Code::closed : Code::ok);
   });
 }
 caisson_code caisson_appender_explain(caisson_appender* appender, caisson_code code) {

@@ -33,6 +33,7 @@ class AppendWindow {
   void expire(uint64_t now_ns);
   uint64_t next_deadline_ns() const { return deadline_ns_; }
   bool empty() const { return first_ == next_; }
+  uint64_t size() const { return next_ - first_; }
   bool all_reported() const { return unreported_ == 0; }
   uint64_t last() const { return next_ - 1; }
   uint64_t acknowledged() const { return acknowledged_; }

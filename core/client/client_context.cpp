@@ -2,7 +2,9 @@
 #include "core/client/client_context.hpp"
 
 #include "core/links/link_tls.hpp"
+#include "core/threads/clock.hpp"
 #include "pmem/own_thread.hpp"
+#include "transport/openssl_use.hpp"
 
 namespace caisson::engine {
 
@@ -27,6 +29,14 @@ ClientContext::~ClientContext() {
   }
   pump_wanted_.notify_one();
   if (pump_.joinable()) pump_.join();
+}
+
+bool ClientContext::closed() const {
+  return closed_.load() || (options_.tls.enabled && transport::OpenSslUse::ended());
+}
+
+void ClientContext::await_pending(uint64_t timeout_ns) {
+  pending_.await_close(Clock::instance().deadline_ns(timeout_ns), meanwhile_);
 }
 
 Result<ClientContext::Credentials> ClientContext::read_credentials() const {

@@ -10,8 +10,10 @@
 #include <thread>
 
 #include "core/client/client_protocol.hpp"
+#include "core/client/pending_appends.hpp"
 #include "core/config/client_config.hpp"
 #include "core/links/identity.hpp"
+#include "core/threads/process_mark.hpp"
 
 namespace asio::ssl {
 class context;
@@ -57,7 +59,12 @@ class ClientContext {
   uint64_t timeout_ns() const { return options_.timeout_ns; }
   const std::function<void()>& meanwhile() const { return meanwhile_; }
   void close() { closed_.store(true); }
-  bool closed() const { return closed_.load(); }
+  // Also true once the process has ended OpenSSL, if this client needs it.
+  bool closed() const;
+  bool inherited() const { return process_.inherited(); }
+  // An engine counts the appends to its own rings here, too.
+  PendingAppends& pending() { return pending_; }
+  void await_pending(uint64_t timeout_ns);  // the first step of a close
 
  private:
   Result<Credentials> read_credentials() const;
@@ -66,6 +73,8 @@ class ClientContext {
   ClientOptions options_;
   const std::function<void()> meanwhile_;
   std::atomic<bool> closed_{false};
+  ProcessMark process_;
+  PendingAppends pending_;
 
   mutable std::mutex mutex_;  // guards the next three
   std::optional<Credentials> credentials_;

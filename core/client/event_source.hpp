@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "caisson/events.hpp"
+#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 
@@ -23,6 +24,7 @@ class EventSource {
   virtual ~EventSource() = default;
   // timed_out · closed, or another code of await_condition().
   Code next(LogEvent& out, uint64_t timeout_ns);
+  bool inherited() const { return process_.inherited(); }
 
  protected:
   // The next condition; at first the present one.
@@ -31,6 +33,7 @@ class EventSource {
  private:
   void compare(const LogCondition& now);
 
+  ProcessMark process_;
   LogCondition known_;
   std::deque<LogEvent> ready_;
 };

@@ -51,6 +51,10 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
     case Code::not_appended: return why + "the entry is not in the log; append it again";
     case Code::not_leader:
       return why + "the lead has moved; open the stream again with AppenderOptions::resume";
+    case Code::closed:
+      return why +
+             "its engine or client is closed; open the stream again with AppenderOptions::resume, "
+             "to learn which appends the log holds";
     case Code::again: return why + "there is no room; take completions, or trim the log";
     case Code::timed_out:
       return why +

@@ -5,6 +5,7 @@
 
 #include "caisson/log.hpp"
 #include "core/threads/one_caller.hpp"
+#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 
@@ -43,9 +44,12 @@ class AnyAppender {
   virtual std::string explain(Code code) const = 0;
   // Null unless this appender writes to the ring of its own process.
   virtual AppenderImpl* local() { return nullptr; }
+  virtual bool closed() const = 0;  // its engine or client
   OneCaller& caller() { return caller_; }
+  bool inherited() const { return process_.inherited(); }
 
  private:
+  ProcessMark process_;
   OneCaller caller_;
 };
 
@@ -59,8 +63,10 @@ class AnySubscription {
   virtual Position passed() const = 0;
   virtual Token seen() const = 0;
   OneCaller& caller() { return caller_; }
+  bool inherited() const { return process_.inherited(); }
 
  private:
+  ProcessMark process_;
   OneCaller caller_;
 };
 

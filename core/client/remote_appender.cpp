@@ -7,7 +7,6 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kLingerNs = 1'000'000'000;
 constexpr uint64_t kReopenPauseNs = 50'000'000;
 
 // A node of release 460d687 takes each payload as a field of its own.
@@ -28,11 +27,15 @@ RemoteAppender::RemoteAppender(RemoteLog& log, const AppenderOptions& options)
       link_(log.take_link()),
       opening_(
           Opening{{0, client_, options.resume, options.told.incarnation, options.told.sequence}}),
-      window_(options.outstanding_max) {}
+      window_(options.outstanding_max) {
+  log.context().pending().watch({counts_, &counts_->pending_end, &counts_->settled});
+}
 
 RemoteAppender::~RemoteAppender() {
   log_.context().stop_pumping(*this);
-  drive_until(Clock::instance().deadline_ns(kLingerNs), [&] { return window_.empty(); });
+  ending_ = true;
+  if (!drive_until(Clock::instance().deadline_ns(kLingerNs), [&] { return window_.empty(); }))
+    log_.context().pending().note_loss(Code::timed_out);
 }
 
 Result<std::unique_ptr<AnyAppender>> RemoteAppender::open(RemoteLog& log,
@@ -136,6 +139,10 @@ void RemoteAppender::take(uint64_t id, const client::Failed& failed) {
 void RemoteAppender::end(const Error& why) {
   if (!why.message.empty()) refused_ = why;
   ended_ = why.code;
+  if (why.code == Code::closed && has_pending()) {
+    dropped_ = true;
+    log_.context().pending().note_loss(Code::closed);
+  }
   opening_.reset();
   // Without an answer, an entry that was sent may be in the log.
   if (window_.refusal() == Code::ok) window_.rewind();
@@ -156,7 +163,7 @@ void RemoteAppender::conclude(Code refusal) {
   }
 }
 
-void RemoteAppender::drive(uint64_t deadline_ns) try {
+void RemoteAppender::exchange(uint64_t deadline_ns) try {
   driven_ = true;
   if (ended_ != Code::ok) return;
   if (link_->hopeless()) return end(link_->failure());
@@ -174,6 +181,17 @@ void RemoteAppender::drive(uint64_t deadline_ns) try {
   window_.expire(Clock::instance().now_ns());
 } catch (const std::exception& error) {  // the process is out of memory, or of open files
   end({Code::io, error.what()});
+}
+
+void RemoteAppender::drive(uint64_t deadline_ns) {
+  const size_t known = window_.completed.size();
+  exchange(deadline_ns);
+  if (PendingAppends& pending = log_.context().pending(); ending_ || pending.closing()) {
+    for (size_t i = known; i < window_.completed.size(); ++i) {
+      if (window_.completed[i].code != Code::ok) pending.note_loss(window_.completed[i].code);
+    }
+  }
+  counts_->settled.store(added_ - window_.size(), std::memory_order_release);
 }
 
 template <class Done>
@@ -227,6 +245,8 @@ Code RemoteAppender::add(AppendWindow::Payloads payloads, const uint64_t* tag,
   if (tag != nullptr) keep_going();
   if (window_.empty()) link_->begin_waiting();
   window_.add(payloads, tag, options, deadline_ns);
+  added_ += payloads.size();
+  if (tag != nullptr) counts_->pending_end.store(added_, std::memory_order_release);
   return Code::ok;
 } catch (const std::exception&) {
   return Code::no_space;
@@ -250,7 +270,10 @@ Completion RemoteAppender::append(std::span<const std::byte> payload,
   });
   if (code != Code::ok) return {0, code, {}, {}};
   drive_until(kNoDeadline, [&] { return window_.awaited.has_value(); });
-  if (!window_.empty()) keep_going();
+  if (!window_.empty()) {
+    counts_->pending_end.store(added_, std::memory_order_release);  // it is sent after its timeout
+    keep_going();
+  }
   return *std::exchange(window_.awaited, std::nullopt);
 }
 
@@ -270,10 +293,10 @@ size_t RemoteAppender::completions_wait(std::span<Completion> out, uint64_t time
 
 Code RemoteAppender::flush(uint64_t timeout_ns) {
   const std::lock_guard lock(mutex_);
-  return drive_until(Clock::instance().deadline_ns(timeout_ns),
-                     [&] { return window_.all_reported(); })
-             ? Code::ok
-             : Code::timed_out;
+  const bool reported = drive_until(Clock::instance().deadline_ns(timeout_ns),
+                                    [&] { return window_.all_reported(); });
+  if (has_dropped()) return Code::closed;
+  return reported ? Code::ok : Code::timed_out;
 }
 
 Code RemoteAppender::make_durable(uint64_t deadline_ns) try {

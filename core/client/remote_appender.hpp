@@ -32,6 +32,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   const std::vector<Apology>& apologies() const override { return apologies_; }
   Code take_apologies(Position through, uint64_t timeout_ns) override;
   std::string explain(Code code) const override;
+  bool closed() const override { return log_.context().closed(); }
 
  private:
   // An OpenStream that is sent until it is answered.
@@ -42,6 +43,12 @@ class RemoteAppender final : public AnyAppender, private Pumped {
     uint64_t due_ns = 0;
   };
 
+  // See PendingAppends::Stream.
+  struct Counts {
+    std::atomic<uint64_t> pending_end{0};
+    std::atomic<uint64_t> settled{0};
+  };
+
   bool pump() override;
   void keep_going();
   Code admit(AppendWindow::Payloads payloads) const;
@@ -50,6 +57,9 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   template <class Done>
   bool drive_until(uint64_t deadline_ns, const Done& done);
   void drive(uint64_t deadline_ns);
+  void exchange(uint64_t deadline_ns);
+  bool has_pending() const { return counts_->settled < counts_->pending_end; }
+  bool has_dropped() const { return dropped_ || (closed() && has_pending()); }
   void send();
   void take(const client::AppendResult& result);
   void take(const client::StreamOpened& opened);
@@ -60,6 +70,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   RemoteLog& log_;
   const uint64_t client_;
   const uint32_t outstanding_max_;
+  const std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
   std::vector<Apology> apologies_;  // only the application's thread uses these two
   Token confirmed_;                 // by make_durable()
 
@@ -73,6 +84,9 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   AppendWindow window_;
   Error refused_{Code::ok, {}};  // the last refusal, in the node's words
   Code ended_ = Code::ok;        // not ok: the stream takes no more appends
+  uint64_t added_ = 0;           // entries, to the window
+  bool dropped_ = false;         // pending appends, by a close
+  bool ending_ = false;          // the destructor runs
   bool pumped_ = false;
   bool driven_ = false;  // by the application, since the last pump()
 };

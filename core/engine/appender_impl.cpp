@@ -60,7 +60,8 @@ AppenderImpl::~AppenderImpl() {
 }
 
 Result<std::unique_ptr<AppenderImpl>> AppenderImpl::open(LogImpl& log,
-                                                         const AppenderOptions& options) {
+                                                         const AppenderOptions& options,
+                                                         PendingAppends& pending) {
   if (options.outstanding_max == 0 || options.outstanding_max > kStreamWindow) {
     return fail(Code::invalid, "AppenderOptions::outstanding_max is " +
                                    std::to_string(options.outstanding_max) + "; allowed are 1 to " +
@@ -68,6 +69,7 @@ Result<std::unique_ptr<AppenderImpl>> AppenderImpl::open(LogImpl& log,
   }
   const uint64_t client = options.client != 0 ? options.client : random_client();
   std::unique_ptr<AppenderImpl> impl(new AppenderImpl(log, client, options.outstanding_max));
+  Lane::report_to(pending, impl->lane_);
   const uint64_t deadline_ns = log.poller().clock().deadline_ns(options.timeout_ns);
   LogImpl::Opening opening;
   opening.stream = {client, options.resume, options.told.incarnation, options.told.sequence};
@@ -433,12 +435,13 @@ bool AppenderImpl::turn_for(uint32_t ticket, Completion& out) {
 
 Code AppenderImpl::flush(uint64_t timeout_ns) {
   if (inline_ && !log_.closed()) log_.replica().flush();
-  return log_.await(
+  const Code code = log_.await(
       [&] {
         while (const LaneCompletion* const next = pop()) keep(*next);
         return lane_->unfinished() == 0;
       },
       clock_.deadline_ns(timeout_ns));
+  return lane_->dropped() ? Code::closed : code;
 }
 
 Code AppenderImpl::make_durable(uint64_t deadline_ns) {

@@ -17,7 +17,8 @@ namespace caisson::engine {
 
 class AppenderImpl final : public AnyAppender {
  public:
-  static Result<std::unique_ptr<AppenderImpl>> open(LogImpl& log, const AppenderOptions& options);
+  static Result<std::unique_ptr<AppenderImpl>> open(LogImpl& log, const AppenderOptions& options,
+                                                    PendingAppends& pending);
   ~AppenderImpl() override;
   AppenderImpl(const AppenderImpl&) = delete;
   AppenderImpl& operator=(const AppenderImpl&) = delete;
@@ -41,6 +42,7 @@ class AppenderImpl final : public AnyAppender {
   Code take_apologies(Position through, uint64_t timeout_ns) override;
   std::string explain(Code code) const override { return log_.why_refused(code); }
   AppenderImpl* local() override { return this; }
+  bool closed() const override { return log_.closed(); }
 
   Result<replication::Claim> claim(uint32_t payload_bytes);
   Code submit(uint64_t number, uint32_t payload_bytes, uint64_t tag, const AppendOptions& options);

@@ -5,6 +5,7 @@
 
 #include <new>
 
+#include "core/threads/process_mark.hpp"
 #include "pmem/backing_file.hpp"
 #include "pmem/region_format.hpp"
 #include "pmem/state_slots.hpp"
@@ -45,11 +46,14 @@ class CheckpointedFile {
     return file_.publish();
   }
 
+  bool inherited() const { return process_.inherited(); }
   Checkpoint load() const {
+    if (inherited()) return {};
     const auto view = slots_.load(medium_);
     return view ? Checkpoint{view->position, view->bytes} : Checkpoint{};
   }
   Code commit(Position position, std::span<const std::byte> bytes) {
+    if (inherited()) return Code::closed;
     if (position < position_) return Code::invalid;
     Code code = slots_.commit(medium_, position, bytes, pmem::Region::Slots::one);
     // A store to a page that is gone reaches this process only, so nothing was saved (R44).
@@ -66,6 +70,7 @@ class CheckpointedFile {
   pmem::HeaderMapping medium_;
   pmem::StateSlots slots_;
   Position position_;
+  ProcessMark process_;
 };
 
 namespace {
@@ -145,7 +150,11 @@ Result<std::unique_ptr<CheckpointedState>> CheckpointedState::open(
 
 CheckpointedState::CheckpointedState(std::unique_ptr<engine::CheckpointedFile> impl)
     : impl_(std::move(impl)) {}
-CheckpointedState::~CheckpointedState() = default;
+CheckpointedState::~CheckpointedState() {
+  // The child of a fork lacks the mapping, and may have other memory at its address.
+  if (impl_->inherited()) [[maybe_unused]]
+    const auto* const left = impl_.release();
+}
 
 Checkpoint CheckpointedState::load() const { return impl_->load(); }
 Code CheckpointedState::commit(Position position, std::span<const std::byte> bytes) {

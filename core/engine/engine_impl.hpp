@@ -59,6 +59,7 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   const EngineOptions& options() const { return options_; }
   LogImpl* find_log(std::string_view name) const;
   const std::vector<std::unique_ptr<LogImpl>>& logs() const { return logs_; }
+  ClientContext& forwarding() const { return *forwarding_; }
   Adapter* adapter() const { return adapter_.get(); }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer

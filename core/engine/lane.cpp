@@ -36,6 +36,11 @@ Lane::Lane(uint32_t outstanding_max, uint64_t payload_bytes_max)
   }
 }
 
+void Lane::report_to(PendingAppends& pending, const std::shared_ptr<Lane>& lane) {
+  lane->pending_ = &pending;
+  pending.watch({lane, &lane->pending_end_, &lane->oldest_});
+}
+
 // ---- Producer ----
 
 bool Lane::ring_fits(uint64_t ring_bytes) {
@@ -71,6 +76,8 @@ LaneRecord& Lane::draft(const LaneRecord& record, std::span<const std::byte> pay
   write_at_ += bytes;
   if ((record.flags & LaneRecord::kReports) != 0) ++unfinished_;
   ++next_ticket_;
+  if ((record.flags & LaneRecord::kOffer) == 0)
+    pending_end_.store(next_ticket_, std::memory_order_relaxed);
   return *at;
 }
 
@@ -176,6 +183,13 @@ size_t Lane::resolve(const replication::ResolvedRun& run) {
   });
 }
 
+void Lane::note_failure(Code code) {
+  if (pending_ == nullptr || settled_ticket_ >= pending_end_.load(std::memory_order_relaxed))
+    return;
+  if (code == Code::closed) dropped_.store(true, std::memory_order_release);
+  if (code == Code::closed || orphaned_ || pending_->closing()) pending_->note_loss(code);
+}
+
 void Lane::resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term) {
   if (slot.state == State::free || slot.ticket != ticket) return;
   if (code == Code::indefinite) {
@@ -190,6 +204,7 @@ void Lane::resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position posit
       slot.sequence < gone_from_.load(std::memory_order_relaxed)) {
     gone_from_.store(slot.sequence, std::memory_order_release);
   }
+  if (code != Code::ok) note_failure(code);
   if (slot.state != State::timed_out) report(slot, code, position, term, true);
   slot.state = State::free;
   settle();

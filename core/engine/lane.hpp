@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "caisson/types.hpp"
+#include "core/client/pending_appends.hpp"
 #include "core/engine/lane_record.hpp"
 #include "core/log/entry_format.hpp"
 #include "core/replication/replica.hpp"
@@ -29,6 +30,9 @@ class Lane {
   // outstanding_max: entries, 1 … 65536. payload_bytes_max: of one entry; 0: no submission ring
   // (inline).
   Lane(uint32_t outstanding_max, uint64_t payload_bytes_max);
+
+  // Lets `pending` watch an application's lane. Precondition: the lane has no entry yet.
+  static void report_to(PendingAppends& pending, const std::shared_ptr<Lane>& lane);
 
   // ---- Producer ----
   // Room for `count` more entries with `ring_bytes` (see ring_bytes_of) in all?
@@ -98,6 +102,8 @@ class Lane {
   // Resets gone_from(). Only while idle().
   void forget_gone() { gone_from_.store(kNever, std::memory_order_relaxed); }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
+  // True if an append that no call waited for has ended as `closed`.
+  bool dropped() const { return dropped_.load(std::memory_order_acquire); }
 
   // ---- Inline: producer and consumer in one, without the submission ring ----
   // Restarts the tickets if no entry is outstanding and no completion waits. A stream of
@@ -106,6 +112,7 @@ class Lane {
     if (settled_ticket_ != registered_ticket_ || unfinished_ != 0) return;
     next_ticket_ = registered_ticket_ = front_ticket_ = settled_ticket_ = oldest_seen_ = 0;
     popped_ = completed_seen_ = completion_at_ = 0;
+    pending_end_.store(0, std::memory_order_relaxed);
     oldest_.store(0, std::memory_order_relaxed);
     completed_.store(0, std::memory_order_relaxed);
   }
@@ -120,6 +127,7 @@ class Lane {
              uint32_t count = 1) {
     occupy(next_ticket_, tag, deadline_ns, sequence, reports, count);
     registered_ticket_ = front_ticket_ = ++next_ticket_;
+    pending_end_.store(next_ticket_, std::memory_order_relaxed);
     if (reports) ++unfinished_;
   }
 
@@ -226,6 +234,7 @@ class Lane {
   template <class At>
   size_t resolve_successes(size_t size, At resolution_at);
   void resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term);
+  void note_failure(Code code);
   void report(const Slot& slot, Code code, Position position, Term term, bool final) {
     if (orphaned_ || !slot.reports) return;
     if (code == Code::ok) {
@@ -258,6 +267,7 @@ class Lane {
   std::unique_ptr<std::byte[], AlignedDelete> ring_;
   std::unique_ptr<Slot[]> slots_;
   std::unique_ptr<LaneCompletion[]> completions_;
+  PendingAppends* pending_ = nullptr;
 
   // Used by the producer only.
   alignas(kCacheLineBytes) uint64_t write_at_ = 0;
@@ -267,6 +277,9 @@ class Lane {
   uint64_t popped_ = 0;
   uint64_t completed_seen_ = 0;
   uint32_t unfinished_ = 0;  // operations whose final completion has not been popped
+  // The ticket after the last one that no call waits for. Others read it only at a close or a
+  // failure.
+  std::atomic<uint64_t> pending_end_{0};
 
   // Written by the producer, read by the poller.
   alignas(kCacheLineBytes) std::atomic<uint64_t> submitted_{0};
@@ -278,6 +291,7 @@ class Lane {
   std::atomic<uint64_t> gone_from_{kNever};
   std::atomic<uint64_t> acknowledged_{0};
   std::atomic<bool> closed_{false};
+  std::atomic<bool> dropped_{false};
 
   // Used by the poller only.
   alignas(kCacheLineBytes) uint64_t read_at_ = 0;  // the front

@@ -5,6 +5,7 @@
 
 #include "caisson/caisson.hpp"
 #include "core/engine/log_impl.hpp"
+#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 
@@ -20,6 +21,7 @@ class ReaderHoldImpl {
   Code renew();
   Code advance(Position from);
   Position from() const { return seat_.nothing_above() + 1; }
+  bool inherited() const { return process_.inherited(); }
 
  private:
   ReaderHoldImpl(LogImpl& log, ReaderHolds::Seat& seat, uint64_t ttl_ns)
@@ -28,6 +30,7 @@ class ReaderHoldImpl {
   LogImpl& log_;
   ReaderHolds::Seat& seat_;
   const uint64_t ttl_ns_;
+  ProcessMark process_;
 };
 
 // Takes a seat that keeps the entries from `from` on from being trimmed. Fails with `trimmed` if

@@ -15,6 +15,7 @@ namespace caisson {
 namespace engine {
 class AnyAppender;
 class AppenderImpl;
+struct HandleAccess;
 }  // namespace engine
 
 class Log;
@@ -76,7 +77,7 @@ class Claim {
   Claim(Claim&&) noexcept;
   Claim& operator=(Claim&&) noexcept;
   ~Claim();
-  std::span<std::byte> payload() const { return payload_; }
+  std::span<std::byte> payload() const;
 
  private:
   friend class Appender;
@@ -147,8 +148,8 @@ class Appender {
   // engine has closed.
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns);
 
-  // A barrier (R3): returns once every earlier append has its outcome, or timed_out. Their
-  // completions can still be taken.
+  // A barrier (R3): returns once every earlier append has its outcome. Only the completions say
+  // which outcome, and they can still be taken. timed_out · closed: a close has dropped appends.
   [[nodiscard]] Code flush(uint64_t timeout_ns = kNoDeadline);
 
   // As flush(), and then waits until all acknowledged appends of this stream are committed,
@@ -176,6 +177,7 @@ class Appender {
 
  private:
   friend class Log;
+  friend struct engine::HandleAccess;
   friend Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns);
   explicit Appender(std::unique_ptr<engine::AnyAppender> impl);
   std::unique_ptr<engine::AnyAppender> impl_;
@@ -214,6 +216,7 @@ struct AppenderOptions {
   //  - If the leader refuses an append that was sent again, the stream opens a new incarnation.
   //  - A batch has at most 1 MiB. claim() is `unsupported`.
   //  - The destructor waits up to 1 s for outstanding appends, and then drops them.
+  //    Client::close_within() and Engine::close_within() report that.
   bool forward = false;
 };
 

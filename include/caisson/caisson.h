@@ -12,6 +12,11 @@
  * Errors. A function returns CAISSON_OK or another code. caisson_message() then has the cause and
  * the remedy. NULL for a required pointer is CAISSON_INVALID. Functions that free take NULL.
  *
+ * Fork. In a child, a call on an inherited handle returns CAISSON_CLOSED, and freeing the handle
+ * does nothing. The child may connect a client of its own.
+ *
+ * Exit. A program may end with open handles. exit() waits up to 1 s for outstanding appends.
+ *
  * A set of replicas is a word with bit i for replica i. */
 #ifndef CAISSON_CAISSON_H
 #define CAISSON_CAISSON_H
@@ -75,7 +80,13 @@ const char* caisson_code_name(caisson_code code);
 /* Of the last failure on this thread; valid until its next call. */
 const char* caisson_message(void);
 
-/* ---- Engines and clients. Free their appenders, subscriptions and events first. ---- */
+/* ---- Engines and clients. Free their appenders, subscriptions and events first. ----
+ *
+ * Closing waits up to 1 s for outstanding asynchronous appends, and drops the rest. It then ends
+ * the calls that wait in other threads. CAISSON_TIMED_OUT: it has dropped appends, or
+ * caisson_appender_free() has. Another code: an append has failed with it, during the close or
+ * after its appender was freed. The handle is closed after every result. Freeing closes, too, but
+ * cannot report anything. To wait longer, call caisson_appender_flush() first. */
 
 typedef struct caisson_engine caisson_engine;
 typedef struct caisson_client caisson_client;
@@ -168,11 +179,14 @@ caisson_code caisson_append_async(caisson_appender* appender, const void* data, 
 caisson_code caisson_append_batch_async(caisson_appender* appender, const caisson_bytes* payloads,
                                         size_t count, uint64_t tag,
                                         const caisson_append_options* options);
-/* Takes up to 256 at a time. With a timeout of 0 it does not wait. */
+/* Takes up to 256 at a time. With a timeout of 0 it does not wait. CAISSON_CLOSED: it would wait,
+ * but the engine or client is closed. */
 caisson_code caisson_appender_completions(caisson_appender* appender, caisson_completion* out,
                                           size_t room, uint64_t timeout_ns, size_t* count);
 /* Returns `code`, which is that of a completion, and sets caisson_message(). */
 caisson_code caisson_appender_explain(caisson_appender* appender, caisson_code code);
+/* CAISSON_OK: every append has its completion, which says whether it has succeeded.
+ * CAISSON_CLOSED: a close has dropped appends. */
 caisson_code caisson_appender_flush(caisson_appender* appender, uint64_t timeout_ns);
 caisson_code caisson_appender_make_durable(caisson_appender* appender, uint64_t timeout_ns);
 caisson_code caisson_appender_last_identity(caisson_appender* appender, caisson_identity* out);
@@ -182,6 +196,8 @@ caisson_code caisson_appender_apology(caisson_appender* appender, size_t index,
                                       caisson_apology* out);
 caisson_code caisson_appender_take_apologies(caisson_appender* appender, uint64_t through,
                                              uint64_t timeout_ns);
+/* Outstanding appends of an engine go on. For those of a client, or with `forward`, it waits up to
+ * 1 s, and drops the rest. Closing the engine or client reports that. */
 void caisson_appender_free(caisson_appender* appender);
 
 /* ---- Following. With a timeout of 0, the lack of news is CAISSON_NOT_YET. ---- */

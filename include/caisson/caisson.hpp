@@ -5,9 +5,14 @@
 // belong to one thread at a time. With EngineOptions::inline_poller every call, Engine::poll()
 // included, comes from one and the same thread.
 //
-// Fork. Do not fork a process that has an Engine open, unless the child calls exec at once. The
-// rings are not mapped in the child (MADV_DONTFORK). The child also shares the locks, so the
-// replica cannot be opened again while the child lives, even after close().
+// Fork. A child cannot use the objects that it inherits. Their calls return `closed`, or an empty
+// value, and their destructors free nothing. The child may connect a Client of its own. The rings
+// of an Engine are not mapped in the child (MADV_DONTFORK). The child shares its locks and sockets,
+// so the replica cannot be opened again, even after close(), until the child ends or calls exec.
+//
+// Exit. A program may end with objects that are open, and may use them in global destructors.
+// exit() waits up to 1 s for outstanding appends. It does not run an inline poller, so close such
+// an engine first.
 //
 // Signals. The engine's threads take no signal that is sent to the process. Opening an engine
 // installs a handler for SIGBUS, which the kernel raises when a page of persistent memory is lost
@@ -47,6 +52,7 @@ namespace caisson {
 namespace engine {
 class EngineImpl;
 struct EngineAccess;
+struct HandleAccess;
 }  // namespace engine
 
 class Engine {
@@ -94,13 +100,18 @@ class Engine {
   // P22).
   std::string status_json() const;
 
-  // Stops serving, persists cursors and releases locks. The replica may then be opened again, also
-  // by another process. Outstanding appends complete as closed, and all later calls return
-  // `closed`. Entries that subscriptions have delivered stay mapped until the Engine is destroyed.
+  // Waits up to timeout_ns for the asynchronous appends that are outstanding. Then it stops
+  // serving, persists cursors and releases locks. The replica may be opened again, also by another
+  // process. The remaining appends complete as closed, and all later calls return `closed`. Entries
+  // that subscriptions have delivered stay mapped until the Engine is destroyed. The codes are
+  // those of Client::close_within().
+  [[nodiscard]] Code close_within(uint64_t timeout_ns);
+  // As close_within(), with 1 s.
   void close();
 
  private:
   friend struct engine::EngineAccess;
+  friend struct engine::HandleAccess;
   explicit Engine(std::unique_ptr<engine::EngineImpl> impl);
   std::unique_ptr<engine::EngineImpl> impl_;
 };

@@ -41,7 +41,7 @@ struct ClientOptions {
 };
 
 // Any thread may use a Client and its logs. Appenders, subscriptions and events have a connection
-// each, and must not outlive their Client. After a fork, only the parent may use any of them.
+// each, and must not outlive their Client. See caisson.hpp for fork and exit.
 class Client {
  public:
   // Returns once a node has accepted this client. The message of an error says what happened at
@@ -50,17 +50,25 @@ class Client {
   static Result<std::unique_ptr<Client>> connect(const ClientOptions& options);
   // The file is that of a client, or of a node on this machine (docs/configuration.md).
   static Result<std::unique_ptr<Client>> connect(const std::string& configuration_file);
-  ~Client();
+  ~Client();  // closes
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
   // The log belongs to the Client. not_found: the message lists the logs that exist.
   Result<Log*> open_log(std::string_view name);
 
-  // Ends the calls that wait in other threads. They, and all later ones, return `closed`.
+  // Waits up to timeout_ns for the asynchronous appends that are outstanding, and drops the rest.
+  // Then it ends the calls that wait in other threads. They, and all later ones, return `closed`.
+  //  - ok: no append was dropped. An append that failed before the call has its completion.
+  //  - timed_out: this call or the destructor of an Appender has dropped appends. The log may hold
+  //    some of them; open their stream again with `resume`.
+  //  - The code of a completion: an append failed during the call, or after its Appender had ended.
+  [[nodiscard]] Code close_within(uint64_t timeout_ns);
+  // As close_within(), with 1 s.
   void close();
 
  private:
+  friend struct engine::HandleAccess;
   struct Impl;
   explicit Client(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;

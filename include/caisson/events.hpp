@@ -12,6 +12,7 @@ namespace caisson {
 
 namespace engine {
 class EventSource;
+struct HandleAccess;
 }  // namespace engine
 
 struct LogEvent {
@@ -52,6 +53,7 @@ class Events {
 
  private:
   friend class Log;
+  friend struct engine::HandleAccess;
   explicit Events(std::unique_ptr<engine::EventSource> impl);
   std::unique_ptr<engine::EventSource> impl_;
 };

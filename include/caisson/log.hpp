@@ -24,6 +24,7 @@ namespace engine {
 class EngineImpl;
 class LogImpl;
 class RemoteLog;
+struct HandleAccess;
 }  // namespace engine
 
 class Client;
@@ -158,6 +159,7 @@ class Log {
   friend class Engine;
   friend class engine::EngineImpl;
   friend class Client;
+  friend struct engine::HandleAccess;
   Log(engine::LogImpl* impl, engine::RemoteLog* remote) : impl_(impl), remote_(remote) {}
   template <class Call>
   auto at_log(Call call) const;

@@ -16,6 +16,7 @@ namespace caisson {
 
 namespace engine {
 class AnySubscription;
+struct HandleAccess;
 }  // namespace engine
 
 class Log;
@@ -85,6 +86,7 @@ class Subscription {
 
  private:
   friend class Log;
+  friend struct engine::HandleAccess;
   explicit Subscription(std::unique_ptr<engine::AnySubscription> impl);
   std::unique_ptr<engine::AnySubscription> impl_;
 };

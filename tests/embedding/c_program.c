@@ -129,7 +129,19 @@ int main(int argc, char** argv) {
   assert(caisson_client_connect(argv[2], &client) == CAISSON_OK);
   assert(caisson_client_open_log(client, "main", &log) == CAISSON_OK);
   use(log);
-  assert(caisson_client_close(client) == CAISSON_OK && caisson_engine_close(engine) == CAISSON_OK);
+  caisson_appender* too_late = NULL;
+  caisson_completion done;
+  size_t count = 0;
+  assert(caisson_log_appender(log, NULL, &too_late) == CAISSON_OK);
+  assert(caisson_engine_close(engine) == CAISSON_OK);
+  assert(caisson_append_async(too_late, "x", 1, 0, NULL) == CAISSON_OK);
+  assert(caisson_client_close(client) == CAISSON_TIMED_OUT &&
+         strstr(caisson_message(), "dropped") != NULL);
+  assert(caisson_appender_flush(too_late, PATIENCE_NS) == CAISSON_CLOSED);
+  assert(caisson_appender_completions(too_late, &done, 1, PATIENCE_NS, &count) == CAISSON_OK &&
+         count == 1 && done.code == CAISSON_CLOSED);
+  assert(caisson_appender_completions(too_late, &done, 1, PATIENCE_NS, &count) == CAISSON_CLOSED);
+  caisson_appender_free(too_late);
   assert(strcmp(caisson_code_name(caisson_log_wait_for(log, 1, 0)), "closed") == 0);
   caisson_client_free(client);
   caisson_engine_free(engine);

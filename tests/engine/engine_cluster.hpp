@@ -103,7 +103,7 @@ class Cluster {
     awake_.assign(shape_.replicas, true);
   }
   ~Cluster() {
-    for (auto& engine : engines_) engine.reset();
+    for (int id = 1; id <= shape_.replicas; ++id) close(id);
     std::filesystem::remove_all(directory_);
   }
 
@@ -179,7 +179,11 @@ class Cluster {
     create_all();
     for (int id = 1; id <= shape_.replicas && !testing::Test::HasFatalFailure(); ++id) open(id);
   }
-  void close(int id) { engines_[static_cast<size_t>(id - 1)].reset(); }
+  // Without a wait for outstanding appends.
+  void close(int id) {
+    if (is_open(id)) (void)engine(id).close_within(0);
+    engines_[static_cast<size_t>(id - 1)].reset();
+  }
 
   bool is_open(int id) const { return engines_[static_cast<size_t>(id - 1)] != nullptr; }
   Engine& engine(int id) { return *engines_[static_cast<size_t>(id - 1)]; }

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The state of public objects, for their own calls and for the C interface.
+#pragma once
+
+#include <memory>
+
+#include "caisson/caisson.hpp"
+#include "core/threads/process_mark.hpp"
+
+namespace caisson::engine {
+
+struct HandleAccess {
+  // See ProcessMark.
+  static bool inherited(const Engine& engine);
+  static bool inherited(const Client& client);
+  static bool inherited(const Log& log);
+  static bool inherited(const Appender& appender);
+  static bool inherited(const Subscription& subscription);
+  static bool inherited(const Events& events);
+  // True once its engine or client is closed.
+  static bool closed(const Appender& appender);
+};
+
+inline tl::unexpected<Error> refuse_inherited() { return fail(Code::closed, kInheritedMessage); }
+
+// For the destructor of an inherited object. Freeing `impl` would send on the parent's connections,
+// and join threads that the child does not have.
+template <class Impl>
+void leave(std::unique_ptr<Impl>& impl) {
+  [[maybe_unused]] const Impl* const left = impl.release();
+}
+
+}  // namespace caisson::engine

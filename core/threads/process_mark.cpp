@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/threads/process_mark.hpp"
+
+#include <pthread.h>
+
+namespace caisson::engine {
+
+constinit std::atomic<uint32_t> ProcessMark::forks_{0};
+
+namespace {
+
+// Runs before the program's global constructors, which may make handles.
+[[gnu::constructor(101)]] void count_forks() {
+  (void)pthread_atfork(nullptr, nullptr, ProcessMark::note_fork);
+}
+
+}  // namespace
+
+}  // namespace caisson::engine
