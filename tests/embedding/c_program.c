@@ -75,7 +75,7 @@ static void use(caisson_log* log) {
   assert(caisson_subscription_passed(entries, &number) == CAISSON_OK && number == last.position);
   caisson_subscribe_options after = {.size = sizeof after};
   assert(caisson_subscription_seen(entries, &after.seen_term, &after.seen_position) == CAISSON_OK &&
-         after.seen_term == entry.term && after.seen_position == last.position);
+         after.seen_term == last.term && after.seen_position == last.position);
   caisson_subscription_free(entries);
   after.seen_term += 1; /* an entry that the log does not hold */
   caisson_code code = caisson_log_subscribe(log, 0, &after, &entries);
