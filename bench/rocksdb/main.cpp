@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "bench/rocksdb/local_cluster.hpp"
+#include "bench/rocksdb/open_into.hpp"
 
 namespace caisson::bench {
 
@@ -111,10 +112,12 @@ Result<Figures> measure(rocksdb::DB& db, const Settings& settings) {
 }
 
 Result<Figures> run_alone(const std::string& directory, const Settings& settings) {
-  rocksdb::DB* opened = nullptr;
-  const auto status = rocksdb::DB::Open(database_options(), directory + "/alone", &opened);
+  std::unique_ptr<rocksdb::DB> db;
+  const auto status = open_into(db, [&](auto out) {
+    return rocksdb::DB::Open(database_options(), directory + "/alone", out);
+  });
   if (!status.ok()) return fail(Code::io, "RocksDB cannot open a database: " + status.ToString());
-  return measure(*std::unique_ptr<rocksdb::DB>(opened), settings);
+  return measure(*db, settings);
 }
 
 Result<Figures> run_replicated(const std::string& directory, const Settings& settings) {

@@ -2,6 +2,7 @@
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "bench/rocksdb/open_into.hpp"
 #include "tests/rocksdb/cluster_fixture.hpp"
 
 namespace caisson::rocks_test {
@@ -132,10 +133,10 @@ TEST_F(RocksCluster, CopyByRocksDbOpensWithoutCaissonAndHasTheUnflushedWrites) {
   ASSERT_DONE(rocksdb::Checkpoint::Create(&db(), &copier));
   const std::string path = scratch.path + "/copy";
   ASSERT_DONE(std::unique_ptr<rocksdb::Checkpoint>(copier)->CreateCheckpoint(path, UINT64_MAX));
-  rocksdb::DB* copy = nullptr;
-  ASSERT_DONE(rocksdb::DB::Open({}, path, &copy));
+  std::unique_ptr<rocksdb::DB> copy;
+  ASSERT_DONE(bench::open_into(copy, [&](auto out) { return rocksdb::DB::Open({}, path, out); }));
   std::string value;
-  ASSERT_DONE(std::unique_ptr<rocksdb::DB>(copy)->Get({}, "key", &value));
+  ASSERT_DONE(copy->Get({}, "key", &value));
   EXPECT_EQ(value, "unflushed");
 }
 
