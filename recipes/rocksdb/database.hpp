@@ -3,10 +3,12 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <vector>
 
 #include "caisson/recipes/rocksdb.hpp"
 #include "recipes/rocksdb/checkpoint_store.hpp"
+#include "recipes/rocksdb/guard.hpp"
 #include "recipes/rocksdb/writer.hpp"
 
 namespace caisson::recipes {
@@ -23,14 +25,10 @@ Error error_of_opening(const rocksdb::Status& status);
 struct RocksDatabase::Parts {
   Parts(Log& of, const rocks::CheckpointStore& store, std::atomic<bool>& flag)
       : log(of), directory(store.database_directory()), is_open(flag) {}
-  ~Parts() {
-    for (rocksdb::ColumnFamilyHandle* handle : handles) db->DestroyColumnFamilyHandle(handle);
-    db.reset();
-    // This only frees space. The next opening deletes what is left.
-    (void)rocks::remove_tree(directory);
-    is_open = false;
-  }
+  ~Parts();
   rocksdb::Status open(const RocksOpenOptions& given, const std::string& info_directory);
+  rocksdb::Status open_as_asked(const RocksOpenOptions& given, const rocksdb::DBOptions& options,
+                                const std::vector<rocksdb::ColumnFamilyDescriptor>& families);
 
   Log& log;
   const std::string directory;
@@ -38,7 +36,10 @@ struct RocksDatabase::Parts {
   std::shared_ptr<rocks::Writer> writer;
   std::unique_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
-  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  std::optional<rocks::Guard> guard;
+  // Each is `db`, or null.
+  rocksdb::TransactionDB* transactions = nullptr;
+  rocksdb::OptimisticTransactionDB* optimistic_transactions = nullptr;
 };
 
 }  // namespace caisson::recipes

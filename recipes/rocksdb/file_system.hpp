@@ -6,15 +6,25 @@
 
 #include <rocksdb/file_system.h>
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "recipes/rocksdb/writer.hpp"
 
 namespace caisson::recipes::rocks {
 
-// `directory` is absolute, and has no slash at its end.
-std::shared_ptr<rocksdb::FileSystem> logged_file_system(std::string directory,
-                                                        std::shared_ptr<Writer> writer);
+// `directory` is absolute, and has no slash at its end. `created` gets the name of each new file.
+std::shared_ptr<rocksdb::FileSystem> logged_file_system(
+    std::string directory, std::shared_ptr<Writer> writer,
+    std::function<void(std::string_view)> created);
+
+// The name of a file in the log. Nothing: `path` does not lie directly in `directory`.
+std::optional<std::string_view> logged_name(std::string_view directory, std::string_view path);
+
+rocksdb::IOStatus status_of(const Error& error);
+rocksdb::IOStatus status_of(const Result<void>& result);
 
 }  // namespace caisson::recipes::rocks

@@ -145,10 +145,12 @@ Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
       std::make_unique<RocksDatabase::Parts>(log(), *parts_->store, parts_->database_is_open);
   database->writer =
       std::make_shared<rocks::Writer>(log(), parts_->entry_bytes_max, options.write_timeout_ns);
-  const auto opening = database->writer->open(options.lead_timeout_ns);
+  const auto opening = options.read_only
+                           ? database->writer->open_for_reading(options.lead_timeout_ns)
+                           : database->writer->open(options.lead_timeout_ns);
   if (!opening) return tl::unexpected(opening.error());
   const auto ready = parts_->check_out(options, *database->writer, *opening);
-  if (!ready) return tl::unexpected(ready.error());
+  if (!ready) return database->writer->stop(ready.error());
   const auto status = database->open(options, parts_->store->directory() + "/info");
   if (auto usable = database->writer->check(); !usable) return tl::unexpected(usable.error());
   if (!status.ok()) return tl::unexpected(rocks::error_of_opening(status));

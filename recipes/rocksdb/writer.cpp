@@ -2,6 +2,9 @@
 #include "recipes/rocksdb/writer.hpp"
 
 #include <algorithm>
+#include <chrono>
+
+#include "recipes/rocksdb/stall.hpp"
 
 namespace caisson::recipes::rocks {
 
@@ -9,6 +12,8 @@ namespace {
 
 // A put waits in the poller behind one piece of a table file at most.
 constexpr size_t kPieceBytesMax = 64 << 10;
+// A replica begins to serve a little after the event that names it as the leader.
+constexpr uint64_t kLeadLookNs = 1'000'000;
 
 Result<void> without_position(const Result<Position>& sent) {
   if (!sent) return tl::unexpected(sent.error());
@@ -29,13 +34,7 @@ Result<Position> Writer::open(uint64_t lead_timeout_ns) {
                             .timeout_ns = lead_timeout_ns});
   const Leadership lead = log_.leadership();
   if (!wal && wal.error().code == Code::closed) return tl::unexpected(wal.error());
-  if (!lead.is_self) {
-    return fail(Code::not_leader,
-                "this replica does not lead log '" + log_.name() + "'. " +
-                    (lead.leader.value == 0
-                         ? std::string("No leader is known. Start a quorum of the replicas")
-                         : "Open the database at replica " + std::to_string(lead.leader.value)));
-  }
+  if (!lead.is_self) return tl::unexpected(not_leading(lead));
   term_ = lead.term;
   // The lead may have come only at the end of that wait.
   if (!wal) {
@@ -48,6 +47,34 @@ Result<Position> Writer::open(uint64_t lead_timeout_ns) {
   wal_.appender = std::move(*wal);
   files_.appender = std::move(*files);
   return send(wal_, {.kind = Kind::open});
+}
+
+Result<Position> Writer::open_for_reading(uint64_t lead_timeout_ns) {
+  const auto events = log_.events();
+  if (!events) return tl::unexpected(events.error());
+  const auto began = std::chrono::steady_clock::now();
+  Leadership lead = log_.leadership();
+  for (LogEvent event; !lead.is_self; lead = log_.leadership()) {
+    const std::chrono::nanoseconds waited = std::chrono::steady_clock::now() - began;
+    if (static_cast<uint64_t>(waited.count()) >= lead_timeout_ns) {
+      return tl::unexpected(not_leading(lead));
+    }
+    if ((*events)->next_wait(event, kLeadLookNs) == Code::closed) {
+      return stop(explain(Code::closed));
+    }
+  }
+  term_ = lead.term;
+  auto point = log_.read_point(ReadPath::leader, timeout_ns_);
+  if (auto usable = check(); !usable) return tl::unexpected(usable.error());
+  return point;
+}
+
+void Writer::close() {
+  stop({Code::closed, "the database is closed. Destroy its RocksDatabase, and open it again"});
+  for (Stream* stream : {&wal_, &files_}) {
+    const std::lock_guard guard(stream->mutex);
+    stream->appender.reset();
+  }
 }
 
 Result<Position> Writer::create(std::string_view name) {
@@ -75,8 +102,14 @@ Result<void> Writer::remove(std::string_view name) {
 }
 
 Result<Position> Writer::send(Stream& stream, Record record) {
+  // A thread of the parent may have held the mutex at the fork.
+  if (inherited()) return tl::unexpected(error_in_a_child());
   const std::lock_guard guard(stream.mutex);
   if (auto usable = check(); !usable) return tl::unexpected(usable.error());
+  if (!stream.appender) {
+    return fail(Code::unsupported,
+                "the database is open for reads only. Open it without RocksOpenOptions::read_only");
+  }
   record.term = term_;
   encode(record, stream.entry);
   // A weaker level would lose a write without `sync` if the process dies and another replica leads.
@@ -90,9 +123,18 @@ Result<Position> Writer::send(Stream& stream, Record record) {
 }
 
 Result<void> Writer::check() {
+  if (inherited()) return tl::unexpected(error_in_a_child());
   if (stopped_) return tl::unexpected(error_);
   const Leadership lead = log_.leadership();
   if (!lead.is_self || lead.term != term_) return stop(lead_lost());
+  return {};
+}
+
+Result<void> Writer::check_reads() {
+  auto usable = check();
+  if (usable || usable.error().code != Code::held) return usable;
+  const Leadership lead = log_.leadership();
+  if (!lead.is_self || lead.term != term_) return tl::unexpected(lead_lost());
   return {};
 }
 
@@ -102,6 +144,14 @@ tl::unexpected<Error> Writer::stop(Error why) {
     stopped_ = true;
   });
   return tl::unexpected(error_);
+}
+
+Error Writer::not_leading(const Leadership& lead) const {
+  return {Code::not_leader,
+          "this replica does not lead log '" + log_.name() + "'. " +
+              (lead.leader.value == 0
+                   ? std::string("No leader is known. Start a quorum of the replicas")
+                   : "Open the database at replica " + std::to_string(lead.leader.value))};
 }
 
 Error Writer::lead_lost() const {
@@ -114,16 +164,8 @@ Error Writer::explain(Code code) {
   const std::string log = "log '" + log_.name() + "'";
   if (code == Code::closed) return {code, "the engine of " + log + " is closed. Open it again"};
   if (auto usable = check(); !usable) return usable.error();
-  // The engine refuses this trim unless every voter holds a checkpoint of the whole log.
-  ReplicaId holder;
-  if ((code == Code::again || code == Code::timed_out) &&
-      log_.trim(log_.tail(), &holder) == Code::held && holder.value != 0) {
-    return {Code::held, log + " took no append in time, and cannot be trimmed, because replica " +
-                            std::to_string(holder.value) +
-                            " lacks a newer checkpoint. Start that replica, repair its disk, or "
-                            "remove it from the members. Then open the database again"};
-  }
-  return {code == Code::again ? Code::timed_out : code,
+  if (code == Code::again || code == Code::timed_out) return explain_stall(log_);
+  return {code,
           log + " did not confirm an append (" + std::string(name(code)) +
               "), so every write fails. See the status of the replicas, and open the database "
               "again"};

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "caisson/log.hpp"
+#include "recipes/rocksdb/process.hpp"
 #include "recipes/rocksdb/rocksdb_format.hpp"
 
 namespace caisson::recipes::rocks {
@@ -21,6 +22,11 @@ class Writer {
   // Waits for the lead. Returns a position after all records of earlier openings that will ever
   // count.
   Result<Position> open(uint64_t lead_timeout_ns);
+  // In place of open(). It needs no room in the ring, and every record is refused afterwards.
+  // Returns a position after all acknowledged writes.
+  Result<Position> open_for_reading(uint64_t lead_timeout_ns);
+  // Stops the writer, which then may outlive the engine.
+  void close();
 
   Result<Position> create(std::string_view name);  // returns the id of the file
   Result<void> append(Position file, uint64_t offset_bytes, std::string_view data, bool is_wal);
@@ -29,6 +35,10 @@ class Writer {
 
   // Returns the final error, if there is one or the term has ended.
   Result<void> check();
+  // As check(), but a full ring is no error, because the open database still has every
+  // acknowledged write.
+  Result<void> check_reads();
+  bool inherited() const { return process_.inherited(); }
   // Makes `why` the final error unless there is one, and returns the final error.
   tl::unexpected<Error> stop(Error why);
 
@@ -39,9 +49,11 @@ class Writer {
     std::string entry;
   };
   Result<Position> send(Stream& stream, Record record);
+  Error not_leading(const Leadership& lead) const;
   Error lead_lost() const;
   Error explain(Code code);
 
+  const ProcessMark process_;
   Log& log_;
   const size_t piece_bytes_;
   const uint64_t timeout_ns_;

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/utilities/optimistic_transaction_db.h>
+#include <rocksdb/utilities/transaction_db.h>
 
 #include <cstdint>
 #include <map>
@@ -30,7 +32,7 @@ struct RocksOpenOptions {
   // RocksReplica::open_database() sets env, wal_recovery_mode, avoid_flush_during_recovery and
   // create_missing_column_families itself. It refuses an env of the caller, wal_dir, db_paths,
   // cf_paths, manual_wal_flush and best_efforts_recovery, because they would bypass the log. Set
-  // create_if_missing for the first opening.
+  // create_if_missing for the first opening. docs/rocksdb-options.md lists all differences.
   rocksdb::Options rocksdb{};
   // Column families to create if they are missing. Families that exist and are not named here are
   // opened with `rocksdb`.
@@ -38,13 +40,22 @@ struct RocksOpenOptions {
   // How long to wait until this replica leads.
   uint64_t lead_timeout_ns = 10'000'000'000;
   // How long one append may wait for room in the ring and for a quorum. After that, every write
-  // fails until the database is opened again.
+  // fails until the database is opened again, and reads go on.
   uint64_t write_timeout_ns = 30'000'000'000;
   // The directory of an ordinary RocksDB that no process has open. If the log holds no database
   // yet, the opening first copies this one into the log, and leaves the directory as it is. An
   // interrupted import begins anew. Openings after a finished one do not look at the directory.
   // exists: the log holds a database that was not imported.
   std::string import_from{};
+  // Opens the database as a TransactionDB. A prepared transaction survives a change of the leader,
+  // and GetAllPreparedTransactions() finds it there. The write_policy has to be WRITE_COMMITTED,
+  // and two_write_queues is refused.
+  std::optional<rocksdb::TransactionDBOptions> transactions{};
+  // Opens the database as an OptimisticTransactionDB.
+  std::optional<rocksdb::OptimisticTransactionDBOptions> optimistic_transactions{};
+  // Opens the database at the leader as DB::OpenForReadOnly() does, and creates no family. This
+  // also works while the ring is full. It excludes import_from and both kinds of transactions.
+  bool read_only = false;
 };
 
 // The database, open on the leader for one term. Any thread may use it. It must not outlive its
@@ -52,21 +63,36 @@ struct RocksOpenOptions {
 //
 // A write that returns ok is persisted on a quorum, with or without WriteOptions::sync, unless it
 // has WriteOptions::disableWAL. After a lost lead every write fails with Status::IsIOFenced(), also
-// if this replica leads again. If another error has stopped the writes before, that error stays. A
-// write that failed is in the next opened database wholly or not at all.
+// if this replica leads again. On a full disk every write fails with Status::IsNoSpace(), and the
+// destructor hands the lead to another voter. If another error has stopped the writes before, that
+// error stays. A write that failed is in the next opened database wholly or not at all.
+//
+// In a forked child, calls are refused and the destructor does nothing. A process may exit while
+// the database is open.
 class RocksDatabase {
  public:
-  ~RocksDatabase();  // closes the database; destroy iterators and handles of your own first
+  // Closes the database. Destroy iterators, transactions and handles of your own first.
+  ~RocksDatabase();
   RocksDatabase(const RocksDatabase&) = delete;
   RocksDatabase& operator=(const RocksDatabase&) = delete;
 
+  // A StackableDB, which this object owns. Its Close() ends all writes, and returns the error that
+  // had stopped them, if any. Reads go on until the destructor runs.
   rocksdb::DB& db();
-  // A column family that was opened with the database, which owns the handle. Null: no such family.
+  // The same object as db(). Null: the database was opened without that kind of transactions.
+  rocksdb::TransactionDB* transaction_db();
+  rocksdb::OptimisticTransactionDB* optimistic_transaction_db();
+
+  // A column family that was opened with the database, which owns the handle. Null: no such family,
+  // or it is dropped. After db().DropColumnFamily(), the checkpoints free the family's files, and
+  // the handle stays readable. db().DestroyColumnFamilyHandle() ends the handle, and frees the
+  // leader's second copy of these files.
   rocksdb::ColumnFamilyHandle* family(const std::string& name) const;
 
   // Reads are local, so a deposed leader answers them with old values. A read that follows ok sees
   // every write that was acknowledged before this call. fenced: open the database at the new leader
-  // · the error that has stopped the writes · the errors of Log::read_point().
+  // · the error that has stopped the writes, unless that is a full ring · the errors of
+  // Log::read_point().
   Result<void> confirm_lead(uint64_t timeout_ns);
 
  private:
