@@ -10,9 +10,9 @@ if(NOT librocksdb_FOUND)
   message(STATUS "caisson::rocksdb is not built, because RocksDB 7.8 or later (librocksdb-dev) is missing")
   return()
 endif()
-add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_scrubber.cpp file_system.cpp import.cpp
-  rocksdb.cpp transfer.cpp writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
-target_sources(caisson_rocksdb PRIVATE guard.cpp guarded_db.cpp info_log.cpp managed_deletions.cpp process.cpp stall.cpp)
+add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_scrubber.cpp file_system.cpp guard.cpp
+  guarded_db.cpp import.cpp info_log.cpp managed_deletions.cpp process.cpp rocksdb.cpp stall.cpp transfer.cpp
+  writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
 add_library(caisson::rocksdb ALIAS caisson_rocksdb)
 target_link_libraries(caisson_rocksdb PUBLIC caisson PkgConfig::librocksdb PRIVATE $<BUILD_INTERFACE:caisson_flags>)
 target_compile_options(caisson_rocksdb PRIVATE $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)

@@ -3,6 +3,7 @@
 
 #include <rocksdb/version.h>
 
+#include "recipes/rocksdb/applier.hpp"
 #include "recipes/rocksdb/file_system.hpp"
 #include "recipes/rocksdb/guarded_db.hpp"
 #include "recipes/rocksdb/managed_deletions.hpp"
@@ -13,8 +14,6 @@ namespace caisson::recipes {
 namespace {
 
 using Descriptors = std::vector<rocksdb::ColumnFamilyDescriptor>;
-
-constexpr uint64_t kHandOverTimeoutNs = 1'000'000'000;
 
 // The first option that would keep a file or a write out of the log, or null.
 const char* option_that_bypasses_the_log(const RocksOpenOptions& options) {
@@ -107,14 +106,6 @@ rocksdb::Status open_plain(bool read_only, const rocksdb::DBOptions& options,
   return status;
 }
 
-// If every disk is full, the lead goes round until one of them has room.
-void hand_the_lead_on(Log& log) {
-  const Leadership lead = log.leadership();
-  for_each(log.members().voters - just(lead.leader), [&](ReplicaId voter) {
-    if (log.leadership().is_self) (void)log.hand_over(voter, kHandOverTimeoutNs);
-  });
-}
-
 }  // namespace
 
 Result<void> rocks::check_options(const RocksOpenOptions& options) {
@@ -161,7 +152,7 @@ RocksDatabase::Parts::~Parts() {
     const auto usable = writer->check();
     // The caller's copies of GetOptions() keep the writer alive.
     writer->close();
-    if (!usable && usable.error().code == Code::no_space) hand_the_lead_on(log);
+    if (!usable && usable.error().code == Code::no_space) rocks::give_up_the_lead(log);
   }
   is_open = false;
 }

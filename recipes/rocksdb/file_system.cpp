@@ -3,8 +3,7 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
-
+#include "recipes/rocksdb/checkpoint_files.hpp"
 #include "recipes/rocksdb/info_log.hpp"
 #include "recipes/rocksdb/local_file.hpp"
 
@@ -17,8 +16,6 @@ using rocksdb::FSWritableFile;
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
-
-constexpr size_t kAdoptedPieceBytes = 1 << 20;
 
 IOStatus not_logged(const std::string& change, const std::string& path) {
   return IOStatus::NotSupported("caisson cannot replicate " + change + " " + path +
@@ -159,17 +156,12 @@ class LoggedFileSystem final : public rocksdb::FileSystemWrapper {
   Result<void> send_file(const std::string& path, std::string_view name) {
     const auto bytes = file_bytes(path);
     if (!bytes) return tl::unexpected(bytes.error());
-    auto file = LocalFile::open(path, O_RDONLY);
-    if (!file) return tl::unexpected(file.error());
     const auto id = writer_->create(name);
     if (!id) return tl::unexpected(id.error());
-    std::string piece;
-    for (uint64_t sent_bytes = 0; sent_bytes < *bytes; sent_bytes += piece.size()) {
-      piece.resize(std::min<uint64_t>(kAdoptedPieceBytes, *bytes - sent_bytes));
-      if (auto read = file->read(sent_bytes, piece); !read) return read;
-      if (auto sent = writer_->append(*id, sent_bytes, piece, /*is_wal=*/false); !sent) return sent;
-    }
-    return {};
+    Listed sent;
+    return read_on(path, sent, *bytes, [&](uint64_t offset_bytes, std::string_view piece) {
+      return writer_->append(*id, offset_bytes, piece, /*is_wal=*/false);
+    });
   }
 
   const std::string directory_;
