@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An ordinary RocksDB becomes the database of a new cluster.
+#include "bench/rocksdb/open_into.hpp"
 #include "tests/rocksdb/cluster_fixture.hpp"
 
 namespace caisson::rocks_test {
@@ -18,9 +19,9 @@ struct RocksImport : RocksCluster {
     options.rocksdb.create_if_missing = true;
     options.rocksdb.compression = rocksdb::kNoCompression;
     options.import_from = scratch.path + "/plain";
-    rocksdb::DB* opened = nullptr;
-    ASSERT_DONE(rocksdb::DB::Open(options.rocksdb, options.import_from, &opened));
-    plain.reset(opened);
+    ASSERT_DONE(bench::open_into(plain, [&](auto out) {
+      return rocksdb::DB::Open(options.rocksdb, options.import_from, out);
+    }));
     for (; filled < 1500; ++filled)
       ASSERT_DONE(plain->Put({}, std::to_string(filled), value_of(filled)));
     ASSERT_DONE(plain->Flush({}));

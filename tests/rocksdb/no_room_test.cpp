@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A full ring and a full disk.
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include "recipes/rocksdb/info_log.hpp"
 #include "recipes/rocksdb/stall.hpp"
 #include "tests/rocksdb/database_fixture.hpp"
 
@@ -111,6 +113,26 @@ TEST_F(RocksNoRoom, FullDiskUnderTheDiagnosticLogStopsNothing) {
     ASSERT_DONE(db().Flush({}));
   }
   ASSERT_OK(open());
+}
+
+// A file that cannot grow stands for the disk.
+[[noreturn]] void log_to_a_full_disk() {
+  std::shared_ptr<rocksdb::Logger> logger;
+  const int file = memfd_create("LOG", MFD_ALLOW_SEALING);
+  if (fcntl(file, F_ADD_SEALS, F_SEAL_GROW) != 0 ||
+      !recipes::rocks::new_info_log("/proc/self/fd/" + std::to_string(file), &logger).ok()) {
+    _exit(1);
+  }
+  for (int line = 0; line < 2; ++line) {
+    rocksdb::Error(logger, "a line");
+    logger->Flush();
+  }
+  _exit(0);
+}
+
+TEST(RocksInfoLog, FullDiskDoesNotAbortTheProcess) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(log_to_a_full_disk(), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
