@@ -76,15 +76,15 @@ TEST_F(RocksCalls, NewFamilyWithPathsOfItsOwnIsRefused) {
   Family* family = nullptr;
   std::vector<Family*> families;
   const std::string why = "Invalid argument: with RocksDB's option cf_paths";
-  EXPECT_TRUE(says(db().CreateColumnFamily(outside, "a", &family), why));
+  const rocksdb::Status first = db().CreateColumnFamily(outside, "a", &family);
+  delete family;
+  ASSERT_TRUE(says(first, why));
   EXPECT_TRUE(says(db().CreateColumnFamilies(outside, {"a"}, &families), why));
   EXPECT_TRUE(says(db().CreateColumnFamilies({{"a", {}}, {"b", outside}}, &families), why));
   const rocksdb::ExportImportFilesMetaData none;
   EXPECT_TRUE(says(db().CreateColumnFamilyWithImport(outside, "a", {}, none, &family), why));
   // These options name db/ as their path.
-  if (family == nullptr) {
-    ASSERT_DONE(db().CreateColumnFamily(db().GetOptions(), "a", &family));
-  }
+  ASSERT_DONE(db().CreateColumnFamily(db().GetOptions(), "a", &family));
   families.push_back(family);
   for (Family* made : families) ASSERT_DONE(db().DestroyColumnFamilyHandle(made));
 }

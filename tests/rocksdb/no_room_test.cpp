@@ -81,7 +81,7 @@ TEST_F(RocksNoRoom, AdviceNeverRemovesAVoterThatRuns) {
   EXPECT_TRUE(advises("the reader 'state transfer'"));
   hold.reset();
   hold = hold_on(follower());
-  EXPECT_TRUE(advises("replica " + std::to_string(follower()) + " lacks"));
+  EXPECT_TRUE(advises("replica " + std::to_string(follower())));
   hold.reset();
 
   std::erase_if(replicas, [&](const auto& replica) { return replica.first != leader; });

@@ -303,20 +303,25 @@ TEST_F(RocksOptions, ThreadsThatWriteWhileTheLeadMovesAreAllFenced) {
 }
 
 TEST_F(RocksOptions, RecordsThatAWalFilterDropsDoNotComeBack) {
-  struct DropsAll : rocksdb::WalFilter {
-    const char* Name() const override { return "drops all"; }
+  struct DropsSingles : rocksdb::WalFilter {
+    const char* Name() const override { return "drops batches of one write"; }
     WalProcessingOption LogRecordFound(unsigned long long, const std::string&,
-                                       const rocksdb::WriteBatch&, rocksdb::WriteBatch*,
+                                       const rocksdb::WriteBatch& batch, rocksdb::WriteBatch*,
                                        bool*) override {
-      return WalProcessingOption::kIgnoreCurrentRecord;
+      return batch.Count() == 1 ? WalProcessingOption::kIgnoreCurrentRecord
+                                : WalProcessingOption::kContinueProcessing;
     }
   } filter;
+  rocksdb::WriteBatch kept;
+  ASSERT_DONE(kept.Put("a", "1"));
+  ASSERT_DONE(kept.Put("b", "2"));
+  ASSERT_DONE(db().Write({}, &kept));
   ASSERT_DONE(db().Put({}, "key", "dropped"));
   options.rocksdb.wal_filter = &filter;
   ASSERT_OK(open());
   options.rocksdb.wal_filter = nullptr;
   ASSERT_OK(open());
-  EXPECT_EQ(content_of(db()), "");
+  EXPECT_EQ(content_of(db()), "a=1 b=2 ");
 }
 
 TEST_F(RocksOptions, FamilyOfTheStatisticsKeepsItsOwnComparator) {
