@@ -2,7 +2,9 @@
 #include "bench/append_load.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
+#include <thread>
 
 #include "bench/ticks.hpp"
 #include "core/log/entry_format.hpp"
@@ -12,14 +14,18 @@ namespace caisson::bench {
 namespace {
 
 constexpr uint64_t kFullEighths = 6;
+// With a poller thread, the load waits as an application does, and leaves its core to the pollers.
+constexpr uint64_t kCompletionWaitNs = 1'000'000;
+constexpr std::chrono::microseconds kRoomPause{50};
 
 }  // namespace
 
-Load::Load(const LoadOptions& options, Engine& engine, Log& log, std::unique_ptr<Appender> appender)
+Load::Load(const LoadOptions& options, Engine* inline_engine, Log& log,
+           std::unique_ptr<Appender> appender)
     : options_(options),
       entry_bytes_(log::entry_bytes(options.payload_bytes)),
       trim_every_(std::max<uint64_t>(1, options.ring_bytes / kTrimsPerLap / entry_bytes_)),
-      engine_(engine),
+      inline_engine_(inline_engine),
       log_(log),
       appender_(std::move(appender)),
       payload_(std::max<uint64_t>(options.payload_bytes * options.batch, sizeof(uint64_t))),
@@ -71,7 +77,7 @@ Result<void> Load::make_room() {
 Result<void> Load::await_trim(uint64_t kept_bytes) {
   const uint64_t until = monotonic_ns() + kStallNs;
   while (!trim_behind(kept_bytes)) {
-    engine_.poll();
+    let_engine_run();
     if (monotonic_ns() >= until) {
       return fail(Code::held,
                   "the followers have not applied the oldest entries for 5 s, so the ring is full");
@@ -80,17 +86,24 @@ Result<void> Load::await_trim(uint64_t kept_bytes) {
   return {};
 }
 
+void Load::let_engine_run() {
+  if (inline_engine_ != nullptr) {
+    inline_engine_->poll();
+  } else {
+    std::this_thread::sleep_for(kRoomPause);
+  }
+}
+
 // After back-pressure: lets the followers catch up, and trims what they have applied.
 void Load::await_room() {
   ++stalls_;
-  engine_.poll();
+  let_engine_run();
   (void)trim_behind(options_.ring_bytes * kKeptEighths / 8);
 }
 
 template <class More>
 Result<void> Load::run_synchronous(More more, Samples* samples) {
   uint64_t before = ticks();
-  const uint64_t start = before;
   uint64_t stalled_since = 0;
   do {
     const Completion completion = appender_->append(next_payload(), append_options_);
@@ -113,13 +126,18 @@ Result<void> Load::run_synchronous(More more, Samples* samples) {
     if (samples != nullptr) samples->add(after - before);
     before = after;
   } while (more(before));
-  ticks_spent_ += before - start;
   return {};
 }
 
 Code Load::take_completions(Samples* samples) {
-  const size_t taken = appender_->completions(completions_);
-  if (taken == 0) return Code::again;
+  const bool waits = inline_engine_ == nullptr && acknowledged_ < submitted_;
+  const size_t taken = waits ? appender_->completions_wait(completions_, kCompletionWaitNs)
+                             : appender_->completions(completions_);
+  if (taken == 0) {
+    // A poller thread takes appends for which the ring has no room, and these wait for a trim.
+    if (waits) (void)trim_behind(options_.ring_bytes * kKeptEighths / 8);
+    return Code::again;
+  }
   const uint64_t now = __rdtsc();
   for (size_t i = 0; i < taken; ++i) {
     const Completion& completion = completions_[i];
@@ -142,8 +160,7 @@ Code Load::submit_batch() {
 
 template <class More>
 Result<void> Load::run_pipelined(More more, Samples* samples) {
-  const uint64_t start = __rdtsc();
-  uint64_t now = start;
+  uint64_t now = 0;
   uint64_t stalled_since = 0;
   do {
     while (submitted_ - acknowledged_ + options_.batch <= options_.inflight) {
@@ -170,9 +187,7 @@ Result<void> Load::run_pipelined(More more, Samples* samples) {
     }
     now = __rdtsc();
   } while (more(now));
-  const auto drained = drain(samples);
-  ticks_spent_ += ticks() - start;
-  return drained;
+  return drain(samples);
 }
 
 Result<void> Load::drain(Samples* samples) {
@@ -195,6 +210,17 @@ Result<void> Load::run_for(uint64_t slice_ns, Samples* samples) {
   const auto slice = static_cast<uint64_t>(static_cast<double>(slice_ns) * ticks_per_ns());
   const uint64_t until = __rdtsc() + slice;
   return run([until](uint64_t now) { return now < until; }, samples);
+}
+
+Result<VerifiedRate> Load::run_verified(uint64_t run_ns, Samples* samples,
+                                        const std::function<bool()>& more) {
+  const uint64_t before = acknowledged_;
+  const uint64_t since = ticks();
+  do {
+    if (const auto ran = run_for(run_ns, samples); !ran) return tl::unexpected(ran.error());
+  } while (more && more());
+  return await_verified(log_, inline_engine_, {since, acknowledged_ - before, last_},
+                        options_.verification_patience_ns);
 }
 
 Result<void> Load::run_count(uint64_t count, Samples* samples) {

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The load of `caisson bench append`. It appends from the leader's own thread and trims in between,
+// The load of `caisson bench append`. It appends in the leader's process and trims in between,
 // so that the ring is lapped again and again.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
 #include "bench/samples.hpp"
+#include "bench/verified_rate.hpp"
 #include "caisson/caisson.hpp"
 
 namespace caisson::bench {
@@ -26,15 +28,21 @@ struct LoadOptions {
   uint32_t batch = 1;  // entries of one atomic append; at most inflight
   Durability durability = Durability::persisted;
   uint64_t ring_bytes = 0;
+  uint64_t verification_patience_ns = kVerificationPatienceNs;
 };
 
 class Load {
  public:
-  Load(const LoadOptions& options, Engine& engine, Log& log, std::unique_ptr<Appender> appender);
+  // The load polls `inline_engine`; null: the engine has a poller thread.
+  Load(const LoadOptions& options, Engine* inline_engine, Log& log,
+       std::unique_ptr<Appender> appender);
 
   // Appends for about this long; latencies go to `samples`, unless null. All appends are resolved
   // on return.
   Result<void> run_for(uint64_t slice_ns, Samples* samples);
+  // As run_for(), again and again while `more` says so, and then waits for the followers.
+  Result<VerifiedRate> run_verified(uint64_t run_ns, Samples* samples,
+                                    const std::function<bool()>& more = {});
   // Exactly `count` appends.
   Result<void> run_count(uint64_t count, Samples* samples);
 
@@ -43,7 +51,6 @@ class Load {
   Result<void> make_room();
 
   uint64_t appended() const { return acknowledged_; }
-  uint64_t ticks_spent() const { return ticks_spent_; }
   uint64_t stalls() const { return stalls_; }
   Position last() const { return last_; }
   Term term() const { return term_; }
@@ -62,6 +69,7 @@ class Load {
   Result<void> drain(Samples* samples);
   Code take_completions(Samples* samples);
   void await_room();
+  void let_engine_run();
   bool trim_behind(uint64_t kept_bytes);
   Result<void> await_trim(uint64_t kept_bytes);
   Result<void> trim_if_due();
@@ -72,7 +80,7 @@ class Load {
   const LoadOptions options_;
   const uint64_t entry_bytes_;
   const uint64_t trim_every_;  // appends
-  Engine& engine_;
+  Engine* const inline_engine_;
   Log& log_;
   std::unique_ptr<Appender> appender_;
   AppendOptions append_options_;
@@ -84,7 +92,6 @@ class Load {
   uint64_t acknowledged_ = 0;
   uint64_t trim_at_ = 0;
   Position trimmed_;
-  uint64_t ticks_spent_ = 0;
   uint64_t stalls_ = 0;
   Position last_;
   Term term_;

@@ -66,21 +66,68 @@ Json follower_detail(const AppendRunResult& result) {
            "from /proc/PID/stat"}};
 }
 
+Json run_object(const AppendRunResult& result, const PollerRun& run) {
+  const FloorRatios ratios = result.ratios(run);
+  return {
+      {"p50_ns", run.latency.p50_ns},
+      {"p90_ns", run.latency.p90_ns},
+      {"p99_ns", run.latency.p99_ns},
+      {"p999_ns", run.latency.p999_ns},
+      {"min_ns", run.latency.min_ns},
+      {"max_ns", run.latency.max_ns},
+      {"samples", run.latency.count},
+      {"appends", run.rate.entries},
+      {"measured_s", run.rate.seconds},
+      {"appends_per_s", run.rate.per_s()},
+      {"goodput_bytes_per_s", run.rate.per_s() * static_cast<double>(result.options.payload_bytes)},
+      {"laps", run.laps},
+      {"stalls", run.stalls},
+      {"verified_entries", run.verified_entries},
+      {"all_verified", run.all_verified},
+      {"ratio_p50", ratios.p50},
+      {"ratio_p99", ratios.p99},
+      {"ratio_bytes", ratios.bytes},
+      {"term", run.term.value}};
+}
+
+// The fields that only a run with the inline poller has.
+Json inline_object(const AppendRunResult& result) {
+  return {{"leader_core", result.leader_core},
+          {"follower_cores", result.follower_cores},
+          {"verified_per_s", optional_number(result.verified_per_s)},
+          {"ratio_attainable", optional_number(result.ratio_attainable())},
+          {"syscalls_per_append", optional_number(result.system_calls_per_append)},
+          {"syscalls_how", result.system_calls_how},
+          {"syscalls_by_thread", result.system_calls_by_thread},
+          {"allocations_per_append", optional_number(result.allocations_per_append)},
+          {"counted_appends", result.counted},
+          {"follower_cpu", result.follower_cpu_while_stopped_s},
+          {"follower_cpu_detail", follower_detail(result)}};
+}
+
 }  // namespace
 
-double AppendRunResult::appends_per_s() const {
-  return engine_seconds > 0 ? static_cast<double>(appends) / engine_seconds : 0;
-}
-double AppendRunResult::goodput() const {
-  return appends_per_s() * static_cast<double>(options.payload_bytes);
-}
-std::optional<double> AppendRunResult::ratio_attainable() const {
-  if (!verified_per_s) return std::nullopt;
-  return ratio(appends_per_s(), std::min(floor[floor_rate].entries_per_s(), *verified_per_s / 2));
+std::vector<std::pair<std::string, PollerRun>> AppendRunResult::runs() const {
+  std::vector<std::pair<std::string, PollerRun>> all;
+  if (default_poller) all.emplace_back("default options", *default_poller);
+  if (inline_poller) all.emplace_back("inline poller", *inline_poller);
+  return all;
 }
 
-double AppendRunResult::floor_goodput() const {
-  return variant_goodput(floor[floor_rate], options.payload_bytes);
+bool AppendRunResult::all_verified() const {
+  return std::ranges::all_of(runs(), [](const auto& run) { return run.second.all_verified; });
+}
+
+FloorRatios AppendRunResult::ratios(const PollerRun& run) const {
+  const Percentiles lowest = floor[floor_latency].samples.percentiles();
+  return {ratio(run.latency.p50_ns, lowest.p50_ns), ratio(run.latency.p99_ns, lowest.p99_ns),
+          ratio(run.rate.per_s(), floor[floor_rate].entries_per_s())};
+}
+
+std::optional<double> AppendRunResult::ratio_attainable() const {
+  if (!verified_per_s || !inline_poller) return std::nullopt;
+  return ratio(inline_poller->rate.per_s(),
+               std::min(floor[floor_rate].entries_per_s(), *verified_per_s / 2));
 }
 
 std::string processor_name() {
@@ -93,50 +140,29 @@ std::string processor_name() {
 
 Json to_json(const AppendRunResult& result) {
   const AppendRunOptions& options = result.options;
-  const Percentiles floor = result.floor[result.floor_latency].samples.percentiles();
-  return {{"ok", true},
-          {"benchmark", "append"},
-          {"size_bytes", options.payload_bytes},
-          {"replicas", options.replicas},
-          {"quorum", options.replicas / 2 + 1},
-          {"inflight", options.inflight},
-          {"batch", options.batch},
-          {"durability", name(options.durability)},
-          {"fabric", "shm"},
-          {"persistence", result.persistence},
-          {"ring_bytes", options.ring_bytes},
-          {"laps", result.laps},
-          {"cpu", processor_name()},
-          {"leader_core", result.leader_core},
-          {"follower_cores", result.follower_cores},
-          {"p50_ns", result.engine.p50_ns},
-          {"p90_ns", result.engine.p90_ns},
-          {"p99_ns", result.engine.p99_ns},
-          {"p999_ns", result.engine.p999_ns},
-          {"min_ns", result.engine.min_ns},
-          {"max_ns", result.engine.max_ns},
-          {"samples", result.engine.count},
-          {"appends", result.appends},
-          {"appends_per_s", result.appends_per_s()},
-          {"goodput_bytes_per_s", result.goodput()},
-          {"verified_entries", result.verified_entries},
-          {"all_verified", result.all_verified},
-          {"floor", floor_object(result)},
-          {"ratio_p50", ratio(result.engine.p50_ns, floor.p50_ns)},
-          {"ratio_p99", ratio(result.engine.p99_ns, floor.p99_ns)},
-          {"ratio_bytes", ratio(result.goodput(), result.floor_goodput())},
-          {"verified_per_s", optional_number(result.verified_per_s)},
-          {"ratio_attainable", optional_number(result.ratio_attainable())},
-          {"syscalls_per_append", optional_number(result.system_calls_per_append)},
-          {"syscalls_how", result.system_calls_how},
-          {"syscalls_by_thread", result.system_calls_by_thread},
-          {"allocations_per_append", optional_number(result.allocations_per_append)},
-          {"counted_appends", result.counted},
-          {"follower_cpu", result.follower_cpu_while_stopped_s},
-          {"follower_cpu_detail", follower_detail(result)},
-          {"stalls", result.stalls},
-          {"term", result.term.value},
-          {"samples_path", options.samples.string()}};
+  Json json{{"ok", true},
+            {"benchmark", "append"},
+            {"size_bytes", options.payload_bytes},
+            {"replicas", options.replicas},
+            {"quorum", options.replicas / 2 + 1},
+            {"inflight", options.inflight},
+            {"batch", options.batch},
+            {"durability", name(options.durability)},
+            {"fabric", "shm"},
+            {"persistence", result.persistence},
+            {"ring_bytes", options.ring_bytes},
+            {"cpu", processor_name()}};
+  if (result.default_poller) {
+    json["default_poller"] = run_object(result, *result.default_poller);
+    json["default_poller"]["leads_lost"] = result.leads_lost;
+  }
+  if (result.inline_poller) {
+    json.update(run_object(result, *result.inline_poller));
+    json.update(inline_object(result));
+  }
+  json["floor"] = floor_object(result);
+  json["samples_path"] = options.samples.string();
+  return json;
 }
 
 }  // namespace caisson::bench

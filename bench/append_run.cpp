@@ -19,10 +19,11 @@ namespace caisson::bench {
 
 namespace {
 
-constexpr uint64_t kEngineSliceNs = 20'000'000;
+constexpr uint64_t kProgressNs = 100'000'000;  // appends between two looks at the laps
 constexpr uint64_t kFloorSliceNs = 4'000'000;
+constexpr double kFloorShare = 0.2;  // of `seconds`, each time that the floor is measured
 constexpr uint64_t kWarmUpNs = 100'000'000;
-constexpr uint64_t kWarmUpSliceNs = 200'000;
+constexpr uint32_t kLeadsLostMax = 4;
 constexpr double kOverrunMax = 10;  // the laps may take this many times `seconds`
 constexpr size_t kSamplesMax = 1u << 25;
 constexpr size_t kFloorSamplesMax = 1u << 23;
@@ -33,31 +34,26 @@ class AppendMeasurement {
  public:
   AppendMeasurement(const AppendRunOptions& options,
                     const std::function<void(const std::string&)>& progress)
-      : progress_(progress), directory_(options.directory, "caisson-bench"), samples_(kSamplesMax) {
+      : progress_(progress), directory_(options.directory, "caisson-bench") {
     result_.options = options;
   }
 
   Result<AppendRunResult> operator()() {
-    Result<void> done = open();
-    if (done) done = warm_up();
-    if (done) done = measure();
-    if (done) done = verify();
-    if (done) done = count_calls();
-    if (done) done = stop_followers();
-    if (done) done = time_verification();
-    if (done) done = save();
+    Result<void> done = make_floor();
+    if (done && options().default_poller) done = with_default_poller();
+    if (done && options().inline_poller) done = with_inline_poller();
+    if (done) done = finish_floor();
     if (!done) return tl::unexpected(done.error());
-    finish();
     return std::move(result_);
   }
 
  private:
   const AppendRunOptions& options() const { return result_.options; }
+  uint64_t budget_ns() const { return static_cast<uint64_t>(options().seconds * 1e9); }
 
-  Result<void> open() {
-    // The files and buffers for measuring the floor are created before the cluster starts. That
-    // takes so long that a leader in this process would lose its term.
+  Result<void> make_floor() {
     if (const auto made = directory_.make(); !made) return made;
+    if (const auto made = tools::make_directories(options().samples); !made) return made;
     FloorOptions floor_options;
     floor_options.directory = directory_.path();
     floor_options.regions = options().replicas;
@@ -65,72 +61,135 @@ class AppendMeasurement {
     floor_options.payload_bytes = options().payload_bytes;
     floor_options.batch = options().inflight;
     floor_options.samples_max = kFloorSamplesMax;
-    auto floor = Floor::create(floor_options);
-    if (!floor) return tl::unexpected(floor.error());
-    floor_ = std::move(*floor);
+    return Floor::create(floor_options).map([&](std::unique_ptr<Floor> floor) {
+      floor_ = std::move(floor);
+    });
+  }
 
+  // Runs on the core of an inline leader, while no replica runs.
+  void measure_floor() {
+    progress_("measuring the floor");
+    if (!cores_.empty()) pin_this_thread({cores_.front()});
+    const uint64_t until =
+        monotonic_ns() + static_cast<uint64_t>(kFloorShare * static_cast<double>(budget_ns()));
+    do {
+      for (size_t i = 0; i < floor_->variants().size(); ++i) floor_->run(i, kFloorSliceNs);
+    } while (monotonic_ns() < until);
+    pin_this_thread(cores_);
+  }
+
+  // The default failure detector deposes a leader that a busy machine lets wait for 50 ms. The run
+  // is then repeated, because the load appends only while this process leads.
+  Result<void> with_default_poller() {
+    measure_floor();
+    for (;; ++result_.leads_lost) {
+      Samples samples(kSamplesMax);
+      if (const auto opened = open(Pollers::defaults); !opened) return opened;
+      const Term term = cluster_->log().leadership().term;
+      const auto run = measure(samples);
+      const Leadership now = cluster_->log().leadership();
+      close();
+      if (now.is_self && now.term == term) {
+        if (!run) return tl::unexpected(run.error());
+        return keep(*run, samples, "engine-default.u32", result_.default_poller);
+      }
+      if (result_.leads_lost == kLeadsLostMax) {
+        return fail(Code::not_leader,
+                    "the leader with the default options lost its term in every run, because this "
+                    "machine is too busy: stop other programs, or use --poller inline");
+      }
+    }
+  }
+
+  Result<void> with_inline_poller() {
+    measure_floor();
+    Samples samples(kSamplesMax);
+    if (const auto opened = open(Pollers::inline_leader); !opened) return opened;
+    result_.leader_core = cluster_->leader_core();
+    result_.follower_cores = cluster_->follower_cores();
+    const double cpu_before = cluster_->follower_cpu_seconds();
+    const auto run = measure(samples);
+    if (!run) return tl::unexpected(run.error());
+    result_.follower_cpu_s = cluster_->follower_cpu_seconds() - cpu_before;
+    Result<void> done = count_calls();
+    if (done) done = stop_followers();
+    if (done) done = time_verification();
+    close();
+    return done ? keep(*run, samples, "engine.u32", result_.inline_poller) : done;
+  }
+
+  Result<void> open(Pollers pollers) {
     progress_("starting " + std::to_string(options().replicas) + " replicas");
     auto cluster = BenchCluster::open({.directory = directory_.path() / "cluster",
                                        .replicas = options().replicas,
-                                       .ring_bytes = options().ring_bytes});
+                                       .ring_bytes = options().ring_bytes,
+                                       .pollers = pollers});
     if (!cluster) return tl::unexpected(cluster.error());
     cluster_ = std::move(*cluster);
+    result_.persistence = engine::name(cluster_->layout().persistence);
+    return {};
+  }
 
+  void close() {
+    load_.reset();
+    cluster_.reset();
+    pin_this_thread(cores_);
+  }
+
+  // The result lacks the latencies. Sorting them takes so long that a leader would lose its term.
+  Result<PollerRun> measure(Samples& samples) {
     auto appender = cluster_->log().appender();
     if (!appender) return tl::unexpected(appender.error());
     const LoadOptions load_options{options().payload_bytes, options().inflight, options().batch,
                                    options().durability, options().ring_bytes};
-    load_ = std::make_unique<Load>(load_options, cluster_->engine(), cluster_->log(),
+    load_ = std::make_unique<Load>(load_options, cluster_->inline_engine(), cluster_->log(),
                                    std::move(*appender));
-    return {};
-  }
-
-  Result<void> warm_up() {
     progress_("warming up");
-    return load_->run_for(kWarmUpNs, nullptr);
+    PollerRun run;
+    Result<void> done = load_->run_for(kWarmUpNs, nullptr);
+    if (done) done = append(samples, run);
+    if (done) done = ask_followers(run);
+    run.stalls = load_->stalls();
+    run.term = load_->term();
+    return done.map([&] { return run; });
   }
 
-  Result<void> measure() {
-    const auto budget_ns = static_cast<uint64_t>(options().seconds * 1e9);
+  Result<void> append(Samples& samples, PollerRun& run) {
+    const std::string title = cluster_->inline_engine() != nullptr ? "inline" : "default";
+    const uint64_t before = load_->appended();
     const uint64_t start = monotonic_ns();
-    const double cpu_before = cluster_->follower_cpu_seconds();
-    appended_before_ = load_->appended();
-    for (;;) {
-      if (const auto warm = load_->run_for(kWarmUpSliceNs, nullptr); !warm) return warm;
-      const uint64_t appended = load_->appended();
-      const uint64_t spent = load_->ticks_spent();
-      if (const auto done = load_->run_for(kEngineSliceNs, &samples_); !done) return done;
-      result_.appends += load_->appended() - appended;
-      engine_ticks_ += load_->ticks_spent() - spent;
-      for (size_t i = 0; i < floor_->variants().size(); ++i) {
-        floor_->run(i, kFloorSliceNs);
-        cluster_->engine().poll();
-      }
+    const auto more = [&] {
+      run.laps = static_cast<double>((load_->appended() - before) * load_->entry_bytes()) /
+                 static_cast<double>(options().ring_bytes);
       const uint64_t passed = monotonic_ns() - start;
-      progress_("appending: " + std::to_string(passed / 1'000'000'000) + " s, " +
-                std::to_string(static_cast<uint64_t>(laps())) + " laps");
-      if (passed >= budget_ns && laps() >= static_cast<double>(options().laps_min)) break;
-      if (static_cast<double>(passed) >= kOverrunMax * static_cast<double>(budget_ns)) break;
-    }
-    result_.laps = laps();
-    result_.follower_cpu_s = cluster_->follower_cpu_seconds() - cpu_before;
-    return {};
-  }
-
-  double laps() const {
-    return static_cast<double>((load_->appended() - appended_before_) * load_->entry_bytes()) /
-           static_cast<double>(options().ring_bytes);
+      progress_("appending with the " + title +
+                " poller: " + std::to_string(passed / 1'000'000'000) + " s, " +
+                std::to_string(static_cast<uint64_t>(run.laps)) + " laps");
+      if (passed >= budget_ns() && run.laps >= static_cast<double>(options().laps_min))
+        return false;
+      return static_cast<double>(passed) < kOverrunMax * static_cast<double>(budget_ns());
+    };
+    return load_->run_verified(kProgressNs, &samples, more).map([&](const VerifiedRate& rate) {
+      run.rate = rate;
+    });
   }
 
   // Compares the entries that followers have validated and delivered with the acknowledged ones.
-  Result<void> verify() {
-    progress_("waiting for the followers' word");
+  Result<void> ask_followers(PollerRun& run) {
+    progress_("asking the followers");
     const auto delivered = cluster_->await_delivery(load_->last(), kDeliveryTimeoutMs);
     if (!delivered) return tl::unexpected(delivered.error());
-    result_.all_verified = *delivered >= load_->last();
-    const uint64_t missing = result_.all_verified ? 0 : load_->last() - *delivered;
-    result_.verified_entries = load_->appended() - std::min(load_->appended(), missing);
+    run.all_verified = *delivered >= load_->last();
+    const uint64_t missing = run.all_verified ? 0 : load_->last() - *delivered;
+    run.verified_entries = load_->appended() - std::min(load_->appended(), missing);
     return {};
+  }
+
+  Result<void> keep(const PollerRun& run, const Samples& samples, const char* file,
+                    std::optional<PollerRun>& kept) const {
+    kept = run;
+    kept->latency = samples.percentiles();
+    return samples.save(options().samples / file);
   }
 
   Result<void> count_calls() {
@@ -192,41 +251,27 @@ class AppendMeasurement {
     });
   }
 
-  Result<void> save() {
-    if (const auto made = tools::make_directories(options().samples); !made) return made;
-    if (const auto saved = samples_.save(options().samples / "engine.u32"); !saved) return saved;
+  Result<void> finish_floor() {
+    measure_floor();
     for (const FloorVariant& variant : floor_->variants()) {
       const auto saved =
           variant.samples.save(options().samples / ("floor-" + variant.name + ".u32"));
       if (!saved) return saved;
     }
-    return {};
-  }
-
-  void finish() {
-    result_.engine = samples_.percentiles();
-    result_.engine_seconds = static_cast<double>(engine_ticks_) / ticks_per_ns() * 1e-9;
-    result_.appends_total = load_->appended();
-    result_.stalls = load_->stalls();
-    result_.term = load_->term();
-    result_.persistence = engine::name(cluster_->layout().persistence);
-    result_.leader_core = cluster_->leader_core();
-    result_.follower_cores = cluster_->follower_cores();
     result_.floor_latency =
         static_cast<size_t>(&floor_->lowest_latency() - floor_->variants().data());
     result_.floor_rate = static_cast<size_t>(&floor_->highest_rate() - floor_->variants().data());
     result_.floor = floor_->variants();
+    return {};
   }
 
   const std::function<void(const std::string&)>& progress_;
+  const std::vector<int> cores_ = usable_cores();
   ScratchDirectory directory_;  // outlives the processes that use it
   AppendRunResult result_;
-  Samples samples_;
   std::unique_ptr<BenchCluster> cluster_;
   std::unique_ptr<Floor> floor_;
   std::unique_ptr<Load> load_;
-  uint64_t appended_before_ = 0;
-  uint64_t engine_ticks_ = 0;
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// `caisson bench append`: measures the engine's appends and the floor (floor.hpp) in one process,
-// in slices that take turns.
+// `caisson bench append`: measures appends with the default options, and then with an inline
+// poller. Each is one run without a pause. The floor (floor.hpp) is measured before and after each.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,14 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "bench/bench_cluster.hpp"
 #include "bench/floor.hpp"
 #include "bench/samples.hpp"
 #include "bench/system_calls.hpp"
+#include "bench/verified_rate.hpp"
 #include "caisson/caisson.hpp"
 
 namespace caisson::bench {
@@ -28,24 +30,39 @@ struct AppendRunOptions {
   uint32_t batch = 1;     // entries of one atomic append
   Durability durability = Durability::persisted;
   uint64_t ring_bytes = 64ull << 20;
-  double seconds = 5;
+  bool default_poller = true;
+  bool inline_poller = true;
+  double seconds = 5;      // of each of the two
   uint64_t laps_min = 10;  // continues after `seconds` until the ring was lapped this often
   uint64_t counted_appends = 1'000'000;  // of the phase that counts system calls and allocations
 };
 
-struct AppendRunResult {
-  AppendRunOptions options;
-  Percentiles engine;
-  uint64_t appends = 0;  // in timed slices
-  uint64_t appends_total = 0;
-  double engine_seconds = 0;
+// The appends with one kind of poller.
+struct PollerRun {
+  Percentiles latency;
+  VerifiedRate rate;
   double laps = 0;
   uint64_t stalls = 0;            // times an append met back-pressure first
-  uint64_t verified_entries = 0;  // validated and delivered by every follower
+  uint64_t verified_entries = 0;  // validated and delivered by every follower, with the warm-up
   bool all_verified = false;
   Term term;
+};
+
+// The figures of one run, divided by those of the floor.
+struct FloorRatios {
+  double p50 = 0;
+  double p99 = 0;
+  double bytes = 0;
+};
+
+struct AppendRunResult {
+  AppendRunOptions options;
+  std::optional<PollerRun> default_poller;
+  uint32_t leads_lost = 0;  // runs with the default poller that were repeated for this reason
+  std::optional<PollerRun> inline_poller;
   std::string persistence;
 
+  // With the inline poller.
   uint64_t counted = 0;
   std::optional<double> system_calls_per_append;  // of the appending thread
   std::string system_calls_how;
@@ -54,7 +71,7 @@ struct AppendRunResult {
 
   uint64_t acknowledged_while_stopped = 0;
   double follower_cpu_while_stopped_s = 0;
-  double follower_cpu_s = 0;  // in the timed slices: validation and delivery
+  double follower_cpu_s = 0;  // in the timed run: validation and delivery
   int leader_core = -1;
   std::vector<int> follower_cores;
 
@@ -65,10 +82,12 @@ struct AppendRunResult {
   // Of batches: entries that one core verifies in a second, as `bench scan` measures it.
   std::optional<double> verified_per_s;
 
-  double appends_per_s() const;
-  double goodput() const;  // payload bytes a second
-  double floor_goodput() const;
-  // The share of the lower of two limits: the floor, and two followers that verify on one core.
+  // The runs that were measured, with their titles. The default poller is the first.
+  std::vector<std::pair<std::string, PollerRun>> runs() const;
+  bool all_verified() const;
+  FloorRatios ratios(const PollerRun& run) const;
+  // The inline poller's share of the lower of two limits: the floor, and two followers that verify
+  // on one core.
   std::optional<double> ratio_attainable() const;
 };
 

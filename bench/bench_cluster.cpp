@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <thread>
 
@@ -23,6 +24,7 @@ constexpr uint64_t kStatusPeriodMs = 20;
 constexpr uint64_t kHandOverNs = 200'000'000;
 constexpr int kElectionsMax = 20;
 constexpr uint64_t kSettleNs = 500'000'000;
+constexpr std::chrono::milliseconds kClusterLook{1};
 
 }  // namespace
 
@@ -60,7 +62,7 @@ BenchCluster::~BenchCluster() {
 
 Result<void> BenchCluster::build() {
   const std::vector<int> cores = usable_cores();
-  if (cores.size() > 1) {
+  if (is_inline() && cores.size() > 1) {
     leader_core_ = cores.front();
     follower_cores_.assign(cores.begin() + 1, cores.end());
   }
@@ -69,16 +71,20 @@ Result<void> BenchCluster::build() {
   shape.replicas = options_.replicas;
   shape.spares = options_.spares;
   shape.ring_bytes = options_.ring_bytes;
-  shape.suspect_after_us = options_.suspect_after_us;
-  shape.cores.assign(options_.replicas + options_.spares, {-1});
+  if (is_inline()) {
+    shape.suspect_after_us = options_.suspect_after_us;
+    shape.cores.assign(options_.replicas + options_.spares, {-1});
+  }
   const auto cluster = tools::create_cluster(shape);
   if (!cluster) return tl::unexpected(cluster.error());
   cluster_ = *cluster;
 
   auto options = engine::load_config(cluster_.configuration(ReplicaId{1}));
   if (!options) return tl::unexpected(options.error());
-  options->inline_poller = true;
-  options->idle = Idle::busy;
+  if (is_inline()) {
+    options->inline_poller = true;
+    options->idle = Idle::busy;
+  }
   options->log_level = "error";
   // The engine's own threads (links, housekeeping) inherit these cores, and stay off the leader's.
   if (!follower_cores_.empty()) pin_this_thread(follower_cores_);
@@ -92,6 +98,14 @@ Result<void> BenchCluster::build() {
   return lead();
 }
 
+void BenchCluster::turn() {
+  if (is_inline()) {
+    engine_->poll();
+  } else {
+    std::this_thread::sleep_for(kClusterLook);
+  }
+}
+
 Result<void> BenchCluster::turn_while(const std::function<Result<void>()>& work) {
   Result<void> result;
   std::atomic<bool> done{false};
@@ -99,7 +113,7 @@ Result<void> BenchCluster::turn_while(const std::function<Result<void>()>& work)
     result = work();
     done.store(true, std::memory_order_release);
   });
-  while (!done.load(std::memory_order_acquire)) engine_->poll();
+  while (!done.load(std::memory_order_acquire)) turn();
   worker.join();
   return result;
 }
@@ -148,7 +162,7 @@ Result<void> BenchCluster::ask_for_lead() {
 bool BenchCluster::settles(Term term) {
   const uint64_t until = monotonic_ns() + kSettleNs;
   while (monotonic_ns() < until) {
-    engine_->poll();
+    turn();
     const Leadership now = log_->leadership();
     if (!now.is_self || now.term != term) return false;
   }
@@ -165,7 +179,7 @@ Result<void> BenchCluster::lead() {
     const uint64_t until = monotonic_ns() + kElectionTimeoutNs;
     Leadership leadership;
     while (monotonic_ns() < until) {
-      engine_->poll();
+      turn();
       leadership = log_->leadership();
       if (leadership.is_self || leadership.leader.value > 1) break;
     }
@@ -217,7 +231,7 @@ Result<Position> BenchCluster::await_delivery(Position position, uint64_t timeou
     const auto delivered = delivered_by_all_followers();
     if (!delivered || *delivered >= position || monotonic_ns() >= until) return delivered;
     const uint64_t next = monotonic_ns() + kStatusPeriodMs * 1'000'000;
-    while (monotonic_ns() < next) engine_->poll();
+    while (monotonic_ns() < next) turn();
   }
 }
 

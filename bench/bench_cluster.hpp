@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A new cluster for a benchmark of appends. Replica 1 is this process: the calling thread drives it
-// inline, and it leads. The other replicas are separate node processes.
+// A new cluster for a benchmark of appends. Replica 1 is this process, and it leads. The other
+// replicas are separate node processes.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,21 @@
 
 namespace caisson::bench {
 
+enum class Pollers : uint8_t {
+  // The calling thread drives the leader, on a core that the other threads and processes keep off.
+  inline_leader,
+  // Every replica has the options that `caisson cluster start` gives it.
+  defaults,
+};
+
 struct BenchClusterOptions {
   std::filesystem::path directory;  // created here, and removed at the end; must not exist
   uint32_t replicas = 3;
   uint32_t spares = 0;  // started, but not members of the log
   uint64_t ring_bytes = 64ull << 20;
-  // Long, because this process does not poll the engine while it measures the floor, and must not
-  // lose its term.
+  Pollers pollers = Pollers::inline_leader;
+  // Only with an inline leader. Long, because this process does not poll the engine between its
+  // measurements, and must not lose its term.
   uint64_t suspect_after_us = 2'000'000;
 };
 
@@ -32,6 +40,8 @@ class BenchCluster {
   BenchCluster& operator=(const BenchCluster&) = delete;
 
   Engine& engine() { return *engine_; }
+  // Null if the leader has a poller thread.
+  Engine* inline_engine() { return is_inline() ? engine_.get() : nullptr; }
   Log& log() { return *log_; }
   const tools::Cluster& layout() const { return cluster_; }
   const std::vector<tools::ProcessId>& followers() const { return followers_; }
@@ -50,6 +60,8 @@ class BenchCluster {
 
  private:
   explicit BenchCluster(const BenchClusterOptions& options) : options_(options) {}
+  bool is_inline() const { return options_.pollers == Pollers::inline_leader; }
+  void turn();
   Result<void> build();
   Result<void> start_follower(ReplicaId id, bool empty = false);
   Result<void> lead();

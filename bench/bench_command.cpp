@@ -8,6 +8,7 @@
 #include "bench/failover_run.hpp"
 #include "bench/idle_run.hpp"
 #include "bench/scan_run.hpp"
+#include "bench/succession_command.hpp"
 #include "core/config/config.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
@@ -20,6 +21,7 @@ namespace {
 struct BenchAppendOptions {
   bench::AppendRunOptions run;
   std::string durability = "persisted";
+  std::string poller = "both";
   std::string samples;
   std::string html;
 };
@@ -46,9 +48,21 @@ Result<void> check_append(const bench::AppendRunOptions& run) {
   return {};
 }
 
+void print_inline_details(const bench::AppendRunResult& result) {
+  if (const auto attainable = result.ratio_attainable()) {
+    std::printf("    one core verifies %s entries/s; against the floor or half of that: %.1f %%\n",
+                human_count(*result.verified_per_s).c_str(), 100 * *attainable);
+  }
+  const auto per_append = [](const std::optional<double>& value) {
+    return value ? std::to_string(*value) : std::string("not measured");
+  };
+  std::printf("    per append: %s system calls, %s allocations; %" PRIu64
+              " acknowledged while every follower was stopped\n",
+              per_append(result.system_calls_per_append).c_str(),
+              per_append(result.allocations_per_append).c_str(), result.acknowledged_while_stopped);
+}
+
 void print_append(const bench::AppendRunResult& result) {
-  const auto& floor = result.floor[result.floor_latency];
-  const bench::Percentiles f = floor.samples.percentiles();
   const uint32_t batch = result.options.batch;
   const std::string batches = batch > 1 ? " in batches of " + std::to_string(batch) : "";
   std::printf("%" PRIu64 " B, %u replicas, %u outstanding%s, %s, ring %s, persistence %s\n",
@@ -62,26 +76,25 @@ void print_append(const bench::AppendRunResult& result) {
                 human_ns(p.p99_ns).c_str(), human_ns(p.p999_ns).c_str(), human_ns(p.max_ns).c_str(),
                 human_count(rate).c_str());
   };
-  row("caisson", result.engine, result.appends_per_s());
+  for (const auto& [title, run] : result.runs())
+    row("caisson: " + title, run.latency, run.rate.per_s());
   for (const bench::FloorVariant& variant : result.floor) {
     row("floor: " + variant.name, variant.samples.percentiles(), variant.entries_per_s());
   }
-  std::printf("  against the floor: p50 %.2fx, p99 %.2fx, goodput %.1f %%\n",
-              result.engine.p50_ns / f.p50_ns, result.engine.p99_ns / f.p99_ns,
-              result.floor_goodput() > 0 ? 100 * result.goodput() / result.floor_goodput() : 0.0);
-  if (const auto attainable = result.ratio_attainable()) {
-    std::printf("  one core verifies %s entries/s; against the floor or half of that: %.1f %%\n",
-                human_count(*result.verified_per_s).c_str(), 100 * *attainable);
+  for (const auto& [title, run] : result.runs()) {
+    const bench::FloorRatios ratios = result.ratios(run);
+    std::printf("  %s, against the floor: p50 %.2fx, p99 %.2fx, goodput %.1f %%\n", title.c_str(),
+                ratios.p50, ratios.p99, 100 * ratios.bytes);
+    std::printf("    %.1f laps in %.1f s, %" PRIu64
+                " entries validated and delivered by every follower%s\n",
+                run.laps, run.rate.seconds, run.verified_entries,
+                run.all_verified ? "" : " (NOT ALL)");
   }
-  std::printf("  %.1f laps, %" PRIu64 " entries validated and delivered by every follower%s\n",
-              result.laps, result.verified_entries, result.all_verified ? "" : " (NOT ALL)");
-  const auto per_append = [](const std::optional<double>& value) {
-    return value ? std::to_string(*value) : std::string("not measured");
-  };
-  std::printf("  per append: %s system calls, %s allocations; %" PRIu64
-              " acknowledged while every follower was stopped\n",
-              per_append(result.system_calls_per_append).c_str(),
-              per_append(result.allocations_per_append).c_str(), result.acknowledged_while_stopped);
+  if (result.inline_poller) print_inline_details(result);
+  if (result.leads_lost != 0) {
+    std::printf("  runs with the default options that were repeated after an election: %u\n",
+                result.leads_lost);
+  }
   std::printf("  samples: %s\n", result.options.samples.c_str());
 }
 
@@ -97,6 +110,8 @@ Exit run_bench_append(const BenchAppendOptions& given, bool json) {
   const auto durability = parse_durability(given.durability);
   if (!durability) return report(durability.error(), json);
   options.durability = *durability;
+  options.default_poller = given.poller != "inline";
+  options.inline_poller = given.poller != "default";
   options.samples = samples_directory(given.samples);
   if (const auto possible = check_append(options); !possible) {
     return report(possible.error(), json);
@@ -105,7 +120,7 @@ Exit run_bench_append(const BenchAppendOptions& given, bool json) {
   const auto run = [&](const auto& progress) -> Result<bench::AppendRunResult> {
     auto result = bench::run_append(options, progress);
     if (!result) return result;
-    all_verified = result->all_verified;
+    all_verified = result->all_verified();
     if (const auto written = write_reports(*result, given.html); !written) {
       return tl::unexpected(written.error());
     }
@@ -116,9 +131,8 @@ Exit run_bench_append(const BenchAppendOptions& given, bool json) {
 }
 
 Exit run_bench_failover(const bench::FailoverRunOptions& options, bool json) {
-  return play_benchmark(
-      json, [&](const auto& progress) { return bench::run_failover(options, progress); },
-      [](const bench::FailoverRunResult& result) {
+  return play_succession(
+      json, options, bench::run_failover, [](const bench::FailoverRunResult& result) {
         print_succession(std::to_string(result.rounds) + " rounds of kill -9 of the leader",
                          result.options.ring_bytes, result.options.poller_priority, result.latency);
         for (const auto& [evidence, count] : result.detected_by) {
@@ -166,10 +180,13 @@ void add_bench_append(Commands& commands, CLI::App& group) {
       "  caisson bench append --size 64 --inflight 1024 --json\n"
       "  caisson bench append --size 64 --inflight 1024 --batch 16\n"
       "  caisson bench append --size 65536 --html report.html\n\n"
-      "The leader runs in this process, inline on one core. The followers are processes of their "
-      "own\n"
-      "that validate and deliver. Between machines, compare only ratios within one run.\n",
+      "The leader runs in this process: first with the default options, and then with an inline\n"
+      "poller on a core of its own. The followers are processes of their own. A rate counts only\n"
+      "entries that they have verified. Between machines, compare only ratios within one run.\n",
       options, run_bench_append);
+  command->add_option("--poller", options->poller, "measure only with this poller")
+      ->check(CLI::IsMember({"default", "inline", "both"}))
+      ->capture_default_str();
   add_replicas(command, run.replicas, 1);
   add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
   command->add_option("--inflight", run.inflight, "appends outstanding; 1: synchronous appends")
@@ -185,7 +202,7 @@ void add_bench_append(Commands& commands, CLI::App& group) {
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
   command
       ->add_option("--seconds", run.seconds,
-                   "how long at least; the run also goes on for --laps laps of the ring")
+                   "with each poller at least; a run also goes on for --laps laps of the ring")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
   command->add_option("--laps", run.laps_min, "at least so many laps of the ring")

@@ -12,8 +12,9 @@ std::filesystem::path samples_directory(const std::string& given) {
 
 void print_succession(const std::string& did, uint64_t ring_bytes,
                       const std::optional<uint32_t>& priority, const bench::Percentiles& latency) {
-  const std::string pollers =
-      priority.value_or(0) == 0 ? "without priority" : "of priority " + std::to_string(*priority);
+  const std::string pollers = priority.value_or(0) == 0
+                                  ? "without priority (default)"
+                                  : "of priority " + std::to_string(*priority);
   std::printf("%s under load, rings of %s, pollers %s\n", did.c_str(),
               human_bytes(static_cast<double>(ring_bytes)).c_str(), pollers.c_str());
   std::printf("  to the first new acknowledged append: p50 %s, p99 %s, max %s\n",
@@ -44,8 +45,9 @@ void add_rounds(CLI::App* command, uint32_t& rounds, const std::string& of_what)
 
 void add_priority(CLI::App* command, std::optional<uint32_t>& priority) {
   command
-      ->add_option("--poller-priority", priority,
-                   "real-time priority of pollers; 0: ordinary threads (1, where that is allowed)")
+      ->add_option(
+          "--poller-priority", priority,
+          "real-time priority of pollers; 0: none, as in a node (0, then 1 if that is allowed)")
       ->check(CLI::Range(0, 99));
 }
 

@@ -9,6 +9,7 @@
 #include "bench/member_run.hpp"
 #include "bench/reads_run.hpp"
 #include "bench/revoke_run.hpp"
+#include "bench/succession_command.hpp"
 #include "bench/transfer_run.hpp"
 #include "tools/shared/files.hpp"
 
@@ -142,9 +143,8 @@ Exit run_bench_revoke(const bench::RevokeRunOptions& options, bool json) {
 }
 
 Exit run_bench_transfer(const bench::TransferRunOptions& options, bool json) {
-  return play_benchmark(
-      json, [&](const auto& progress) { return bench::run_transfer(options, progress); },
-      [](const bench::TransferRunResult& result) {
+  return play_succession(
+      json, options, bench::run_transfer, [](const bench::TransferRunResult& result) {
         print_succession(std::to_string(result.latencies_ns.size()) + " transfers of the lead",
                          result.options.ring_bytes, result.options.poller_priority, result.latency);
       });

@@ -24,7 +24,7 @@ void print_client_run(const bench::ClientRunResult& result) {
   } else {
     std::printf("    Redis           not measured; see --redis\n");
   }
-  std::printf("  pipelined         %s appends/s, %.0f %% of the embedded appender's %s\n",
+  std::printf("  pipelined         %s appends/s, %.0f %% of an inline leader's %s\n",
               human_count(result.pipelined_per_s).c_str(),
               100 * result.pipelined_per_s / result.embedded_per_s,
               human_count(result.embedded_per_s).c_str());

@@ -10,6 +10,7 @@
 
 #include "bench/client_peers.hpp"
 #include "bench/ticks.hpp"
+#include "bench/verified_rate.hpp"
 #include "tools/shared/history_file.hpp"
 
 namespace caisson::bench {
@@ -17,6 +18,7 @@ namespace caisson::bench {
 namespace {
 
 constexpr uint64_t kCrowdPatienceNs = 120'000'000'000;
+constexpr uint64_t kCrowdTrimEveryNs = 200'000'000;
 constexpr size_t kAppendsAroundKill =
     10;  // of each client on average before it, and of each after it
 
@@ -103,6 +105,7 @@ class Crowd {
   void share(double seconds) {
     std::atomic<size_t> warm{0};
     std::atomic<uint64_t> end_ns{UINT64_MAX};  // is set once every client appends
+    std::atomic<uint64_t> since_ticks{0};
     const std::string payload = payload_of({});
     together(
         [&](Member& member) -> Result<void> {
@@ -111,23 +114,27 @@ class Crowd {
               return tl::unexpected(done.error());
             if (monotonic_ns() >= end_ns) break;
             if (end_ns != UINT64_MAX) ++member.counted;
-            if (first && ++warm == members_.size())
+            if (first && ++warm == members_.size()) {
+              since_ticks = ticks();
               end_ns = monotonic_ns() + static_cast<uint64_t>(seconds * 1e9);
+            }
           }
           return {};
         },
         [&] {
-          while (!failed_ && monotonic_ns() < end_ns) {
-            std::this_thread::sleep_for(std::chrono::milliseconds(200));
+          for (uint64_t now = monotonic_ns(); !failed_ && now < end_ns; now = monotonic_ns()) {
+            std::this_thread::sleep_for(
+                std::chrono::nanoseconds(std::min(kCrowdTrimEveryNs, end_ns - now)));
             (void)log_.trim(log_.trimmable());  // the next one makes up for a failure
           }
         });
-    double sum = 0;
-    for (const Member& member : members_) sum += static_cast<double>(member.counted);
-    result_.appends_per_s = sum / seconds;
+    if (failed_) return;
+    uint64_t sum = 0;
+    for (const Member& member : members_) sum += member.counted;
+    result_.appends_per_s = await_verified(log_, nullptr, {since_ticks, sum, log_.tail()}).per_s();
     const auto slowest = std::ranges::min_element(members_, {}, &Member::counted);
-    result_.slowest_of_mean =
-        static_cast<double>(slowest->counted * members_.size()) / std::max(sum, 1.0);
+    result_.slowest_of_mean = static_cast<double>(slowest->counted * members_.size()) /
+                              static_cast<double>(std::max<uint64_t>(sum, 1));
   }
 
   Result<void> append_recorded(Member& member) {

@@ -48,7 +48,7 @@ class ClientRun {
   }
 
  private:
-  // As `caisson bench append --inflight 1024`.
+  // As `caisson bench append --poller inline --inflight 1024`.
   Result<void> time_embedded() {
     const std::vector<int> cores = usable_cores();
     const auto cluster = BenchCluster::open(
@@ -56,12 +56,11 @@ class ClientRun {
     auto appender = cluster.and_then([](const auto& made) { return made->log().appender(); });
     if (!appender) return tl::unexpected(appender.error());
     Load load({kClientPayloadBytes, 1024, 1, Durability::persisted, kClientRingBytes},
-              (*cluster)->engine(), (*cluster)->log(), std::move(*appender));
-    const uint64_t begun_ns = monotonic_ns();
-    auto done = load.run_for(run_ns_, nullptr);
-    result_.embedded_per_s = rate_of(load.appended(), begun_ns);
+              (*cluster)->inline_engine(), (*cluster)->log(), std::move(*appender));
+    const auto rate = load.run_verified(run_ns_, nullptr);
     pin_this_thread(cores);
-    return done;
+    return rate.map(
+        [&](const VerifiedRate& verified) { result_.embedded_per_s = verified.per_s(); });
   }
 
   Result<void> start() {
@@ -119,6 +118,8 @@ class ClientRun {
     std::vector<Completion> done(kClientOutstanding);
     uint64_t submitted = 0;
     uint64_t completed = 0;
+    Position last;
+    const uint64_t since = ticks();
     const uint64_t begun_ns = monotonic_ns();
     for (bool more = true; more || completed != submitted;
          more = monotonic_ns() < begun_ns + run_ns_) {
@@ -131,9 +132,10 @@ class ClientRun {
       for (const Completion& each : std::span(done).first(count)) {
         if (each.code != Code::ok) return fail(each.code, appender_->explain(each.code));
         if (++completed % kClientTrimEvery == 0) trim();
+        last = each.position;
       }
     }
-    result_.pipelined_per_s = rate_of(completed, begun_ns);
+    result_.pipelined_per_s = await_verified(*log_, nullptr, {since, completed, last}).per_s();
     return {};
   }
 
@@ -145,9 +147,6 @@ class ClientRun {
   }
 
   void trim() { (void)log_->trim(log_->trimmable()); }  // the next one makes up for a failure
-  static double rate_of(uint64_t count, uint64_t since_ns) {
-    return static_cast<double>(count) * 1e9 / static_cast<double>(monotonic_ns() - since_ns);
-  }
 
   ScratchDirectory directory_;
   const uint64_t run_ns_;

@@ -165,7 +165,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
   command->add_option("--numa", run.numa, "where the leader's thread runs: any, near, far (any)")
       ->delimiter(',')
       ->check(CLI::IsMember({"any", "near", "far"}));
-  command->add_option("--seconds", run.seconds, "how long each point is measured")
+  command->add_option("--seconds", run.seconds, "how long the engine appends at each point")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
   command

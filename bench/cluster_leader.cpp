@@ -31,7 +31,6 @@ constexpr uint64_t kLeadPatienceNs = 120'000'000'000;
 constexpr uint64_t kLeadSettleNs = 500'000'000;
 constexpr uint64_t kFirstAppendNs = 60'000'000'000;
 constexpr uint64_t kLeadWarmUpNs = 200'000'000;
-constexpr uint64_t kLeadWarmUpSliceNs = 2'000'000;
 constexpr uint64_t kLeadSliceNs = 100'000'000;
 constexpr uint64_t kSliceMaxNs = 3'000'000'000;
 constexpr uint64_t kBareSliceMaxNs = 1'000'000'000;  // the engine's poller does not run meanwhile
@@ -67,7 +66,7 @@ json summary(const Samples& samples) {
           {"samples", p.count}, {"quantiles_ns", samples.quantiles_ns(200)}};
 }
 
-// The slices of one kind of load, added up.
+// The runs of one kind of load, added up.
 struct Slices {
   Samples samples{kLeadSamplesMax};
   uint64_t entries = 0;
@@ -259,14 +258,13 @@ class Lead {
 
   uint64_t frames() const { return frames_ != nullptr ? frames_->frames() : 0; }
 
-  Result<void> run_engine(Load& load, uint64_t slice_ns, Slices& sum) const {
-    if (const auto warm = load.run_for(kLeadWarmUpSliceNs, nullptr); !warm) return warm;
-    const uint64_t appended = load.appended(), spent = load.ticks_spent(), sent = frames();
-    if (const auto ran = load.run_for(slice_ns, &sum.samples); !ran) return ran;
-    sum.entries += load.appended() - appended;
-    sum.ns += static_cast<double>(load.ticks_spent() - spent) / ticks_per_ns();
-    sum.frames += frames() - sent;
-    return {};
+  Result<void> run_engine(Load& load, uint64_t run_ns, Slices& sum) const {
+    const uint64_t sent = frames();
+    return load.run_verified(run_ns, &sum.samples).map([&](const VerifiedRate& rate) {
+      sum.entries += rate.entries;
+      sum.ns += rate.seconds * 1e9;
+      sum.frames += frames() - sent;
+    });
   }
 
   template <class Loop>
@@ -286,6 +284,18 @@ class Lead {
     return {};
   }
 
+  // Runs the fabric's bare loop, if it has one, for about `run_ns`.
+  Result<void> run_floor(const LeadPoint& point, uint64_t slice_ns, uint64_t run_ns, Slices& sum) {
+    if (bare_ == nullptr && frames_ == nullptr) return {};
+    const uint64_t until = monotonic_ns() + run_ns;
+    Result<void> ran;
+    do {
+      ran = bare_ != nullptr ? run_bare(*bare_, point, slice_ns, sum)
+                             : run_bare(*frames_, point, slice_ns, sum);
+    } while (ran && monotonic_ns() < until);
+    return ran;
+  }
+
   Result<void> measure(size_t index) {
     const LeadPoint& point = points_[index];
     const auto durability = tools::parse_durability(point.durability);
@@ -294,24 +304,22 @@ class Lead {
     if (!made) return tl::unexpected(made.error());
     Load load(
         {point.bytes, point.inflight, point.batch, *durability, options_.logs.front().ring_bytes},
-        *engine_, *log_, std::move(*made));
+        engine_.get(), *log_, std::move(*made));
     if (const auto warm = load.run_for(kLeadWarmUpNs, nullptr); !warm) return warm;
     const auto slice = slice_for(load, point);
     if (!slice) return tl::unexpected(slice.error());
     Slices engine, lossy, bare;
     const bool loses = frames_ != nullptr && point.lose_percent > 0;
-    const uint64_t until = monotonic_ns() + static_cast<uint64_t>(point.seconds * 1e9);
-    do {
-      Result<void> ran = run_engine(load, *slice, engine);
-      if (ran && loses) {
-        frames_->lose(point.lose_percent / 100);
-        ran = run_engine(load, *slice, lossy);
-        frames_->lose(0);
-      }
-      if (ran && bare_ != nullptr) ran = run_bare(*bare_, point, *slice, bare);
-      if (ran && frames_ != nullptr) ran = run_bare(*frames_, point, *slice, bare);
-      if (!ran) return ran;
-    } while (monotonic_ns() < until);
+    const uint64_t run_ns = std::max(*slice, static_cast<uint64_t>(point.seconds * 1e9));
+    Result<void> ran = run_floor(point, *slice, run_ns / 4, bare);
+    if (ran) ran = run_engine(load, run_ns, engine);
+    if (ran && loses) {
+      frames_->lose(point.lose_percent / 100);
+      ran = run_engine(load, run_ns, lossy);
+      frames_->lose(0);
+    }
+    if (ran) ran = run_floor(point, *slice, run_ns / 4, bare);
+    if (!ran) return ran;
     if (const auto room = load.make_room(); !room) return room;
     json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
     line["caisson"] = engine.to_json();
@@ -341,8 +349,8 @@ class Lead {
     if (options_.fabric != FabricKind::verbs || followers_.empty()) return {};
     auto made = appender();
     if (!made) return tl::unexpected(made.error());
-    Load load({64, 1, 1, Durability::persisted, options_.logs.front().ring_bytes}, *engine_, *log_,
-              std::move(*made));
+    Load load({64, 1, 1, Durability::persisted, options_.logs.front().ring_bytes}, engine_.get(),
+              *log_, std::move(*made));
     for (const RemoteFollower& follower : followers_) {
       const auto paused =
           ask(follower.host, follower.port, {{"ask", "pause"}, {"ms", kPauseMs}}, host_.secret);

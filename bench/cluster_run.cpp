@@ -198,7 +198,7 @@ class Cluster {
   // Limits how long a process may run on a host, even if this process dies.
   seconds patience() const {
     const auto points = static_cast<double>(points_of(options_).size());
-    return kReady + seconds(static_cast<int64_t>(points * (2 * options_.seconds + 20)));
+    return kReady + seconds(static_cast<int64_t>(points * (4 * options_.seconds + 40)));
   }
   std::string in_home(uint32_t i) const {
     return "cd " + home(i) + " && echo $$ >pid && exec timeout -k 10 " +

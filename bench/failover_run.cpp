@@ -13,7 +13,6 @@
 #include "bench/succession_json.hpp"
 #include "bench/ticks.hpp"
 #include "core/config/config.hpp"
-#include "core/threads/scheduling.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::bench {
@@ -140,7 +139,7 @@ class FailoverRounds {
   }
 
   const FailoverRunOptions options_;
-  const uint32_t priority_ = options_.poller_priority.value_or(engine::priority_allowed() ? 1 : 0);
+  const uint32_t priority_ = options_.poller_priority.value_or(0);
   const std::function<void(const std::string&)>& progress_;
   FailoverRunResult result_;
   std::unique_ptr<LoadedCluster> loaded_;

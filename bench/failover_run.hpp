@@ -24,7 +24,7 @@ struct FailoverRunOptions {
   uint64_t ring_bytes = 256ull << 20;
   uint64_t suspect_after_us = 0;  // 0: the default of a node's configuration
   uint64_t idle_ms = 0;           // time without appends before the leader is killed
-  // Real-time priority of pollers; 0: ordinary threads. Empty: 1 if that is allowed.
+  // Real-time priority of pollers; 0: ordinary threads. Empty: as 0.
   std::optional<uint32_t> poller_priority;
 };
 

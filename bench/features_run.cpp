@@ -12,6 +12,7 @@
 #include "bench/bench_cluster.hpp"
 #include "bench/scratch_directory.hpp"
 #include "bench/ticks.hpp"
+#include "bench/verified_rate.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/poller.hpp"
@@ -57,11 +58,14 @@ class FeaturesMeasurement {
     Result<void> done = open();
     for (uint64_t round = 0; done && round < kWarmUpRounds; ++round) done = play(false);
     const uint64_t until = monotonic_ns() + static_cast<uint64_t>(result_.options.seconds * 1e9);
+    const uint64_t before = appended_;
+    const uint64_t since = ticks();
     while (done && monotonic_ns() < until) {
       progress_("round " + std::to_string(result_.sets.front().rates.size() + 1));
       done = play(true);
     }
     if (!done) return tl::unexpected(done.error());
+    count_verified({since, appended_ - before, last_});
     result_.persistence = engine::name(cluster_->layout().persistence);
     return std::move(result_);
   }
@@ -101,6 +105,18 @@ class FeaturesMeasurement {
       cluster_->engine().poll();  // all appends are resolved, so it takes none of their completions
     }
     return {};
+  }
+
+  // The followers verify the entries of a slice during later ones. Every slice therefore bears its
+  // share of the wait for them at the end.
+  void count_verified(const Acknowledged& acknowledged) {
+    const double per_s = static_cast<double>(acknowledged.entries) * 1e9 * ticks_per_ns() /
+                         static_cast<double>(ticks() - acknowledged.since_ticks);
+    const double share =
+        await_verified(cluster_->log(), cluster_->inline_engine(), acknowledged).per_s() / per_s;
+    for (FeatureSet& set : result_.sets) {
+      for (double& rate : set.rates) rate *= share;
+    }
   }
 
   Code take() {

@@ -40,41 +40,48 @@ std::string latency_table(const std::vector<Line>& lines) {
   return html.str();
 }
 
+std::string beside_floor(const AppendRunResult& result) {
+  std::ostringstream html;
+  for (const auto& [title, run] : result.runs()) {
+    const FloorRatios ratios = result.ratios(run);
+    std::array<char, 160> text{};
+    std::snprintf(text.data(), text.size(), "p50 %.2fx, p99 %.2fx, goodput %.0f %%", ratios.p50,
+                  ratios.p99, 100 * ratios.bytes);
+    html << "<p><b>Against the floor, " << title << ": " << text.data() << "</b><br>"
+         << run.verified_entries << " entries validated and delivered by every follower over "
+         << std::lround(run.laps) << " laps of the ring</p>";
+  }
+  return html.str();
+}
+
 }  // namespace
 
 std::string to_html(const AppendRunResult& result) {
   const AppendRunOptions& options = result.options;
-  std::vector<Line> lines{{"caisson", result.engine, true}};
-  const auto bar = [](const std::string& label, double value, const char* unit, bool engine) {
-    return Bar{label, value, tools::human_count(value) + unit, engine};
+  std::vector<Line> lines;
+  std::vector<Bar> medians, rates;
+  const auto add = [&](const std::string& label, const Percentiles& p, double rate, bool engine) {
+    lines.push_back({label, p, engine});
+    medians.push_back({label, p.p50_ns, tools::human_count(p.p50_ns) + " ns", engine});
+    rates.push_back({label, rate, tools::human_count(rate) + "/s", engine});
   };
-  std::vector<Bar> medians{bar("caisson", result.engine.p50_ns, " ns", true)};
-  std::vector<Bar> rates{bar("caisson", result.appends_per_s(), "/s", true)};
-  for (const FloorVariant& variant : result.floor) {
-    const Percentiles p = variant.samples.percentiles();
-    lines.push_back({"floor: " + variant.name, p, false});
-    medians.push_back(bar("floor: " + variant.name, p.p50_ns, " ns", false));
-    rates.push_back(bar("floor: " + variant.name, variant.entries_per_s(), "/s", false));
+  for (const auto& [title, run] : result.runs()) {
+    add("caisson: " + title, run.latency, run.rate.per_s(), true);
   }
-  const Percentiles floor = result.floor[result.floor_latency].samples.percentiles();
-  std::array<char, 160> ratios{};
-  std::snprintf(ratios.data(), ratios.size(), "p50 %.2fx, p99 %.2fx, goodput %.0f %%",
-                floor.p50_ns > 0 ? result.engine.p50_ns / floor.p50_ns : 0,
-                floor.p99_ns > 0 ? result.engine.p99_ns / floor.p99_ns : 0,
-                result.floor_goodput() > 0 ? 100 * result.goodput() / result.floor_goodput() : 0);
+  for (const FloorVariant& variant : result.floor) {
+    add("floor: " + variant.name, variant.samples.percentiles(), variant.entries_per_s(), false);
+  }
   std::ostringstream html;
   html << tools::html_head("caisson bench append") << "<p>" << options.payload_bytes
        << " B payload, " << options.replicas << " replicas, " << options.inflight << " outstanding"
        << (options.batch > 1 ? " in batches of " + std::to_string(options.batch) : "") << ", "
        << name(options.durability) << ", rings of "
        << tools::human_bytes(static_cast<double>(options.ring_bytes)) << ", persistence "
-       << result.persistence << ", on " << html_escaped(processor_name())
-       << "</p><p><b>Against the floor: " << ratios.data() << "</b></p><h2>Median latency (ns)</h2>"
-       << tools::html_bars(medians) << "<h2>Appends a second</h2>" << tools::html_bars(rates)
-       << "<h2>Latency</h2>" << latency_table(lines) << "<p class='note'>"
-       << result.verified_entries << " entries validated and delivered by every "
-       << "follower over " << std::lround(result.laps)
-       << " laps of the ring. Raw samples: " << html_escaped(options.samples.string())
+       << result.persistence << ", on " << html_escaped(processor_name()) << "</p>"
+       << beside_floor(result) << "<h2>Median latency (ns)</h2>" << tools::html_bars(medians)
+       << "<h2>Appends a second</h2>" << tools::html_bars(rates) << "<h2>Latency</h2>"
+       << latency_table(lines)
+       << "<p class='note'>Raw samples: " << html_escaped(options.samples.string())
        << "</p></html>\n";
   return html.str();
 }

@@ -5,7 +5,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -40,7 +39,6 @@ class Application {
   Application(Log& log, LoadCells& cells) : log_(log), cells_(cells) {}
 
   void run(const std::atomic<bool>& stop) {
-    prctl(PR_SET_TIMERSLACK, 1UL);
     while (!stop.load(std::memory_order_relaxed)) {
       if (!appender_) {
         AppenderOptions options;

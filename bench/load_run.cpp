@@ -134,6 +134,8 @@ class LoadMeasurement {
       }
     }
     load.span_s = static_cast<double>(now - begun) / ticks_per_ns() / 1e9;
+    load.verified =
+        await_verified(cluster_->log(), cluster_->inline_engine(), {begun, load.taken, last_});
     load.latency = samples.percentiles();
     return load;
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "bench/samples.hpp"
+#include "bench/verified_rate.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::bench {
@@ -30,9 +31,10 @@ struct OfferedLoad {
   uint64_t taken = 0;    // acknowledged
   uint64_t shed = 0;     // given up, because kBacklogMax others were waiting already
   double span_s = 0;
-  Percentiles latency;  // of acknowledged appends, from the time when they were due
+  VerifiedRate verified;  // of the acknowledged ones
+  Percentiles latency;    // of acknowledged appends, from the time when they were due
   double offered_per_s() const { return static_cast<double>(offered) / span_s; }
-  double taken_per_s() const { return static_cast<double>(taken) / span_s; }
+  double taken_per_s() const { return verified.per_s(); }
 };
 
 struct LoadRunResult {

@@ -16,7 +16,7 @@ void print_recipes_run(const bench::RecipesRunResult& result) {
   };
   std::printf("values of 64 B under %u keys, persisted on a quorum of 3 replicas of this machine\n",
               result.options.keys);
-  row("put, embedded", result.put, result.append);
+  row("put, inline poller", result.put, result.append);
   std::printf("  %-22s%s puts/s; %.0f %% of %s appends/s\n", "in batches of 16",
               human_count(result.puts_per_s).c_str(),
               100 * result.puts_per_s / result.appends_per_s,

@@ -19,6 +19,7 @@ constexpr uint64_t kRecipesRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kRecipesTurnNs = 50'000'000;
 constexpr size_t kRecipesSamplesMax = 1u << 24;
 constexpr uint32_t kRecipesBatch = 16;
+constexpr uint32_t kRecipesOutstanding = 1024;
 
 // Repeats `call` for one turn. `between` is not timed.
 template <class Call, class Between>
@@ -42,7 +43,8 @@ class RecipesRun {
  public:
   explicit RecipesRun(const RecipesRunOptions& options)
       : directory_(options.directory, "caisson-recipes"),
-        turns_(1 + static_cast<uint64_t>(options.seconds * 1e9) / kRecipesTurnNs) {
+        run_ns_(static_cast<uint64_t>(options.seconds * 1e9)),
+        turns_(1 + run_ns_ / kRecipesTurnNs) {
     result_.options = options;
     for (uint32_t i = 0; i < options.keys; ++i) keys_.push_back("key-" + std::to_string(i));
   }
@@ -71,54 +73,67 @@ class RecipesRun {
                                .suspect_after_us = 10'000'000});
   }
 
-  // A map needs a log of its own, so two clusters take turns. The idle one sleeps.
+  Result<Load> load_on(BenchCluster& cluster, uint32_t inflight, uint32_t batch) const {
+    return cluster.log().appender().map([&](std::unique_ptr<Appender> appender) {
+      return Load({value_.size(), inflight, batch, Durability::persisted, kRecipesRingBytes},
+                  cluster.inline_engine(), cluster.log(), std::move(appender));
+    });
+  }
+
+  // A map needs a log of its own, so there are two clusters. The idle one sleeps. They take turns
+  // for the latencies only, because followers would catch up between the turns of a rate.
   Result<void> embedded() {
     Samples appends(kRecipesSamplesMax), puts(kRecipesSamplesMax);
     const auto bare = open_cluster("bare");
     if (!bare) return tl::unexpected(bare.error());
+    if (auto done = append_batches(**bare); !done) return done;
     const auto mapped = open_cluster("map");
     auto map =
         mapped.and_then([](const auto& cluster) { return recipes::Map::open(cluster->log()); });
     if (!map) return tl::unexpected(map.error());
-    uint64_t put_count = 0, put_ns = 0;
-    for (const uint32_t batch : {1u, kRecipesBatch}) {
-      auto appender = (*bare)->log().appender();
-      if (!appender) return tl::unexpected(appender.error());
-      Load load(
-          {value_.size(), batch == 1 ? 1u : 1024u, batch, Durability::persisted, kRecipesRingBytes},
-          (*bare)->engine(), (*bare)->log(), std::move(*appender));
-      for (uint64_t turn = 0; turn < turns_; ++turn) {
-        auto done = load.run_for(kRecipesTurnNs, batch == 1 ? &appends : nullptr).and_then([&] {
-          if (batch != 1) return put_batches(*map, put_count, put_ns);
-          return time_turn(puts, [&] { return map->put(next_key(), value_); });
-        });
-        if (!done) return done;
-      }
-      result_.appends_per_s = static_cast<double>(load.appended()) * 1e9 * ticks_per_ns() /
-                              static_cast<double>(load.ticks_spent());
+    auto load = load_on(**bare, 1, 1);
+    if (!load) return tl::unexpected(load.error());
+    for (uint64_t turn = 0; turn < turns_; ++turn) {
+      auto done = load->run_for(kRecipesTurnNs, &appends).and_then([&] {
+        return time_turn(puts, [&] { return map->put(next_key(), value_); });
+      });
+      if (!done) return done;
     }
+    if (auto done = put_batches(**mapped, *map); !done) return done;
     result_.append = appends.percentiles();
     result_.put = puts.percentiles();
-    result_.puts_per_s = static_cast<double>(put_count) * 1e9 / static_cast<double>(put_ns);
     return {};
   }
 
+  Result<void> append_batches(BenchCluster& cluster) {
+    auto load = load_on(cluster, kRecipesOutstanding, kRecipesBatch);
+    if (!load) return tl::unexpected(load.error());
+    const auto rate = load->run_verified(run_ns_, nullptr);
+    if (!rate) return tl::unexpected(rate.error());
+    result_.appends_per_s = rate->per_s();
+    return load->make_room();
+  }
+
   // The time includes applying every put, the snapshots and the trims.
-  Result<void> put_batches(recipes::Map& map, uint64_t& count, uint64_t& spent_ns) {
-    const uint64_t begun_ns = monotonic_ns();
+  Result<void> put_batches(BenchCluster& cluster, recipes::Map& map) {
+    const uint64_t since = ticks();
+    uint64_t count = 0;
     recipes::Transaction batch;
-    while (monotonic_ns() < begun_ns + kRecipesTurnNs) {
-      for (uint32_t outstanding = 0; outstanding < 1024; outstanding += kRecipesBatch) {
+    for (const uint64_t end_ns = monotonic_ns() + run_ns_; monotonic_ns() < end_ns;) {
+      for (uint32_t taken = 0; taken < kRecipesOutstanding; taken += kRecipesBatch) {
         batch.clear();
         for (uint32_t i = 0; i < kRecipesBatch; ++i) batch.put(next_key(), value_);
-        if (auto taken = map.transact_async(batch); !taken) return taken;
+        if (auto sent = map.transact_async(batch); !sent) return sent;
+        ++count;
       }
       if (auto applied = map.poll(); !applied) return applied;
-      count += 1024;
     }
-    auto synced = map.sync();
-    spent_ns += monotonic_ns() - begun_ns;
-    return synced;
+    return map.sync().map([&] {
+      const Acknowledged transactions{since, count, cluster.log().tail()};
+      result_.puts_per_s =
+          kRecipesBatch *
+          await_verified(cluster.log(), cluster.inline_engine(), transactions).per_s();
+    });
   }
 
   Result<void> through_client() {
@@ -164,6 +179,7 @@ class RecipesRun {
   }
 
   ScratchDirectory directory_;
+  const uint64_t run_ns_;
   const uint64_t turns_;
   const std::vector<int> cores_ = usable_cores();
   const std::string value_ = std::string(64, 'v');

@@ -11,7 +11,6 @@
 #include "bench/loaded_cluster.hpp"
 #include "bench/succession_json.hpp"
 #include "core/config/config.hpp"
-#include "core/threads/scheduling.hpp"
 
 namespace caisson::bench {
 
@@ -28,8 +27,7 @@ class TransferRounds {
                  const std::function<void(const std::string&)>& progress)
       : progress_(progress) {
     result_.options = options;
-    result_.options.poller_priority =
-        options.poller_priority.value_or(engine::priority_allowed() ? 1 : 0);
+    result_.options.poller_priority = options.poller_priority.value_or(0);
   }
 
   Result<TransferRunResult> operator()() {

@@ -21,7 +21,7 @@ struct TransferRunOptions {
   uint32_t rounds = 100;
   uint32_t replicas = 3;
   uint64_t ring_bytes = 256ull << 20;
-  // Real-time priority of pollers; 0: ordinary threads. Empty: 1 if that is allowed.
+  // Real-time priority of pollers; 0: ordinary threads. Empty: as 0.
   std::optional<uint32_t> poller_priority;
 };
 

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "bench/peers/load.hpp"
+#include "bench/verified_rate.hpp"
 #include "caisson/caisson.hpp"
 #include "caisson/recipes/map.hpp"
 
@@ -69,7 +70,11 @@ Result<std::string> run(const std::string& file, bool map, Measurement& measurem
   const std::vector<char> payload = payload_of(measurement.options().size_bytes);
   const auto done = map ? put(**log, {payload.data(), payload.size()}, measurement)
                         : append(**log, std::as_bytes(std::span(payload)), measurement);
-  return done.map([] { return std::string(CAISSON_VERSION); });
+  if (!done) return tl::unexpected(done.error());
+  const VerifiedRate rate =
+      await_verified(**log, nullptr, {measurement.start(), measurement.entries(), (*log)->tail()});
+  measurement.correct(rate.entries, rate.seconds);
+  return CAISSON_VERSION;
 }
 
 }  // namespace

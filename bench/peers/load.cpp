@@ -18,7 +18,8 @@ uint64_t ticks_of(double seconds) { return static_cast<uint64_t>(seconds * 1e9 *
 
 }  // namespace
 
-Measurement::Measurement(const LoadOptions& options) : options_(options), times_(kSamplesMax) {}
+Measurement::Measurement(const LoadOptions& options)
+    : options_(options), seconds_(options.seconds), times_(kSamplesMax) {}
 
 void Measurement::begin() {
   const double warm_up = std::max(kWarmUpSecondsMin, kWarmUpShare * options_.seconds);
@@ -49,7 +50,7 @@ void Measurement::merge(const Measurement& other) {
 
 nlohmann::ordered_json Measurement::result() const {
   const Percentiles p = times_.percentiles();
-  const double per_s = static_cast<double>(entries_) / options_.seconds;
+  const double per_s = static_cast<double>(entries_) / seconds_;
   return {{"size_bytes", options_.size_bytes},
           {"outstanding", options_.outstanding},
           {"batch", options_.batch},

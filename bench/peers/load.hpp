@@ -46,6 +46,14 @@ class Measurement {
   // Repeats a call that returns when its entries are persisted, until the time is up. Times one
   // call in `timed_every`.
   Result<void> run_calls(const std::function<Result<void>()>& append);
+  // For a system that has work left after its acknowledgements: only `entries` count, and they
+  // took `seconds`.
+  void correct(uint64_t entries, double seconds) {
+    entries_ = entries;
+    seconds_ = seconds;
+  }
+  uint64_t start() const { return start_; }
+  uint64_t entries() const { return entries_; }
   // Adds what another thread has measured at the same time.
   void merge(const Measurement& other);
 
@@ -53,6 +61,7 @@ class Measurement {
 
  private:
   LoadOptions options_;
+  double seconds_;
   uint64_t start_ = 0;
   uint64_t end_ = 0;
   uint64_t entries_ = 0;

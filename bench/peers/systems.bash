@@ -6,10 +6,11 @@
 # home (an empty directory for this system), and the functions of processes.bash.
 # shellcheck shell=bash disable=SC2034,SC2154,SC2317
 
-names=(caisson caisson-client caisson-map libraft redis etcd libpmemlog rocksdb)
+names=(caisson-default caisson caisson-client caisson-map libraft redis etcd libpmemlog rocksdb)
 
 declare -A title=(
-  [caisson]='caisson'
+  [caisson-default]='caisson'
+  [caisson]='caisson, inline poller'
   [caisson-client]='caisson, as a client'
   [caisson-map]='caisson, map of a client'
   [libraft]='libraft'
@@ -18,14 +19,18 @@ declare -A title=(
   [libpmemlog]='libpmemlog'
   [rocksdb]='RocksDB'
 )
-declare -A copies=([caisson]=3 [caisson-client]=3 [caisson-map]=3 [libraft]=3 [redis]=3 [etcd]=3 [libpmemlog]=1 [rocksdb]=1)
+declare -A copies=(
+  [caisson-default]=3 [caisson]=3 [caisson-client]=3 [caisson-map]=3
+  [libraft]=3 [redis]=3 [etcd]=3 [libpmemlog]=1 [rocksdb]=1
+)
 declare -A timed_at=(
-  [caisson]='in the process' [caisson-client]='at the client' [caisson-map]='at the client'
-  [libraft]='in the process'
+  [caisson-default]='in the process' [caisson]='in the process'
+  [caisson-client]='at the client' [caisson-map]='at the client' [libraft]='in the process'
   [redis]='at the client' [etcd]='at the client' [libpmemlog]='in the process' [rocksdb]='in the process'
 )
 declare -A how=(
-  [caisson]='caisson bench append: three processes, shared memory, persisted by two of them; batches are atomic, of 16'
+  [caisson-default]='caisson bench append, default options: three processes, shared memory, persisted by two of them; batches are atomic, of 16'
+  [caisson]='the appending thread drives the leader (poller.inline), on a core of its own; otherwise as caisson'
   [caisson-client]='three processes; the client library, over TLS on loopback'
   [caisson-map]='Map::put through the client library, to one key like etcd; otherwise as the client'
   [libraft]='three processes, TCP on loopback; raft_apply in the leader; a snapshot every 512 MiB, 262144 entries at most'
@@ -36,6 +41,11 @@ declare -A how=(
 )
 # Each line: bytes, outstanding, entries of an atomic batch, one append in so many timed.
 declare -A points=(
+  [caisson-default]='64 1 1 1
+    64 64 1 1
+    64 1024 1 1
+    64 1024 16 1
+    65536 16 1 1'
   [caisson]='64 1 1 1
     64 64 1 1
     64 1024 1 1
@@ -88,13 +98,16 @@ load() {
 # SIZE: how large every ring and log is for entries of this size. This is more than the processor's caches hold.
 ring_mib() { if (($1 > 4096)); then echo 256; else echo 64; fi; }
 
-point_caisson() {
-  run_process "$program" bench append --size "$1" --inflight "$2" --batch "$3" --seconds "$seconds" --laps 2 \
-    --ring-bytes "$(ring_mib "$1")MiB" --dir "$home" --samples "$home/samples" --json >"$home/append.json"
+# POLLER SIZE OUTSTANDING BATCH OPTION…
+bench_append() {
+  run_process "$program" bench append --poller "$1" --size "$2" --inflight "$3" --batch "$4" "${@:5}" \
+    --seconds "$seconds" --laps 2 --dir "$home" --samples "$home/samples" --json >"$home/append.json"
   jq -c --arg version "$("$program" version --json | jq -r .version)" \
-    '{size_bytes, outstanding: .inflight, batch, p50_ns, p99_ns, samples, appends_per_s, version: $version}' \
-    "$home/append.json"
+    '{size_bytes, outstanding: .inflight, batch} + (.default_poller // . | {p50_ns, p99_ns, samples, appends_per_s})
+      + {version: $version}' "$home/append.json"
 }
+point_caisson-default() { bench_append default "$1" "$2" "$3"; }
+point_caisson() { bench_append inline "$1" "$2" "$3" --ring-bytes "$(ring_mib "$1")MiB" --count-appends 1000; }
 
 start_caisson-client() {
   cluster=$home/cluster  # the caller ends this cluster

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The benchmarks of changes under a load run, and report what they saw. No test judges a speed.
+// The benchmarks of one machine run, and report what they saw. No test judges a speed.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -9,6 +9,28 @@
 
 namespace caisson::test {
 namespace {
+
+TEST(Bench, AppendsAreMeasuredWithTheDefaultPollerAndInline) {
+  const Scratch scratch;
+  const Outcome outcome =
+      run({"bench", "append", "--inflight", "64", "--seconds", "0.1", "--laps", "0", "--ring-bytes",
+           "4MiB", "--count-appends", "100", "--samples", scratch.path().string(), "--json"});
+  if (outcome.errors.find("machine is too busy") != std::string::npos)
+    GTEST_SKIP() << outcome.errors;
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  const Json result = outcome.json();
+  for (const Json& poller : {result["default_poller"], result}) {
+    EXPECT_GT(poller["p50_ns"], 0) << poller;
+    EXPECT_GT(poller["appends"], 0) << poller;
+    EXPECT_LE(poller["appends"], poller["verified_entries"]) << poller;
+    EXPECT_DOUBLE_EQ(poller["appends_per_s"].get<double>() * poller["measured_s"].get<double>(),
+                     poller["appends"].get<double>());
+  }
+  EXPECT_GT(result["follower_cpu_detail"]["acknowledged_while_stopped"], 0);
+  for (const char* file : {"engine-default.u32", "engine.u32"}) {
+    EXPECT_TRUE(std::filesystem::exists(scratch.path() / file)) << file;
+  }
+}
 
 TEST(Bench, MembersComeAndGoUnderALoad) {
   const Scratch scratch;
@@ -31,6 +53,8 @@ TEST(Bench, TheLeadIsHandedOverUnderALoad) {
       run({"bench", "transfer", "--rounds", "2", "--ring-bytes", "16MiB", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
   EXPECT_EQ(outcome.json()["latencies_ns"].size(), 2u);
+  EXPECT_EQ(outcome.json()["default_poller"]["latencies_ns"].size(), 2u);
+  EXPECT_EQ(outcome.json()["default_poller"]["poller_priority"], 0);
 }
 
 // Where there is an adapter, the machines of scripts/guest measure it.

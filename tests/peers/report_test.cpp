@@ -71,6 +71,17 @@ TEST(PeersReport, TableHasOneCellForEachHeading) {
                                "– | – | 100 ×, 200 × |\n"));
 }
 
+TEST(PeersReport, DefaultOptionsAreComparedBeforeTheInlinePoller) {
+  const auto result = summarise(measured(
+      {system("caisson-default", "caisson"), system("caisson", "inline"), system("other", "Other")},
+      {run("caisson-default", 64, 1, 4, 3), run("caisson", 64, 1, 2, 6),
+       run("other", 64, 1, 8, 1)}));
+  ASSERT_TRUE(result);
+  const std::string table = to_markdown(*result);
+  EXPECT_THAT(table, HasSubstr("| caisson is faster: p50, appends/s | caisson inline is faster"));
+  EXPECT_THAT(table, HasSubstr("| 2.0 ×, 3.0 × | 4.0 ×, 6.0 × |"));
+}
+
 TEST(PeersReport, PageIsWholeAndLoadsNothing) {
   const std::string page = to_html(*summarise(two_systems()));
   EXPECT_THAT(page, HasSubstr("<polyline"));
