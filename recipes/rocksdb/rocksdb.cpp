@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "caisson/recipes/rocksdb.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
-#include <tuple>
 
 #include "recipes/rocksdb/applier.hpp"
 #include "recipes/rocksdb/database.hpp"
 #include "recipes/rocksdb/file_scrubber.hpp"
 #include "recipes/rocksdb/import.hpp"
+#include "recipes/rocksdb/process.hpp"
 #include "recipes/rocksdb/transfer.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
 
@@ -31,22 +29,15 @@ Result<std::string> absolute_directory(const std::string& directory) {
   return text;
 }
 
-tl::unexpected<Error> of_the_parent() {
-  return fail(Code::closed,
-              "this process is a forked child, and the replica belongs to its parent. Use the "
-              "database in the parent");
-}
-
 }  // namespace
 
 struct RocksReplica::Parts {
   Result<void> expect_usable_checkpoint() const;
   Result<void> check_out(const RocksOpenOptions& options, rocks::Writer& writer,
                          Position opening) const;
-  // A forked child has none of the threads, and its parent goes on using the files.
-  bool inherited() const { return getpid() != process; }
 
-  const pid_t process = getpid();
+  // A forked child has none of the threads, and its parent goes on using the files.
+  rocks::ProcessMark process;
   std::shared_ptr<rocks::CheckpointStore> store;
   std::unique_ptr<Engine> engine;
   Log* log = nullptr;
@@ -128,12 +119,12 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
 
 RocksReplica::RocksReplica(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 RocksReplica::~RocksReplica() {
-  if (parts_->inherited()) std::ignore = parts_.release();
+  if (parts_->process.inherited()) rocks::keep_for_ever(parts_.release());
 }
 
 Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
     const RocksOpenOptions& options) {
-  if (parts_->inherited()) return of_the_parent();
+  if (parts_->process.inherited()) return tl::unexpected(rocks::error_in_a_child());
   if (auto allowed = rocks::check_options(options); !allowed) {
     return tl::unexpected(allowed.error());
   }
@@ -161,7 +152,7 @@ Engine& RocksReplica::engine() { return *parts_->engine; }
 Log& RocksReplica::log() { return *parts_->log; }
 
 RocksStatus RocksReplica::status() const {
-  if (parts_->inherited()) return {.checkpoint = {}, .error = of_the_parent().value()};
+  if (parts_->process.inherited()) return {.checkpoint = {}, .error = rocks::error_in_a_child()};
   const auto listing = parts_->store->checkpoint();
   const auto error = parts_->applier->error();
   return {listing->position, listing->files.size(), listing->bytes(),
