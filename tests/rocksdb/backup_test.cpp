@@ -40,12 +40,20 @@ struct Deployment {
     }
     EXPECT_TRUE(eventually([&] {
       return std::ranges::any_of(replicas, [&](const auto& replica) {
-        if (!replica->log().leadership().is_self) return false;
+        const Leadership lead = replica->log().leadership();
+        if (!lead.is_self || !all_follow(lead.term)) return false;
         database = replica->open_database(options);
         return database ||
                !std::set{Code::not_leader, Code::fenced}.contains(database.error().code);
       });
     }));
+  }
+  // A replica that starts last may have promised a higher term, and then causes another election.
+  bool all_follow(Term term) const {
+    return std::ranges::all_of(replicas, [&](const auto& replica) {
+      const Leadership known = replica->log().leadership();
+      return known.leader != ReplicaId{} && known.term == term;
+    });
   }
   rocksdb::DB& db() const { return database.value()->db(); }
   void put(int from, int to) const {
