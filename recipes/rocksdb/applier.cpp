@@ -126,23 +126,27 @@ Error Applier::explain(Code code, Position passed) const {
                     "). See the status of this replica"};
 }
 
-// The subscription has found the last entry of the checkpoint in the log. A checkpoint of version 1
-// has no term to compare, so the log must at least have created its files, as far as it still holds
-// these entries.
-Result<void> Applier::confirm(const Listing& checkpoint) {
+// A checkpoint of version 1 has no term to compare. The log must at least have created its files,
+// as far as it still holds these entries.
+Result<void> Applier::expect_files_of_this_log() const {
+  const auto checkpoint = store_.checkpoint();
+  if (checkpoint->term != Term{}) return {};
   std::vector<std::byte> entry;
-  for (const auto& [id, file] : checkpoint.files) {
-    if (checkpoint.term != Term{}) break;
+  for (const auto& [id, file] : checkpoint->files) {
     const Code code = log_.read(id, entry);
     if (code == Code::trimmed) continue;
     if (code != Code::ok && code != Code::not_found) return tl::unexpected(explain(code, id));
     const auto record = decode_record(code == Code::ok ? as_text(entry) : std::string_view());
     if (!record || record->kind != Kind::create) return checkpoint_of_another_history(store_, log_);
   }
+  return {};
+}
+
+// The subscription has found the last entry of the checkpoint in the log.
+void Applier::confirm() {
   const std::lock_guard guard(mutex_);
   store_.set_confirmed(true);
   changed_.notify_all();
-  return {};
 }
 
 // Follows the log from the checkpoint on. ok: the thread stops, or a transfer has replaced the
@@ -159,12 +163,14 @@ Result<void> Applier::follow() {
     last = stopping_;
     const bool comparable = log_.tail() >= saved.position;
     const auto applied_bytes = apply_some(**entries, /*waits=*/unsaved_bytes == 0 && !last);
+    // Another history also explains entries that do not fit the files.
+    if (!store_.confirmed() && log_.tail() >= saved.position) {
+      if (auto ours = expect_files_of_this_log(); !ours) return ours;
+    }
     if (!applied_bytes) return tl::unexpected(applied_bytes.error());
     unsaved_bytes += *applied_bytes;
     if (!comparable) continue;
-    if (!store_.confirmed()) {
-      if (auto ours = confirm(*store_.checkpoint()); !ours) return ours;
-    }
+    if (!store_.confirmed()) confirm();
     const Token passed = (*entries)->seen();
     const Position wanted{wanted_};
     const bool worth_saving = unsaved_bytes != 0 || saved.term == Term{} ||

@@ -38,7 +38,8 @@ class Applier {
   void run();
   Result<void> follow();
   Error explain(Code code, Position passed) const;
-  Result<void> confirm(const Listing& checkpoint);
+  Result<void> expect_files_of_this_log() const;
+  void confirm();
   Result<uint64_t> apply_some(Subscription& entries, bool waits);
   void release_room(Position saved);
   void report(std::optional<Error> error);
