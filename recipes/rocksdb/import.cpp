@@ -47,13 +47,14 @@ class SourceLock {
   rocksdb::FileLock* lock_ = nullptr;
 };
 
-// RocksDB would open such a database without an error, and without its latest writes.
+// RocksDB would open such a database without an error, and without its latest writes. Files *.log
+// in the directory prove nothing, because they may be from before the option was set.
 Result<void> expect_wal_inside(const std::string& directory,
                                const std::vector<std::string>& names) {
   std::string options;
   for (const std::string& name : names) {
-    if (name.ends_with(".log")) return {};
-    if (name.starts_with("OPTIONS-")) options = std::max(options, name);
+    if (!name.starts_with("OPTIONS-") || name.ends_with(".dbtmp")) continue;
+    if (std::pair(name.size(), name) > std::pair(options.size(), options)) options = name;
   }
   const std::string text = read_whole(directory + "/" + options).value_or("");
   constexpr std::string_view kKey = " wal_dir=";
@@ -61,17 +62,34 @@ Result<void> expect_wal_inside(const std::string& directory,
   if (key == std::string::npos) return {};
   const size_t begin = key + kKey.size();
   const std::string elsewhere = text.substr(begin, text.find_first_of("\r\n", begin) - begin);
-  if (elsewhere.empty()) return {};
-  return fail(Code::invalid, "the RocksDB in " + directory + " keeps its write-ahead log in " +
-                                 elsewhere + " (wal_dir). Copy the *.log files from there into " +
-                                 directory);
+  std::error_code unknown;
+  if (elsewhere.empty() || std::filesystem::equivalent(elsewhere, directory, unknown)) return {};
+  return fail(Code::invalid,
+              "the RocksDB in " + directory + " keeps its write-ahead log in " + elsewhere +
+                  ". Copy the files *.log from there into that directory, unless "
+                  "rocksdb::Checkpoint or BackupEngine has made it. Then delete the line wal_dir "
+                  "from its file " +
+                  options);
+}
+
+// VerifyChecksum() leaves out blob files.
+rocksdb::Status read_values(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family) {
+  rocksdb::ReadOptions once;
+  once.fill_cache = false;
+  once.total_order_seek = true;
+  const std::unique_ptr<rocksdb::Iterator> entries(db.NewIterator(once, &family));
+  for (entries->SeekToFirst(); entries->Valid(); entries->Next()) {
+  }
+  return entries->status();
 }
 
 // An imported database stays, so the program has to be able to read all of it beforehand.
-rocksdb::Status read_all(const std::string& directory, const RocksOpenOptions& given) {
+rocksdb::Status read_all(const std::string& directory, const RocksOpenOptions& given,
+                         bool has_blobs) {
   rocksdb::DBOptions options(given.rocksdb);
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.create_if_missing = options.error_if_exists = false;
+  options.allow_2pc = true;  // the write-ahead log may hold transactions in two phases
   options.sst_file_manager.reset();
   options.listeners.clear();
   std::vector<std::string> names;
@@ -92,7 +110,10 @@ rocksdb::Status read_all(const std::string& directory, const RocksOpenOptions& g
   db.reset(opened);
 #endif
   if (status.ok()) status = db->VerifyChecksum();
-  for (rocksdb::ColumnFamilyHandle* handle : handles) delete handle;
+  for (rocksdb::ColumnFamilyHandle* handle : handles) {
+    if (status.ok() && has_blobs) status = read_values(*db, *handle);
+    delete handle;
+  }
   return status;
 }
 
@@ -107,7 +128,8 @@ Result<void> expect_database(const std::string& directory, const std::vector<std
                                 : "Correct RocksOpenOptions::import_from"));
   }
   if (auto inside = expect_wal_inside(directory, names); !inside) return inside;
-  const auto status = read_all(directory, options);
+  const auto is_blob = [](const std::string& name) { return name.ends_with(".blob"); };
+  const auto status = read_all(directory, options, std::ranges::any_of(names, is_blob));
   if (status.ok()) return {};
   const std::string what = "RocksDB cannot read " + directory + " (" + status.ToString() + "). ";
   if (status.IsInvalidArgument() || status.IsNotSupported()) {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An ordinary RocksDB becomes the database of a new cluster.
+#include <rocksdb/utilities/transaction_db.h>
+
 #include "bench/rocksdb/open_into.hpp"
 #include "tests/rocksdb/cluster_fixture.hpp"
 
@@ -29,6 +31,13 @@ struct RocksImport : RocksCluster {
     ASSERT_DONE(plain->CreateColumnFamily({}, "other", &family));
     ASSERT_DONE(plain->Put({}, family, "key", "unflushed"));
     ASSERT_DONE(plain->DestroyColumnFamilyHandle(family));
+  }
+  // Replaces the ordinary database by an empty one, or opens that again.
+  void open_another(const rocksdb::Options& with) {
+    plain.reset();
+    options.import_from = scratch.path + "/another";
+    ASSERT_DONE(bench::open_into(
+        plain, [&](auto out) { return rocksdb::DB::Open(with, options.import_from, out); }));
   }
   void expect_the_whole_database() {
     EXPECT_EQ(missing(), 0);
@@ -64,6 +73,56 @@ TEST_F(RocksImport, InterruptedImportIsNeverOpenedAndBeginsAnew) {
   options.import_from = source;
   ASSERT_OK(open());
   expect_the_whole_database();
+}
+
+TEST_F(RocksImport, WalElsewhereIsRefusedAlsoBesideAnOldWalAndTheCureWorks) {
+  namespace fs = std::filesystem;
+  rocksdb::Options moved = options.rocksdb;
+  ASSERT_NO_FATAL_FAILURE(open_another(moved));
+  moved.wal_dir = scratch.path + "/wal";
+  ASSERT_NO_FATAL_FAILURE(open_another(moved));
+  ASSERT_DONE(plain->Put({}, "key", "elsewhere"));
+  plain.reset();
+  const Error refusal = error_of(open());
+  ASSERT_TRUE(is(refusal, Code::invalid, "delete the line wal_dir"));
+
+  fs::copy(moved.wal_dir, options.import_from);
+  const std::string file =
+      options.import_from + "/" + refusal.message.substr(refusal.message.rfind("OPTIONS-"));
+  std::string text = read_file(file);
+  const size_t line = text.find("wal_dir=");
+  write_file(file, text.erase(line, text.find('\n', line) - line));
+  ASSERT_OK(open());
+  EXPECT_EQ(get("key"), "elsewhere");
+}
+
+TEST_F(RocksImport, DamagedBlobFileIsRefused) {
+  options.rocksdb.enable_blob_files = true;
+  ASSERT_NO_FATAL_FAILURE(open_another(options.rocksdb));
+  ASSERT_DONE(plain->Put({}, "key", value_of(0)));
+  ASSERT_DONE(plain->Flush({}));
+  plain.reset();
+  for (const auto& file : std::filesystem::directory_iterator(options.import_from)) {
+    if (file.path().extension() == ".blob") flip_bit(file.path());
+  }
+  EXPECT_TRUE(is(error_of(open()), Code::damaged, "Import a sound copy"));
+}
+
+TEST_F(RocksImport, TransactionOfTwoPhasesInTheWalIsImported) {
+  options.import_from = scratch.path + "/another";
+  {
+    rocksdb::TransactionDB* opened = nullptr;
+    ASSERT_DONE(rocksdb::TransactionDB::Open(options.rocksdb, {}, options.import_from, &opened));
+    const std::unique_ptr<rocksdb::TransactionDB> source(opened);
+    const std::unique_ptr<rocksdb::Transaction> transaction(source->BeginTransaction({}));
+    ASSERT_DONE(transaction->SetName("one"));
+    ASSERT_DONE(transaction->Put("key", "committed"));
+    ASSERT_DONE(transaction->Prepare());
+    ASSERT_DONE(transaction->Commit());
+  }
+  options.transactions.emplace();
+  ASSERT_OK(open());
+  EXPECT_EQ(get("key"), "committed");
 }
 
 TEST_F(RocksImport, UnusableSourceIsRefusedAndTheLogStaysFree) {
