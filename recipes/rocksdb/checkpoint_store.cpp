@@ -90,6 +90,12 @@ CheckpointStore::CheckpointStore(std::string directory, LocalFile lock, Listing 
       lock_(std::move(lock)),
       catalog_(saved),
       saved_(std::make_shared<const Listing>(std::move(saved))) {
+  doubt_all_files();
+}
+
+void CheckpointStore::doubt_all_files() {
+  const std::lock_guard guard(saved_mutex_);
+  unverified_.clear();
   for (const auto& [id, file] : saved_->files) unverified_.insert(id);
 }
 

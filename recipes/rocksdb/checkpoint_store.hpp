@@ -44,6 +44,8 @@ class CheckpointStore {
   // A table or blob file that this process has written or verified is not read again, because
   // RocksDB checks each of its blocks.
   Result<void> check_out();
+  // Makes check_out() read every file that has not been verified since this call.
+  void doubt_all_files();
 
   // Reads a file of a checkpoint, and notes whether it is damaged.
   Result<void> verify(Position id, const Listed& file, const TakePiece& take = nullptr);
@@ -78,7 +80,7 @@ class CheckpointStore {
   mutable std::mutex saved_mutex_;  // never held during I/O; writers hold both mutexes
   std::shared_ptr<const Listing> saved_;
   std::map<Position, Error> damaged_;  // guarded by saved_mutex_, as is the next
-  std::set<Position> unverified_;      // files that this process has found, and not read yet
+  std::set<Position> unverified_;      // files that check_out() has to read
   std::atomic<bool> confirmed_{false};
 };
 

@@ -152,6 +152,8 @@ RocksDatabase::Parts::~Parts() {
     const auto usable = writer->check();
     // The caller's copies of GetOptions() keep the writer alive.
     writer->close();
+    // If the log has not ended this opening, a read or a compaction may have met a damaged file.
+    if (usable) store.doubt_all_files();
     if (!usable && usable.error().code == Code::no_space) rocks::give_up_the_lead(log);
   }
   is_open = false;

@@ -23,14 +23,15 @@ Error error_of_opening(const rocksdb::Status& status);
 }  // namespace rocks
 
 struct RocksDatabase::Parts {
-  Parts(Log& of, const rocks::CheckpointStore& store, std::atomic<bool>& flag)
-      : log(of), directory(store.database_directory()), is_open(flag) {}
+  Parts(Log& of, rocks::CheckpointStore& files, std::atomic<bool>& flag)
+      : log(of), store(files), directory(files.database_directory()), is_open(flag) {}
   ~Parts();
   rocksdb::Status open(const RocksOpenOptions& given, const std::string& info_directory);
   rocksdb::Status open_as_asked(const RocksOpenOptions& given, const rocksdb::DBOptions& options,
                                 const std::vector<rocksdb::ColumnFamilyDescriptor>& families);
 
   Log& log;
+  rocks::CheckpointStore& store;
   const std::string directory;
   std::atomic<bool>& is_open;
   std::shared_ptr<rocks::Writer> writer;

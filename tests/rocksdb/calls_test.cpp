@@ -61,7 +61,7 @@ TEST_F(RocksCalls, DropThatFailsHalfWayKeepsTheLaterFamilies) {
   Family* const last = database->family("last");
   ASSERT_DONE(db().Put({}, last, "key", "stays"));
   ASSERT_DONE(db().Flush({}, last));
-  EXPECT_TRUE(
+  ASSERT_TRUE(
       db().DropColumnFamilies({first, db().DefaultColumnFamily(), last}).IsInvalidArgument());
   EXPECT_TRUE(db().DropColumnFamilies({first, last}).IsInvalidArgument());
   EXPECT_EQ(database->family("first"), nullptr);

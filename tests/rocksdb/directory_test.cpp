@@ -102,6 +102,15 @@ TEST_F(RocksDirectory, LeaderWithADamagedFileHandsTheLeadToASoundReplica) {
   EXPECT_EQ(get("key"), "value");
 }
 
+TEST_F(RocksDirectory, OpeningAfterACorruptReadFindsTheDamagedFile) {
+  for (int i = 0; i < 100; ++i) ASSERT_DONE(db().Put({}, std::to_string(i), value_of(i)));
+  const std::string table = flush_one_table(leader);
+  ASSERT_OK(open());  // RocksDB now reads the stored file, and no copy of it
+  flip_bit(table);
+  EXPECT_TRUE(db().VerifyChecksum().IsCorruption());
+  EXPECT_TRUE(is(error_of(open()), Code::damaged, "replace this file"));
+}
+
 TEST_F(RocksDirectory, ClosedReplicaHasEveryWriteInItsDirectory) {
   ASSERT_DONE(db().Put({}, "key", "the last write"));
   const Position end = log(leader).tail();

@@ -108,10 +108,11 @@ std::unique_ptr<RocksDatabase> global_database;
 void expect_a_clean_exit(bool destroys_the_database) {
   constexpr const char* kVariable = "CAISSON_TEST_EXIT_DIRECTORY";
   std::optional<Scratch> scratch;
-  if (getenv(kVariable) == nullptr) setenv(kVariable, scratch.emplace().path.c_str(), 1);
+  const char* const inherited = getenv(kVariable);
+  const std::string directory = inherited != nullptr ? inherited : scratch.emplace().path;
+  setenv(kVariable, directory.c_str(), 1);
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(exit_while_open(getenv(kVariable), destroys_the_database), testing::ExitedWithCode(0),
-              "");
+  EXPECT_EXIT(exit_while_open(directory, destroys_the_database), testing::ExitedWithCode(0), "");
   unsetenv(kVariable);
 }
 
