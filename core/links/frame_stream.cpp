@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <chrono>
@@ -60,6 +61,16 @@ void FrameStream::configure(unsigned lost_after_ms) {
 
 Error FrameStream::explain(const asio::error_code& error) const {
   return engine::explain(error, tls_ ? tls_->native() : nullptr, who_);
+}
+
+bool FrameStream::meets_other_kind() {
+  std::array<char, kFrameHeaderBytes> first{};
+  const int flags = MSG_PEEK | MSG_DONTWAIT;
+  if (::recv(socket_.native_handle(), first.data(), first.size(), flags) != std::ssize(first))
+    return false;
+  // A greeting is short. TLS begins with 22 (handshake) and a version from 3.1 on.
+  const bool plain = load_length(first.data()) <= UINT16_MAX;
+  return tls() ? plain : !plain && first[0] == 22 && first[1] == 3;
 }
 
 void FrameStream::handshake(Side side, std::function<void(Result<void>)> done) {

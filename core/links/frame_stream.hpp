@@ -40,6 +40,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   const std::string& who() const { return who_; }
   bool tls() const { return tls_context_ != nullptr; }
 
+  // True if the bytes that wait begin a TLS handshake although this stream is plain, or the
+  // reverse. Leaves them unread.
+  bool meets_other_kind();
   // Calls `done` at once without TLS, and never after close().
   void handshake(Side side, std::function<void(Result<void>)> done);
   Result<Identity> proven() { return proven_identity(tls_->native()); }

@@ -66,6 +66,8 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
   void stop();
 
  private:
+  void on_first_bytes();
+  void refuse_other_kind();
   void on_shaken(Result<void> shaken);
   bool take_client(const std::string& name, const Welcome& welcome);
   void on_stream_frame(std::string frame) override;

@@ -155,8 +155,32 @@ void Incoming::start() {
     self->refuse(
         Error{Code::timed_out, self->stream_->who() + " connected and did not greet in time"});
   });
-  stream_->handshake(FrameStream::Side::accepted,
-                     [self](Result<void> shaken) { self->on_shaken(std::move(shaken)); });
+  stream_->socket().async_wait(FrameStream::Socket::wait_read,
+                               [self](const asio::error_code&) { self->on_first_bytes(); });
+}
+
+void Incoming::on_first_bytes() {
+  if (!stream_) return;  // refused meanwhile, because it was late
+  if (stream_->meets_other_kind()) return refuse_other_kind();
+  stream_->handshake(FrameStream::Side::accepted, [self = shared_from_this()](Result<void> shaken) {
+    self->on_shaken(std::move(shaken));
+  });
+}
+
+// The answer is plain. A caller without TLS reads it, and one with TLS sees that it is no TLS.
+void Incoming::refuse_other_kind() {
+  const std::string why = stream_->tls()
+                              ? "tls.enabled is true at this node, but false at the caller"
+                              : "tls.enabled is false at this node, but true at the caller";
+  Welcome welcome;
+  welcome.code = Code::invalid;
+  welcome.self = links_.self();
+  welcome.message = why + ": make it the same at both ends";
+  stream_ = std::make_shared<FrameStream>(links_.io, std::move(stream_->socket()), nullptr, who_);
+  queue_->push(encode(welcome));
+  stream_->open(shared_from_this(), queue_, kGreetingBytesMax);
+  stream_->pump();
+  refuse(Error{welcome.code, who_ + " refused: " + welcome.message});
 }
 
 void Incoming::on_shaken(Result<void> shaken) {

@@ -289,7 +289,12 @@ TEST_F(LinksTest, WithoutTlsLinksWorkIfBothSidesSaySo) {
   ASSERT_TRUE(b_told.wait_frames(1));
   auto c = start(node_options(three_, {one_}), c_told);  // with TLS
   c->set_peer({one_, "127.0.0.1", a->port()});
-  EXPECT_TRUE(c_told.wait([&] { return !c_told.problems.empty(); })) << "TLS meets plain";
+  a->set_peer({three_, "127.0.0.1", c->port()});
+  EXPECT_TRUE(c_told.wait_problem("does not speak TLS 1.3", Code::invalid))
+      << c_told.problems_text();
+  EXPECT_TRUE(a_told.wait_problem("refuses: tls.enabled is true at this node", Code::invalid))
+      << a_told.problems_text();
+  EXPECT_TRUE(a_told.wait_problem("refused: tls.enabled is false at this node", Code::invalid));
   EXPECT_FALSE(c->up(one_));
 }
 
