@@ -161,7 +161,12 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
   std::vector<LogTies> ties;
   for (const Json& row : (*list)["logs"]) {
     const std::string name = row["log"];
-    const auto opened = engine::open_backup(backup_file(backup, name).string());
+    const std::string copy = backup_file(backup, name);
+    const auto opened = engine::open_backup(copy);
+    if (!opened && opened.error().code == Code::amnesia) {
+      return fail(Code::damaged, copy + " is missing or incomplete, so this backup lacks log '" +
+                                     name + "': use another one");
+    }
     if (!opened) return tl::unexpected(opened.error());
     const engine::CopiedLog& log = opened->log;
     // A tool that has rewritten the list may have sorted its keys.

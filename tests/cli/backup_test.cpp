@@ -227,6 +227,11 @@ TEST_F(Backup, DamageIsFoundAndNotRestored) {
   EXPECT_EQ(run({"restore", "--from", backup(), "--dir", clone, "--json"}).exit,
             code(Exit::damaged));
   EXPECT_FALSE(fs::exists(clone));
+  fs::rename(copy(), replicas.scratch() / "aside");
+  const Outcome lacking = verify();
+  fs::rename(replicas.scratch() / "aside", copy());
+  EXPECT_EQ(lacking.exit, code(Exit::damaged));
+  EXPECT_THAT(lacking.output, HasSubstr("this backup lacks log 'main'"));
   fs::remove(backup() / "backup.json");
   EXPECT_EQ(verify().exit, code(Exit::not_found)) << "cut short: it is no backup";
   EXPECT_EQ(run({"backup", "make", "--dir", replicas.directory(), "--to", backup()}).exit,

@@ -72,6 +72,16 @@ TEST_F(Resume, ContentIsComparedBehindATrimAndARestart) {
   EXPECT_EQ(replicas_({"read"}).output, "4\n");
 }
 
+TEST_F(Resume, LinesThatAreTooOldToCompareCountAsSkipped) {
+  const std::string last = resume(some_lines(300)).json()["last_position"].dump();
+  ASSERT_TRUE(eventually([&] { return replicas_({"trim", "--through", last}).exit == 0; }));
+  replicas_.stop();
+  ASSERT_EQ(replicas_({"cluster", "start"}).exit, 0);
+  const Json resumed = resume(some_lines(301)).json();
+  EXPECT_EQ(resumed["skipped"], 300);
+  EXPECT_EQ(resumed["entries"], 1);
+}
+
 TEST_F(Resume, LeadingZerosNameTheSameStreamAndLoseNothing) {
   ASSERT_EQ(resume("a\n", "7").exit, 0);
   EXPECT_EQ(resume("b\n", "007").exit, kStream);

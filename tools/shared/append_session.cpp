@@ -230,8 +230,8 @@ void AppendSession::take(const protocol::AppendOutcome& outcome, bool& moved, bo
     // The log holds this payload. aged_out: it is too old to be compared.
     pending->resolved = true;
     heard_ = Clock::now();
-    if (outcome.code == Code::aged_out) return;
     ++recognised_;
+    if (outcome.code == Code::aged_out) return;
     recognised_through_ = std::max(recognised_through_, outcome.sequence);
     return;
   }

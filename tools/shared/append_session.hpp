@@ -52,8 +52,8 @@ class AppendSession {
   // The sequence that push() gives next. For those at or below resumed_behind(), the log only
   // compares the payload with its own, and appends nothing.
   uint64_t next_sequence() const { return next_sequence_; }
-  // How many payloads the log has found to be the same as its own, and the sequence of the last
-  // one.
+  // How many of the pushed payloads the log holds already, and the sequence of the last one whose
+  // bytes it could compare.
   uint64_t recognised() const { return recognised_; }
   uint64_t recognised_through() const { return recognised_through_; }
   uint64_t client() const { return options_.client; }
