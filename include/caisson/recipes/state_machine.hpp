@@ -41,7 +41,8 @@ namespace caisson::recipes {
 
 class Driver;
 
-// A lease is named by the position of the command that started it.
+// A lease is named by the position of the command that started it. After the log was set back, an
+// old number may name another lease.
 using Lease = Position;
 
 // The only things beside its own state that a Machine may depend on.
