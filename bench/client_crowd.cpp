@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/client_crowd.hpp"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <latch>
 #include <map>
@@ -21,6 +23,13 @@ constexpr uint64_t kCrowdPatienceNs = 120'000'000'000;
 constexpr uint64_t kCrowdTrimEveryNs = 200'000'000;
 constexpr size_t kAppendsAroundKill =
     10;  // of each client on average before it, and of each after it
+
+// The kernel shares the cores evenly between threads, unless it groups them by session. A node
+// would then get a thousandth of a core, and finish no handshake before its client gives up.
+void let_the_nodes_go_first() {
+  const sched_param none{};
+  (void)sched_setscheduler(0, SCHED_IDLE, &none);  // without it the run is only slower
+}
 
 class Crowd {
  public:
@@ -59,6 +68,7 @@ class Crowd {
     try {
       for (Member& member : members_) {
         threads.emplace_back([&] {
+          let_the_nodes_go_first();
           started.wait();
           if (!failed_) note(each(member));
         });
