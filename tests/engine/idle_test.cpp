@@ -115,6 +115,17 @@ TEST_F(Idle_R60, ThreadThatAwaitsTheLeadSleepsWhileAnotherReplicaAppends) {
   EXPECT_LT(slept.get(), 50);
 }
 
+TEST(WaitingRoom_R60, NoSleepBeginsAfterNewsAndAnotherSilence) {
+  engine::WaitingRoom room;
+  room.fall_silent();
+  const uint32_t state = room.state();
+  room.wake_all();
+  room.fall_silent();
+  const uint64_t before = engine::Clock::instance().now_ns();
+  room.sleep(state, 20 * kSecondNs);
+  EXPECT_LT(engine::Clock::instance().now_ns() - before, 10 * kSecondNs);
+}
+
 // The poller falls silent again right after each piece of news, so a lost wake-up would last.
 TEST(WaitingRoom_R60, NoNewsIsSleptThrough) {
   constexpr uint32_t kNews = 20'000;
