@@ -68,7 +68,9 @@ TEST(ContinuityOfAFollower, ReplicaThatIsOnlyBehindLetsTheReaderWait) {
 }
 
 // The buffers of the connection are full, and the node sees no progress for longer than the hold.
+// The slow entries fit into the first reply, because a read from the socket would show progress.
 TEST(SlowReader, ClientThatWorksThroughABacklogKeepsItsHold) {
+  constexpr int kSlowEntries = 12;
   constexpr int kEntries = 220;
   constexpr uint64_t kHoldNs = kSecondNs;
   Shape shape;
@@ -76,15 +78,17 @@ TEST(SlowReader, ClientThatWorksThroughABacklogKeepsItsHold) {
   ServedCluster cluster(shape);
   Log& local = cluster.log(cluster.leader());
   const std::string payload(128 << 10, 'x');
-  append(local, kEntries, payload);
+  append(local, kSlowEntries, "slow");
+  const Position last = append(local, kEntries, payload).position;
+  for (const int node : {1, 2, 3})
+    ASSERT_TRUE(cluster.until([&] { return cluster.log(node).marks().committed >= last; }));
   const auto entries = must(cluster.connect().subscribe(Position{0}, {.hold_ttl_ns = kHoldNs}));
-  int taken = 0;
-  for (Entry entry; taken < 8; ++taken) {
-    ASSERT_EQ(entries->next_wait(entry, kPatienceNs), Code::ok);
+  for (int i = 0; i < kSlowEntries; ++i) {
+    ASSERT_EQ(next_of(*entries), "slow");
     std::this_thread::sleep_for(std::chrono::nanoseconds(kHoldNs / 4));
   }
   (void)local.trim(local.trimmable());
-  for (; taken < kEntries; ++taken) ASSERT_TRUE(next_of(*entries) == payload) << taken;
+  for (int i = 0; i < kEntries; ++i) ASSERT_TRUE(next_of(*entries) == payload) << i;
 }
 
 }  // namespace
