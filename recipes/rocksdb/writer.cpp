@@ -164,6 +164,9 @@ Error Writer::explain(Code code) {
   const std::string log = "log '" + log_.name() + "'";
   if (code == Code::closed) return {code, "the engine of " + log + " is closed. Open it again"};
   if (auto usable = check(); !usable) return usable.error();
+  // The outcome of an append may arrive before the log shows that its lead has ended.
+  if (code == Code::not_appended || code == Code::not_leader || code == Code::indefinite)
+    return lead_lost();
   if (code == Code::again || code == Code::timed_out) return explain_stall(log_);
   return {code,
           log + " did not confirm an append (" + std::string(name(code)) +
