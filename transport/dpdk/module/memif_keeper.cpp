@@ -62,7 +62,11 @@ int MemifKeeper::add(Port& port, const std::string& arguments) {
 void MemifKeeper::remove(Port& port) {
   const auto kept = std::ranges::find(ports_, &port, &Kept::port);
   if (kept == ports_.end()) return;
-  if (kept->knock_fd >= 0) ::close(kept->knock_fd);
+  if (kept->knock_fd >= 0) left_knocks_.push_back(kept->knock_fd);
+  std::erase_if(left_knocks_, [](int fd) {
+    pollfd answer{fd, POLLIN, 0};
+    return ::poll(&answer, 1, 0) > 0 && ::close(fd) == 0;
+  });
   ports_.erase(kept);
   just_stopped_ = true;
   if (!ports_.empty()) return;

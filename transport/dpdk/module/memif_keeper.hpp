@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets memif ports outlive their peers. The driver has gaps (drivers/net/memif/memif_socket.c):
 // - When a peer ends, DPDK's interrupt thread unmaps the rings, even while a poller reads them. So
-// the
-//   keeper holds that thread in an alarm. If a port is down or silent, it lets the thread run for a
-//   moment, during which no poller can use a memif port.
+//   the keeper holds that thread in an alarm. If a port is down or silent, it lets the thread run
+//   for a moment, during which no poller can use a memif port.
 // - A client connects only when its port is started, and may then wait for ever for a paused
-// server.
-//   So the keeper knocks at the socket itself, and starts the port once the server has answered.
+//   server. So the keeper knocks at the socket itself, and starts the port once the server has
+//   answered.
+// - A server that cannot greet a client closes the connection, but leaves it registered, and DPDK
+//   then aborts. So a knock stays open until it is answered, even if its port is removed.
 // - The last server of a socket frees the listener, but leaves it open and registered. So each
-// socket
-//   gets a second server, which is never started and stays until the process ends.
+//   socket gets a second server, which is never started and stays until the process ends.
 #pragma once
 
 #include <chrono>
@@ -51,6 +51,7 @@ class MemifKeeper {
 
   std::vector<Kept> ports_;
   std::set<std::string> kept_sockets_;
+  std::vector<int> left_knocks_;  // of removed ports; their servers had not answered
   Clock::time_point interrupts_due_{};
   // A port was stopped while the interrupt thread was held. The thread may still have an event for
   // its descriptor, so no port may start and get the same one.
