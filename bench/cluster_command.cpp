@@ -6,9 +6,9 @@
 #include "bench/bench_command.hpp"
 #include "bench/cluster_leader.hpp"
 #include "bench/cluster_run.hpp"
+#include "bench/verbs/bare_loop.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
-#include "transport/verbs/bare_loop.hpp"
 
 namespace caisson::tools {
 

@@ -13,6 +13,7 @@
 
 #include "bench/bench_link.hpp"
 #include "bench/frame_loop.hpp"
+#include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/verbs_backend.hpp"
@@ -21,7 +22,6 @@
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/process.hpp"
-#include "transport/verbs/bare_loop.hpp"
 
 namespace caisson::bench {
 

@@ -13,12 +13,12 @@
 #include "bench/bench_link.hpp"
 #include "bench/frame_loop.hpp"
 #include "bench/ticks.hpp"
+#include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/engine/verbs_backend.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/options.hpp"
-#include "transport/verbs/bare_loop.hpp"
 
 namespace caisson::bench {
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "transport/verbs/revocation_trial.hpp"
+#include "bench/verbs/revocation_trial.hpp"
 
 namespace caisson::bench {
 

@@ -14,8 +14,9 @@ set(timed allocations append_load cluster_leader features_run floor floor_stores
   reads_run recipes_run samples scan_run)
 list(TRANSFORM timed REPLACE ".+" "${PROJECT_SOURCE_DIR}/bench/\\0.cpp")
 list(REMOVE_ITEM benchmarks ${timed})
-caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared)
-caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed> PUBLIC caisson_shared)
+caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
+caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>
+  PUBLIC caisson_shared caisson_bench_verbs)
 caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_benchmarks caisson_rocksdb_rules)
 set_target_properties(caisson_shared caisson_timed caisson_benchmarks caisson_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
 foreach(library caisson_shared caisson_benchmarks caisson_tools)

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "core/replication/replica.hpp"
-#include "pmem/shadow_region.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 namespace caisson::replication {
 namespace {

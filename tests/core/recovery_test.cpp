@@ -11,8 +11,8 @@
 #include "core/replication/context.hpp"
 #include "core/replication/replica.hpp"
 #include "core/replication/salvage.hpp"
-#include "pmem/shadow_region.hpp"
 #include "tests/core/log_fixture.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 namespace caisson::replication {
 namespace {

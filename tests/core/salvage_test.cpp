@@ -10,8 +10,8 @@
 #include <set>
 
 #include "core/replication/orphans.hpp"
-#include "pmem/shadow_region.hpp"
 #include "tests/core/log_fixture.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 namespace caisson::replication {
 namespace {

@@ -5,7 +5,7 @@ file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cpp)
 file(GLOB seed_sources CONFIGURE_DEPENDS *_seeds.cpp)
 
 add_executable(make_seeds ${seed_sources})
-target_link_libraries(make_seeds PRIVATE caisson_engine caisson_verbs caisson_rocksdb_rules)
+target_link_libraries(make_seeds PRIVATE caisson_engine caisson_bench_verbs caisson_rocksdb_rules)
 add_custom_target(fuzzers DEPENDS make_seeds)
 
 # hosts_fuzz tests a file of tools/. It links only these files, and not all of tools/.
@@ -36,4 +36,5 @@ foreach(source IN LISTS sources)
   set_tests_properties(fuzz/${name} PROPERTIES LABELS fuzz FIXTURES_REQUIRED fuzz_seeds
     TIMEOUT ${CAISSON_TEST_TIMEOUT_S})
 endforeach()
+target_link_libraries(introduction_fuzz PRIVATE caisson_bench_verbs)
 target_link_libraries(rocksdb_fuzz PRIVATE caisson_rocksdb_rules)

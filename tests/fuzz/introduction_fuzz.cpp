@@ -3,8 +3,8 @@
 // refused with a typed error, or a value that encodes to the same bytes. Whatever introductions
 // say, in whatever order, a handshake is connected only where both sides have named the same lives
 // and session.
+#include "bench/verbs/bare_loop.hpp"
 #include "tests/fuzz/fuzz.hpp"
-#include "transport/verbs/bare_loop.hpp"
 #include "transport/verbs/verbs_format.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

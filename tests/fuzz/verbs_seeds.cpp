@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "bench/verbs/bare_loop.hpp"
 #include "tests/fuzz/seeds.hpp"
-#include "transport/verbs/bare_loop.hpp"
 #include "transport/verbs/verbs_format.hpp"
 
 namespace caisson::fuzz {

@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Only transport/verbs names ibverbs, only transport/dpdk names DPDK, and no fabric names the core.
+# Only transport/verbs and bench/verbs name ibverbs, only transport/dpdk names DPDK, and no fabric names the core.
 source "$(dirname "$0")/lint.bash"
 
 check() {
   local path
   while IFS= read -r path; do
     case $path in
-      transport/verbs/*) ;;
+      transport/verbs/* | bench/verbs/*) ;;
       *) without_comments "$path" | grep -nE '\b(ibv_|rdma_|IBV_|RDMA_)[a-zA-Z]|<(infiniband|rdma)/' |
-        sed "s|^|$path:|; s|$|: ibverbs is named in transport/verbs only|" ;;
+        sed "s|^|$path:|; s|$|: ibverbs is named in transport/verbs and bench/verbs only|" ;;
     esac
     case $path in
       transport/dpdk/*) ;;
@@ -17,19 +17,21 @@ check() {
         sed "s|^|$path:|; s|$|: DPDK is named in transport/dpdk only|" ;;
     esac
     case $path in
-      transport/* | pmem/* | tests/simulator/fabric/*)
+      transport/* | pmem/* | tests/simulator/fabric/* | tests/simulator/memory/*)
         without_comments "$path" |
           grep -nE '\b(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)' |
           sed "s|^|$path:|; s|$|: regions and fabrics know no log|" ;;
     esac
   done < <(files_with '\.(cpp|hpp|h|cc|c)$' 'ibv_|rdma[_/]|IBV_|RDMA_|infiniband|rte_|RTE_'
-    files_with '^(transport|pmem|tests/simulator/fabric)/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)')
+    files_with '^(transport|pmem|tests/simulator/(fabric|memory))/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)')
   return 0
 }
 
 clean
 sample core/engine/a.cpp <<<'int n = ibv_post_send(q, w, &bad);'
 caught '^core/engine/a.cpp:1:'
+sample bench/a.cpp <<<'int n = ibv_post_send(q, w, &bad);'
+caught '^bench/a.cpp:1:'
 sample transport/shm/a.cpp <<<'#include <infiniband/verbs.h>'
 caught '^transport/shm/a.cpp:1:'
 sample transport/verbs/a.cpp <<<'rte_eth_rx_burst(0, 0, p, 32);'

@@ -33,7 +33,8 @@ allowed() {
     tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;
     tools/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench)/' ;;
-    tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/fabric|transport/message)/|transport/[^/]+$)' ;;
+    tests/simulator/memory/*) echo '^(caisson|pmem|tests/simulator/memory)/' ;;
+    tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
     tests/checker/*) echo '^tests/checker/' ;;  # shares no code with what it judges
     tests/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench|tests)/' ;;
     *) echo '^$' ;;
@@ -99,6 +100,8 @@ sample tools/shared/a.cpp <<<'#include "bench/samples.hpp"'
 caught '^tools/shared/a.cpp: '
 sample tests/simulator/fabric/a.cpp <<<'#include "core/log/ring.hpp"'
 caught '^tests/simulator/fabric/a.cpp: '
+sample tests/simulator/memory/a.cpp <<<'#include "core/log/ring.hpp"'
+caught '^tests/simulator/memory/a.cpp: '
 sample include/caisson/a.hpp <<<'#include "core/log/ring.hpp"'
 caught '^include/caisson/a.hpp: '
 sample tests/checker/a.cpp <<<'#include "core/log/entry_format.hpp"'

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "pmem/shadow_region.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

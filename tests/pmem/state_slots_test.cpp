@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "pmem/shadow_region.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 namespace caisson::pmem {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <array>
 
-#include "pmem/shadow_region.hpp"
 #include "tests/simulator/fabric/sim_frames.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 #include "tests/transport/fabric_bench.hpp"
 
 namespace caisson::transport::testing {

@@ -20,8 +20,8 @@
 #include <string_view>
 #include <vector>
 
-#include "pmem/shadow_region.hpp"
 #include "tests/simulator/fabric/sim_random.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::transport::sim {

@@ -10,8 +10,8 @@
 
 #include "core/control/failure_detector.hpp"
 #include "core/replication/replica.hpp"
-#include "pmem/shadow_region.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 
 namespace caisson::simtest {
 

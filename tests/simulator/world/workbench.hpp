@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/replication/replica.hpp"
-#include "pmem/shadow_region.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 #include "tests/simulator/world/world.hpp"
 
 namespace caisson::simtest {

@@ -18,8 +18,8 @@
 
 #include "core/control/failure_detector.hpp"
 #include "core/replication/replica.hpp"
-#include "pmem/shadow_region.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
+#include "tests/simulator/memory/shadow_region.hpp"
 #include "tests/simulator/world/founding.hpp"
 #include "tests/simulator/world/history.hpp"
 #include "tests/simulator/world/judge.hpp"

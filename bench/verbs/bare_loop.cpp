@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "transport/verbs/bare_loop.hpp"
+#include "bench/verbs/bare_loop.hpp"
 
 #include <fcntl.h>
 #include <sys/mman.h>

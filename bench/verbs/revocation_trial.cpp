@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "transport/verbs/revocation_trial.hpp"
+#include "bench/verbs/revocation_trial.hpp"
 
 #include <sys/mman.h>
 
