@@ -18,7 +18,7 @@ target_include_directories(caisson INTERFACE
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(caisson
   PUBLIC tl::expected Threads::Threads
-  PRIVATE PkgConfig::libpmem2 PkgConfig::libpmem PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs
+  PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs
           PkgConfig::librdmacm OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf)
 set(private_symbols ${CMAKE_CURRENT_LIST_DIR}/CaissonPrivateSymbols.cmake)
 add_custom_command(TARGET caisson POST_BUILD VERBATIM COMMAND ${CMAKE_COMMAND}

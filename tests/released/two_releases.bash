@@ -7,6 +7,7 @@ root=$PWD tree=$PWD/build-$release
 new=$root/build/bin/caisson old=$tree/build/bin/caisson
 scripts/build release caisson_cli caisson_c "${also[@]}"
 if [[ ! -x $old ]]; then
+  scripts/setup libpmem-dev  # the releases link it
   mkdir -p "$tree"
   git archive "$release" | tar -x -C "$tree"
   # Unoptimised, and with the largest headers precompiled, because the first release builds slowly.
