@@ -14,7 +14,8 @@ allowed() {
       echo "^((caisson|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
     transport/*) echo '^((caisson|pmem)/|transport/[^/]+$)' ;;
     core/log/*) echo '^((caisson|pmem|core/log)/|transport/[^/]+$)' ;;
-    core/replication/* | core/control/*)
+    core/control/*) echo '^((caisson|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
+    core/replication/*)
       echo '^((caisson|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
     core/config/* | core/threads/*)
       local folder=${1#core/}
@@ -77,6 +78,8 @@ caught '^core/log/a.hpp: '
 sample core/replication/a.cpp <<<'#include "transport/shm/endpoint.hpp"'
 caught '^core/replication/a.cpp: '
 sample core/control/a.cpp <<<'#include <core/engine/node.hpp>'
+caught '^core/control/a.cpp: '
+sample core/control/a.cpp <<<'#include "core/replication/replica.hpp"'
 caught '^core/control/a.cpp: '
 sample core/engine/a.cpp <<<'#include "tools/shared/cluster.hpp"'
 caught '^core/engine/a.cpp: '
