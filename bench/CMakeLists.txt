@@ -1,6 +1,31 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# bench/micro/<name>_bench.cpp: one Google Benchmark program each. The sources beside this file are the commands of
-# `caisson bench`. tools/CMakeLists.txt compiles them.
+# The sources beside this file are the program caisson-bench, which `caisson bench` starts. Only the loops that it times
+# are compiled for speed. The rest is compiled as tools/ is.
+add_subdirectory(verbs)
+file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+# allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
+set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop load_run paced_load
+  reads_run recipes_run samples scan_run)
+list(TRANSFORM timed APPEND .cpp)
+list(REMOVE_ITEM benchmarks main.cpp ${timed})
+caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
+caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>
+  PUBLIC caisson_shared caisson_bench_verbs)
+set_target_properties(caisson_timed caisson_benchmarks PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+target_compile_options(caisson_benchmarks PRIVATE $<$<CONFIG:Release>:-O1>)
+
+add_executable(caisson_bench main.cpp)
+set_target_properties(caisson_bench PROPERTIES OUTPUT_NAME caisson-bench
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor)
+# The target caisson_cli gives a program whose commands all work.
+add_dependencies(caisson_cli caisson_bench)
+
+if(NOT CAISSON_BUILD_BENCH)
+  return()
+endif()
+# bench/micro/<name>_bench.cpp: one Google Benchmark program each.
 find_package(benchmark REQUIRED)
 file(GLOB programs CONFIGURE_DEPENDS micro/*_bench.cpp)
 foreach(program IN LISTS programs)
@@ -8,4 +33,4 @@ foreach(program IN LISTS programs)
   add_executable(${name} ${program})
   target_link_libraries(${name} PRIVATE caisson_log benchmark::benchmark)
 endforeach()
-target_link_libraries(fan_out_bench PRIVATE caisson_tools)
+target_link_libraries(fan_out_bench PRIVATE caisson_benchmarks)

@@ -10,6 +10,7 @@
 #include <functional>
 #include <thread>
 
+#include "bench/product_node.hpp"
 #include "bench/ticks.hpp"
 #include "caisson/client.hpp"
 #include "core/config/config.hpp"
@@ -124,7 +125,7 @@ Result<void> BenchCluster::start_follower(ReplicaId id, bool empty) {
         follower_cores_,
         {"node", "--config", cluster_.configuration(id).string(), "--json", "--with-parent"}};
     if (empty) with.command.insert(with.command.end(), {"--create", "--join"});
-    const auto process = tools::start_replica(cluster_, id, with);
+    const auto process = start_product_node(cluster_, id, with);
     if (!process) return tl::unexpected(process.error());
     return {};
   });

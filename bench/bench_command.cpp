@@ -10,6 +10,7 @@
 #include "bench/scan_run.hpp"
 #include "bench/succession_command.hpp"
 #include "core/config/config.hpp"
+#include "tools/shared/bench_program.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
@@ -260,8 +261,7 @@ void add_bench_scan(Commands& commands, CLI::App& group) {
 }  // namespace
 
 void add_bench(Commands& commands) {
-  CLI::App* group = commands.app.add_subcommand("bench", "measure this machine");
-  group->require_subcommand(1);
+  CLI::App* group = add_bench_group(commands);
   add_bench_append(commands, *group);
   add_bench_client(commands, *group);
   add_bench_cluster(commands, *group);

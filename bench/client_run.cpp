@@ -6,6 +6,7 @@
 #include "bench/bench_cluster.hpp"
 #include "bench/client_peers.hpp"
 #include "bench/loaded_cluster.hpp"
+#include "bench/product_node.hpp"
 #include "bench/scratch_directory.hpp"
 #include "bench/ticks.hpp"
 #include "core/links/open_files.hpp"
@@ -167,7 +168,7 @@ Result<void> start_nodes(tools::ClusterShape shape, tools::Cluster& cluster) {
   if (!made) return tl::unexpected(made.error());
   cluster = *made;
   for (const auto& replica : cluster.replicas) {
-    const auto started = tools::start_replica(
+    const auto started = start_product_node(
         cluster, replica.id,
         {{}, {"node", "--config", cluster.configuration(replica.id), "--json", "--with-parent"}});
     if (!started) return tl::unexpected(started.error());

@@ -7,6 +7,7 @@
 #include "bench/cluster_leader.hpp"
 #include "bench/cluster_run.hpp"
 #include "bench/verbs/bare_loop.hpp"
+#include "tools/shared/bench_program.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
 
@@ -183,7 +184,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
 // `bench cluster` runs this on the machines. It is not for people, and therefore not in the help.
 std::optional<int> run_bench_host(int argc, const char* const* argv) {
   const std::string_view name = argc > 1 ? argv[1] : "";
-  if (name != "bench-lead" && name != "bench-follow") return std::nullopt;
+  if (!is_bench_host_command(name)) return std::nullopt;
   CLI::App app;
   bench::HostOptions options;
   app.add_option("--config", options.configuration)->required();
@@ -200,8 +201,8 @@ std::optional<int> run_bench_host(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error);
   }
-  return name == "bench-lead" ? bench::run_cluster_leader(options)
-                              : bench::run_cluster_follower(options);
+  return name == kBenchLeadCommand ? bench::run_cluster_leader(options)
+                                   : bench::run_cluster_follower(options);
 }
 
 }  // namespace caisson::tools

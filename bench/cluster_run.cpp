@@ -16,6 +16,7 @@
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
 #include "core/links/certs.hpp"
+#include "tools/shared/bench_program.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/files.hpp"
 
@@ -97,7 +98,7 @@ class Cluster {
 
   Result<void> start_followers() {
     for (uint32_t i = 1; i < replicas_; ++i) {
-      std::string command = in_home(i) + program("bench-follow") + " --port " +
+      std::string command = in_home(i) + program(tools::kBenchFollowCommand) + " --port " +
                             std::to_string(bench_port(i)) + " --scratch ";
       command +=
           host(i).scratch_device.empty() ? "scratch" : host(i).scratch_device + " --scratch-device";
@@ -125,9 +126,10 @@ class Cluster {
     }
     Json followers = Json::array();
     for (uint32_t i = 1; i < replicas_; ++i) followers.push_back({host(i).address, bench_port(i)});
-    const std::string command = in_home(0) + program("bench-lead") + " --samples . --numa " +
-                                numa_ + " --points " + tools::shell_word(list.dump()) +
-                                " --followers " + tools::shell_word(followers.dump()) + " 2>log";
+    const std::string command = in_home(0) + program(tools::kBenchLeadCommand) +
+                                " --samples . --numa " + numa_ + " --points " +
+                                tools::shell_word(list.dump()) + " --followers " +
+                                tools::shell_word(followers.dump()) + " 2>log";
     led_ = true;
     const auto said = tools::run_on(hosts_, host(0), command, patience() + kShort, errors(0));
     if (!said) return tl::unexpected(explained(said.error(), 0));
@@ -204,9 +206,9 @@ class Cluster {
     return "cd " + home(i) + " && echo $$ >pid && exec timeout -k 10 " +
            std::to_string(2 * patience().count()) + " ";
   }
-  std::string program(const std::string& command) const {
-    return tools::shell_word(hosts_.program) + " " + command + " --config node.toml --secret " +
-           secret_;
+  std::string program(std::string_view command) const {
+    return tools::shell_word(hosts_.program) + " " + std::string(command) +
+           " --config node.toml --secret " + secret_;
   }
 
   EngineOptions node_options(uint32_t i) const {

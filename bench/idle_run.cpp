@@ -12,6 +12,7 @@
 
 #include "bench/append_run.hpp"
 #include "bench/loaded_cluster.hpp"
+#include "bench/product_node.hpp"
 #include "bench/ticks.hpp"
 #include "core/engine/poller.hpp"
 
@@ -71,7 +72,7 @@ class IdleCluster {
 
   Result<void> start() {
     for (const auto& replica : cluster_.replicas) {
-      const auto process = tools::start_replica(cluster_, replica.id);
+      const auto process = start_product_node(cluster_, replica.id);
       if (!process) return tl::unexpected(process.error());
       if (clock_getcpuclockid(process->pid, &clocks_.emplace_back()) != 0) {
         return fail(Code::unsupported, "the processor time of a node cannot be read");

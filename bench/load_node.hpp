@@ -15,7 +15,7 @@
 
 namespace caisson::bench {
 
-// Hidden command of the program: `caisson load-node CONFIG CELLS`.
+// Hidden command of the program: `caisson-bench load-node CONFIG CELLS`.
 inline constexpr std::string_view kLoadCommand = "load-node";
 
 // The state of a loaded node, in a file that the node and the benchmark map. Times:

@@ -6,7 +6,7 @@
 
 namespace caisson::bench {
 
-// Hidden command of the program: `caisson trace-system-calls PID`.
+// Hidden command of the program: `caisson-bench trace-system-calls PID`.
 inline constexpr std::string_view kTraceCommand = "trace-system-calls";
 inline constexpr std::string_view kTracerReady = "ready";
 // Descriptors that never exist. The traced process closes them to mark where the count begins and

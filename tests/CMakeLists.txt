@@ -31,7 +31,7 @@ set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_recipes caisson_c)
 set(layers_rocksdb caisson_rocksdb)
 set(layers_peers caisson_peers_report)
-set(layers_allocations caisson_tools)  # which holds bench/allocations.cpp
+set(layers_allocations caisson_benchmarks)  # which holds bench/allocations.cpp
 
 # These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
 set(areas_alone engine client recipes rocksdb embedding cli process allocations)
@@ -56,7 +56,7 @@ foreach(area IN LISTS areas)
       target_link_libraries(test_${area} PRIVATE ${layers_${area}})
     else()
       target_link_libraries(test_${area} PRIVATE
-        caisson_test_support caisson_tools caisson_points)
+        caisson_test_support caisson_tools caisson_benchmarks caisson_points)
       if(TARGET caisson_cli)
         add_dependencies(test_${area}
           caisson_cli caisson_sim_program caisson_check_program caisson_faulty)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The report is built with the tree, because a test covers it. The load generators need the libraries of the peers:
 # bench/peers/run installs these, and switches CAISSON_BUILD_PEERS on in a build directory of its own.
-caisson_add_library(caisson_peers_report SOURCES report.cpp PUBLIC caisson_tools)
+caisson_add_library(caisson_peers_report SOURCES report.cpp PUBLIC caisson_shared)
 if(NOT CAISSON_BUILD_PEERS)
   return()
 endif()
@@ -20,7 +20,7 @@ find_program(grpc_plugin grpc_cpp_plugin REQUIRED)
 
 caisson_add_library(caisson_peers_load SOURCES load.cpp
   PUBLIC tl::expected CLI11::CLI11 nlohmann_json::nlohmann_json)
-# Only the clock, without the rest of caisson_tools, whose counting allocator would slow the peers down.
+# Only the clock, without the rest of caisson_benchmarks, whose counting allocator would slow the peers down.
 caisson_add_library(caisson_peers_clock SOURCES ${PROJECT_SOURCE_DIR}/bench/samples.cpp
   PUBLIC tl::expected nlohmann_json::nlohmann_json)
 

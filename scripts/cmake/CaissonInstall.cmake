@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs the public headers, one archive, the C library, the program, a CMake package and pkg-config files. The
+# Installs the public headers, one archive, the C library, the programs, a CMake package and pkg-config files. The
 # archive holds the objects that the tree's own programs link, with some of their symbols renamed.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
@@ -46,7 +46,7 @@ if(TARGET caisson_dpdk)
   install(TARGETS caisson_dpdk LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endif()
 if(TARGET caisson_cli)
-  install(TARGETS caisson_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+  install(TARGETS caisson_cli caisson_bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)

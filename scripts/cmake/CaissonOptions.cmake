@@ -2,7 +2,7 @@
 # Language, options and compiler flags of the whole tree.
 
 # Inside another project (FetchContent, add_subdirectory) only the library is built.
-option(CAISSON_BUILD_TOOLS "Build the program caisson" ${PROJECT_IS_TOP_LEVEL})
+option(CAISSON_BUILD_TOOLS "Build the programs caisson and caisson-bench" ${PROJECT_IS_TOP_LEVEL})
 option(CAISSON_INSTALL "Install the library, its headers and the program" ${PROJECT_IS_TOP_LEVEL})
 option(CAISSON_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${PROJECT_IS_TOP_LEVEL})

@@ -33,7 +33,7 @@ allowed() {
     examples/*) echo '^(caisson|examples)/' ;;
     tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;
-    tools/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench)/' ;;
+    tools/*) echo '^(caisson|pmem|core|transport|recipes|tools)/' ;;
     tests/simulator/memory/*) echo '^(caisson|pmem|tests/simulator/memory)/' ;;
     tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
     tests/checker/*) echo '^tests/checker/' ;;  # shares no code with what it judges
@@ -99,6 +99,8 @@ sample bench/a.cpp <<<'#include "tests/support/cluster.hpp"'
 caught '^bench/a.cpp: '
 sample bench/a.cpp <<<'#include "tools/doctor.hpp"'
 caught '^bench/a.cpp: '
+sample tools/a.cpp <<<'#include "bench/samples.hpp"'
+caught '^tools/a.cpp: '
 sample tools/shared/a.cpp <<<'#include "bench/samples.hpp"'
 caught '^tools/shared/a.cpp: '
 sample tests/simulator/fabric/a.cpp <<<'#include "core/log/ring.hpp"'

@@ -62,3 +62,4 @@ if [[ $said != 4 ]]; then
 fi
 
 "$work/prefix/bin/caisson" version
+"$work/prefix/bin/caisson" bench --help >/dev/null

@@ -269,7 +269,7 @@ Result<ProcessId> start_replica(const Cluster& cluster, ReplicaId id, const Star
   if (const auto process = running(cluster, id)) {
     return fail(Code::busy, who + " runs already, as process " + std::to_string(process->pid));
   }
-  const auto program = own_program();
+  const Result<std::string> program = with.program.empty() ? own_program() : with.program;
   if (!program) return tl::unexpected(program.error());
   SpawnOptions options;
   options.arguments = {*program};

@@ -117,7 +117,8 @@ Error not_ours(ReplicaId id, const ProcessId& owner);
 
 struct StartWith {
   std::vector<int> cores;            // empty: any core
-  std::vector<std::string> command;  // of this program; empty: node --config …
+  std::vector<std::string> command;  // of the program; empty: node --config …
+  std::string program{};             // its path; empty: this program
 };
 // Starts one replica's process in the background, and waits until it reports that it takes part.
 // busy: it runs already. An error that the node reports is returned as it is.

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "bench/program.hpp"
+
+#include <charconv>
+#include <cstring>
+#include <optional>
+#include <vector>
+
+#include "bench/bench_command.hpp"
+#include "bench/client_peers.hpp"
+#include "bench/load_node.hpp"
+#include "bench/system_call_tracer.hpp"
+#include "bench/system_calls.hpp"
+#include "tools/shared/bench_program.hpp"
+#include "tools/shared/command_line.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+// Runs a command that `bench` itself starts. Such commands are not for people, and therefore not in
+// the help.
+std::optional<int> run_hidden(int argc, const char* const* argv) {
+  if (argc == 4 && argv[1] == bench::kLoadCommand) return bench::run_load_node(argv[2], argv[3]);
+  if (argc == 3 && argv[1] == bench::kTlsEchoCommand) return bench::run_tls_echo(argv[2]);
+  if (const auto host = run_bench_host(argc, argv)) return host;
+  if (argc != 3 || argv[1] != bench::kTraceCommand) return std::nullopt;
+  int process = 0;
+  std::from_chars(argv[2], argv[2] + std::strlen(argv[2]), process);
+  return bench::trace_system_calls(process);
+}
+
+}  // namespace
+
+int run_bench_program(int argc, const char* const* argv) {
+  prepare_process();
+  if (const auto hidden = run_hidden(argc, argv)) return *hidden;
+  std::vector<const char*> words(argv, argv + argc);
+  if (command_word(argc, argv) != kBenchCommand) {
+    words.insert(words.begin() + 1, kBenchCommand.data());
+  }
+  return run_command_line(static_cast<int>(words.size()), words.data(), add_bench);
+}
+
+}  // namespace caisson::tools
