@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/requirements.md has one item for every number. The tests and mutants that an item names exist, and each of
+# tests/requirements.md has one item for every number. The tests and mutants that an item names exist, and each of
 # its mutants must make one of its tests fail. A requirement or a scenario names a test, or says what is open. A
 # safety rule names a mutant that breaks it.
 source "$(dirname "$0")/lint.bash"
 
-page=docs/requirements.md
+page=tests/requirements.md
 mutants=tests/mutants/table.txt
 numbers=(R{1..61} R{64..66} P{1..27} I{1..8} S{1..23} H1 H1Prime H2a H2b H2c H{3..16})
 
@@ -59,7 +59,7 @@ breaks_one() {
 }
 
 check() {
-  [[ -f $page ]] || return 0
+  [[ -f $page ]] || { echo "$page: is not there"; return 0; }
   local number tests broken_by open test mutant filter
   local -A seen=() tree=() filters=()
   while IFS= read -r test; do tree[$test]=1; done < <(existing)
@@ -107,29 +107,29 @@ tree() {
 
 clean
 tree Holds 01
-whole | sample docs/requirements.md
+whole | sample tests/requirements.md
 passed
 tree HoldsOtherwise 01
-whole | sample docs/requirements.md
-caught '^docs/requirements.md: R1 names the test S1.Holds'
+whole | sample tests/requirements.md
+caught '^tests/requirements.md: R1 names the test S1.Holds'
 tree Holds 02
-whole | sample docs/requirements.md
-caught '^docs/requirements.md: R1 names the mutant 01, which is not there'
+whole | sample tests/requirements.md
+caught '^tests/requirements.md: R1 names the mutant 01, which is not there'
 tree Holds 01
-whole | sed 's/`S1.Holds`/`S2.Holds`/' | sample docs/requirements.md
+whole | sed 's/`S1.Holds`/`S2.Holds`/' | sample tests/requirements.md
 caught 'R1 names the mutant 01, which breaks none of its tests'
 for number in P7 S23 H2b I8; do
   tree Holds 01
-  whole | grep -v "^- \*\*$number\*\*" | sample docs/requirements.md
+  whole | grep -v "^- \*\*$number\*\*" | sample tests/requirements.md
   caught "has not one item for $number"
 done
 tree Holds 01
-whole | sed '/^- \*\*R9\*\*/,/Mutants/{/Tests/d; /Mutants/d}' | sample docs/requirements.md
+whole | sed '/^- \*\*R9\*\*/,/Mutants/{/Tests/d; /Mutants/d}' | sample tests/requirements.md
 caught 'R9 names no test and does not say what is open'
 tree Holds 01
-whole | sed '/^- \*\*R9\*\*/,/Mutants/{s/Tests:.*/Open./; /Mutants/d}' | sample docs/requirements.md
+whole | sed '/^- \*\*R9\*\*/,/Mutants/{s/Tests:.*/Open./; /Mutants/d}' | sample tests/requirements.md
 passed
 tree Holds 01
-whole | sed '/^- \*\*P9\*\*/,/Mutants/s/ Mutants: 01.//' | sample docs/requirements.md
+whole | sed '/^- \*\*P9\*\*/,/Mutants/s/ Mutants: 01.//' | sample tests/requirements.md
 caught 'rule P9 names no mutant'
 finish
