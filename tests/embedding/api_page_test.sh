@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The code of docs/api.md is one program: it compiles without a warning, and three replicas run it.
+# The cpp blocks of docs/api.md are one program: it compiles without a warning, and three replicas run it.
+# (The first program of that page is a c++ block, which tests/lint/install_test.sh runs.)
 # A table of that page explains every result code.
 set -euo pipefail
 work=$(mktemp -d)

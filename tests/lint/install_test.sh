@@ -47,11 +47,12 @@ pc=$(find "$work/prefix" -name caisson.pc)
 make -C "$work/by-pkg-config" CXX="$compiler" CXXFLAGS="$flags" PKG_CONFIG_PATH="$(dirname "$pc")"
 run_consumer by-pkg-config/consumer
 
-echo "== the programs and the commands of the README"
+echo "== the programs and the commands of the README, and the first program of docs/api.md"
 mkdir "$work/readme"
-awk -v to="$work/readme/" '/^```/ { file = $0 != "```cpp" ? "" : ++n == 1 ? "hello.cpp" : "first.cpp"; next }
-  file != "" { print >(to file) }' "$CAISSON_SOURCE_DIR/README.md"
-sed -n '/^g++ /,/^```$/{/^```/d; p}' "$CAISSON_SOURCE_DIR/README.md" |
+readme=$CAISSON_SOURCE_DIR/README.md api=$CAISSON_SOURCE_DIR/docs/api.md
+sed -n '/^```cpp$/,/^```$/{/^```/d; p}' "$readme" >"$work/readme/hello.cpp"
+sed -n '/^```c++$/,/^```$/{/^```/d; p}' "$api" >"$work/readme/first.cpp"
+sed -n '/^g++ /,/^```$/{/^```/d; p}' "$readme" "$api" |
   sed "s|^g++ |$compiler $flags |" >"$work/readme/commands"
 said=$(cd "$work/readme" && PATH=$work/prefix/bin:$PATH PKG_CONFIG_PATH=$(dirname "$pc") \
   bash -euo pipefail commands 2>errors | grep -cE '^(hello|ok at position [0-9]+)$') || true
