@@ -42,7 +42,7 @@ double bare_wake_ups(uint32_t count, double span_s) {
   const transport::WakeWord word{&unchanged, unchanged};
   const auto sleep = [&](uint32_t index) {
     engine::ParkingPlace place;
-    place.lie_down(transport::Rest::sleep);
+    place.announce_sleep(transport::WokenBy::any_news);
     std::this_thread::sleep_for(std::chrono::nanoseconds(sleep_ns * index / count));
     const uint64_t used = time_ns(CLOCK_THREAD_CPUTIME_ID);
     const uint64_t begun = monotonic_ns();

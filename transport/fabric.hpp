@@ -173,11 +173,6 @@ class Endpoint : public Introducible {
   virtual Standing standing_of(ReplicaId target) const = 0;
   virtual void write_commit_cell(ReplicaSet targets, const CommitCell& cell) = 0;
 
-  // How far beyond `posted` this replica may write to the target without any other step; 0: only
-  // the ring limits it. On shared memory, this is the published allowance. fan_out() publishes the
-  // next one by itself, so the value is only for information.
-  virtual uint64_t window_bytes() const = 0;
-
   // ---- Claims: our own ring, lent to the application ----
 
   // Address at which the application may write [at, at + n) of our own ring, valid until
@@ -204,9 +199,9 @@ struct WakeWord {
   uint32_t value = 0;
 };
 
-// A poller that dozes soon looks for new entries by itself. One that sleeps has to be woken for
-// them.
-enum class Rest : uint8_t { doze, sleep };
+// The news of peers that ends a sleep. New entries are not urgent, because a poller that sleeps
+// only briefly soon looks for them by itself.
+enum class WokenBy : uint8_t { urgent_news, any_news };
 
 // Heartbeats of a whole node, shared by all its logs. One per process.
 class Heartbeats : public Introducible {
@@ -243,13 +238,13 @@ class Postbox {
   // end that sleep. But news that came just before has woken no poller, so the poller looks at
   // everything once more before it sleeps on the returned word. Empty: peers have no way to wake
   // it.
-  virtual std::optional<WakeWord> lie_down(uint32_t /*poller*/, Rest /*rest*/) {
+  virtual std::optional<WakeWord> announce_sleep(uint32_t /*poller*/, WokenBy /*woken_by*/) {
     return std::nullopt;
   }
-  // True from lie_down() until the sleep is ended, or get_up().
-  virtual bool lies(uint32_t /*poller*/) const { return false; }
-  virtual void get_up(uint32_t /*poller*/) {}
-  // Wakes the sleeping pollers of `to`; for News::entries, not those that only doze. If none
+  // True from announce_sleep() until the sleep is ended, or end_sleep().
+  virtual bool sleep_announced(uint32_t /*poller*/) const { return false; }
+  virtual void end_sleep(uint32_t /*poller*/) {}
+  // Wakes the sleeping pollers of `to`; for News::entries, only those that any news wakes. If none
   // sleeps, this costs one load. [any thread]
   enum class News : uint8_t { entries, urgent };
   virtual void wake(ReplicaId /*to*/, News /*news*/) {}

@@ -95,7 +95,6 @@ Code AppenderImpl::ask(LogImpl& log, LogImpl::Opening opening, replication::Open
     asked->caller.wake();
   };
   const bool sleeps = opening.await_leadership && !log.poller().runs_inline();
-  if (sleeps) opening.soon = [asked] { asked->caller.wake(); };
   log.open_stream(std::move(opening));
   const auto answered = [&] { return asked->done.load(); };
   // The lead may be days away. A thread that napped meanwhile would keep taking its poller's core.
@@ -103,7 +102,6 @@ Code AppenderImpl::ask(LogImpl& log, LogImpl::Opening opening, replication::Open
     const uint64_t now_ns = log.poller().clock().now_ns();
     if (now_ns >= deadline_ns) return Code::timed_out;
     asked->caller.sleep(deadline_ns - now_ns, [&] { return !answered(); });
-    (void)log.await(answered, std::min(deadline_ns, log.poller().clock().deadline_ns(kSoonNs)));
   }
   if (const Code code = log.await(answered, deadline_ns); code != Code::ok) return code;
   opened = std::move(asked->opened);

@@ -97,8 +97,6 @@ class AppenderImpl final : public AnyAppender {
     replication::OpenedStream opened;
     ParkingPlace caller;
   };
-  // A thread that was woken because its replica may be about to lead stays awake for this long.
-  static constexpr uint64_t kSoonNs = 100'000;
   static Code ask(LogImpl& log, LogImpl::Opening opening, replication::OpenedStream& opened);
   void took(uint64_t entries) {
     next_sequence_ += entries;

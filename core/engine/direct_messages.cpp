@@ -74,10 +74,7 @@ class AeadContext {
 };
 
 DirectMessages::DirectMessages(transport::Postbox& box)
-    : box_(box),
-      taken_(box.message_bytes_max()),
-      mock_sending_(std::make_unique<AeadContext>(LinkKey{}, true)),
-      mock_receiving_(std::make_unique<AeadContext>(LinkKey{}, false)) {}
+    : box_(box), taken_(box.message_bytes_max()) {}
 DirectMessages::~DirectMessages() = default;
 
 void DirectMessages::set_key(ReplicaId peer, LinkHalf half, const LinkKey* key) {
@@ -136,14 +133,6 @@ bool DirectMessages::receive(ReplicaId& from, std::string& frame) {
     refused_.fetch_add(1, std::memory_order_relaxed);
   }
   return false;
-}
-
-bool DirectMessages::rehearse() {
-  const std::array<uint8_t, 100> plain{};
-  std::array<uint8_t, plain.size()> bytes{};
-  std::array<uint8_t, kTagBytes> tag{};
-  return mock_sending_->run(1, plain, bytes.data(), tag) &&
-         mock_receiving_->run(1, bytes, bytes.data(), tag) && bytes == plain;
 }
 
 }  // namespace caisson::engine

@@ -46,9 +46,6 @@ class DirectMessages {
   bool pending() const { return box_.bell().load(std::memory_order_relaxed) != 0; }
   // The next authentic frame; false: none was found for now. Looks at a limited number of messages.
   bool receive(ReplicaId& from, std::string& frame);
-  // Encrypts and decrypts a message that goes nowhere: see core/control/rehearsal.hpp. False: it
-  // did not come back unchanged.
-  bool rehearse();
 
  private:
   // One half of a link.
@@ -65,7 +62,6 @@ class DirectMessages {
   std::array<Half, kReplicaIdMax + 1> sending_;
   std::array<Half, kReplicaIdMax + 1> receiving_;
   std::vector<std::byte> taken_;
-  std::unique_ptr<AeadContext> mock_sending_, mock_receiving_;  // of rehearse()
   std::atomic<uint64_t> sent_{0};
   std::atomic<uint64_t> received_{0};
   std::atomic<uint64_t> refused_{0};

@@ -220,7 +220,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   replica.peers = others_of(options_);
   replica.seed = random_seed();
   set_pace(replica, options_.round_trip_us);
-  // After a borrowed turn, the next one may be a whole doze away.
+  // After a borrowed turn, the next one may be a millisecond away.
   if (poller.thrifty()) replica.commit_idle_ns = 0;
   replica.auto_apply = log.auto_apply;
   replica.name_entries = log.name_entries;

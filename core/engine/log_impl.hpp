@@ -167,7 +167,6 @@ class LogImpl {
     bool await_leadership = false;
     uint64_t deadline_ns = kNever;
     std::function<void(Code, replication::OpenedStream)> done;
-    std::function<void()> soon = nullptr;  // called when this replica may be about to lead
     std::shared_ptr<Lane> lane = nullptr;  // attached to this log when the stream is open
     uint32_t serial = 0;
     bool taken = false;  // the replica has taken it, and its resolution follows
@@ -198,7 +197,6 @@ class LogImpl {
   // trim only entries that it has looked at.
   bool can_pause(uint64_t now_ns, uint64_t span_ns);
   void note_condition();
-  ReplicaId last_leader() const { return last_status_.leader; }  // as published; 0: none
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns);
   void close(uint64_t now_ns);
   // Called after close(), when no thread runs this log any more. Others may then open the region.

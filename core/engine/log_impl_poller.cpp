@@ -71,14 +71,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
 }
 
 void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
-  if (closed()) return;
-  // A thread that awaits the lead takes as long to wake as this replica to begin its term.
-  if (led_ == Term{} && std::holds_alternative<control::SealReply>(message)) {
-    for (const Opening& opening : openings_) {
-      if (opening.soon) opening.soon();
-    }
-  }
-  if (replica().on_message(from, message, now_ns)) poller_.voted();
+  if (!closed()) replica().on_message(from, message, now_ns);
 }
 
 bool LogImpl::calm() {
@@ -343,8 +336,6 @@ void LogImpl::resolve_opening(const replication::Resolution& resolution) {
     opening.done(resolution.code == Code::not_appended ? Code::not_leader : resolution.code, {});
   }
   poller_.waiting_room().wake_all();
-  // After a failover, the application's first append comes next.
-  if (opening.await_leadership) poller_.make_way();
 }
 
 // ---- Holds, publication, end ----

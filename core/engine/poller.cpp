@@ -9,7 +9,6 @@
 #include <string>
 #include <system_error>
 
-#include "core/control/rehearsal.hpp"
 #include "core/threads/scheduling.hpp"
 #include "pmem/own_thread.hpp"
 
@@ -25,9 +24,6 @@ constexpr uint64_t kDetectionIntervalMaxNs = 50'000;
 // After a new suspicion, a poller takes no nap for this long, or until a message arrives. A nap
 // hears no message, so each one would delay the election.
 constexpr uint64_t kExpectNs = 300'000;
-
-// A candidate seldom takes longer from a vote to its application's first append.
-constexpr uint64_t kWayForCandidateNs = 250'000;
 
 constexpr uint64_t kIntroductionIntervalNs = 2'000'000;
 
@@ -114,7 +110,7 @@ uint32_t Poller::turn() {
   const bool direct = direct_messages_ != nullptr && direct_messages_->pending();
   if (mail || direct || now_ns >= detect_at_ns_) {
     detect(now_ns);
-    if (stirred_) wake_followers();
+    if (unannounced_writes_) wake_followers();
   }
   if (now_ns >= introduce_at_ns_) tell_exchanges(now_ns);
   const bool gather = logs_.size() > 1;
@@ -123,29 +119,11 @@ uint32_t Poller::turn() {
   if (mail) work += mailbox_.run(now_ns);
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
-  if (rehearses_) [[unlikely]]
-    rehearse();
-  stirred_ |= work != 0;
+  unannounced_writes_ |= work != 0;
   alerted_ |= mail || direct;
   if (guest_) [[unlikely]]
     guest_();
   return work;
-}
-
-// Runs the code for the messages of an election, unless a real one has arrived.
-void Poller::rehearse() {
-  rehearses_ = false;
-  rehearsed_ns_ = now_ns_;
-  if (direct_messages_ == nullptr) return;
-  if (!direct_messages_->pending()) (void)direct_messages_->rehearse();
-  if (!direct_messages_->pending()) (void)control::rehearse_election();
-}
-
-// On shared memory, the new leader commits without this poller, but may need its core. A nap hears
-// no direct message, so a node with other logs, whose elections may be under way, takes none.
-void Poller::voted() {
-  if (!options_.on_shm || !options_.alone || logs_.size() != 1 || leads()) return;
-  way_ns_ = std::min(kWayForCandidateNs, options_.detection.suspect_after_ns / 5);
 }
 
 // Advances the own heartbeat, and reads the peers'. True if a suspicion has begun or ended.
@@ -163,7 +141,7 @@ void Poller::wake_peers(transport::Postbox::News news) {
 
 // Wakes followers that sleep, because they have not seen the latest writes of their leader.
 void Poller::wake_followers() {
-  stirred_ = false;
+  unannounced_writes_ = false;
   if (leads()) wake_peers(transport::Postbox::News::entries);
 }
 
@@ -199,9 +177,6 @@ void Poller::report_suspicions() {
       wake_peers(transport::Postbox::News::urgent);
       alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
-      lost_leader_ = std::ranges::any_of(
-          logs_, [&](const LogImpl* log) { return log->last_leader() == peer; });
-      rehearses_ = true;
     }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;

@@ -72,9 +72,6 @@ struct PollerOptions {
 // election in the order of their ids after the dead leader. 0 if `live` is empty.
 ReplicaId watched_by(ReplicaId self, ReplicaSet live);
 
-// The time between two heartbeats of a poller that has long had nothing to do; 0: it only naps.
-uint64_t deep_sleep_ns(const PollerOptions& options);
-
 // Handles the direct messages that arrive. Called on the poller's thread.
 class DirectMessageHandler {
  public:
@@ -142,13 +139,13 @@ class Poller {
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
   // For a thread that waits for its own appends: runs turns of `log` on that thread, if the poller
-  // sleeps, and is thrifty or makes way. False: the caller has to wake the poller instead.
-  bool borrow_turn(LogImpl& log) { return (thrifty_ || loan_.offered()) && run_borrowed(log); }
-  // For a thread that waits at a follower, before each look: keeps the poller from dozing.
+  // is thrifty and sleeps. False: the caller has to wake the poller instead.
+  bool borrow_turn(LogImpl& log) { return thrifty_ && run_borrowed(log); }
+  // For a thread that waits at a follower, before each look: makes the poller look often.
   void await_entries() {
     if (!thrifty_) return;
     if (!awaited_.load(std::memory_order_relaxed)) awaited_.store(true, std::memory_order_relaxed);
-    mailbox_.parking_place().end(transport::Rest::doze);
+    mailbox_.parking_place().end(transport::WokenBy::urgent_news);
   }
 
   // Runs `job(now_ns)` on the poller's thread, and waits for it. False: the poller is closed.
@@ -176,10 +173,6 @@ class Poller {
 
   // ---- Poller's thread ----
   uint32_t turn();
-  // This turn has woken a thread that is urgent, and may need the poller's core.
-  void make_way() { way_ns_ = kNapNs; }
-  // This turn has answered a candidate, which has all that it needs from this node.
-  void voted();
   // True if a call that has waited so long keeps its core. With frames every append waits, and
   // would otherwise make a system call.
   bool spins_for_frames(uint64_t idle_ns) const {
@@ -203,7 +196,6 @@ class Poller {
   void close_logs();
   bool detect(uint64_t now_ns);
   void report_suspicions();
-  void rehearse();
   void wake_peers(transport::Postbox::News news);
   void wake_followers();
 
@@ -217,19 +209,15 @@ class Poller {
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
-  bool lost_leader_ = false;       // that election is of a log of this poller
-  bool rehearses_ = false;         // for that message, once this turn has sent its own
-  uint64_t rehearsed_ns_ = 0;
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;
   std::string direct_frame_;
   transport::message::Dispatcher* dispatcher_ = nullptr;
   transport::Postbox* postbox_ = nullptr;
-  bool stirred_ = false;  // sleeping peers may not have seen this poller's latest writes
+  bool unannounced_writes_ = false;  // sleeping peers may not have seen this poller's latest writes
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;
-  uint64_t way_ns_ = 0;   // leaves its core to others for this long after this turn
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
   TurnLoan loan_;

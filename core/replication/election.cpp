@@ -57,6 +57,7 @@ void Election::send_seals(ReplicaSet to) {
 }
 
 void Election::ask(Term suspect, uint64_t now_ns) {
+  ++begun_;
   stage_ = Stage::asking;
   suspect_ = suspect;
   nonce_ = c_.random.next();
@@ -106,6 +107,7 @@ void Election::on_preseal_reply(ReplicaId from, const control::PreSealReply& rep
 }
 
 Code Election::seal(Term seen, uint64_t now_ns) {
+  if (stage_ != Stage::asking) ++begun_;
   stage_ = Stage::idle;
   seen_ = std::max({seen_, seen, c_.durable.superblock().promised});
   nonce_ = c_.random.next() | 1;  // 0 is "no promise yet"

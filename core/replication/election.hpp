@@ -24,6 +24,7 @@ class Election {
   Stage stage() const { return stage_; }
   Term term() const { return term_; }
   uint64_t nonce() const { return nonce_; }
+  uint64_t begun() const { return begun_; }  // elections so far, with or without a pre-seal
 
   // Sends the pre-seal: asks the voters whether they, too, consider the leader of term `suspect`
   // dead.
@@ -84,6 +85,7 @@ class Election {
   Term term_;
   Term seen_;
   uint64_t nonce_ = 0;
+  uint64_t begun_ = 0;
   uint64_t deadline_ns_ = 0;
   uint64_t retry_ns_ = 0;
   ReplicaSet answered_;

@@ -44,7 +44,7 @@ class ReplicaImpl final : public Replica {
   Code recover(uint64_t now_ns);
 
   uint32_t poll(uint64_t now_ns) override;
-  bool on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
+  void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
 
   Code submit(const Submission& s) override { return leader_.submit(s); }
   Code submit_named(const Submission& s, std::string_view name) override {
@@ -421,18 +421,16 @@ void ReplicaImpl::met_higher(Term higher, uint64_t now_ns) {
 
 // ---- Messages ----
 
-bool ReplicaImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
+void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
   const bool somebody = from != ReplicaId{} && from.value <= kReplicaIdMax;
-  if (closed_ || poisoned() || !somebody || from == c_.options.self) return false;
+  if (closed_ || poisoned() || !somebody || from == c_.options.self) return;
   now_ns = steady(now_ns);
   learn(c_.remembered[from.value], message);
   learn(c_.reads_names, from, message);
-  if (!leader_.heeds(from, message)) return false;
-  const Term before = promised();
+  if (!leader_.heeds(from, message)) return;
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
-  return promised() != before && follower_.granted() && follower_.leader() == from;
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
@@ -617,6 +615,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.orphans = {aside.records().size(), aside.kept_bytes(), aside.full()};
   s.repairs = repairs_;
   s.elections = elections_;
+  s.elections_begun = election_.begun();
   s.faults = c_.durable.superblock().damaged_through.value != 0 ? 1 : 0;
   s.detected_by = evidence_;
   s.forgot = forgot_;

@@ -135,8 +135,9 @@ struct ReplicaStatus {
     bool full = false;  // the area is full, so the replica gives no grant
   } orphans;
   uint64_t repairs = 0;    // grants that moved entries to the salvage area
-  uint64_t elections = 0;  // terms this replica tried to lead
-  uint64_t faults = 0;     // 1: this replica is damaged (P16)
+  uint64_t elections = 0;  // that this replica has won
+  uint64_t elections_begun = 0;
+  uint64_t faults = 0;                                      // 1: this replica is damaged (P16)
   control::Evidence detected_by = control::Evidence::none;  // of the last election it started
   // Its memory is or was poisoned (R44). It has to be replaced by an empty region.
   bool poisoned = false;
@@ -202,8 +203,7 @@ class Replica {
 
   // One turn: completions, validation, commit, delivery, elections. Returns 0 if it did nothing.
   virtual uint32_t poll(uint64_t now_ns) = 0;
-  // True: it has given a candidate its vote, and with it the grant.
-  virtual bool on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) = 0;
+  virtual void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) = 0;
 
   // ---- Appending (leader) ----
 

@@ -7,7 +7,6 @@
 #include <mutex>
 
 #include "caisson/types.hpp"
-#include "core/threads/inheriting_mutex.hpp"
 #include "pmem/persist.hpp"
 
 namespace caisson::engine {
@@ -33,7 +32,6 @@ class alignas(kCacheLineBytes) TurnLoan {
   }
 
   // ---- [any thread] ----
-  bool offered() const { return offered_.load(std::memory_order_relaxed); }
   // Runs `work` if the poller has offered its turn, and no other thread has borrowed it. Never
   // waits.
   template <class Work>
@@ -46,7 +44,7 @@ class alignas(kCacheLineBytes) TurnLoan {
  private:
   template <class Work>
   bool run_if_offered(Work& work) {
-    if (!offered()) return false;
+    if (!offered_.load(std::memory_order_relaxed)) return false;
     const std::unique_lock lock(borrower_, std::try_to_lock);
     if (!lock || !offered_.load(std::memory_order_acquire)) return false;
     work();
@@ -56,7 +54,7 @@ class alignas(kCacheLineBytes) TurnLoan {
     return true;
   }
 
-  InheritingMutex borrower_;
+  std::mutex borrower_;
   std::atomic<bool> offered_{false};
   std::atomic<bool> demand_{false};
 };

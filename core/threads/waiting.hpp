@@ -35,16 +35,18 @@ class ParkingPlace {
     if (still_tired()) nap_for(ns);
     occupied_.store(kEmpty, std::memory_order_relaxed);
   }
-  // A longer sleep, in three steps. (1) lie_down(): from now on wake() ends the sleep, if the
-  // waking thread executes a fence between its store and wake(). (2) lie_down() of the fabric's
-  // postbox, for threads that execute no such fence. (3) Look for work once more, and if there is
-  // none, call sleep_on().
-  void lie_down(transport::Rest rest) {
-    announced_ = state_of(rest);
+  // A longer sleep, in three steps. (1) announce_sleep(): from now on wake() ends the sleep, if the
+  // waking thread executes a fence between its store and wake(). (2) announce_sleep() of the
+  // fabric's postbox, for threads that execute no such fence. (3) Look for work once more, and if
+  // there is none, call sleep_on().
+  void announce_sleep(transport::WokenBy woken_by) {
+    announced_ = state_of(woken_by);
     occupied_.store(announced_, std::memory_order_seq_cst);
   }
-  bool lies() const { return occupied_.load(std::memory_order_relaxed) >= kDozes; }
-  void get_up() { occupied_.store(kEmpty, std::memory_order_relaxed); }
+  bool sleep_announced() const {
+    return occupied_.load(std::memory_order_relaxed) >= kForUrgentNews;
+  }
+  void end_sleep() { occupied_.store(kEmpty, std::memory_order_relaxed); }
   // Sleeps until it is woken, one of `words` changes, or `ns` have passed. False: this kernel
   // cannot do that.
   [[nodiscard]] bool sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const;
@@ -54,23 +56,23 @@ class ParkingPlace {
   }
   // Ends a longer sleep only. A short one is over before a system call would end it.
   void wake_sleeper() {
-    if (occupied_.load(std::memory_order_seq_cst) >= kDozes) rouse();
+    if (occupied_.load(std::memory_order_seq_cst) >= kForUrgentNews) rouse();
   }
-  bool holds(transport::Rest rest) const { return occupied_.load() == state_of(rest); }
+  bool holds(transport::WokenBy woken_by) const { return occupied_.load() == state_of(woken_by); }
   // Ends a longer sleep of this kind only.
-  void end(transport::Rest rest) {
-    if (holds(rest)) rouse();
+  void end(transport::WokenBy woken_by) {
+    if (holds(woken_by)) rouse();
   }
 
  private:
   void nap_for(uint64_t ns);
   void rouse();
-  static constexpr uint32_t kEmpty = 0, kNaps = 1, kDozes = 2, kAsleep = 3;
-  static uint32_t state_of(transport::Rest rest) {
-    return rest == transport::Rest::doze ? kDozes : kAsleep;
+  static constexpr uint32_t kEmpty = 0, kNaps = 1, kForUrgentNews = 2, kForAnyNews = 3;
+  static uint32_t state_of(transport::WokenBy woken_by) {
+    return woken_by == transport::WokenBy::urgent_news ? kForUrgentNews : kForAnyNews;
   }
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
-  uint32_t announced_ = kAsleep;  // by the last lie_down()
+  uint32_t announced_ = kForAnyNews;  // by the last announce_sleep()
 };
 
 // Where threads sleep that wait for one poller. While the poller is awake they only nap, so that it

@@ -122,13 +122,11 @@ class Log {
   // Leader only: changes the members, and returns once the new view is in force. ok also if it was
   // in force already.
   //  - timed_out: a change that the leader has accepted goes on, also under a new leader. The
-  //  leader
-  //    may still have waited for an earlier change, or for a future standby. Repeat the call.
+  //    leader may still have waited for an earlier change, or for a future standby. Ask again.
   //  - not_found: the node to be added does not run, or is no [[peer]] of the configuration.
   //  - exists: a voter cannot become a learner, or the voter to be replaced still has its region.
   //  - invalid: no voter would be left, or a standby is not a learner.
-  //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show the
-  //  progress.
+  //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show more.
   //  - wrong_version: the log has named requests, which the node to be added cannot read.
   //  - wrong_view.
   [[nodiscard]] Code change_members(const MemberChange& change, uint64_t timeout_ns);

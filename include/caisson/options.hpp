@@ -19,8 +19,9 @@ namespace caisson {
 enum class Idle : uint8_t {
   busy,      // keeps its core: the lowest latency, and one core per poller
   yield,     // lets other threads run after `spin_us`
-  adaptive,  // the default: as yield, but naps after 1 ms without work, and sleeps after 2 ms. If
-             // not pinned, it naps instead, and a follower may deliver entries up to 1 ms late
+  adaptive,  // the default: as yield, but waits in short steps after 1 ms without work, and sleeps
+             // after 2 ms. If not pinned, it never yields, and a follower may deliver entries up to
+             // 1 ms late
 };
 
 // How bytes reach the peers.

@@ -3,26 +3,11 @@
 #include <fstream>
 
 #include "core/engine/engine_directory.hpp"
-#include "core/engine/poller.hpp"
 #include "tests/engine/pollers.hpp"
 #include "transport/shm/heartbeat_format.hpp"
 
 namespace caisson::engine_test {
 namespace {
-
-TEST(DeepSleepTime_R60, AllowsThreeHeartbeatsInASuspiciousSilence) {
-  const auto sleep_ns = [](uint64_t suspect_after_ns, bool alone) {
-    engine::PollerOptions options;
-    options.alone = alone;
-    options.detection.suspect_after_ns = suspect_after_ns;
-    return engine::deep_sleep_ns(options);
-  };
-  EXPECT_EQ(sleep_ns(30'000'000, true), 10'000'000u);
-  EXPECT_EQ(sleep_ns(25'000'000, false), 5'000'000u) << "a heartbeat may skip one wake-up";
-  EXPECT_EQ(sleep_ns(149'000'000, true), 25'000'000u) << "two sleeps end with a turn";
-  EXPECT_EQ(sleep_ns(60 * kSecondNs, true), 50'000'000u);
-  EXPECT_EQ(sleep_ns(100'000, true), 0u) << "the shortest silence allows only naps";
-}
 
 class DeepSleep_R60 : public SleepingPollers {
  protected:

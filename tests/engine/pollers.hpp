@@ -13,7 +13,7 @@ namespace caisson::engine_test {
 // False if the kernel lacks futex_waitv() or membarrier().
 inline bool pollers_can_sleep() {
   engine::ParkingPlace place;
-  place.lie_down(transport::Rest::sleep);
+  place.announce_sleep(transport::WokenBy::any_news);
   return place.sleep_on({}, 1) && transport::shm::heavy_half_available();
 }
 

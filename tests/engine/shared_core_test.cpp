@@ -2,7 +2,6 @@
 // Pollers that share their core lend their turn to threads that wait for an append, and doze.
 #include <signal.h>
 
-#include <fstream>
 #include <map>
 
 #include "core/threads/scheduling.hpp"
@@ -40,32 +39,6 @@ TEST(TurnLoan, PollerAndBorrowersNeverWorkAtOnce) {
   EXPECT_TRUE(loan.take_demand());
 }
 
-TEST(TurnLoan, BorrowerRunsWithThePriorityOfThePollerThatWaits) {
-  if (!engine::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
-  // Field 18 of this file is negative for a thread that runs with a real-time priority.
-  const auto is_real_time = [] {
-    std::ifstream stat("/proc/thread-self/stat");
-    std::string field;
-    std::getline(stat, field, ')');
-    for (int number = 3; number <= 18; ++number) stat >> field;
-    return field.starts_with('-');
-  };
-  engine::TurnLoan loan;
-  loan.offer();
-  std::jthread poller;
-  EXPECT_TRUE(loan.borrow([&] {
-    EXPECT_FALSE(is_real_time());
-    poller = std::jthread([&] {
-      EXPECT_EQ(engine::set_priority(pthread_self(), 1), 0);
-      loan.reclaim();
-    });
-    for (int look = 0; look < 20'000 && !is_real_time(); ++look) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    }
-    EXPECT_TRUE(is_real_time());
-  }));
-}
-
 class SharedCore : public testing::Test {
  protected:
   void SetUp() override {
@@ -97,20 +70,11 @@ TEST_F(SharedCore, ThreadThatWaitsForItsAppendRunsTheTurn) {
   EXPECT_TRUE(led.cluster.until([&] { return borrowed_by_appends(led) > 50; }));
 }
 
-// The application may miss the one nap, so it opens its stream again and again.
-TEST_F(SharedCore, RealTimePollerLendsItsTurnOnlyForTheFirstAppendOfAnAwaitedLead) {
+TEST_F(SharedCore, RealTimePollerLendsNoTurn) {
   if (!engine::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   Led led(unpinned(Idle::adaptive, 1));
   ASSERT_NE(led.appender, nullptr);
   EXPECT_EQ(borrowed_by_appends(led), 0u);
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  GTEST_SKIP() << "with a sanitizer, the nap is over before the append begins";
-#endif
-  EXPECT_TRUE(led.cluster.until([&] {
-    const auto stream = led.log().appender({.client = kClient, .await_leadership = true});
-    return stream && (*stream)->append(bytes_of("first")).code == Code::ok &&
-           poller_count(led.cluster, led.leader, "borrowed_turns") != 0;
-  }));
 }
 
 TEST_F(SharedCore, PollerThatNeverSleepsLendsNoTurn) {

@@ -129,7 +129,6 @@ class PointsEndpoint final : public Endpoint {
     (void)pass(at("endpoint.commit_cell"));
     under_->write_commit_cell(targets, cell);
   }
-  uint64_t window_bytes() const override { return under_->window_bytes(); }
 
   std::byte* claim(Offset from, size_t n) override { return under_->claim(from, n); }
   void revoke_claims() override { under_->revoke_claims(); }

@@ -54,15 +54,6 @@ TEST_F(DirectMessagesTest, MessageUnderTheKeyOfTheLinkArrives) {
   EXPECT_EQ(two.refused(), 0u);
 }
 
-TEST_F(DirectMessagesTest, RehearsalSendsNothingAndLeavesAWaitingMessage) {
-  EXPECT_TRUE(one.rehearse());
-  EXPECT_FALSE(two.pending());
-  ASSERT_TRUE(one.send(kTwo, "seal"));
-  EXPECT_TRUE(two.rehearse());
-  EXPECT_TRUE(two.rehearse());
-  EXPECT_EQ(received(), "seal");
-}
-
 TEST_F(DirectMessagesTest, WithoutAKeyNothingIsSentAndNothingBelieved) {
   EXPECT_FALSE(one.send(kThree, "no link to three"));
   EXPECT_FALSE(two.send(kOne, "no key for this direction"));

@@ -66,10 +66,10 @@ TEST(Sleep, NothingIsSleptThrough) {
     std::minstd_rand dice(1);
     for (uint32_t got = 0; got != kRounds && !missed;) {
       dawdle(dice);
-      const auto wake_word = (*pair.sleeper)->lie_down(0, Rest::sleep);
+      const auto wake_word = (*pair.sleeper)->announce_sleep(0, WokenBy::any_news);
       if (wake_word && news.word.load(std::memory_order_relaxed) == got && !woken(*wake_word))
         missed = true;
-      (*pair.sleeper)->get_up(0);
+      (*pair.sleeper)->end_sleep(0);
       got = news.word.load(std::memory_order_acquire);
       for (Line& line : payload) line.word.store(0, std::memory_order_relaxed);
       seen.store(got, std::memory_order_release);
@@ -92,28 +92,28 @@ TEST(Sleep, AMessageEndsIt) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
-  const auto wake_word = (*pair.sleeper)->lie_down(5, Rest::sleep);
+  const auto wake_word = (*pair.sleeper)->announce_sleep(5, WokenBy::any_news);
   ASSERT_TRUE(wake_word);
-  EXPECT_TRUE((*pair.sleeper)->lies(5));
+  EXPECT_TRUE((*pair.sleeper)->sleep_announced(5));
   std::thread sender([&] { EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok); });
   EXPECT_TRUE(woken(*wake_word));
   sender.join();
-  EXPECT_FALSE((*pair.sleeper)->lies(5)) << "it has to lie down again";
+  EXPECT_FALSE((*pair.sleeper)->sleep_announced(5)) << "it has to announce its sleep again";
 }
 
 TEST(Sleep, DozeOutlastsNewEntriesAndEndsWithOtherNews) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
-  auto wake_word = (*pair.sleeper)->lie_down(0, Rest::doze);
+  auto wake_word = (*pair.sleeper)->announce_sleep(0, WokenBy::urgent_news);
   ASSERT_TRUE(wake_word);
   (*pair.waker)->wake(kA, Postbox::News::entries);
-  EXPECT_TRUE((*pair.sleeper)->lies(0));
+  EXPECT_TRUE((*pair.sleeper)->sleep_announced(0));
   (*pair.waker)->wake(kA, Postbox::News::urgent);
   EXPECT_TRUE(woken(*wake_word));
-  EXPECT_FALSE((*pair.sleeper)->lies(0));
+  EXPECT_FALSE((*pair.sleeper)->sleep_announced(0));
 
-  wake_word = (*pair.sleeper)->lie_down(0, Rest::doze);
+  wake_word = (*pair.sleeper)->announce_sleep(0, WokenBy::urgent_news);
   ASSERT_TRUE(wake_word);
   EXPECT_EQ((*pair.waker)->post(kA, bytes_of("news")), Code::ok);
   EXPECT_TRUE(woken(*wake_word));

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "core/control/control.pb.h"
-#include "core/control/rehearsal.hpp"
 #include "core/control/wire.hpp"
 #include "core/control/wire_code.hpp"
 #include "tests/wire/hostile_bytes.hpp"
@@ -285,8 +284,6 @@ RC_GTEST_PROP(ControlWire, RandomBytesNeverDecodeToAnInvalidMessage, ()) {
 }
 
 // A message that is refused would leave the rest of the decoder cold.
-TEST(ControlWire, RehearsedMessagesAreDecodedToTheirEnd) { EXPECT_TRUE(rehearse_election()); }
-
 TEST(ControlWire, EverySubstitutedByteIsRefusedOrGivesAnotherValidMessage) {
   GrantReply grant;
   grant.grant.blob.resize(20, std::byte{0x80});

@@ -50,7 +50,6 @@ class MessageEndpoint : public Endpoint, private Channel {
   TargetCell target_cell(ReplicaId target) const override;
   Standing standing_of(ReplicaId target) const override;
   void write_commit_cell(ReplicaSet targets, const CommitCell& cell) override;
-  uint64_t window_bytes() const override { return 0; }
 
   std::byte* claim(Offset at, size_t n) override;
   void revoke_claims() override { ring_->revoke_claims(); }

@@ -97,7 +97,6 @@ class BasicShmEndpoint final : public Endpoint {
   TargetCell target_cell(ReplicaId target) const override;
   Standing standing_of(ReplicaId target) const override;
   void write_commit_cell(ReplicaSet targets, const CommitCell& cell) override;
-  uint64_t window_bytes() const override { return segment_bytes_; }
 
   std::byte* claim(Offset at, size_t n) override;
   void revoke_claims() override;

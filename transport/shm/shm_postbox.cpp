@@ -21,13 +21,13 @@ namespace {
 static_assert(sizeof(std::atomic<uint64_t>) == sizeof(uint64_t));
 
 std::atomic_ref<uint64_t> bell_of(PostFile& file) { return std::atomic_ref<uint64_t>(file.bell); }
-std::atomic_ref<uint64_t> resting(PostFile& file, Rest rest) {
-  return std::atomic_ref<uint64_t>(rest == Rest::doze ? file.dozers : file.sleepers);
+std::atomic_ref<uint64_t> sleepers_of(PostFile& file, WokenBy woken_by) {
+  return std::atomic_ref<uint64_t>(woken_by == WokenBy::urgent_news ? file.dozers : file.sleepers);
 }
 
-void end_rest(PostFile& file, Rest rest) {
-  if (resting(file, rest).load(std::memory_order_relaxed) == 0) return;
-  for (uint64_t bits = resting(file, rest).exchange(0); bits != 0; bits &= bits - 1) {
+void wake_sleepers(PostFile& file, WokenBy woken_by) {
+  if (sleepers_of(file, woken_by).load(std::memory_order_relaxed) == 0) return;
+  for (uint64_t bits = sleepers_of(file, woken_by).exchange(0); bits != 0; bits &= bits - 1) {
     uint32_t& word = file.wake_words[std::countr_zero(bits)];
     std::atomic_ref<uint32_t>(word).fetch_add(1);
     ::syscall(SYS_futex, &word, FUTEX_WAKE, INT_MAX, nullptr, nullptr, 0);
@@ -51,8 +51,8 @@ Result<void> ShmPostbox::take_over(Result<OwnFile> file) {
   if (!file) return tl::unexpected(file.error());
   auto& own = file->mapping().as<PostFile>();
   bell_of(own).store(0, std::memory_order_relaxed);
-  for (const Rest rest : {Rest::doze, Rest::sleep})
-    resting(own, rest).store(0, std::memory_order_relaxed);
+  for (const WokenBy woken_by : {WokenBy::urgent_news, WokenBy::any_news})
+    sleepers_of(own, woken_by).store(0, std::memory_order_relaxed);
   for (PostSlot& slot : own.slots) store_word(slot.taken, load_word(slot.posted));
   store_word(own.magic, kPostboxMagic);
   files_.push_back(std::move(*file));
@@ -89,8 +89,8 @@ Code ShmPostbox::post(ReplicaId to, std::span<const std::byte> message) {
   // Rings even if the slot is not free: this node's earlier process may have died between posting
   // and ringing.
   bell_of(file).fetch_or(uint64_t{1} << options_.self.value, std::memory_order_release);
-  end_rest(file, Rest::doze);
-  end_rest(file, Rest::sleep);
+  wake_sleepers(file, WokenBy::urgent_news);
+  wake_sleepers(file, WokenBy::any_news);
   // If a page was lost, the message lies in a page of zeros that only this process sees.
   if (mapping->lost()) return Code::not_found;
   return free ? Code::ok : Code::again;
@@ -127,39 +127,39 @@ size_t ShmPostbox::take(ReplicaId& from, std::span<std::byte> out) {
 
 // ---- Sleep --------------------------------------------------------------------------------------
 
-std::optional<WakeWord> ShmPostbox::lie_down(uint32_t poller, Rest rest) {
+std::optional<WakeWord> ShmPostbox::announce_sleep(uint32_t poller, WokenBy woken_by) {
   if (poller >= kSleepersMax) return std::nullopt;
   PostFile& own = *own_.load(std::memory_order_acquire);
   const WakeWord word{
       &own.wake_words[poller],
       std::atomic_ref<uint32_t>(own.wake_words[poller]).load(std::memory_order_relaxed)};
-  resting(own, rest).fetch_or(uint64_t{1} << poller);
+  sleepers_of(own, woken_by).fetch_or(uint64_t{1} << poller);
   // A peer stores its bytes, and then looks for sleepers, without a fence in between. This fence
   // makes sure that either the peer finds this poller asleep, or the poller's next look finds the
   // bytes.
   if (heavy_half()) return word;
-  get_up(poller);
+  end_sleep(poller);
   return std::nullopt;
 }
 
-bool ShmPostbox::lies(uint32_t poller) const {
+bool ShmPostbox::sleep_announced(uint32_t poller) const {
   PostFile& own = *own_.load(std::memory_order_acquire);
-  const uint64_t bits = resting(own, Rest::doze).load(std::memory_order_relaxed) |
-                        resting(own, Rest::sleep).load(std::memory_order_relaxed);
+  const uint64_t bits = sleepers_of(own, WokenBy::urgent_news).load(std::memory_order_relaxed) |
+                        sleepers_of(own, WokenBy::any_news).load(std::memory_order_relaxed);
   return (bits >> poller & 1) != 0;
 }
 
-void ShmPostbox::get_up(uint32_t poller) {
+void ShmPostbox::end_sleep(uint32_t poller) {
   PostFile& own = *own_.load(std::memory_order_acquire);
-  for (const Rest rest : {Rest::doze, Rest::sleep})
-    resting(own, rest).fetch_and(~(uint64_t{1} << poller));
+  for (const WokenBy woken_by : {WokenBy::urgent_news, WokenBy::any_news})
+    sleepers_of(own, woken_by).fetch_and(~(uint64_t{1} << poller));
 }
 
 void ShmPostbox::wake(ReplicaId to, News news) {
   const NodeMapping* const mapping = peers_.of(to);
   if (mapping == nullptr) return;
-  if (news == News::urgent) end_rest(mapping->as<PostFile>(), Rest::doze);
-  end_rest(mapping->as<PostFile>(), Rest::sleep);
+  if (news == News::urgent) wake_sleepers(mapping->as<PostFile>(), WokenBy::urgent_news);
+  wake_sleepers(mapping->as<PostFile>(), WokenBy::any_news);
 }
 
 }  // namespace caisson::transport::shm

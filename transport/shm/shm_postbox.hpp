@@ -36,9 +36,9 @@ class ShmPostbox final : public Postbox {
   const std::atomic<uint64_t>& bell() const override;
   size_t take(ReplicaId& from, std::span<std::byte> out) override;
 
-  std::optional<WakeWord> lie_down(uint32_t poller, Rest rest) override;
-  bool lies(uint32_t poller) const override;
-  void get_up(uint32_t poller) override;
+  std::optional<WakeWord> announce_sleep(uint32_t poller, WokenBy woken_by) override;
+  bool sleep_announced(uint32_t poller) const override;
+  void end_sleep(uint32_t poller) override;
   void wake(ReplicaId to, News news) override;
 
   // Maps the files of peers that are new or were recreated. Returns how many are missing. Thread:

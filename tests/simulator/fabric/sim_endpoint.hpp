@@ -29,7 +29,6 @@ class SimEndpoint : public Endpoint {
   TargetCell target_cell(ReplicaId target) const override;
   Standing standing_of(ReplicaId target) const override;
   void write_commit_cell(ReplicaSet targets, const CommitCell& cell) override;
-  uint64_t window_bytes() const override { return 0; }
   std::byte* claim(Offset at, size_t n) override;
   void revoke_claims() override;
 
