@@ -16,7 +16,7 @@
 #include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/verbs_backend.hpp"
+#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "core/log/superblock_format.hpp"
 #include "pmem/file_region.hpp"
 #include "tools/shared/command.hpp"

@@ -15,7 +15,7 @@
 #include "bench/ticks.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
-#include "core/engine/verbs_backend.hpp"
+#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/options.hpp"
@@ -122,7 +122,7 @@ class Lead {
   Result<void> take_seat() {
     auto topology = engine::Topology::load();
     if (!topology) return tl::unexpected(topology.error());
-    const auto found = engine::adapter_site(options_, **topology);
+    const auto found = engine::Fabric::site(options_, **topology);
     if (!found) return tl::unexpected(found.error());
     const engine::AdapterSite& site = *found;
     auto cores = (*topology)->cores(site.numa_node);

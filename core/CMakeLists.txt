@@ -12,7 +12,7 @@ caisson_add_library(caisson_core SOURCES ${core_sources} ${log_objects}
   PUBLIC caisson_transport PkgConfig::libisal PRIVATE caisson_messages)
 
 # Everything around the core, in one library. tests/lint/includes_test.sh says which folder may include which.
-set(engine_folders config threads links client engine server api)
+set(engine_folders config threads links client engine engine/fabrics server api)
 list(TRANSFORM engine_folders APPEND /*.proto OUTPUT_VARIABLE engine_messages)
 file(GLOB engine_messages CONFIGURE_DEPENDS ${engine_messages})
 caisson_add_messages(caisson_engine_messages ${engine_messages})

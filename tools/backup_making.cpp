@@ -9,6 +9,7 @@
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
 #include "tools/backup_cut.hpp"

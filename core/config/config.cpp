@@ -8,6 +8,8 @@
 #include <iterator>
 #include <sstream>
 
+#include "transport/fabric_traits.hpp"
+
 namespace caisson::engine {
 namespace {
 
@@ -236,14 +238,7 @@ std::string_view name(RemotePersistence way) {
   return "unknown";
 }
 
-std::string_view name(FabricKind fabric) {
-  switch (fabric) {
-    case FabricKind::shm: return "shm";
-    case FabricKind::verbs: return "verbs";
-    case FabricKind::dpdk: return "dpdk";
-  }
-  return "unknown";
-}
+std::string_view name(FabricKind fabric) { return transport::traits_of(fabric).name; }
 
 uint64_t segment_bytes_of(const LogOptions& log) {
   if (log.segment_bytes != 0) return log.segment_bytes;

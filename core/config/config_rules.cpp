@@ -6,6 +6,7 @@
 
 #include "core/config/config.hpp"
 #include "core/log/entry_format.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -48,7 +49,7 @@ Found check_peer(const EngineOptions& options, size_t index) {
   if (auto found = check_replica_id(key + "id", peer.id)) return found;
   if (auto found = check_host(key + "host", peer.host)) return found;
   if (auto found = check_port(key + "port", peer.port)) return found;
-  if (options.fabric == FabricKind::shm && peer.directory.empty()) {
+  if (transport::traits_of(options.fabric).shared_memory && peer.directory.empty()) {
     return violation(key + "directory",
                      "is missing: with fabric = \"shm\" every node must know its peers' data "
                      "directories; write peer " +
@@ -128,7 +129,7 @@ Found check_node(const EngineOptions& options) {
 // Checks enumerations, which a program may have set to any number. In a file they are words, and
 // already checked.
 Found check_kinds(const EngineOptions& options) {
-  if (options.fabric > FabricKind::dpdk) {
+  if (!transport::is_fabric(options.fabric)) {
     return violation("node.fabric", "is no fabric: use \"shm\", \"verbs\" or \"dpdk\"");
   }
   if (options.persistence > PersistenceMode::real) {
@@ -213,7 +214,7 @@ Found check_verbs(const EngineOptions& options) {
 Found check_log_device(const EngineOptions& options, const LogOptions& log,
                        const std::string& key) {
   if (log.device.empty()) return std::nullopt;
-  if (options.fabric == FabricKind::shm) {
+  if (transport::traits_of(options.fabric).shared_memory) {
     return violation(
         key + "device",
         "is for node.fabric = \"verbs\" or \"dpdk\": with shm the peers map the region where "

@@ -15,6 +15,7 @@
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "core/log/log_state.hpp"
 #include "core/log/superblock_format.hpp"
 #include "core/replication/replica_options.hpp"

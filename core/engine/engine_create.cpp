@@ -8,6 +8,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "pmem/region_place.hpp"
 
 namespace caisson::engine {
@@ -90,7 +91,7 @@ Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) 
   const auto topology = Topology::load();
   int node = -1;
   if (topology) {
-    const AdapterSite adapter = adapter_site(options, **topology).value_or(AdapterSite{});
+    const AdapterSite adapter = Fabric::site(options, **topology).value_or(AdapterSite{});
     const auto placement = (*topology)->place(options, adapter);
     if (placement && placement->numa_nodes > 1) node = placement->seats.front().numa_node;
     if (node >= 0) (*topology)->prefer_node(node);

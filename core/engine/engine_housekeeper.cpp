@@ -11,6 +11,7 @@
 #include <filesystem>
 
 #include "core/engine/engine_directory.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/patient_sink.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/lost_memory.hpp"
@@ -242,30 +243,11 @@ void Housekeeper::tell_stranger(const Event& event) {
                 event.replica.value, caisson::name(event.code), cure);
 }
 
-std::string stuck_reason(FabricKind fabric, Code code) {
-  if (fabric == FabricKind::verbs) {
-    return "check the adapter and its network interface (caisson doctor), and look for an "
-           "application that keeps a claim";
-  }
-  switch (code) {
-    case Code::busy:
-      return "too many segments of its ring wait for processes that may still write to them, and "
-             "whose end is not proven. End those processes. Then stop all nodes of this "
-             "cluster, and start this one first";
-    case Code::no_space:
-      return "the file system of its region has no room to move the memory that others may "
-             "still write to: free some space there";
-    default:
-      return "the kernel refuses to map its memory anew, or an application keeps a claim: free "
-             "memory, or raise vm.max_map_count";
-  }
-}
-
 void Housekeeper::tell_stuck(const Event& event) {
   logger_->error(
       "log {}: the write access of other nodes cannot be revoked, and this replica has no vote "
       "until it is: {}",
-      log_name(event.log), stuck_reason(fabric_, event.code));
+      log_name(event.log), Fabric::stuck_reason(fabric_, event.code));
 }
 
 void Housekeeper::tell(const Event& event) {

@@ -22,9 +22,6 @@ namespace caisson::engine {
 
 // The text for a control message that is well formed, but not meant for this node.
 std::string stray_message(ReplicaId from);
-// Why a replica cannot revoke the write access of others, and the remedy. `code`: of the
-// revocation.
-std::string stuck_reason(FabricKind fabric, Code code);
 
 class Housekeeper {
  public:

@@ -12,6 +12,7 @@
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/node_settings.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "core/links/greeting.hpp"
 #include "core/links/open_files.hpp"
 #include "pmem/lost_memory.hpp"
@@ -117,14 +118,12 @@ Result<void> EngineImpl::start() {
   housekeeper_ = std::move(*housekeeper);
   if (const auto made = make_pollers(); !made) return made;
   if (const auto opened = open_logs(); !opened) return opened;
-  make_neighbours();
   certificates_ = std::make_unique<CertificateKeeper>(
       links_options(options_).tls, [keeper = housekeeper_.get()](bool warning, const auto& text) {
         keeper->say(warning, text);
       });
   housekeeper_->set_chore([this, keeper = housekeeper_.get()] {
-    look_after_node_();
-    neighbours_->look();
+    fabric_->look_after();
     look_after_certificates();
     for (const auto& log : logs_) log->look_at_file();
     keep_marks(*keeper);
@@ -148,7 +147,7 @@ Result<void> EngineImpl::make_pollers() {
   auto topology = Topology::load();
   if (!topology) return tl::unexpected(topology.error());
   topology_ = std::move(*topology);
-  const auto site = adapter_site(options_, *topology_);
+  const auto site = Fabric::site(options_, *topology_);
   if (!site) return tl::unexpected(site.error());
   adapter_site_ = *site;
   auto placement = topology_->place(options_, adapter_site_);
@@ -162,15 +161,21 @@ Result<void> EngineImpl::make_pollers() {
                                    " pollers are named; at most " + std::to_string(kPollersMax) +
                                    " are possible");
   }
-  auto backend = open_node_backend(
-      options_, lock_, adapter_site_, placement_,
-      [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); });
-  if (!backend) return tl::unexpected(backend.error());
-  adapter_ = std::move(backend->adapter);
-  heartbeats_ = std::move(backend->heartbeats);
-  postbox_ = std::move(backend->postbox);
-  direct_messages_ = std::make_unique<DirectMessages>(*postbox_);
-  look_after_node_ = std::move(backend->look_after);
+  auto fabric =
+      Fabric::open({options_, lock_, adapter_site_, placement_,
+                    [this] {
+                      std::vector<std::string> names;
+                      for (const auto& log : logs_) names.push_back(log->name());
+                      return names;
+                    },
+                    [this](ReplicaId peer) {
+                      const Links* const links = sender_.load(std::memory_order_acquire);
+                      return links != nullptr && links->up(peer);
+                    },
+                    [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); }});
+  if (!fabric) return tl::unexpected(fabric.error());
+  fabric_ = std::move(*fabric);
+  direct_messages_ = std::make_unique<DirectMessages>(fabric_->postbox());
   const auto count = static_cast<uint32_t>(placement_.seats.size());
   for (uint32_t i = 0; i < count; ++i) {
     PollerOptions poller;
@@ -181,15 +186,13 @@ Result<void> EngineImpl::make_pollers() {
     poller.idle = options_.idle;
     poller.spin_ns = options_.spin_us * 1000;
     poller.priority = options_.poller_priority;
-    poller.on_shm = options_.fabric == FabricKind::shm;
     poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000};
     poller.self = options_.replica;
     poller.peers = others_of(options_);
     pollers_.push_back(std::make_unique<Poller>(
-        poller, std::make_unique<BeatGate>(*heartbeats_, beats_arrived_, i, count)));
-    pollers_.back()->sleep_by(*postbox_);
+        poller, *fabric_,
+        std::make_unique<BeatGate>(fabric_->heartbeats(), beats_arrived_, i, count)));
     pollers_.back()->report_suspicions_of(first_poller());
-    if (adapter_ != nullptr) pollers_.back()->serve(adapter_->dispatcher(i));
     housekeeper_->watch(pollers_.back()->events());
     pollers_.back()->outgoing().set_carrier(
         {[this](ReplicaId to, std::string frame) { carry(to, std::move(frame)); },
@@ -198,14 +201,14 @@ Result<void> EngineImpl::make_pollers() {
            return links != nullptr && links->version(to) >= kLinkVersionBatches;
          }});
   }
-  introduce(*heartbeats_, kLogOfNode, *pollers_.front());
+  introduce(fabric_->heartbeats(), kLogOfNode, *pollers_.front());
   pollers_.front()->serve(*direct_messages_,
                           fault_hooks().arrivals(static_cast<DirectMessageHandler&>(*this)));
   return {};
 }
 
 Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
-  auto backend = open_log_backend(options_, log, adapter_.get(), poller.options().index);
+  auto backend = open_log_backend(options_, log, fabric_.get(), poller.options().index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);
@@ -243,7 +246,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
     const Code code = opened.error().code;
     std::string message =
         "log '" + log.name + "' in " + options_.directory + ": " +
-        (code == Code::busy ? stuck_reason(options_.fabric, code) : opened.error().message);
+        (code == Code::busy ? Fabric::stuck_reason(options_.fabric, code) : opened.error().message);
     // If the superblock can be read, the region has gone back in time.
     if (code == Code::amnesia && parts.region->read_superblock()) {
       message += how_to_come_back(options_, log);
@@ -316,17 +319,6 @@ Result<void> EngineImpl::open_logs() {
   return {};
 }
 
-void EngineImpl::make_neighbours() {
-  Neighbours::Told told;
-  told.link_up = [this](ReplicaId peer) {
-    const Links* const links = sender_.load(std::memory_order_acquire);
-    return links != nullptr && links->up(peer);
-  };
-  told.beat = [this](ReplicaId peer) { return heartbeats_->read(peer); };
-  told.tell = [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); };
-  neighbours_ = std::make_unique<Neighbours>(options_, std::move(told));
-}
-
 // Writes the marks of all logs. A lasting problem is reported once.
 void EngineImpl::keep_marks(Housekeeper& keeper) {
   std::string wrong;
@@ -395,9 +387,7 @@ void EngineImpl::close() {
   sender_.store(nullptr, std::memory_order_release);
   if (links_ != nullptr) links_->stop();
   housekeeper_.reset();
-  postbox_.reset();
-  heartbeats_.reset();  // peers see that this node is gone: at once, on the same machine
-  if (adapter_ != nullptr) adapter_->close();
+  if (fabric_ != nullptr) fabric_->close();
   bool closed = true;
   for (const auto& log : logs_) (void)log->keep_mark(true);
   for (const auto& log : logs_) closed = log->release() && closed;

@@ -19,7 +19,6 @@
 #include "core/engine/engine_housekeeper.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/log_impl.hpp"
-#include "core/engine/neighbours.hpp"
 #include "core/engine/poller.hpp"
 #include "core/engine/state_courier.hpp"
 #include "core/links/certificate_keeper.hpp"
@@ -60,7 +59,7 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   LogImpl* find_log(std::string_view name) const;
   const std::vector<std::unique_ptr<LogImpl>>& logs() const { return logs_; }
   ClientContext& forwarding() const { return *forwarding_; }
-  Adapter* adapter() const { return adapter_.get(); }
+  Fabric& fabric() const { return *fabric_; }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer
   // being called.
@@ -83,7 +82,6 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   Result<void> make_pollers();
   Result<void> open_logs();
   void make_courier();
-  void make_neighbours();
   Result<void> start_links();
   void look_after_certificates();  // called by the housekeeper
   nlohmann::json certificates_json() const;
@@ -115,11 +113,7 @@ class EngineImpl final : private LinksHandler, private DirectMessageHandler {
   std::unique_ptr<Topology> topology_;
   AdapterSite adapter_site_;
   Placement placement_;
-  std::unique_ptr<Adapter> adapter_;  // null with shared memory
-  std::unique_ptr<transport::Heartbeats> heartbeats_;
-  std::unique_ptr<transport::Postbox> postbox_;
-  std::function<void()> look_after_node_;  // for heartbeats_ and postbox_; see NodeBackend
-  std::unique_ptr<Neighbours> neighbours_;
+  std::unique_ptr<Fabric> fabric_;
   std::unique_ptr<DirectMessages> direct_messages_;
   std::atomic<uint64_t> beats_arrived_{0};
   // The exchange of connection data for a log, and the poller that drives it. Log 0: for the node's

@@ -12,6 +12,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "core/replication/recovery.hpp"
 #include "core/replication/term_jump.hpp"
 

@@ -9,6 +9,7 @@
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "core/log/superblock_format.hpp"
 #include "core/replication/recovery.hpp"
 #include "core/replication/replica.hpp"

@@ -8,6 +8,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/replication/context.hpp"
 #include "core/replication/recovery.hpp"

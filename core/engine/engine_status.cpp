@@ -66,7 +66,7 @@ std::string EngineImpl::status_json() const {
     if (peer.id == options_.replica) continue;
     links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";
   }
-  std::vector<std::string> problems = neighbours_->problems();
+  std::vector<std::string> problems = fabric_->problems();
   nlohmann::json differences = nlohmann::json::array();
   for (const Difference& each : closed() ? std::vector<Difference>() : links_->differences()) {
     problems.push_back(describe(each, options_.replica));
@@ -86,7 +86,7 @@ std::string EngineImpl::status_json() const {
                                {"fabric", std::string(name(options_.fabric))},
                                {"adapter", adapter_site_.name},
                                {"adapter_numa_node", adapter_site_.numa_node},
-                               {"adapter_fault", adapter_ != nullptr ? adapter_->fault() : ""},
+                               {"adapter_fault", fabric_->fault()},
                                {"persistence", std::string(name(options_.persistence))},
                                {"clock", Clock::instance().invariant() ? "tsc" : "kernel"},
                                {"cores_allowed", placement_.cores_allowed},

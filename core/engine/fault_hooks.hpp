@@ -12,7 +12,10 @@
 #include "core/control/messages.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
-#include "transport/message/carrier.hpp"
+
+namespace caisson::transport::message {
+class Carrier;
+}
 
 namespace caisson::engine {
 

@@ -16,6 +16,7 @@
 #include "core/control/messages.hpp"
 #include "core/engine/condition_journal.hpp"
 #include "core/engine/engine_events.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/inline_run.hpp"
 #include "core/engine/lane.hpp"
 #include "core/engine/memory_mark.hpp"
@@ -31,23 +32,6 @@
 namespace caisson::engine {
 
 class Poller;
-
-// Housekeeping of a fabric in idle turns. It maps segments that peers have re-homed, and prepares
-// spare segments for the next revocation. It may make system calls, so it runs only on request.
-class Upkeep {
- public:
-  virtual ~Upkeep() = default;
-  virtual bool run() = 0;  // false: incomplete, try again
-  // True if a change at a peer has made work for run(). Makes no system call.
-  virtual bool outdated() const { return false; }
-  // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
-  // longer counts (R44).
-  virtual void look_at_file() = 0;
-  virtual bool file_deleted() const = 0;
-  // Called when the log is closed for good. Releases the lock of the region; memory in use by
-  // readers stays mapped. False: the peers' access could not be ended, so the lock stays.
-  virtual bool release() = 0;
-};
 
 // The leader's followers, as it last published them.
 struct Followers {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/engine/deletion_grace.hpp"
+#include "core/engine/fabrics/deletion_grace.hpp"
 #include "core/engine/mark_format.hpp"
 
 namespace caisson::engine {

@@ -5,6 +5,7 @@
 
 #include "core/config/config.hpp"
 #include "core/engine/log_backend.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
 
@@ -67,7 +68,7 @@ Settings NodeSettings::operator()() const {
     settings[prefix + ".id"] = {std::to_string(of.id)};
     settings[prefix + ".ring_bytes"] = {bytes_text(of.ring_bytes)};
     settings[prefix + ".quorum"] = {quorum_setting(of)};
-    if (options_.fabric == FabricKind::shm)
+    if (transport::traits_of(options_.fabric).shared_memory)
       settings[prefix + ".segment_bytes"] = {bytes_text(of.segment_bytes)};
     founding = add_founding(*log, prefix, settings) || founding;
     names.insert(of.name);

@@ -47,14 +47,18 @@ void BeatGate::beat() {
   node_.beat();
 }
 
-Poller::Poller(const PollerOptions& options, std::unique_ptr<transport::Heartbeats> heartbeats)
+Poller::Poller(const PollerOptions& options, Fabric& fabric,
+               std::unique_ptr<transport::Heartbeats> heartbeats)
     : options_(options),
-      thrifty_(options.on_shm && !options.runs_inline && options.core < 0 &&
+      fabric_(fabric),
+      thrifty_(fabric.traits().shared_memory && !options.runs_inline && options.core < 0 &&
                options.idle == Idle::adaptive && options.priority == 0),
       clock_(Clock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
-      detection_interval_ns_(detection_interval_ns(options.detection)) {}
+      detection_interval_ns_(detection_interval_ns(options.detection)) {
+  fabric.keep_alive(options.index, [this] { heartbeats_->beat(); });
+}
 
 Poller::~Poller() { stop(); }
 
@@ -95,7 +99,7 @@ void Poller::on_link(ReplicaId peer, bool up) {
   mailbox_.post_function([this, peer, up](uint64_t) {
     detector_.on_link(peer, up);
     // The peer may only be asleep. Once woken, it sends its heartbeat in time.
-    if (!up && postbox_ != nullptr) postbox_->wake(peer, transport::Postbox::News::urgent);
+    if (!up) fabric_.postbox().wake(peer, transport::Postbox::News::urgent);
   });
 }
 
@@ -103,7 +107,7 @@ uint32_t Poller::turn() {
   if (closed_) [[unlikely]]
     return 0;
   const uint64_t now_ns = look_at_clock();
-  uint32_t work = dispatcher_ != nullptr ? dispatcher_->serve() : 0;
+  uint32_t work = fabric_.serve(options_.index);
   // Heartbeats are read before the mail is handled, so that a question about a leader gets the
   // present state.
   const bool mail = mailbox_.pending();
@@ -135,8 +139,7 @@ bool Poller::detect(uint64_t now_ns) {
 }
 
 void Poller::wake_peers(transport::Postbox::News news) {
-  if (postbox_ == nullptr) return;
-  for_each(options_.peers, [&](ReplicaId peer) { postbox_->wake(peer, news); });
+  for_each(options_.peers, [&](ReplicaId peer) { fabric_.postbox().wake(peer, news); });
 }
 
 // Wakes followers that sleep, because they have not seen the latest writes of their leader.

@@ -15,6 +15,7 @@
 #include "core/engine/direct_messages.hpp"
 #include "core/engine/endpoint_exchange.hpp"
 #include "core/engine/engine_events.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/message_batcher.hpp"
 #include "core/threads/clock.hpp"
@@ -22,7 +23,6 @@
 #include "core/threads/turn_loan.hpp"
 #include "core/threads/waiting.hpp"
 #include "transport/fabric.hpp"
-#include "transport/message/dispatcher.hpp"
 
 namespace caisson::engine {
 
@@ -61,7 +61,6 @@ struct PollerOptions {
   Idle idle = Idle::adaptive;
   uint64_t spin_ns = 20'000;
   uint32_t priority = 0;  // 0: an ordinary thread
-  bool on_shm = false;    // any thread may drive this fabric, and appends need no follower
   control::FailureDetectorOptions detection;
   ReplicaId self;
   transport::ReplicaSet peers;  // without self
@@ -82,7 +81,9 @@ class DirectMessageHandler {
 
 class Poller {
  public:
-  Poller(const PollerOptions& options, std::unique_ptr<transport::Heartbeats> heartbeats);
+  // `heartbeats` are those of the fabric, as this poller may use them.
+  Poller(const PollerOptions& options, Fabric& fabric,
+         std::unique_ptr<transport::Heartbeats> heartbeats);
   ~Poller();  // stops
   Poller(const Poller&) = delete;
   Poller& operator=(const Poller&) = delete;
@@ -95,13 +96,6 @@ class Poller {
     direct_messages_ = &direct_messages;
     direct_handler_ = &handler;
   }
-  // This poller serves the frames of its peers in every turn. Null: the fabric has none.
-  void serve(transport::message::Dispatcher* dispatcher) {
-    dispatcher_ = dispatcher;
-    if (dispatcher != nullptr) dispatcher->while_waiting = [this] { heartbeats_->beat(); };
-  }
-  // Peers can wake this poller, and are woken by it, through the node's postbox.
-  void sleep_by(transport::Postbox& postbox) { postbox_ = &postbox; }
   // This poller drives `exchange` as long as it runs.
   EndpointExchange& introduce(std::unique_ptr<EndpointExchange> exchange) {
     exchanges_.push_back(std::move(exchange));
@@ -176,7 +170,8 @@ class Poller {
   // True if a call that has waited so long keeps its core. With frames every append waits, and
   // would otherwise make a system call.
   bool spins_for_frames(uint64_t idle_ns) const {
-    return dispatcher_ != nullptr && (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
+    return fabric_.traits().needs_peers_poller &&
+           (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
   }
   // The time of this turn. It never goes back, even if a processor's counter does.
   uint64_t now_ns() const { return now_ns_; }
@@ -200,6 +195,7 @@ class Poller {
   void wake_followers();
 
   const PollerOptions options_;
+  Fabric& fabric_;
   const bool thrifty_;
   const Clock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
@@ -213,8 +209,6 @@ class Poller {
   DirectMessages* direct_messages_ = nullptr;
   DirectMessageHandler* direct_handler_ = nullptr;
   std::string direct_frame_;
-  transport::message::Dispatcher* dispatcher_ = nullptr;
-  transport::Postbox* postbox_ = nullptr;
   bool unannounced_writes_ = false;  // sleeping peers may not have seen this poller's latest writes
   std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
   uint64_t introduce_at_ns_ = 0;

@@ -72,7 +72,7 @@ class Poller::Idler {
   RealTimeShare& share_;
   const PollerOptions& options_ = poller_.options_;
   ParkingPlace& own_ = poller_.mailbox_.parking_place();
-  transport::Postbox& postbox_ = *poller_.postbox_;
+  transport::Postbox& postbox_ = poller_.fabric_.postbox();
   IdleRules rules_{.idle = options_.idle,
                    .spin_ns = options_.spin_ns,
                    .pinned = options_.core >= 0,

@@ -7,6 +7,8 @@
 #include <iterator>
 #include <string>
 
+#include "transport/fabric_traits.hpp"
+
 namespace caisson::engine {
 
 uint64_t open_files_needed(const EngineOptions& options) {
@@ -15,7 +17,7 @@ uint64_t open_files_needed(const EngineOptions& options) {
   constexpr uint64_t kOfNode = 10;
   constexpr uint64_t kLinksOfPeer = 2;
   const uint64_t replicas = options.peers.size();
-  const uint64_t regions = options.fabric == FabricKind::shm ? replicas : 1;
+  const uint64_t regions = transport::traits_of(options.fabric).shared_memory ? replicas : 1;
   return kOfNode + kLinksOfPeer * (replicas - (replicas > 0 ? 1 : 0)) +
          options.logs.size() * regions;
 }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "core/threads/scheduling.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
 
@@ -134,8 +135,8 @@ Result<Placement> Topology::place(const EngineOptions& options, const AdapterSit
   const bool one_host = std::ranges::all_of(options.peers, [&](const PeerOptions& peer) {
     return peer.host == options.peers.front().host;
   });
-  const bool alone =
-      options.fabric == FabricKind::verbs || (options.fabric == FabricKind::dpdk && !one_host);
+  const transport::FabricTraits fabric = transport::traits_of(options.fabric);
+  const bool alone = fabric.one_node_per_machine || (!fabric.shared_memory && !one_host);
   const auto replicas = alone ? 1 : std::max<size_t>(1, options.peers.size());
   const size_t pollers =
       std::clamp<size_t>(free.size() / replicas, 1, std::max<size_t>(1, options.logs.size()));

@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "pmem/file_region.hpp"
 #include "tests/engine/engine_cluster.hpp"
 

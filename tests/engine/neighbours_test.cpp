@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node reports problems with peers on its machine that last until an operator acts.
-#include "core/engine/neighbours.hpp"
+#include "core/engine/fabrics/neighbours.hpp"
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>
@@ -27,8 +27,6 @@ class NeighboursTest : public ::testing::Test {
     options_.replica = ReplicaId{1};
     options_.peers = {{ReplicaId{1}, "", 0, directory_ + "/1", false},
                       {ReplicaId{2}, "", 0, directory_ + "/2", false}};
-    options_.logs.resize(1);
-    options_.logs[0].name = "main";
     std::filesystem::create_directories(directory_ + "/2/logs/main");
     for (const std::string& path : {heartbeat_path(directory_ + "/2"), post_path(directory_ + "/2"),
                                     region_path(directory_ + "/2", "main")}) {
@@ -41,9 +39,10 @@ class NeighboursTest : public ::testing::Test {
   void look(int times) {
     if (neighbours_ == nullptr) {
       neighbours_ = std::make_unique<Neighbours>(
-          options_, Neighbours::Told{
-                        [this](ReplicaId) { return link_up_; }, [this](ReplicaId) { return beat_; },
-                        [this](const Error& error) { said_.push_back(error.message); }});
+          options_, Neighbours::Told{[this](ReplicaId) { return link_up_; },
+                                     [this](ReplicaId) { return beat_; },
+                                     [this](const Error& error) { said_.push_back(error.message); },
+                                     [] { return std::vector<std::string>{"main"}; }});
     }
     for (int i = 0; i < times; ++i) neighbours_->look(now_ += std::chrono::seconds(1));
   }

@@ -8,6 +8,7 @@
 
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "transport/message/carrier.hpp"
 
 namespace caisson::engine_test {
 
@@ -21,6 +22,8 @@ class ServedPeers final : private engine::FaultHooks {
     engine::set_fault_hooks(*this);
     auto opened = Engine::open(options);
     engine::set_fault_hooks(before);
+    if (opened && !carriers_.empty() && carriers_.back().owner == nullptr)
+      carriers_.back().owner = opened->get();
     return opened;
   }
 
@@ -41,15 +44,15 @@ class ServedPeers final : private engine::FaultHooks {
     }
     ServedPeers& peers;
     Carrier& inner;
+    const Engine* owner = nullptr;
   };
 
   Carrier& carrier(Carrier& made) override { return carriers_.emplace_back(*this, made); }
-  void serve_all_but(const Carrier& own) {
+  void serve_all_but(const Serving& own) {
     if (std::exchange(serving_, true)) return;
     for (const auto& each : engines_) {
       if (each == nullptr || engine::EngineAccess::of(*each).closed()) continue;
-      auto& dispatcher = *engine::EngineAccess::of(*each).adapter()->dispatcher(0);
-      if (&dispatcher.carrier() != &own) dispatcher.serve();
+      if (each.get() != own.owner) engine::EngineAccess::of(*each).fabric().serve(0);
     }
     serving_ = false;
   }

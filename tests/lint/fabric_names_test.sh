@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Only transport/verbs and bench/verbs name ibverbs, only transport/dpdk names DPDK, and no fabric names the core.
+# Of the core, only the configuration names a kind of fabric.
 source "$(dirname "$0")/lint.bash"
 
 check() {
@@ -24,6 +25,9 @@ check() {
     esac
   done < <(files_with '\.(cpp|hpp|h|cc|c)$' 'ibv_|rdma[_/]|IBV_|RDMA_|infiniband|rte_|RTE_'
     files_with '^(transport|pmem|tests/simulator/(fabric|memory))/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)')
+  while IFS= read -r path; do
+    [[ $path == core/config/* ]] || echo "$path: ask for the traits of the fabric, not for its kind"
+  done < <(files_with '^(core|recipes)/.*\.(cpp|hpp)$' 'FabricKind::')
   return 0
 }
 
@@ -32,6 +36,8 @@ sample core/engine/a.cpp <<<'int n = ibv_post_send(q, w, &bad);'
 caught '^core/engine/a.cpp:1:'
 sample bench/a.cpp <<<'int n = ibv_post_send(q, w, &bad);'
 caught '^bench/a.cpp:1:'
+sample core/engine/a.cpp <<<'if (options.fabric == FabricKind::shm) return;'
+caught '^core/engine/a.cpp: ask for the traits'
 sample transport/shm/a.cpp <<<'#include <infiniband/verbs.h>'
 caught '^transport/shm/a.cpp:1:'
 sample transport/verbs/a.cpp <<<'rte_eth_rx_burst(0, 0, p, 32);'

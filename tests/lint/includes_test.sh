@@ -24,8 +24,10 @@ allowed() {
       echo '^((caisson|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
       echo '^((caisson|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
-    core/engine/*)
+    core/engine/fabrics/* | core/engine/peer_regions.cpp)
       echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
+    core/engine/*)
+      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
     recipes/rocksdb/*) echo '^(caisson|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|recipes/rules)/' ;;
@@ -84,6 +86,8 @@ caught '^core/control/a.cpp: '
 sample core/engine/a.cpp <<<'#include "tools/shared/cluster.hpp"'
 caught '^core/engine/a.cpp: '
 sample core/engine/a.cpp <<<'#include "core/server/node_server.hpp"'
+caught '^core/engine/a.cpp: '
+sample core/engine/a.cpp <<<'#include "transport/verbs/device.hpp"'
 caught '^core/engine/a.cpp: '
 sample core/config/a.cpp <<<'#include "core/threads/clock.hpp"'
 caught '^core/config/a.cpp: '

@@ -26,7 +26,7 @@ class Dispatcher {
  public:
   Dispatcher(Carrier& carrier, Platform& platform) : carrier_(carrier), platform_(platform) {}
 
-  // Returns the number of the channel.
+  // Returns the number of the channel. No number is used twice.
   uint32_t add(Channel& channel);
   void remove(uint32_t number) { channels_[number] = nullptr; }
 

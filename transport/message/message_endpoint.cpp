@@ -14,7 +14,7 @@ MessageEndpoint::MessageEndpoint(Dispatcher& dispatcher, std::unique_ptr<OwnRing
       ring_bytes_(region_.geometry().ring_bytes),
       channel_(dispatcher.add(*this)) {}
 
-MessageEndpoint::~MessageEndpoint() { dispatcher_.remove(channel_); }
+MessageEndpoint::~MessageEndpoint() { close(); }
 
 Result<void> MessageEndpoint::open() {
   Result<void> opened;

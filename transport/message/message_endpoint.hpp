@@ -28,6 +28,8 @@ class MessageEndpoint : public Endpoint, private Channel {
   MessageEndpoint& operator=(const MessageEndpoint&) = delete;
   // Comes before all other calls. Codes of Connection::open().
   Result<void> open();
+  // No frame of a peer is stored or answered any more.
+  void close() { dispatcher_.remove(channel_); }
 
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, Bytes introduction) override;

@@ -23,9 +23,9 @@ class Neighbours {
     std::function<bool(ReplicaId)> link_up;
     std::function<transport::Beat(ReplicaId)> beat;
     std::function<void(const Error&)> tell;
+    std::function<std::vector<std::string>()> log_names;
   };
 
-  // With a fabric that reaches other machines, there is nothing to watch.
   Neighbours(const EngineOptions& options, Told told);
 
   // Looks once a second at most. Reports a problem once, and again when it comes back. One thread
@@ -38,8 +38,7 @@ class Neighbours {
  private:
   struct Peer {
     PeerOptions options;
-    std::vector<std::string> files;  // that this node has to read and write
-    uint64_t counter = 0;            // of its heartbeat, at the last look
+    uint64_t counter = 0;  // of its heartbeat, at the last look
     int looks_elsewhere = 0;
   };
   Error trouble_with(Peer& peer) const;

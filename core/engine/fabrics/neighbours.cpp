@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/engine/neighbours.hpp"
+#include "core/engine/fabrics/neighbours.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -22,14 +22,8 @@ constexpr int kLooksUntilSure = 3;
 }  // namespace
 
 Neighbours::Neighbours(const EngineOptions& options, Told told) : told_(std::move(told)) {
-  if (options.fabric != FabricKind::shm) return;
   for (const PeerOptions& peer : options.peers) {
-    if (peer.id == options.replica) continue;
-    std::vector<std::string> files{heartbeat_path(peer.directory), post_path(peer.directory)};
-    for (const LogOptions& log : options.logs) {
-      files.push_back(region_path(peer.directory, log.name));
-    }
-    peers_.push_back({peer, std::move(files)});
+    if (peer.id != options.replica) peers_.push_back({peer});
   }
 }
 
@@ -47,7 +41,10 @@ bool Neighbours::answers_from_elsewhere(Peer& peer) const {
 
 Error Neighbours::trouble_with(Peer& peer) const {
   const std::string id = std::to_string(peer.options.id.value);
-  for (const std::string& file : peer.files) {
+  const std::string& directory = peer.options.directory;
+  std::vector<std::string> files{heartbeat_path(directory), post_path(directory)};
+  for (const std::string& log : told_.log_names()) files.push_back(region_path(directory, log));
+  for (const std::string& file : files) {
     if (::faccessat(AT_FDCWD, file.c_str(), R_OK | W_OK, AT_EACCESS) == 0) continue;
     const int error = errno;
     if (error != EACCES && error != EPERM && error != EROFS)

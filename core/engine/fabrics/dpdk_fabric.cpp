@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The message fabric on the ports of DPDK.
+#include <bit>
+#include <utility>
+
+#include "core/engine/fabrics/message_fabric.hpp"
+#include "transport/dpdk/device.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+class DpdkCarriers final : public Carriers {
+ public:
+  explicit DpdkCarriers(std::unique_ptr<transport::dpdk::Device> device)
+      : device_(std::move(device)) {}
+
+  transport::message::Carrier& of_poller(uint32_t index) override {
+    return device_->carrier(index);
+  }
+
+  std::string trouble(ReplicaSet unheard) const override {
+    for (const auto& port : device_->ports()) {
+      if (!port.up)
+        return "the DPDK port " + port.name + " has no link: check its cable, and the other end";
+    }
+    if (unheard.empty()) return "";
+    return "replica " + std::to_string(std::countr_zero(unheard.bits)) +
+           " has answered over its control link, but not over DPDK: check dpdk.address on both "
+           "nodes, and that the network carries UDP packets of dpdk.mtu bytes";
+  }
+
+ private:
+  const std::unique_ptr<transport::dpdk::Device> device_;
+};
+
+// The place of the node's first port.
+Result<AdapterSite> dpdk_site(const EngineOptions& options, const Topology& topology) {
+  const std::string& port = options.dpdk.ports.front();
+  const std::string pci = transport::dpdk::pci_address(port);
+  const std::string device =
+      pci.empty() ? "/sys/class/net/" + transport::dpdk::port_argument(port, "iface") + "/device"
+                  : "/sys/bus/pci/devices/" + pci;
+  return AdapterSite{transport::dpdk::port_name(port), topology.node_of_device(device)};
+}
+
+Result<std::unique_ptr<Fabric>> open_dpdk(const FabricSetup& setup) {
+  const auto& seats = setup.placement.seats;
+  const int numa_node = setup.site.numa_node >= 0 ? setup.site.numa_node : seats.front().numa_node;
+  auto device = transport::dpdk::open_device(
+      {setup.options.dpdk, static_cast<uint32_t>(seats.size()), numa_node});
+  if (!device) return tl::unexpected(device.error());
+  return open_message_fabric(setup, std::make_unique<DpdkCarriers>(std::move(*device)));
+}
+
+}  // namespace
+
+const FabricType kDpdkFabric{dpdk_site, open_dpdk, stuck_by_memory};
+
+}  // namespace caisson::engine

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The fabric of one node: all by which its logs and its heartbeat reach the peers (R37, R38). A new
+// fabric is one file in this folder, a row in fabric.cpp, and one in transport/fabric_traits.hpp.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "caisson/options.hpp"
+#include "core/engine/engine_directory.hpp"
+#include "core/threads/placement.hpp"
+#include "pmem/file_region.hpp"
+#include "transport/fabric.hpp"
+#include "transport/fabric_traits.hpp"
+
+namespace caisson::engine {
+
+// The care that a log's region and endpoint need beside the log's own work.
+class Upkeep {
+ public:
+  explicit Upkeep(pmem::FileRegion& region) : region_(region) {}
+  virtual ~Upkeep() = default;
+  // Prepares the next revocation, in an idle turn. It may make system calls. False: incomplete, try
+  // again.
+  virtual bool run() { return true; }
+  // True if a change at a peer has made work for run(). Makes no system call.
+  virtual bool outdated() const { return false; }
+  // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
+  // longer counts (R44).
+  void look_at_file() { region_.look_at_name(); }
+  bool file_deleted() const { return region_.deleted(); }
+  // Called when the log is closed for good. Releases the lock of the region; memory in use by
+  // readers stays mapped. False: the peers' access could not be ended, so the lock stays.
+  bool release();
+
+ private:
+  // Ends connections that the next owner of the region would not know (H9).
+  virtual bool disconnect() { return true; }
+
+  pmem::FileRegion& region_;
+};
+
+// The objects by which peers reach one region. The last one is destroyed first.
+struct RegionAccess {
+  std::unique_ptr<transport::Endpoint> endpoint;
+  std::unique_ptr<Upkeep> upkeep;
+};
+
+// All that it refers to outlives the fabric. The housekeeper calls the functions.
+struct FabricSetup {
+  const EngineOptions& options;
+  const NodeLock& lock;  // of the node's directory
+  const AdapterSite& site;
+  const Placement& placement;
+  std::function<std::vector<std::string>()> log_names;
+  std::function<bool(ReplicaId)> link_up;
+  std::function<void(const Error&)> tell;
+};
+
+class Fabric {
+ public:
+  // The place of the adapter that a node would use. It starts nothing.
+  static Result<AdapterSite> site(const EngineOptions& options, const Topology& topology);
+  static Result<std::unique_ptr<Fabric>> open(const FabricSetup& setup);
+  // Why a replica cannot revoke the write access of others, and the remedy. `code`: of the
+  // revocation.
+  static std::string stuck_reason(FabricKind kind, Code code);
+  virtual ~Fabric() = default;
+  Fabric(const Fabric&) = delete;
+  Fabric& operator=(const Fabric&) = delete;
+
+  const transport::FabricTraits& traits() const { return traits_; }
+  transport::Heartbeats& heartbeats() const { return *heartbeats_; }
+  transport::Postbox& postbox() const { return *postbox_; }
+
+  // ---- The poller with this index ----
+  // Gives peers access to `region`, and this poller access to theirs.
+  virtual Result<RegionAccess> connect(const LogOptions& log, pmem::FileRegion& region,
+                                       uint32_t poller) = 0;
+  // Called in every turn, for the work that peers need of this poller. Returns how much there was.
+  virtual uint32_t serve(uint32_t /*poller*/) { return 0; }
+  // The fabric calls `beat` again and again while it makes this poller wait for a peer.
+  virtual void keep_alive(uint32_t /*poller*/, const std::function<void()>& /*beat*/) {}
+
+  // ---- The housekeeper ----
+  // Looks for peers that are new, and for trouble. Reports each problem once.
+  void look_after();
+
+  // ---- [any thread] ----
+  // Why this process cannot use its adapter; empty: it can.
+  virtual std::string fault() const { return {}; }
+  // A sentence for each peer that cannot be reached until an operator acts.
+  virtual std::vector<std::string> problems() const { return {}; }
+
+  // Ends the heartbeat, and frees the adapter for another engine. The pollers and the housekeeper
+  // have ended. Endpoints may still be released and destroyed.
+  void close();
+
+ protected:
+  explicit Fabric(const FabricSetup& setup);
+  // Takes the fabric's parts. Without a postbox, control messages go by the links.
+  void adopt(std::unique_ptr<transport::Heartbeats> heartbeats,
+             std::unique_ptr<transport::Postbox> postbox = nullptr);
+  const FabricSetup& setup() const { return setup_; }
+  // The refusal of a region in which no write of a peer could be persisted.
+  static tl::unexpected<Error> keeps_nothing(const pmem::FileRegion& region);
+
+ private:
+  // `at_home`: the node's directory is still the one that it has locked.
+  virtual void look(bool at_home) = 0;
+  virtual void free_adapter() {}
+
+  const FabricSetup setup_;
+  const transport::FabricTraits traits_;
+  std::unique_ptr<transport::Heartbeats> heartbeats_;
+  std::unique_ptr<transport::Postbox> postbox_;
+  bool at_home_ = true;  // at the last look
+};
+
+// One row of the table of fabrics.
+struct FabricType {
+  Result<AdapterSite> (*site)(const EngineOptions&, const Topology&);
+  Result<std::unique_ptr<Fabric>> (*open)(const FabricSetup&);
+  std::string (*stuck_reason)(Code);
+};
+extern const FabricType kShmFabric, kVerbsFabric, kDpdkFabric;
+
+// Access by shared memory, for a region that no running node owns. A recovery needs that: it can
+// end the writes of peers on this machine, and no other peer can reach the region.
+RegionAccess connect_by_memory(const EngineOptions& options, const LogOptions& log,
+                               pmem::FileRegion& region);
+// The reason of a fabric that revokes by mapping memory anew.
+std::string stuck_by_memory(Code code);
+
+}  // namespace caisson::engine

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/fabrics/message_fabric.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <mutex>
+#include <utility>
+
+#include "core/engine/fault_hooks.hpp"
+#include "core/engine/log_backend.hpp"
+#include "core/threads/clock.hpp"
+#include "transport/message/message_endpoint.hpp"
+#include "transport/message/message_heartbeats.hpp"
+#include "transport/message/system_platform.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+namespace message = transport::message;
+
+// A trouble is reported when so many looks in a row have found it, because a link takes seconds to
+// come up.
+constexpr std::chrono::seconds kNetworkLookPeriod{1};
+constexpr int kNetworkLooksUntilSure = 4;
+
+class PollerPlatform final : public message::SystemPlatform {
+ public:
+  explicit PollerPlatform(Idle idle) : idle_(idle) {}
+  uint64_t now_ns() override { return clock_.now_ns(); }
+  void pause() override { idle_ == Idle::busy ? _mm_pause() : SystemPlatform::pause(); }
+
+ private:
+  const Clock& clock_ = Clock::instance();
+  const Idle idle_;
+};
+
+class MessageUpkeep final : public Upkeep {
+ public:
+  MessageUpkeep(pmem::FileRegion& region, message::MessageEndpoint& endpoint)
+      : Upkeep(region), endpoint_(endpoint) {}
+
+ private:
+  bool disconnect() override {
+    endpoint_.close();
+    return true;
+  }
+
+  message::MessageEndpoint& endpoint_;
+};
+
+class MessageFabric final : public Fabric {
+ public:
+  MessageFabric(const FabricSetup& with, std::unique_ptr<Carriers> carriers)
+      : Fabric(with),
+        options_{with.options.replica, others_of(with.options), with.options.round_trip_us * 1000},
+        carriers_(std::move(carriers)),
+        platform_(with.options.idle) {
+    for (uint32_t i = 0; i < with.placement.seats.size(); ++i) {
+      dispatchers_.push_back(std::make_unique<message::Dispatcher>(
+          fault_hooks().carrier(carriers_->of_poller(i)), platform_));
+    }
+  }
+
+  Result<void> start() {
+    const EngineOptions& node = setup().options;
+    const uint64_t pause_ns =
+        std::min({4 * node.round_trip_us, node.suspect_after_us, node.link_hint_us}) * 1000 / 8;
+    auto beats =
+        std::make_unique<message::MessageHeartbeats>(*dispatchers_.front(), options_, pause_ns);
+    if (auto opened = beats->open(); !opened) return opened;
+    beats_ = beats.get();
+    adopt(std::move(beats));
+    return {};
+  }
+
+  Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
+                               uint32_t poller) override {
+    if (region.persistence() == Persistence::none) return keeps_nothing(region);
+    auto endpoint = std::make_unique<message::MessageEndpoint>(
+        *dispatchers_.at(poller), std::make_unique<message::MappedRing>(region), options_);
+    if (const auto opened = endpoint->open(); !opened) return tl::unexpected(opened.error());
+    auto upkeep = std::make_unique<MessageUpkeep>(region, *endpoint);
+    return RegionAccess{std::move(endpoint), std::move(upkeep)};
+  }
+  uint32_t serve(uint32_t poller) override { return dispatchers_[poller]->serve(); }
+  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
+    dispatchers_.at(poller)->while_waiting = beat;
+  }
+  std::string fault() const override {
+    const std::lock_guard lock(mutex_);
+    return fault_;
+  }
+
+ private:
+  void look(bool /*at_home*/) override {
+    const auto now = std::chrono::steady_clock::now();
+    if (now < look_at_) return;
+    look_at_ = now + kNetworkLookPeriod;
+    const std::string found = carriers_->trouble(beats_->unheard());
+    looks_ = found == std::exchange(found_, found) ? looks_ + 1 : 1;
+    if (!found.empty() && looks_ != kNetworkLooksUntilSure) return;
+    if (!found.empty()) setup().tell({Code::io, found});
+    const std::lock_guard lock(mutex_);
+    fault_ = found;
+  }
+  void free_adapter() override { carriers_.reset(); }
+
+  const message::MessageOptions options_;
+  std::unique_ptr<Carriers> carriers_;
+  PollerPlatform platform_;
+  std::vector<std::unique_ptr<message::Dispatcher>> dispatchers_;  // one for each poller
+  const message::MessageHeartbeats* beats_ = nullptr;
+  std::chrono::steady_clock::time_point look_at_{};
+  std::string found_;
+  int64_t looks_ = 0;
+  mutable std::mutex mutex_;
+  std::string fault_;  // guarded by mutex_
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Fabric>> open_message_fabric(const FabricSetup& setup,
+                                                    std::unique_ptr<Carriers> carriers) {
+  auto fabric = std::make_unique<MessageFabric>(setup, std::move(carriers));
+  if (const auto started = fabric->start(); !started) return tl::unexpected(started.error());
+  return fabric;
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The fabric of nodes that send each other frames. Only the carriers of the frames differ between
+// networks.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "core/engine/fabrics/fabric.hpp"
+#include "transport/message/carrier.hpp"
+
+namespace caisson::engine {
+
+// The carriers of one node.
+class Carriers {
+ public:
+  virtual ~Carriers() = default;
+  virtual transport::message::Carrier& of_poller(uint32_t index) = 0;
+  // What is wrong with the network, and the cure; empty: nothing. The peers of `unheard` have
+  // answered over their control links, but sent no frame. Thread: the housekeeper.
+  virtual std::string trouble(ReplicaSet unheard) const = 0;
+};
+
+Result<std::unique_ptr<Fabric>> open_message_fabric(const FabricSetup& setup,
+                                                    std::unique_ptr<Carriers> carriers);
+
+}  // namespace caisson::engine

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/fabrics/verbs_fabric.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "core/engine/fabrics/fabric.hpp"
+#include "core/engine/log_backend.hpp"
+#include "transport/verbs/verbs_endpoint.hpp"
+#include "transport/verbs/verbs_heartbeats.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kBeatPauseMaxNs = 500'000;
+constexpr uint64_t kRoundTripsOfARead = 20;  // a piece of the ring is many packets
+
+class VerbsUpkeep final : public Upkeep {
+ public:
+  VerbsUpkeep(pmem::FileRegion& region, transport::verbs::VerbsEndpoint& endpoint)
+      : Upkeep(region), endpoint_(endpoint) {}
+
+ private:
+  bool disconnect() override { return endpoint_.close() == Code::ok; }
+
+  transport::verbs::VerbsEndpoint& endpoint_;
+};
+
+std::optional<transport::verbs::Method> method_of(RemotePersistence way) {
+  using transport::verbs::Method;
+  switch (way) {
+    case RemotePersistence::automatic: break;
+    case RemotePersistence::flush: return Method::flush;
+    case RemotePersistence::read_after_write: return Method::read_after_write;
+    case RemotePersistence::target_flush: return Method::target_flush;
+  }
+  return std::nullopt;
+}
+
+class VerbsFabric final : public Fabric {
+ public:
+  VerbsFabric(const FabricSetup& with, std::shared_ptr<transport::verbs::Device> device,
+              std::unique_ptr<transport::Heartbeats> beats)
+      : Fabric(with), device_(std::move(device)) {
+    adopt(std::move(beats));
+  }
+  Result<RegionAccess> connect(const LogOptions& log, pmem::FileRegion& region,
+                               uint32_t poller) override;
+  std::string fault() const override { return device_->fault(); }
+
+ private:
+  // Reports errors that completions do not show. An adapter that was reset never answers again.
+  void look(bool /*at_home*/) override {
+    for (const transport::verbs::Report& report : device_->take_reports()) {
+      setup().tell(
+          {report.fatal ? Code::closed : Code::io,
+           "RDMA adapter " + device_->name() + ": " + report.text +
+               (report.fatal ? ". This node cannot use it any more: restart the node" : "")});
+    }
+  }
+
+  const std::shared_ptr<transport::verbs::Device> device_;
+};
+
+Result<RegionAccess> VerbsFabric::connect(const LogOptions& /*log*/, pmem::FileRegion& region,
+                                          uint32_t /*poller*/) {
+  const EngineOptions& options = setup().options;
+  transport::verbs::VerbsOptions verbs;
+  verbs.self = options.replica;
+  verbs.peers = others_of(options);
+  verbs.device = device_;
+  verbs.past_caches = options.verbs.past_caches;
+  verbs.method = method_of(options.verbs.persists_by);
+  verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
+  verbs.read_patience_ns = kRoundTripsOfARead * options.round_trip_us * 1000;
+  auto endpoint = transport::verbs::VerbsEndpoint::create(region, verbs);
+  if (!endpoint) return tl::unexpected(endpoint.error());
+  if ((*endpoint)->method() == transport::verbs::Method::none) return keeps_nothing(region);
+  auto upkeep = std::make_unique<VerbsUpkeep>(region, **endpoint);
+  return RegionAccess{std::move(*endpoint), std::move(upkeep)};
+}
+
+Result<AdapterSite> verbs_site(const EngineOptions& options, const Topology& topology) {
+  const auto device = transport::verbs::Device::open(device_options(options.verbs));
+  if (!device) return tl::unexpected(device.error());
+  return topology.site_of((*device)->name());
+}
+
+Result<std::unique_ptr<Fabric>> open_verbs(const FabricSetup& setup) {
+  const EngineOptions& options = setup.options;
+  auto device = transport::verbs::Device::open(device_options(options.verbs));
+  if (!device) return tl::unexpected(device.error());
+  transport::verbs::VerbsHeartbeatOptions beats;
+  beats.self = options.replica;
+  beats.peers = others_of(options);
+  beats.device = *device;
+  beats.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
+  beats.pause_ns = std::min(
+      {kBeatPauseMaxNs, options.suspect_after_us * 1000 / 8, options.link_hint_us * 1000 / 8});
+  auto heartbeats = transport::verbs::VerbsHeartbeats::open(beats);
+  if (!heartbeats) return tl::unexpected(heartbeats.error());
+  return std::make_unique<VerbsFabric>(setup, *device, std::move(*heartbeats));
+}
+
+std::string stuck_by_adapter(Code /*code*/) {
+  return "check the adapter and its network interface (caisson doctor), and look for an "
+         "application that keeps a claim";
+}
+
+}  // namespace
+
+const FabricType kVerbsFabric{verbs_site, open_verbs, stuck_by_adapter};
+
+transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs) {
+  transport::verbs::DeviceOptions device;
+  device.address = verbs.address;
+  device.name = verbs.device;
+  device.port = static_cast<uint8_t>(verbs.port);
+  device.gid_index = verbs.gid_index;
+  device.traffic_class = static_cast<uint8_t>(verbs.traffic_class);
+  return device;
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What code outside of a fabric may know about it. Such code never asks for the kind.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+#include "caisson/options.hpp"
+
+namespace caisson::transport {
+
+struct FabricTraits {
+  FabricKind kind;
+  std::string_view name;  // in configurations and in the status
+  // All nodes run on one machine, and map each other's files. Any thread may drive the fabric.
+  bool shared_memory = false;
+  // A peer's poller has to store and answer each write.
+  bool needs_peers_poller = false;
+  // Each node has a machine to itself, whatever its peers' addresses say.
+  bool one_node_per_machine = false;
+};
+
+// In the order of FabricKind.
+inline constexpr std::array kFabrics{
+    FabricTraits{.kind = FabricKind::shm, .name = "shm", .shared_memory = true},
+    FabricTraits{.kind = FabricKind::verbs, .name = "verbs", .one_node_per_machine = true},
+    FabricTraits{.kind = FabricKind::dpdk, .name = "dpdk", .needs_peers_poller = true},
+};
+
+constexpr bool is_fabric(FabricKind kind) { return static_cast<size_t>(kind) < kFabrics.size(); }
+
+// A value that is no fabric has no trait, so that options can be examined before they are refused.
+constexpr FabricTraits traits_of(FabricKind kind) {
+  return is_fabric(kind) ? kFabrics[static_cast<size_t>(kind)] : FabricTraits{kind, "unknown"};
+}
+
+}  // namespace caisson::transport
