@@ -82,7 +82,7 @@ class FeaturesMeasurement {
                                        .ring_bytes = options().ring_bytes});
     if (!cluster) return tl::unexpected(cluster.error());
     cluster_ = std::move(*cluster);
-    log_ = engine::EngineAccess::of(cluster_->engine()).find_log(cluster_->log().name());
+    log_ = &engine::EngineAccess::of(cluster_->engine()).logs().find(cluster_->log().name())->log;
     const uint64_t until = monotonic_ns() + kStallNs;
     Code code = replica().open_stream({kClient, false, 0, 0}, kOpenTag);
     outstanding_ = 1;

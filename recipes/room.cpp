@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/room.hpp"
 
-#include <charconv>
-
 namespace caisson::recipes {
 
 namespace {
@@ -12,13 +10,6 @@ namespace {
 constexpr uint64_t kAbandonedNs = 2000 * kMillisecondNs;
 constexpr uint64_t kIdleNs = 100 * kMillisecondNs;
 constexpr uint64_t kTrimPauseNs = 100 * kMillisecondNs;
-
-uint64_t number_in(std::string_view json, std::string_view key) {
-  uint64_t number = 0;
-  if (const size_t at = json.find(key); at != std::string_view::npos)
-    std::from_chars(json.data() + at + key.size(), json.data() + json.size(), number);
-  return number;
-}
 
 std::string why_not_trimmed(Code code, const TrimHolder& holder) {
   if (code == Code::denied) {
@@ -37,11 +28,9 @@ std::string why_not_trimmed(Code code, const TrimHolder& holder) {
 }  // namespace
 
 Result<RingLimits> limits_of(const Log& log) {
-  const std::string status = log.status_json();
-  const RingLimits limits{number_in(status, "\"ring_bytes\":"),
-                          number_in(status, "\"entry_bytes_max\":")};
-  if (limits.ring_bytes == 0)
-    return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
+  const auto status = log.status();
+  if (!status) return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
+  const RingLimits limits{status->ring_bytes, status->entry_bytes_max};
   if (limits.entry_bytes_max < 1024)
     return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
   return limits;

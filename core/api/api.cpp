@@ -7,6 +7,7 @@
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
+#include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/appender_impl.hpp"
 #include "core/engine/engine_impl.hpp"
@@ -274,8 +275,13 @@ uint32_t Engine::poll() { return is_inherited(*this) ? 0 : impl_->poll(); }
 Code Engine::wait_ready(uint64_t timeout_ns) {
   return is_inherited(*this) ? Code::closed : impl_->wait_ready(timeout_ns);
 }
+Result<monitoring::NodeStatus> Engine::status() const {
+  if (is_inherited(*this)) return engine::refuse_inherited();
+  return guarded([&]() -> Result<monitoring::NodeStatus> { return impl_->status(); });
+}
 std::string Engine::status_json() const {
-  return guarded_value([&] { return is_inherited(*this) ? "{}" : impl_->status_json(); }, "{}");
+  return guarded_value(
+      [&] { return is_inherited(*this) ? "{}" : engine::json_of(impl_->status()); }, "{}");
 }
 ReplicaSet Engine::suspected() const {
   return is_inherited(*this) ? ReplicaSet{} : impl_->suspected();

@@ -167,6 +167,9 @@ Code Log::mark_applied(Position position) {
   if (is_inherited(*this)) return Code::closed;
   return impl_ == nullptr ? Code::unsupported : impl_->mark_applied(position);
 }
+Result<monitoring::LogStatus> Log::status() const {
+  return guarded(at_log([](auto& log) { return log.status(); }));
+}
 std::string Log::status_json() const {
   if (is_inherited(*this)) return "{}";
   return guarded_value(at_log([](auto& log) { return log.status_json(); }), "{}");

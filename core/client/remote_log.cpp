@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/remote_log.hpp"
 
-#include <nlohmann/json.hpp>
-
+#include "core/client/status_json.hpp"
 #include "core/replication/term_jump.hpp"
 #include "core/threads/clock.hpp"
 
@@ -226,15 +225,23 @@ Code RemoteLog::hand_over_and_wait(ReplicaId to, uint64_t timeout_ns) {
   return Code::timed_out;
 }
 
+Result<monitoring::NodeStatus> RemoteLog::node_status() {
+  return call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns())
+      .and_then([](const client::StatusIs& said) { return decode_status(said.json); });
+}
+
+Result<monitoring::LogStatus> RemoteLog::status() {
+  auto node = node_status();
+  if (!node) return tl::unexpected(node.error());
+  const auto found = std::ranges::find(node->logs, name_, &monitoring::LogStatus::name);
+  if (found != node->logs.end()) return std::move(*found);
+  return fail(Code::not_found, "replica " + std::to_string(node->replica.value) + " has no log '" +
+                                   name_ + "': compare the configurations");
+}
+
 std::string RemoteLog::status_json() {
-  const auto status =
-      call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns());
-  if (!status) return "{}";
-  const auto node = nlohmann::json::parse(status->json);
-  for (const auto& log : node.at("logs")) {
-    if (log.at("name") == name_) return log.dump();
-  }
-  return "{}";
+  const auto said = call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns());
+  return said ? log_part_of(said->json, name_) : "{}";
 }
 
 }  // namespace caisson::engine

@@ -49,6 +49,8 @@ class RemoteLog {
   Position trimmable();
   Code change_members_and_wait(const MemberChange& change, uint64_t timeout_ns);
   Code hand_over_and_wait(ReplicaId to, uint64_t timeout_ns);
+  Result<monitoring::NodeStatus> node_status();  // of any node that answers
+  Result<monitoring::LogStatus> status();
   std::string status_json();
   // remote_streams.cpp
   Result<std::unique_ptr<AnySubscription>> subscribe(Position from,

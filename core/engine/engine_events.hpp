@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "caisson/options.hpp"
 #include "caisson/types.hpp"
 #include "core/control/failure_detector.hpp"
 #include "core/replication/replica.hpp"
@@ -23,7 +24,6 @@ struct Event {
     fault,
     suspect,
     recovered,
-    closed,
     stray,
     no_room,
     slow,
@@ -31,8 +31,8 @@ struct Event {
     demoted,
     poison,
     deleted,
-    rot,
-    mended,
+    corrupt,
+    repaired,
     stranger,
     stuck,
     unstuck,
@@ -45,13 +45,13 @@ struct Event {
   Kind kind = Kind::role;
   replication::Role role = replication::Role::follower;
   control::Evidence evidence = control::Evidence::none;
-  ReplicaId replica;     // the replica concerned, if it is another one
-  Code code = Code::ok;  // stranger: of its introduction · stuck: of the revocation
-  uint32_t log = 0;      // index in the engine; stranger: UINT32_MAX for the node's heartbeats
+  ReplicaId replica;                // the replica concerned, if it is another one
+  Code code = Code::ok;             // stranger: of its introduction · stuck: of the revocation
+  const LogOptions* log = nullptr;  // outlives the housekeeper; null: it concerns the node
   Term term;
   Position committed;
-  // poison: byte of the region · rot, mended: how many so far · parted, written_to: ns without our
-  // writes · contradicts, contradicted_by: the last position; `committed` is the first
+  // poison: byte of the region · corrupt, repaired: how many so far · parted, written_to: ns
+  // without our writes · contradicts, contradicted_by: the last position; `committed` is the first
   uint64_t at = 0;
 };
 

@@ -10,7 +10,6 @@
 #include <chrono>
 #include <filesystem>
 
-#include "core/engine/engine_directory.hpp"
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/patient_sink.hpp"
 #include "core/replication/salvage.hpp"
@@ -28,17 +27,6 @@ constexpr int kQuietTurns = 50;
 // watch began has been recreated by then (DeletionGrace).
 constexpr int kStillTurns = 8;
 constexpr auto kWatchingPeriod = std::chrono::milliseconds(1000);
-
-// The regions are named, too, because they may be links to files elsewhere.
-std::vector<std::string> paths_to_watch(const EngineOptions& options) {
-  std::vector<std::string> paths{options.directory};
-  for (const LogOptions& log : options.logs)
-    paths.push_back(region_path(options.directory, log.name));
-  for (const PeerOptions& peer : options.peers) {
-    if (peer.id != options.replica) paths.push_back(peer.directory);
-  }
-  return paths;
-}
 }  // namespace
 
 // A log file that can be reopened under its name, for programs that rotate logs.
@@ -72,11 +60,7 @@ class Housekeeper::LogFile final : public spdlog::sinks::base_sink<std::mutex> {
   std::unique_ptr<File> file_;  // guarded by mutex_
 };
 
-Housekeeper::Housekeeper(const EngineOptions& options)
-    : logs_(options.logs),
-      fabric_(options.fabric),
-      said_(options.logs.size()),
-      watched_paths_(paths_to_watch(options)) {}
+Housekeeper::Housekeeper(const EngineOptions& options) : fabric_(options.fabric) {}
 
 Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& options) {
   std::unique_ptr<Housekeeper> keeper(new Housekeeper(options));
@@ -122,9 +106,10 @@ void Housekeeper::watch(EventRing& ring) {
   ring.wake_consumer = [this] { end_watch(std::unique_lock(watch_mutex_, std::try_to_lock)); };
 }
 
-void Housekeeper::set_chore(std::function<void()> chore) {
+void Housekeeper::set_chore(std::function<void()> chore, Paths paths) {
   const std::lock_guard lock(mutex_);
   chore_ = std::move(chore);
+  paths_ = std::move(paths);
 }
 
 void Housekeeper::say(bool warning, const std::string& text) {
@@ -157,21 +142,21 @@ void Housekeeper::run() {
   int quiet_turns = 0;
   int still_turns = 0;  // quiet ones in a row, in which the pollers slept and no file changed
   while (!stop_) {
-    bool stirred = false;
+    bool changed = false;
     if (watch_ != nullptr && pollers_sleep()) {
       lock.unlock();
-      stirred = watch_->sleep(still_turns < kStillTurns ? kQuietPeriod : kWatchingPeriod);
+      changed = watch_->sleep(still_turns < kStillTurns ? kQuietPeriod : kWatchingPeriod);
       lock.lock();
     } else {
       wake_.wait_for(lock, quiet_turns < kQuietTurns ? kHousekeepingPeriod : kQuietPeriod);
     }
     quiet_turns = look() ? 0 : std::min(quiet_turns + 1, kQuietTurns);
-    const bool still = !stirred && quiet_turns == kQuietTurns && pollers_sleep();
+    const bool still = !changed && quiet_turns == kQuietTurns && pollers_sleep();
     // A watch begins before the chore, so that no change falls between the two. It is closed after
     // the chore, because that may take milliseconds.
     std::unique_ptr<FileWatch> ended;
     if (still != (still_turns != 0))
-      ended = swap_watch(still ? FileWatch::open(watched_paths_) : nullptr);
+      ended = swap_watch(still ? FileWatch::open(paths_()) : nullptr);
     still_turns = still ? std::min(still_turns + 1, kStillTurns) : 0;
     if (chore_ != nullptr) chore_();
   }
@@ -210,10 +195,6 @@ bool Housekeeper::look() {
   return news;
 }
 
-std::string Housekeeper::log_name(uint32_t index) const {
-  return index < logs_.size() ? logs_[index].name : std::to_string(index);
-}
-
 // A new term or leader is news, and so is a role that a replica seldom has. The rest is for
 // debugging.
 void Housekeeper::tell_role(const Event& event) {
@@ -221,20 +202,17 @@ void Housekeeper::tell_role(const Event& event) {
   const bool seeks = event.role == replication::Role::follower ||
                      event.role == replication::Role::asking ||
                      event.role == replication::Role::sealing;
-  if (event.log < said_.size()) {
-    Said& said = said_[event.log];
-    const bool same = said.anything && said.term == event.term && said.leader == event.replica;
-    if (same && seeks) level = spdlog::level::debug;
-    said = {event.term, event.replica, true};
-  }
-  logger_->log(level, "log {}: now {} (term {}, committed {}, evidence {})", log_name(event.log),
+  const auto [said, first] = said_.try_emplace(event.log);
+  const Said now{event.term, event.replica};
+  if (std::exchange(said->second, now) == now && !first && seeks) level = spdlog::level::debug;
+  logger_->log(level, "log {}: now {} (term {}, committed {}, evidence {})", event.log->name,
                replication::name(event.role), event.term.value, event.committed.value,
                control::name(event.evidence));
 }
 
 void Housekeeper::tell_stranger(const Event& event) {
   const std::string whose =
-      event.log < logs_.size() ? "log " + logs_[event.log].name : std::string("heartbeats");
+      event.log != nullptr ? "log " + event.log->name : std::string("heartbeats");
   const char* const cure =
       event.code == Code::invalid || event.code == Code::not_found
           ? "compare the configurations (node.fabric, ring_bytes) and the versions"
@@ -247,11 +225,11 @@ void Housekeeper::tell_stuck(const Event& event) {
   logger_->error(
       "log {}: the write access of other nodes cannot be revoked, and this replica has no vote "
       "until it is: {}",
-      log_name(event.log), Fabric::stuck_reason(fabric_, event.code));
+      event.log->name, Fabric::stuck_reason(fabric_, event.code));
 }
 
 void Housekeeper::tell(const Event& event) {
-  const std::string log = log_name(event.log);
+  const std::string log = event.log != nullptr ? event.log->name : "";
   switch (event.kind) {
     case Event::Kind::role: return tell_role(event);
     case Event::Kind::leader:
@@ -283,12 +261,12 @@ void Housekeeper::tell(const Event& event) {
           "log {}: the file of its region was deleted while it is in use, so its entries end with "
           "this process (a login manager deletes files in /dev/shm, see caisson doctor): {}",
           log, pmem::kLostMemoryCure);
-    case Event::Kind::rot:
+    case Event::Kind::corrupt:
       return logger_->error(
           "log {}: {} entries have become corrupt since the start. They are copied from a peer "
           "that has them. Look after the memory",
           log, event.at);
-    case Event::Kind::mended:
+    case Event::Kind::repaired:
       return logger_->warn("log {}: {} corrupt entries are repaired", log, event.at);
     case Event::Kind::stuck: return tell_stuck(event);
     case Event::Kind::unstuck:
@@ -345,7 +323,6 @@ void Housekeeper::tell(const Event& event) {
           "log {}: replica {} was slow, and is a learner without a vote now; caisson member add "
           "makes it a voter again",
           log, event.replica.value);
-    case Event::Kind::closed: return logger_->info("log {}: closed", log);
     case Event::Kind::stranger: return tell_stranger(event);
     case Event::Kind::stray: return problem({Code::wrong_cluster, stray_message(event.replica)});
   }

@@ -4,6 +4,7 @@
 
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -35,8 +36,9 @@ class Housekeeper {
   void watch(EventRing& ring);
 
   // Runs `chore` after each look at the rings. While all pollers sleep deeply, there is a look only
-  // once a second, and when a file of the node or of a peer changes.
-  void set_chore(std::function<void()> chore);
+  // once a second, and when a file at or in one of `paths` changes.
+  using Paths = std::function<std::vector<std::string>()>;
+  void set_chore(std::function<void()> chore, Paths paths);
 
   // Any thread but a poller's.
   void say(bool warning, const std::string& text);
@@ -57,27 +59,25 @@ class Housekeeper {
   void tell_role(const Event& event);
   void tell_stranger(const Event& event);
   void tell_stuck(const Event& event);
-  std::string log_name(uint32_t index) const;
 
   // The last report on each log. A replica that seeks a quorum in vain changes its role again and
   // again, which is not worth a line each time.
   struct Said {
     Term term;
     ReplicaId leader;
-    bool anything = false;
+    bool operator==(const Said&) const = default;
   };
 
-  const std::vector<LogOptions> logs_;
   const FabricKind fabric_;
-  std::vector<Said> said_;         // by index of logs_; for thread_ only
-  std::shared_ptr<LogFile> file_;  // null: standard error
+  std::map<const LogOptions*, Said> said_;  // for thread_ only
+  std::shared_ptr<LogFile> file_;           // null: standard error
   std::shared_ptr<spdlog::logger> logger_;
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::vector<EventRing*> rings_;  // guarded by mutex_
-  std::function<void()> chore_;    // guarded by mutex_
-  bool stop_ = false;              // guarded by mutex_
-  const std::vector<std::string> watched_paths_;
+  std::vector<EventRing*> rings_;                            // guarded by mutex_
+  std::function<void()> chore_;                              // guarded by mutex_
+  bool stop_ = false;                                        // guarded by mutex_
+  Paths paths_ = [] { return std::vector<std::string>(); };  // guarded by mutex_
   std::mutex watch_mutex_;            // guards changes of watch_, and its use by other threads
   std::unique_ptr<FileWatch> watch_;  // not null: thread_ sleeps until a file changes
   std::thread thread_;

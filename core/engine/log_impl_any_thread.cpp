@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The part of a log that other threads call: reads, waits, marks, and requests to the poller.
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "core/client/handles.hpp"
 #include "core/config/config.hpp"
@@ -10,24 +9,14 @@
 
 namespace caisson::engine {
 
-namespace {
-
-// Null if there is none.
-nlohmann::json json_of(const control::Contradiction& contradiction) {
-  if (contradiction.through.value == 0) return nullptr;
-  return {{"from", contradiction.from.value}, {"through", contradiction.through.value}};
-}
-
-}  // namespace
-
-replication::ReplicaStatus LogImpl::status() const {
-  return poller_.runs_inline() ? replica().status() : status_.load();
+replication::ReplicaStatus LogImpl::replica_status() const {
+  return poller_.runs_inline() ? replica().status() : reporter_.status();
 }
 
 Leadership LogImpl::leadership() const {
   const Term led = poller_.runs_inline() ? replica_->leading() : leading();
   if (led != Term{} && !closed()) return {self_, led, true};
-  const replication::ReplicaStatus now = status();
+  const replication::ReplicaStatus now = replica_status();
   // The status also names this replica when it is elected but does not serve yet, or no longer
   // serves.
   return {now.leader == self_ ? ReplicaId{} : now.leader, now.term, false};
@@ -38,7 +27,7 @@ std::string LogImpl::why_refused(Code code) const {
 }
 
 Marks LogImpl::marks() const {
-  const replication::Marks known = status().marks;
+  const replication::Marks known = replica_status().marks;
   Marks marks;
   marks.committed = state_.committed();
   marks.trimmed = state_.trimmed();
@@ -50,89 +39,15 @@ Marks LogImpl::marks() const {
   return marks;
 }
 
-std::string LogImpl::status_json() const {
-  const replication::ReplicaStatus now = status();
-  const Marks at = marks();
-  const Leadership leads = leadership();
-  nlohmann::json fabric = nlohmann::json::object();
-  for (const auto& [what, often] : parts_.endpoint->counters()) fabric[std::string(what)] = often;
-  nlohmann::json json = {
-      {"name", options_.name},
-      {"id", options_.id},
-      {"role", closed() ? "closed" : std::string(replication::name(now.role))},
-      {"leader", leads.leader.value},
-      {"leads", leads.is_self},
-      {"term", leads.term.value},
-      {"promised", now.promised.value},
-      {"view", now.membership.view.value},
-      {"members", members_json()},
-      {"readers", readers_json()},
-      {"incarnation", now.incarnation.value},
-      {"replaced", now.replaced},
-      {"marks",
-       {{"submitted", at.submitted.value},
-        {"replicated", at.replicated.value},
-        {"persisted", at.persisted.value},
-        {"committed", at.committed.value},
-        {"delivered", at.delivered.value},
-        {"applied", at.applied.value},
-        {"trimmed", at.trimmed.value}}},
-      {"tail_end_bytes", now.tail_end.value},
-      {"ring_bytes", options_.ring_bytes},
-      {"entry_bytes_max", options_.entry_bytes_max},
-      {"outstanding_max", options_.outstanding_max},
-      {"orphans",
-       {{"records", now.orphans.records},
-        {"bytes", now.orphans.bytes},
-        {"area_bytes", options_.salvage_bytes},
-        {"full", now.orphans.full}}},
-      {"elections", now.elections},
-      {"repairs", now.repairs},
-      {"faults", now.faults},
-      {"has_names", now.has_names},
-      {"stuck", now.stuck},
-      {"forgot", now.forgot},
-      {"contradiction", json_of(now.contradiction)},
-      {"poison",
-       {{"poisoned", now.poisoned},
-        {"pages", now.poison.pages},
-        {"at_byte", now.poison.at},
-        {"deleted", file_deleted()}}},
-      {"scrub",
-       {{"through", now.scrub.through.value},
-        {"rounds", now.scrub.rounds},
-        {"findings", now.scrub.findings},
-        {"repaired", now.scrub.repaired},
-        {"rotten", now.scrub.rotten.value}}},
-      {"base_wanted", now.base_wanted.value},
-      {"state_transfer", state_status_ ? state_status_() : nlohmann::json::object()},
-      {"detected_by", std::string(control::name(now.detected_by))},
-      {"persistence", std::string(caisson::name(parts_.region->persistence()))},
-      {"persists_by", std::string(parts_.endpoint->persists_by())},
-      {"fabric", fabric},
-      {"poller", poller_.options().index},
-  };
-  if (parts_.recovered.view.value != 0) {
-    json["recovered"] = {{"view", parts_.recovered.view.value},
-                         {"loss_from", parts_.recovered.loss_from.value},
-                         {"adopted_through", parts_.recovered.position.value - 1}};
-  }
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
 Code LogImpl::read(Position position, std::vector<std::byte>& out, Token* token) const {
   if (closed()) return Code::closed;
   if (position == Position{}) return Code::not_found;
-  if (poisoned()) return Code::damaged;
+  const EntrySource source = entries(position);
   log::EntryView view;
-  if (const Code code = state_.read(position, view); code != Code::ok) return code;
+  if (const Code code = source.peek(view); code != Code::ok) return code;
   if (view.header.kind != static_cast<uint8_t>(log::Kind::data)) return Code::not_found;
   out.assign(view.payload.begin(), view.payload.end());
-  // Orders the copy before the second look at the trim point. Bytes are reused only after the trim
-  // point has moved.
-  std::atomic_thread_fence(std::memory_order_acquire);
-  if (state_.trimmed() >= position) return Code::trimmed;
-  if (poisoned()) return Code::damaged;  // the copy may have read the zeros of a lost page
+  if (const Code code = source.confirm_copy(view); code != Code::ok) return code;
   if (token != nullptr) *token = {Term{view.header.term}, position};
   return Code::ok;
 }
@@ -191,29 +106,15 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
   return code;
 }
 
-nlohmann::json LogImpl::readers_json() const {
-  nlohmann::json all = nlohmann::json::array();
-  const uint64_t now_ns = poller_.clock().now_ns();
-  for (const ReaderHolds::Reader& reader : holds_.readers()) {
-    nlohmann::json one = {{"name", reader.name}, {"from", reader.nothing_above.value + 1}};
-    if (reader.expires_ns != kNever) {
-      one["expires_in_ms"] =
-          reader.expires_ns > now_ns ? (reader.expires_ns - now_ns) / 1'000'000 : 0;
-    }
-    all.push_back(std::move(one));
-  }
-  return all;
-}
-
 // ---- Members ----
 
 Members LogImpl::members() const {
-  const replication::ReplicaStatus now = status();
+  const replication::ReplicaStatus now = replica_status();
   return members_of(now.membership, now.view_position, now.view_position <= state_.committed());
 }
 
 Followers LogImpl::followers() const {
-  if (!poller_.runs_inline()) return followers_.load();
+  if (!poller_.runs_inline()) return reporter_.followers();
   Followers followers;
   followers.count = static_cast<uint32_t>(replica().peers(followers.all));
   return followers;
@@ -242,68 +143,6 @@ std::string LogImpl::standby_text() const {
            "caisson member remove";
   }
   return "a standby is as far behind as it may be; see caisson member list";
-}
-
-nlohmann::json LogImpl::members_json() const {
-  const Members now = members();
-  const Followers followers = this->followers();
-  const Offset tail_end = status().tail_end;
-  const ReplicaSet everybody = now.voters | now.outgoing | now.learners | now.joining;
-  nlohmann::json all = nlohmann::json::array();
-  for_each(everybody, [&](ReplicaId id) {
-    const char* part = now.joining.has(id)    ? "joining"
-                       : now.leaving.has(id)  ? "leaving"
-                       : now.voters.has(id)   ? "voter"
-                       : now.outgoing.has(id) ? "outgoing"
-                       : now.standbys.has(id) ? "standby"
-                                              : "learner";
-    nlohmann::json member = {{"replica", id.value}, {"part", part}};
-    if (followers.replaced.has(id)) member["replaced"] = true;
-    for (uint32_t i = 0; i < followers.count; ++i) {
-      const replication::PeerStatus& peer = followers.all[i];
-      if (peer.id != id) continue;
-      member["state"] = !peer.attached ? "detached" : peer.in_sync ? "in_sync" : "catching_up";
-      member["suspected"] = peer.suspected;
-      member["slow"] = peer.slow;
-      if (!peer.attached && peer.refused != Code::ok) {
-        member["refused"] = std::string(caisson::name(peer.refused));
-      }
-      if (peer.contradiction.through.value != 0) {
-        member["contradiction"] = json_of(peer.contradiction);
-      }
-      if (peer.attached && !peer.in_sync) {
-        member["caught_up_bytes"] = peer.written_end - peer.caught_from;
-        member["to_go_bytes"] = tail_end > peer.written_end ? tail_end - peer.written_end : 0;
-      }
-      if (peer.standby) {
-        const auto& lag = peer.lag;
-        member["lag"] = {{"held", lag.held.value},
-                         {"entries", lag.entries},
-                         {"bytes", lag.bytes},
-                         {"ms", lag.ns == UINT64_MAX ? nlohmann::json(nullptr)
-                                                     : nlohmann::json(lag.ns / 1'000'000)},
-                         {"at_bound", lag.at_bound}};
-      }
-      member["behind_bytes"] = tail_end > peer.validated_end ? tail_end - peer.validated_end : 0;
-    }
-    all.push_back(std::move(member));
-  });
-  nlohmann::json json = {{"view", now.view.value},
-                         {"position", now.position.value},
-                         {"settled", now.settled()},
-                         {"commit_quorum", now.commit_quorum},
-                         {"election_quorum", now.election_quorum},
-                         {"members", std::move(all)}};
-  if (!now.standbys.empty()) {
-    const auto unless_0 = [](uint64_t bound) {
-      return bound == 0 ? nlohmann::json(nullptr) : nlohmann::json(bound);
-    };
-    json["standby_bounds"] = {{"bytes", now.standby_bounds.bytes},
-                              {"entries", unless_0(now.standby_bounds.entries)},
-                              {"ms", unless_0(now.standby_bounds.ms)}};
-    json["standby_policy"] = std::string(engine::name(options_.standby_policy));
-  }
-  return json;
 }
 
 Code LogImpl::change_members(const MemberChange& change, bool* settled) {

@@ -26,17 +26,4 @@ Result<std::unique_ptr<EventSource>> LogImpl::events() const {
   return std::make_unique<LocalEvents>(*this);
 }
 
-void LogImpl::note_condition() {
-  LogCondition now;
-  if (led_ != Term{}) {
-    now = {self_, led_, {}, {}, slow_, at_bound_};
-  } else if (last_status_.leader != self_ && last_status_.leader != ReplicaId{}) {
-    now.leader = last_status_.leader;
-    now.term = last_status_.term;
-  }
-  now.view = state_.view_at(state_.committed()).membership.view;
-  now.suspected = poller_.suspected_by_node();
-  if (conditions_.note(now)) poller_.waiting_room().wake_all();
-}
-
 }  // namespace caisson::engine

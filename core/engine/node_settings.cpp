@@ -24,28 +24,16 @@ std::string quorum_setting(const LogOptions& log) {
   return log.quorum == Quorums::all ? "\"all\"" : "\"majority\"";
 }
 
-}  // namespace
-
-NodeSettings::NodeSettings(const EngineOptions& options,
-                           const std::vector<std::unique_ptr<LogImpl>>& logs)
-    : options_(options), logs_(logs) {
-  for (const auto& log : logs) {
-    const auto superblock = log->region().read_superblock().and_then(
-        [](const auto& bytes) { return log::decode_superblock(bytes); });
-    founded_at_.push_back(superblock ? superblock->founded_at : Position{});
-  }
-}
-
 // The founders of a log have to begin with the same entries. Later, views name the members, and
 // `spare` means nothing. True: this replica has seen no leader of the log yet.
-bool NodeSettings::add_founding(const LogImpl& log, const std::string& prefix,
-                                Settings& settings) const {
-  const Position founded_at = founded_at_[log.index()];
+bool add_founding(const EngineOptions& options, const LogImpl& log, const std::string& prefix,
+                  Settings& settings) {
+  const Position founded_at = log.parts().founded_at;
   log::EntryView first;
   const bool held = log.state().read(founded_at, first) == Code::ok;
   const auto view = held ? log::decode_view(first.payload) : std::nullopt;
   const bool founding = view && log.state().committed() == founded_at;
-  settings[prefix + ".founders"] = {list_of(view ? view->voters : voters_of(options_)), founding};
+  settings[prefix + ".founders"] = {list_of(view ? view->voters : voters_of(options)), founding};
   if (!view) return false;
   // The chain also covers the history and the trim point of the backup.
   settings[prefix + std::string(kBackupKeyEnd)] = {
@@ -56,25 +44,27 @@ bool NodeSettings::add_founding(const LogImpl& log, const std::string& prefix,
   return founding;
 }
 
-Settings NodeSettings::operator()() const {
+}  // namespace
+
+Settings settings_of(const EngineOptions& options, const LogTable& logs) {
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
-  Settings settings{{"node.fabric", {in_quotes(name(options_.fabric))}}};
+  Settings settings{{"node.fabric", {in_quotes(name(options.fabric))}}};
   std::set<std::string> names;
   bool founding = false;
-  for (const auto& log : logs_) {
-    const LogOptions& of = log->options();
+  for (const HostedLog* const each : logs.all()) {
+    const LogOptions& of = each->log.options();
     const std::string prefix = "log[" + of.name + "]";
     settings["log[id = " + std::to_string(of.id) + "].name"] = {in_quotes(of.name)};
     settings[prefix + ".id"] = {std::to_string(of.id)};
     settings[prefix + ".ring_bytes"] = {bytes_text(of.ring_bytes)};
     settings[prefix + ".quorum"] = {quorum_setting(of)};
-    if (transport::traits_of(options_.fabric).shared_memory)
+    if (transport::traits_of(options.fabric).shared_memory)
       settings[prefix + ".segment_bytes"] = {bytes_text(of.segment_bytes)};
-    founding = add_founding(*log, prefix, settings) || founding;
+    founding = add_founding(options, each->log, prefix, settings) || founding;
     names.insert(of.name);
   }
   // A log needs all of its founders. A node that joins later may have only some of the logs.
-  if (voters_of(options_).has(options_.replica)) {
+  if (voters_of(options).has(options.replica)) {
     std::string all;
     for (const std::string& each : names) all += (all.empty() ? "" : ", ") + in_quotes(each);
     settings["logs"] = {"[" + all + "]", founding};

@@ -70,6 +70,7 @@ Result<void> Poller::start() {
     return fail(Code::io, std::string("cannot start a poller thread: ") + error.what() +
                               "; raise the limit on threads (ulimit -u)");
   }
+  has_thread_ = true;
   if (options_.priority != 0) {
     if (const int error = set_priority(thread_.native_handle(), options_.priority); error != 0) {
       stop();
@@ -154,7 +155,7 @@ bool Poller::leads() const {
 
 void Poller::tell_exchanges(uint64_t now_ns) {
   introduce_at_ns_ = now_ns + kIntroductionIntervalNs;
-  for (const auto& each : exchanges_) each->tell(now_ns);
+  for (EndpointExchange* const each : exchanges_) each->tell(now_ns);
 }
 
 uint32_t Poller::take_direct_messages(uint64_t now_ns) {

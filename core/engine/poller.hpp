@@ -90,16 +90,10 @@ class Poller {
 
   // ---- Set-up, before start() ----
   control::FailureDetector& detector() { return detector_; }
-  void add(LogImpl& log) { logs_.push_back(&log); }
   // This poller receives the node's direct messages.
   void serve(DirectMessages& direct_messages, DirectMessageHandler& handler) {
     direct_messages_ = &direct_messages;
     direct_handler_ = &handler;
-  }
-  // This poller drives `exchange` as long as it runs.
-  EndpointExchange& introduce(std::unique_ptr<EndpointExchange> exchange) {
-    exchanges_.push_back(std::move(exchange));
-    return *exchanges_.back();
   }
   // Applications get the suspicions of the node's first poller, so that all logs report the same.
   void report_suspicions_of(const Poller& first) { first_ = &first; }
@@ -121,7 +115,6 @@ class Poller {
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
   uint64_t borrowed_turns() const { return borrowed_turns_.load(std::memory_order_relaxed); }
-  const std::vector<LogImpl*>& logs() const { return logs_; }
   ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
   void on_link(ReplicaId peer, bool up);
   // Ends a sleep of the poller, because there is work in memory that it reads in every turn.
@@ -142,10 +135,11 @@ class Poller {
     mailbox_.parking_place().end(transport::WokenBy::urgent_news);
   }
 
-  // Runs `job(now_ns)` on the poller's thread, and waits for it. False: the poller is closed.
+  // Runs `job(now_ns)` on the poller's thread, and waits for it. Before start(), the caller is that
+  // thread. False: the poller is closed.
   template <class Job>
   bool call(Job&& job) {
-    if (options_.runs_inline) {
+    if (!has_thread_) {
       if (closed_) return false;
       job(look_at_clock());
       return true;
@@ -167,6 +161,11 @@ class Poller {
 
   // ---- Poller's thread ----
   uint32_t turn();
+  // The poller drives each of these from add() until remove().
+  void add(LogImpl& log) { logs_.push_back(&log); }
+  void add(EndpointExchange& exchange) { exchanges_.push_back(&exchange); }
+  void remove(LogImpl& log) { std::erase(logs_, &log); }
+  void remove(EndpointExchange& exchange) { std::erase(exchanges_, &exchange); }
   // True if a call that has waited so long keeps its core. With frames every append waits, and
   // would otherwise make a system call.
   bool spins_for_frames(uint64_t idle_ns) const {
@@ -210,7 +209,7 @@ class Poller {
   DirectMessageHandler* direct_handler_ = nullptr;
   std::string direct_frame_;
   bool unannounced_writes_ = false;  // sleeping peers may not have seen this poller's latest writes
-  std::vector<std::unique_ptr<EndpointExchange>> exchanges_;
+  std::vector<EndpointExchange*> exchanges_;
   uint64_t introduce_at_ns_ = 0;
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
@@ -228,6 +227,7 @@ class Poller {
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};
   std::atomic<uint64_t> borrowed_turns_{0};
+  bool has_thread_ = false;  // constant after start()
   std::thread thread_;
 };
 

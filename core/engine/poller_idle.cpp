@@ -225,7 +225,7 @@ void Poller::Idler::lend_turn_during(Block block) {
 bool Poller::run_borrowed(LogImpl& log) noexcept {
   const auto turns = [&] {
     for (int turn = 0; turn < kBorrowedTurnsMax; ++turn) {
-      if (log.turn(look_at_clock()) < LogImpl::kDrainedPerTurn) break;
+      if (log.turn(look_at_clock()) < Intake::kDrainedPerTurn) break;
     }
     unannounced_writes_ = true;
     // A sleeping poller is woken below, and then spares the borrower these system calls.

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <system_error>
 
@@ -65,16 +64,15 @@ class LogOfCourier final : public StateLog {
   ReaderHolds::Seat* hold_ = nullptr;
 };
 
-nlohmann::json json_of(const StateReport& report) {
-  nlohmann::json json = {{"replica", report.peer.value},
-                         {"position", report.snapshot.position.value},
-                         {"bytes_done", report.done_bytes}};
-  if (report.snapshot.bytes != kStateBytesUnknown) json["bytes_of"] = report.snapshot.bytes;
-  if (report.error.has_value()) {
-    json["error"] = {{"code", std::string(caisson::name(report.error->code))},
-                     {"message", report.error->message}};
-  }
-  return json;
+monitoring::StateProgress progress_of(const StateReport& report) {
+  monitoring::StateProgress progress;
+  progress.replica = report.peer;
+  progress.position = report.snapshot.position;
+  progress.bytes_done = report.done_bytes;
+  if (report.snapshot.bytes != kStateBytesUnknown) progress.bytes_of = report.snapshot.bytes;
+  if (report.error.has_value())
+    progress.error = {std::string(caisson::name(report.error->code)), report.error->message};
+  return progress;
 }
 
 }  // namespace
@@ -82,7 +80,8 @@ nlohmann::json json_of(const StateReport& report) {
 // The parts that belong to one log.
 struct StateCourier::Post {
   Post(StateCourier& courier, LogImpl& log, const EngineOptions& options, uint64_t seed)
-      : hook(log.options().state),
+      : of(log),
+        hook(log.options().state),
         state_log(log, {options.cluster, log.options().id}, options.replica, others_of(options)),
         send([&courier](ReplicaId to, const control::StateFrame& frame) {
           courier.send_(to, control::encode_state(frame));
@@ -92,6 +91,7 @@ struct StateCourier::Post {
       target.emplace(state_log, *hook, options.replica, seed, send, courier.pace_);
     }
   }
+  const LogImpl& of;
   const std::shared_ptr<StateHook> hook;
   LogOfCourier state_log;
   const StateSend send;
@@ -103,26 +103,38 @@ struct StateCourier::Post {
   StateReport received;
 };
 
-StateCourier::StateCourier(const EngineOptions& options,
-                           const std::vector<std::unique_ptr<LogImpl>>& logs, Send send,
-                           Problem problem)
-    : self_(options.replica),
+StateCourier::StateCourier(const EngineOptions& options, Send send, Problem problem)
+    : options_(options),
       send_(std::move(send)),
       problem_(std::move(problem)),
-      has_hooks_(std::any_of(logs.begin(), logs.end(),
-                             [](const auto& log) { return log->options().state != nullptr; })),
-      pace_(options.state_bytes_per_s) {
-  for (const auto& log : logs) {
-    uint64_t seed = 0;
-    if (getrandom(&seed, sizeof seed, 0) != sizeof seed) seed = Clock::instance().now_ns();
-    posts_.push_back(std::make_unique<Post>(*this, *log, options, seed));
-  }
-}
+      pace_(options.state_bytes_per_s) {}
 
 StateCourier::~StateCourier() { stop(); }
 
+Result<void> StateCourier::add(LogImpl& log) {
+  uint64_t seed = 0;
+  if (getrandom(&seed, sizeof seed, 0) != sizeof seed) seed = Clock::instance().now_ns();
+  {
+    const std::lock_guard serving(serving_);
+    const std::lock_guard lock(mutex_);
+    posts_.push_back(std::make_unique<Post>(*this, log, options_, seed));
+    has_hooks_ = has_hooks_ || log.options().state != nullptr;
+  }
+  return started_ ? start() : Result<void>();
+}
+
+void StateCourier::remove(const LogImpl& log) {
+  const std::lock_guard serving(serving_);
+  const auto is_its = [&](const auto& post) { return &post->of == &log; };
+  if (const auto found = std::ranges::find_if(posts_, is_its); found != posts_.end())
+    (*found)->source.rest();
+  const std::lock_guard lock(mutex_);
+  std::erase_if(posts_, is_its);
+}
+
 Result<void> StateCourier::start() {
-  if (!has_hooks_) return {};
+  started_ = true;
+  if (!has_hooks_ || thread_.joinable()) return {};
   try {
     thread_ = pmem::own_thread("caisson-state", [this] { run(); });
   } catch (const std::system_error& error) {
@@ -164,9 +176,8 @@ void StateCourier::on_frame(ReplicaId from, std::string frame) {
 
 void StateCourier::run() {
   std::unique_lock lock(mutex_);
-  while (!stop_) {
+  for (uint64_t due_ns = Clock::instance().deadline_ns(kLookEveryNs); !stop_;) {
     const uint64_t now_ns = Clock::instance().now_ns();
-    const uint64_t due_ns = next_due_ns(now_ns);
     if (arrived_.empty() && due_ns > now_ns) {
       wake_.wait_for(lock, std::chrono::nanoseconds(due_ns - now_ns));
       if (stop_) return;
@@ -174,17 +185,13 @@ void StateCourier::run() {
     std::deque<Arrival> arrivals;
     arrivals.swap(arrived_);
     lock.unlock();
-    serve(std::move(arrivals), Clock::instance().now_ns());
+    due_ns = serve(std::move(arrivals), Clock::instance().now_ns());
     lock.lock();
   }
 }
 
-uint64_t StateCourier::next_due_ns(uint64_t now_ns) const {
-  const uint64_t look_ns = now_ns + kLookEveryNs;
-  return pace_.due(now_ns) ? look_ns : std::min(look_ns, pace_.due_ns());
-}
-
-void StateCourier::serve(std::deque<Arrival> arrivals, uint64_t now_ns) {
+uint64_t StateCourier::serve(std::deque<Arrival> arrivals, uint64_t now_ns) {
+  const std::lock_guard serving(serving_);
   for (const Arrival& arrival : arrivals) take(arrival, now_ns);
   answer_asked(now_ns);
   for (const auto& post : posts_) {
@@ -192,6 +199,8 @@ void StateCourier::serve(std::deque<Arrival> arrivals, uint64_t now_ns) {
     if (post->target.has_value()) post->target->turn(now_ns);
   }
   publish();
+  const uint64_t look_ns = now_ns + kLookEveryNs;
+  return pace_.due(now_ns) ? look_ns : std::min(look_ns, pace_.due_ns());
 }
 
 void StateCourier::take(const Arrival& arrival, uint64_t now_ns) {
@@ -206,7 +215,7 @@ void StateCourier::take(const Arrival& arrival, uint64_t now_ns) {
   const auto found = std::find_if(posts_.begin(), posts_.end(), [&](const auto& post) {
     return post->state_log.identity() == frame->log;
   });
-  if (frame->from != arrival.from || frame->to != self_ || found == posts_.end()) {
+  if (frame->from != arrival.from || frame->to != options_.replica || found == posts_.end()) {
     return problem_({Code::wrong_cluster, "a piece of a state that replica " +
                                               std::to_string(arrival.from.value) +
                                               " sent names another sender, receiver or log; "
@@ -246,19 +255,21 @@ void StateCourier::publish() {
   }
 }
 
-nlohmann::json StateCourier::status(uint32_t log) const {
+monitoring::StateTransferStatus StateCourier::status(const LogImpl& log) const {
   const std::lock_guard lock(mutex_);
-  const Post& post = *posts_[log];
-  nlohmann::json json = json_of(post.received);
-  json["hook"] = post.hook != nullptr;
-  json["phase"] = std::string(name(post.received.phase));
-  json["wanted"] = post.received.wanted.value;
-  json["bytes_per_s"] = post.received.bytes_per_s;
-  json["attempts"] = post.received.attempts;
-  if (post.given.peer.value != 0 || post.given.error.has_value()) {
-    json["serving"] = json_of(post.given);
-  }
-  return json;
+  const auto found = std::ranges::find(posts_, &log, [](const auto& post) { return &post->of; });
+  const StateReport none;
+  const StateReport& received = found != posts_.end() ? (*found)->received : none;
+  const StateReport& given = found != posts_.end() ? (*found)->given : none;
+  monitoring::StateTransferStatus status;
+  static_cast<monitoring::StateProgress&>(status) = progress_of(received);
+  status.hook = log.options().state != nullptr;
+  status.phase = name(received.phase);
+  status.wanted = received.wanted;
+  status.bytes_per_s = received.bytes_per_s;
+  status.attempts = received.attempts;
+  if (given.peer.value != 0 || given.error.has_value()) status.serving = progress_of(given);
+  return status;
 }
 
 }  // namespace caisson::engine

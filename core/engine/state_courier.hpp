@@ -9,7 +9,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <thread>
 #include <vector>
@@ -25,11 +24,13 @@ class StateCourier {
   using Send = std::function<void(ReplicaId to, std::string frame)>;
   using Problem = std::function<void(const Error&)>;
 
-  // `logs` outlive this object. `send` and `problem` may be called on any thread.
-  StateCourier(const EngineOptions& options, const std::vector<std::unique_ptr<LogImpl>>& logs,
-               Send send, Problem problem);
+  // `options` outlive this object. `send` and `problem` may be called on any thread.
+  StateCourier(const EngineOptions& options, Send send, Problem problem);
   ~StateCourier();  // stops
 
+  // One thread at a time calls add(), remove(), start() and stop(), and none of them from a hook.
+  Result<void> add(LogImpl& log);
+  void remove(const LogImpl& log);
   Result<void> start();
   // No hook is called once it returns.
   void stop();
@@ -37,7 +38,7 @@ class StateCourier {
   // A frame of the links whose first byte is 0. Any thread; does not block.
   void on_frame(ReplicaId from, std::string frame);
 
-  nlohmann::json status(uint32_t log) const;  // any thread
+  monitoring::StateTransferStatus status(const LogImpl& log) const;  // any thread
 
  private:
   struct Post;
@@ -47,24 +48,26 @@ class StateCourier {
   };
 
   void run();
-  void serve(std::deque<Arrival> arrivals, uint64_t now_ns);
+  uint64_t serve(std::deque<Arrival> arrivals, uint64_t now_ns);  // returns when it is due again
   void take(const Arrival& arrival, uint64_t now_ns);
   void answer_asked(uint64_t now_ns);
   void publish();
-  uint64_t next_due_ns(uint64_t now_ns) const;
 
-  const ReplicaId self_;
+  const EngineOptions& options_;
   const Send send_;
   const Problem problem_;
-  const bool has_hooks_;
+  bool started_ = false;
+
+  std::mutex serving_;  // guards these three; taken before mutex_
   StatePace pace_;
-  std::vector<std::unique_ptr<Post>> posts_;  // one for each log, in their order
+  std::vector<std::unique_ptr<Post>> posts_;  // one for each log; a change needs mutex_, too
   std::deque<Arrival> asked_;  // questions that wait, because answers are limited in rate
 
   std::thread thread_;
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Arrival> arrived_;  // guarded by mutex_
+  bool has_hooks_ = false;       // guarded by mutex_
   bool stop_ = false;            // guarded by mutex_
 };
 

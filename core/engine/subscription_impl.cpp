@@ -48,19 +48,13 @@ Code SubscriptionImpl::next(Entry& out) {
   if (const Code code = continuity_.check(log_); code != Code::ok) [[unlikely]]
     return code;
   if (speculative_) return next_speculative(out);
-  const log::LogState& state = log_.state();
   for (;;) {
     // The entry that was handed out last is released only now.
-    hold_.move(before_.position);
+    hold_.move(source_.passed());
     log::EntryView view;
-    const Code code =
-        found_ ? state.read_next(before_, view) : state.read(before_.position + 1, view);
-    if (log_.poisoned()) [[unlikely]]
-      return Code::damaged;
-    if (code != Code::ok) return code;
-    found_ = true;
-    before_ = view.cursor;
-    seen_ = {before_.term, before_.position};
+    if (const Code code = source_.peek(view); code != Code::ok) return code;
+    source_.pass(view);
+    seen_ = {view.cursor.term, view.cursor.position};
     if (!shown(view.header, view.payload, true)) [[unlikely]]
       continue;
     // The hold stays below this entry until the next call.
@@ -86,7 +80,7 @@ Code SubscriptionImpl::next_speculative(Entry& out) {
 
 bool SubscriptionImpl::something_new() const {
   if (!continuity_.decided()) return true;
-  return speculative_ ? speculative_->worth_asking() : log_.state().committed() > before_.position;
+  return speculative_ ? speculative_->worth_asking() : log_.state().committed() > source_.passed();
 }
 
 Code SubscriptionImpl::next_wait(Entry& out, uint64_t timeout_ns) {

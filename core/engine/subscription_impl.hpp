@@ -25,7 +25,7 @@ class SubscriptionImpl final : public AnySubscription {
   Code next_wait(Entry& out, uint64_t timeout_ns) override;
   Code flush(uint64_t timeout_ns) override;
   Position passed() const override {
-    return speculative_ ? speculative_->last() : before_.position;
+    return speculative_ ? speculative_->last() : source_.passed();
   }
   Token seen() const override { return seen_ != Token{} ? seen_ : continuity_.seen(); }
 
@@ -37,8 +37,8 @@ class SubscriptionImpl final : public AnySubscription {
         options_(options),
         leased_(options.hold_ttl_ns != kNoDeadline),
         continuity_(options.seen),
-        before_{Position{from.value - 1}, Offset{}, Term{}, 0} {
-    if (options.speculative) speculative_.emplace(log, before_.position);
+        source_(log.entries(from)) {
+    if (options.speculative) speculative_.emplace(log, source_.passed());
   }
   bool shown(const log::EntryHeader& header, std::span<const std::byte> payload, bool committed);
   void hand_out(const log::EntryHeader& header, std::span<const std::byte> payload, bool committed,
@@ -52,9 +52,8 @@ class SubscriptionImpl final : public AnySubscription {
   const bool leased_;
   Continuity continuity_;
   Token seen_;
-  Members members_;     // of the view handed out last
-  log::Cursor before_;  // of the entry handed out last; only its position while `found_` is false
-  bool found_ = false;
+  Members members_;  // of the view handed out last
+  EntrySource source_;
   std::optional<SpeculativeReader> speculative_;
 };
 

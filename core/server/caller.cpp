@@ -20,9 +20,9 @@ LogImpl* Caller::find_log(uint64_t request, uint64_t log_id, Right right) const 
   static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
   static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
                                     "operators"};
-  for (const auto& log : engine_.logs()) {
-    if (log->options().id != log_id) continue;
-    if (may(*log, right)) return log.get();
+  if (HostedLog* const hosted = engine_.logs().find(log_id)) {
+    LogImpl* const log = &hosted->log;
+    if (may(*log, right)) return log;
     const auto index = static_cast<size_t>(right);
     fail(request, Code::denied,
          "client " + name_ + " may not " + kVerbs.at(index) + " log '" + log->name() +

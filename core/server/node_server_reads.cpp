@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A client's reads. They copy committed entries straight from the ring, without asking the poller.
 #include <algorithm>
-#include <atomic>
 
 #include "core/log/view_entry.hpp"
 #include "core/server/node_server_session.hpp"
@@ -58,19 +57,11 @@ bool ServerSession::check_tails() {
 // reached · not_yet: there are no more · trimmed, set_back, damaged.
 Code ServerSession::gather(Reading& reading, client::Entries& entries) {
   if (const Code code = reading.continuity.check(*reading.log); code != Code::ok) return code;
-  const log::LogState& state = reading.log->state();
-  if (!reading.found) {
-    // The term stays 0 if that entry is not committed yet.
-    (void)state.committed_term(Position{reading.next.value - 1}, reading.before.term);
-  }
   size_t payload_bytes = 0;
   while (entries.entries.size() < reading.asked.entries_max) {
-    if (reading.asked.to.value != 0 && reading.next > reading.asked.to) return Code::ok;
+    if (reading.asked.to.value != 0 && reading.next() > reading.asked.to) return Code::ok;
     log::EntryView view;
-    const Code code =
-        reading.found ? state.read_next(reading.before, view) : state.read(reading.next, view);
-    if (reading.log->poisoned()) return Code::damaged;
-    if (code != Code::ok) return code;
+    if (const Code code = reading.source.peek(view); code != Code::ok) return code;
     if (wanted(reading.asked, view)) {
       const size_t with_it = payload_bytes + view.payload.size();
       const size_t count = entries.entries.size() + 1;
@@ -84,17 +75,11 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
       entry.kind = static_cast<log::Kind>(view.header.kind);
       entry.identity = {view.header.client, view.header.incarnation, view.header.sequence};
       entry.payload.assign(reinterpret_cast<const char*>(view.payload.data()), view.payload.size());
-      // Orders the copy before the look at the trim point. Bytes are reused only after the trim
-      // point has moved.
-      std::atomic_thread_fence(std::memory_order_acquire);
-      if (state.trimmed() >= view.cursor.position) return Code::trimmed;
-      if (reading.log->poisoned()) return Code::damaged;
+      if (const Code code = reading.source.confirm_copy(view); code != Code::ok) return code;
       payload_bytes = with_it;
       entries.entries.push_back(std::move(entry));
     }
-    reading.before = view.cursor;
-    reading.found = true;
-    reading.next = view.cursor.position + 1;
+    reading.source.pass(view);
   }
   return Code::ok;
 }
@@ -104,7 +89,7 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
 void ServerSession::hold(Reading& reading) {
   const uint64_t asked_ns = std::min(reading.asked.hold_ttl_us, kReaderTtlMaxNs / 1000) * 1000;
   const uint64_t end_ns = Clock::instance().now_ns() + (asked_ns != 0 ? asked_ns : kReaderTtlNs);
-  const Position before{reading.next.value - 1};
+  const Position before = reading.source.passed();
   if (reading.seat != nullptr) {
     reading.seat->move(before);
     if (reading.seat->renew(end_ns)) return;
@@ -118,14 +103,14 @@ bool ServerSession::advance(Reading& reading) {
   if (reading.seat != nullptr) hold(reading);
   client::Entries entries;
   entries.log = reading.asked.log;
-  const Position from = reading.next;
+  const Position from = reading.next();
   const Code code = reading.log->closed() ? Code::closed : gather(reading, entries);
-  entries.next = reading.next;
-  entries.passed_term = reading.before.term;
+  entries.next = reading.next();
+  entries.passed_term = reading.source.passed_term();
   entries.committed = reading.log->state().committed();
   if (code != Code::ok && code != Code::not_yet && entries.entries.empty()) {
     std::string message = "log '" + reading.log->name() + "', position " +
-                          std::to_string(reading.next.value) + ": " +
+                          std::to_string(reading.next().value) + ": " +
                           std::string(caisson::name(code));
     if (code == Code::trimmed) {
       message +=
@@ -143,13 +128,13 @@ bool ServerSession::advance(Reading& reading) {
     reading.done = true;
     return true;
   }
-  const bool reached = reading.asked.to.value != 0 && reading.next > reading.asked.to;
+  const bool reached = reading.asked.to.value != 0 && reading.next() > reading.asked.to;
   const bool dry = code == Code::not_yet && !reading.asked.follow &&
                    ((reading.asked.to.value == 0 && (reading.sent || !entries.entries.empty())) ||
                     Clock::instance().now_ns() >= reading.deadline_ns);
   entries.last = reached || dry;
   if (code == Code::not_yet && !entries.last) reading.log->expect_entries();
-  const bool progress = reading.asked.progress && (!reading.sent || reading.next != from);
+  const bool progress = reading.asked.progress && (!reading.sent || reading.next() != from);
   if (entries.entries.empty() && !entries.last && !progress) return false;
   reading.sent = true;
   reading.done = entries.last;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "core/client/status_json.hpp"
+
 namespace caisson::engine {
 
 namespace {
@@ -142,13 +144,13 @@ bool ServerSession::check_watches() {
 }
 
 void ServerSession::handle(uint64_t id, const client::OpenLog& request) {
-  const LogImpl* const log = engine_.find_log(request.name);
-  if (log == nullptr) {
-    std::string known;
-    for (const auto& each : engine_.logs()) known += (known.empty() ? "" : ", ") + each->name();
-    return caller_->fail(id, Code::not_found,
-                         "there is no log '" + request.name + "'; this cluster has: " + known);
+  const HostedLog* const hosted = engine_.logs().find(request.name);
+  if (hosted == nullptr) {
+    return caller_->fail(
+        id, Code::not_found,
+        "there is no log '" + request.name + "'; this cluster has: " + engine_.logs().listed());
   }
+  const LogImpl* const log = &hosted->log;
   if (caller_->find_log(id, log->options().id, Right::any) == nullptr) return;
   if (!request.watch) return caller_->reply(id, describe(*log));
   if (!crowded(id)) watches_.push_back({id, log, log->conditions().latest()});
@@ -211,13 +213,12 @@ bool ServerSession::check_openings() {
 void ServerSession::handle(uint64_t id, const client::Read& request) {
   LogImpl* const log = caller_->find_log(id, request.log, Right::read);
   if (log == nullptr || crowded(id)) return;
-  Reading reading;
-  reading.request = id;
-  reading.log = log;
-  reading.asked = request;
-  reading.next = request.from;
-  reading.deadline_ns = deadline_after_us(request.timeout_us);
-  reading.continuity = Continuity(request.seen);
+  Reading reading{id,
+                  log,
+                  request,
+                  log->entries(request.from),
+                  Continuity(request.seen),
+                  deadline_after_us(request.timeout_us)};
   hold(reading);
   readings_.push_back(std::move(reading));
 }
@@ -337,14 +338,15 @@ void ServerSession::handle(uint64_t id, const client::Tail& request) {
 }
 
 void ServerSession::handle(uint64_t id, const client::Status&) {
-  if (std::ranges::none_of(engine_.logs(),
-                           [&](const auto& log) { return caller_->may(*log, Right::any); })) {
+  if (std::ranges::none_of(engine_.logs().all(), [&](const HostedLog* each) {
+        return caller_->may(each->log, Right::any);
+      })) {
     return caller_->fail(id, Code::denied,
                          "client " + caller_->name() +
                              " may use no log: add it to readers, appenders or operators of a "
                              "[[log]] on every node");
   }
-  caller_->reply(id, client::StatusIs{engine_.status_json()});
+  caller_->reply(id, client::StatusIs{json_of(engine_.status())});
 }
 
 void ServerSession::handle(uint64_t id, const client::Cancel&) {

@@ -108,15 +108,14 @@ class ServerSession final : public ClientHandler {
     void operator()(ReaderHolds::Seat* seat) const { holds->give_back(*seat); }
   };
   struct Reading {
-    std::unique_ptr<ReaderHolds::Seat, SeatReturner> seat;
+    Position next() const { return source.passed() + 1; }
     uint64_t request = 0;
     LogImpl* log = nullptr;
     client::Read asked;
+    EntrySource source;
     Continuity continuity;
-    Position next;
     uint64_t deadline_ns = kNever;
-    log::Cursor before;
-    bool found = false;
+    std::unique_ptr<ReaderHolds::Seat, SeatReturner> seat{};
     bool sent = false;
     bool done = false;
   };

@@ -25,7 +25,7 @@
 // Errors. Nothing here throws; errors are values. Each call lists the codes that it may return, and
 // Code (types.hpp) says what to do about each.
 //
-// Numbers such as R12 name requirements (docs/requirements.md), and those such as P17 name safety
+// Numbers such as R12 name requirements (tests/requirements.md), and those such as P17 name safety
 // rules (docs/protocol.md).
 #pragma once
 
@@ -43,6 +43,7 @@
 #include "caisson/options.hpp"
 #include "caisson/orphans.hpp"
 #include "caisson/state_transfer.hpp"
+#include "caisson/status.hpp"
 #include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
 #include "caisson/version.hpp"
@@ -96,8 +97,10 @@ class Engine {
   // still run. Log::events() reports the changes.
   ReplicaSet suspected() const;
 
-  // The state of this node as a JSON object: cores, NUMA nodes, persistence, fabric, logs (R36,
-  // P22).
+  // The state of this node: cores, NUMA nodes, persistence, fabric, logs (R36, P22). closed: in the
+  // child of a fork.
+  Result<monitoring::NodeStatus> status() const;
+  // The same as a JSON object; "{}" in place of an error.
   std::string status_json() const;
 
   // Waits up to timeout_ns for the asynchronous appends that are outstanding. Then it stops

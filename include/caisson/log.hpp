@@ -15,6 +15,7 @@
 #include "caisson/members.hpp"
 #include "caisson/orphans.hpp"
 #include "caisson/reads.hpp"
+#include "caisson/status.hpp"
 #include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
 
@@ -35,19 +36,6 @@ struct Leadership {
   ReplicaId leader;  // 0: none is known
   Term term;
   bool is_self = false;  // this replica leads and serves
-};
-
-// How far a log has got, as this replica knows it (R11). Only the leader knows submitted,
-// replicated and persisted; a follower reports its committed mark in their place.
-struct Marks {
-  Position submitted;
-  Position replicated;
-  Position persisted;
-  Position committed;
-  Position delivered;
-  Position applied;
-  Position trimmed;
-  bool operator==(const Marks&) const = default;
 };
 
 class Log {
@@ -150,7 +138,10 @@ class Log {
   // once the replica follows a leader · closed.
   [[nodiscard]] Code discard_orphans(uint64_t id);
 
-  // The state of this log for people and monitors, as a JSON object: role, term, marks.
+  // The state of this replica; for a Client, that of the node which answers. closed: in the child
+  // of a fork · for a Client, the codes of its other calls.
+  Result<monitoring::LogStatus> status() const;
+  // The same as a JSON object; "{}" in place of an error.
   std::string status_json() const;
 
  private:

@@ -15,12 +15,18 @@ namespace {
 
 using replication::Role;
 
+Event event_of_main() {
+  static LogOptions log;
+  log.name = "main";
+  Event event;
+  event.log = &log;
+  return event;
+}
+
 // The lines about `ring` at this level and above, once one of them contains `awaited`.
 std::vector<std::string> written(EventRing& ring, const std::string& level,
                                  const std::string& awaited) {
   EngineOptions options;
-  options.logs.resize(1);
-  options.logs[0].name = "main";
   options.log_file = "/dev/shm/caisson-housekeeper-" + std::to_string(getpid());
   options.log_level = level;
   {
@@ -45,7 +51,7 @@ std::vector<std::string> written(EventRing& ring, const std::string& level,
 
 TEST(Housekeeper, SeekingAQuorumInVainIsSaidOnce) {
   EventRing ring;
-  Event event;
+  Event event = event_of_main();
   event.term = Term{7};
   for (int i = 0; i < 100; ++i) {
     event.role = i % 2 == 0 ? Role::asking : Role::follower;
@@ -63,7 +69,7 @@ TEST(Housekeeper, SeekingAQuorumInVainIsSaidOnce) {
 TEST(Housekeeper, AReplicaThatCannotEndGrantsOnSharedMemoryNamesNoAdapter) {
   EventRing ring;
   for (const Code code : {Code::busy, Code::no_space, Code::io}) {
-    Event event;
+    Event event = event_of_main();
     event.kind = Event::Kind::stuck;
     event.code = code;
     ring.put(event);
@@ -79,9 +85,9 @@ TEST(Housekeeper, AReplicaThatCannotEndGrantsOnSharedMemoryNamesNoAdapter) {
 
 TEST(Housekeeper, EventThatNeedsAnOperatorIsAnErrorThatNamesTheLogAndTheCure) {
   EventRing ring;
-  for (const Event::Kind kind : {Event::Kind::closed, Event::Kind::no_room, Event::Kind::fault,
-                                 Event::Kind::recovered, Event::Kind::rot}) {
-    Event event;
+  for (const Event::Kind kind : {Event::Kind::leader, Event::Kind::no_room, Event::Kind::fault,
+                                 Event::Kind::recovered, Event::Kind::corrupt}) {
+    Event event = event_of_main();
     event.kind = kind;
     event.committed = Position{41};
     event.at = 3;

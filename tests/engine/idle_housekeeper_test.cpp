@@ -76,20 +76,21 @@ class QuietHousekeeper_R60 : public FileWatchTest {
   // Returns in how many looks in a row, up to `most`, the chore ran with so many `open` watches,
   // and less than a long sleep after the look before. Only the looks of a quiet housekeeper count.
   static int prompt_looks(const fs::path& directory, int open, int most) {
-    EngineOptions options;
-    options.directory = directory;
+    const EngineOptions options;
     engine::EventRing ring;
     std::promise<int> result;
     auto keeper = engine::Housekeeper::start(options);
     if (!keeper) return -1;
     (*keeper)->watch(ring);
-    (*keeper)->set_chore([&, looks = 0, prompt = 0, last = Clock::now()]() mutable {
-      const auto pause = Clock::now() - std::exchange(last, Clock::now());
-      if (++looks == kLooksUntilQuiet) ring.producer_sleeps = true;
-      if (looks <= kLooksUntilQuiet || prompt < 0) return;
-      if (pause < 900ms && watches() == open && ++prompt < most) return;
-      result.set_value(std::exchange(prompt, -1));
-    });
+    (*keeper)->set_chore(
+        [&, looks = 0, prompt = 0, last = Clock::now()]() mutable {
+          const auto pause = Clock::now() - std::exchange(last, Clock::now());
+          if (++looks == kLooksUntilQuiet) ring.producer_sleeps = true;
+          if (looks <= kLooksUntilQuiet || prompt < 0) return;
+          if (pause < 900ms && watches() == open && ++prompt < most) return;
+          result.set_value(std::exchange(prompt, -1));
+        },
+        [&] { return std::vector{directory.string()}; });
     return result.get_future().get();
   }
 

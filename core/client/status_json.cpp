@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/client/status_json.hpp"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "core/client/status_shapes.hpp"
+
+namespace caisson::engine {
+
+namespace status_table {
+namespace {
+
+using Json = nlohmann::json;
+
+template <class T>
+bool is_set(const T& value) {
+  if constexpr (std::is_constructible_v<bool, T>) return static_cast<bool>(value);
+  if constexpr (std::is_same_v<T, std::string>) return !value.empty();
+  return true;
+}
+
+template <class T>
+Json encoded(const T& value) {
+  if constexpr (Optional<T>) {
+    return value ? encoded(*value) : Json();
+  } else if constexpr (List<T>) {
+    Json all = Json::array();
+    for (const auto& each : value) all.push_back(encoded(each));
+    return all;
+  } else if constexpr (Wrapped<T>) {
+    return value.value;
+  } else if constexpr (Record<T>) {
+    Json object = Json::object();
+    fields(Of<T>(), [&](const char* name, auto member, Presence presence, const char* /*meaning*/) {
+      if (presence == kAlways || is_set(value.*member)) object[name] = encoded(value.*member);
+    });
+    return object;
+  } else {
+    return value;
+  }
+}
+
+// Throws Json::exception if a value has another type.
+template <class T>
+void decode(const Json& json, T& value) {
+  if constexpr (Optional<T>) {
+    if (!json.is_null()) decode(json, value.emplace());
+  } else if constexpr (List<T>) {
+    for (const Json& each : json.get_ref<const Json::array_t&>())
+      decode(each, value.emplace_back());
+  } else if constexpr (Wrapped<T>) {
+    json.get_to(value.value);
+  } else if constexpr (Record<T>) {
+    const auto& object = json.get_ref<const Json::object_t&>();
+    fields(Of<T>(),
+           [&](const char* name, auto member, Presence /*presence*/, const char* /*meaning*/) {
+             if (const auto found = object.find(name); found != object.end())
+               decode(found->second, value.*member);
+           });
+  } else {
+    json.get_to(value);
+  }
+}
+
+// A path or the name of a reader need not be UTF-8.
+std::string text_of(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace
+}  // namespace status_table
+
+std::string json_of(const monitoring::NodeStatus& status) {
+  return status_table::text_of(status_table::encoded(status));
+}
+
+std::string json_of(const monitoring::LogStatus& status) {
+  return status_table::text_of(status_table::encoded(status));
+}
+
+Result<monitoring::NodeStatus> decode_status(std::string_view json) try {
+  monitoring::NodeStatus status;
+  status_table::decode(nlohmann::json::parse(json), status);
+  return status;
+} catch (const nlohmann::json::exception& error) {
+  return fail(Code::invalid,
+              std::string("a node answered with a status of an unknown form: ") + error.what());
+}
+
+std::string log_part_of(std::string_view json, std::string_view log) {
+  const auto node = nlohmann::json::parse(json, nullptr, false);
+  if (!node.contains("logs")) return "{}";
+  for (const auto& each : node["logs"]) {
+    if (each.contains("name") && each["name"] == std::string(log)) return each.dump();
+  }
+  return "{}";
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The status as JSON, which is also its form between a node and its clients.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "caisson/status.hpp"
+
+namespace caisson::engine {
+
+std::string json_of(const monitoring::NodeStatus& status);
+std::string json_of(const monitoring::LogStatus& status);
+
+// The answer of a node of any release. A field that it lacks stays empty, and an unknown one is
+// ignored. invalid: this is no status.
+Result<monitoring::NodeStatus> decode_status(std::string_view json);
+// The part of that answer about one log, with all its fields; "{}": there is none.
+std::string log_part_of(std::string_view json, std::string_view log);
+
+}  // namespace caisson::engine

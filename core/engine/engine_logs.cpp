@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How an engine takes a log into its table, and lets it go.
+#include <sys/random.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "core/config/config.hpp"
+#include "core/engine/engine_impl.hpp"
+#include "core/engine/engine_recovery.hpp"
+#include "core/engine/peer_regions.hpp"
+#include "core/replication/context.hpp"
+#include "pmem/shell_word.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+// The part of a ring that is examined to find its NUMA node. The rest lies on the same node, unless
+// the ring was created without regard to nodes.
+constexpr uint64_t kNodeSampleBytes = 1 << 20;
+
+uint64_t random_seed() {
+  uint64_t seed = 0;
+  if (getrandom(&seed, sizeof seed, 0) != sizeof seed) seed = Clock::instance().now_ns();
+  return seed;
+}
+
+// The remedy for a region that went back in time. It loses nothing.
+std::string how_to_come_back(const EngineOptions& options, const LogOptions& log) {
+  const std::string home =
+      std::filesystem::path(region_path(options.directory, log.name)).parent_path().string();
+  return ". The other replicas hold what it lacks. Keep it aside (mv " + shell_word(home) + " " +
+         shell_word(home + ".older") +
+         "), have the replica come back empty (caisson node --create --join), and admit it anew "
+         "(caisson member replace; if it had no vote, caisson member add). To take every replica "
+         "back in time on purpose, put the data of all of them back and remove their marks (here " +
+         shell_word(mark_path(options.directory, log.name)) + ")";
+}
+
+// Adapts the time limits to the round trip. Their defaults are made for one of a millisecond.
+void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
+  for (uint64_t* const patience :
+       {&replica.retry_ns, &replica.election_jitter_ns, &replica.stagger_ns,
+        &replica.leaderless_patience_ns, &replica.quorum_patience_ns, &replica.lag_patience_ns,
+        &replica.fault_after_ns, &replica.slow_after_ns}) {
+    *patience = *patience * round_trip_us / 1'000;
+  }
+}
+
+replication::ReplicaOptions replica_options(const EngineOptions& options, const LogOptions& log,
+                                            const Poller& poller) {
+  replication::ReplicaOptions replica;
+  replica.identity = {options.cluster, log.id};
+  replica.self = options.replica;
+  replica.peers = others_of(options);
+  replica.seed = random_seed();
+  set_pace(replica, options.round_trip_us);
+  // After a borrowed turn, the next one may be a millisecond away.
+  if (poller.thrifty()) replica.commit_idle_ns = 0;
+  replica.auto_apply = log.auto_apply;
+  replica.name_entries = log.name_entries;
+  replica.entry_bytes_max = log.entry_bytes_max;
+  replica.outstanding_max = log.outstanding_max;
+  replica.catch_up_bytes_per_s = log.catch_up_bytes_per_s;
+  replica.scrub_bytes_per_s = log.scrub_bytes_per_s;
+  replica.demotes_slow = log.slow == SlowPolicy::demote;
+  replica.demote_after_ns = log.slow_patience_ms * 1'000'000;
+  replica.voters_min = voters_min_of(options, log);
+  replica.standby_bounds = log.standby_lag;
+  replica.standby_refuses = log.standby_policy == StandbyPolicy::error;
+  return replica;
+}
+
+}  // namespace
+
+Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
+  auto backend = open_log_backend(options_, log, fabric_.get(), poller.options().index);
+  if (!backend) return tl::unexpected(backend.error());
+  LogParts parts;
+  parts.region = std::move(backend->region);
+  parts.endpoint = std::move(backend->endpoint);
+  parts.upkeep = std::move(backend->upkeep);
+  const LogIdentity identity{options_.cluster, log.id};
+  parts.outbox = router_->outbox_for(log.id, poller);
+  replication::ReplicaOptions replica = replica_options(options_, log, poller);
+  parts.mark = std::make_unique<MemoryMark>(mark_path(options_.directory, log.name), identity,
+                                            backend->region_file, parts.region->persistence());
+  replica.remembered = parts.mark->recall();
+  auto opened =
+      replication::Replica::open(replica, *parts.region, *parts.endpoint, poller.detector(),
+                                 *parts.outbox, poller.look_at_clock());
+  if (!opened) {
+    const Code code = opened.error().code;
+    std::string message =
+        "log '" + log.name + "' in " + options_.directory + ": " +
+        (code == Code::busy ? Fabric::stuck_reason(options_.fabric, code) : opened.error().message);
+    // If the superblock can be read, the region has gone back in time.
+    if (code == Code::amnesia && parts.region->read_superblock()) {
+      message += how_to_come_back(options_, log);
+    }
+    return fail(code, message);
+  }
+  parts.replica = std::move(*opened);
+  if (const auto bytes = parts.region->read_superblock(); bytes) {
+    const auto superblock = log::decode_superblock(*bytes);
+    if (superblock) parts.recovered = superblock->recovered;
+    if (superblock) parts.founded_at = superblock->founded_at;
+  }
+  const replication::ReplicaStatus status = parts.replica->status();
+  const auto [peers, unseen] = peer_regions(options_, log);
+  for (const UnseenRegion& peer : unseen) {
+    if (peer.reason.code == Code::amnesia) continue;  // not created yet
+    // The disk of one peer must not keep the others from serving.
+    housekeeper_->say(true, "log " + log.name + ": this node cannot see whether replica " +
+                                std::to_string(peer.id.value) +
+                                " went on without it: " + peer.reason.message);
+  }
+  if (const auto alike = expect_quorum_as_created(options_, log, status.membership, peers);
+      !alike) {
+    return tl::unexpected(alike.error());
+  }
+  if (const auto first = expect_first_region(options_, log, status, peers); !first) {
+    return tl::unexpected(first.error());
+  }
+  if (const auto current = expect_not_left_behind(options_, log, status, peers); !current) {
+    return tl::unexpected(current.error());
+  }
+  parts.numa_node = topology_->node_of(
+      parts.region->ring_data(), std::min(parts.region->geometry().ring_bytes, kNodeSampleBytes));
+  if (const auto near = expect_near(log, parts.numa_node, poller); !near)
+    return tl::unexpected(near.error());
+  return parts;
+}
+
+// A ring on another NUMA node than its poller's core is slow.
+Result<void> EngineImpl::expect_near(const LogOptions& log, int ring_node, const Poller& poller) {
+  const PollerSeat& seat = placement_.seats[poller.options().index];
+  if (seat.numa_node < 0 || ring_node < 0 || seat.numa_node == ring_node) return {};
+  const std::string where = "log " + log.name + ": its ring lies on NUMA node " +
+                            std::to_string(ring_node) + ", its poller's core " +
+                            std::to_string(seat.core) + " is on node " +
+                            std::to_string(seat.numa_node);
+  // If the operator has named the cores, this is an error in the configuration.
+  if (!options_.poller_cores.empty() && !options_.cross_numa) {
+    return fail(Code::invalid, where +
+                                   ": name cores of the ring's node (poller.cores), or say "
+                                   "poller.cross_numa = true");
+  }
+  housekeeper_->say(true, where + "; name cores of the ring's node (poller.cores)");
+  return {};
+}
+
+// The first of those with the fewest logs.
+Poller& EngineImpl::poller_for_next_log() const {
+  std::vector<size_t> counts(pollers_.size());
+  for (const HostedLog* const each : logs_.all()) ++counts[each->log.poller().options().index];
+  return *pollers_[static_cast<size_t>(std::ranges::min_element(counts) - counts.begin())];
+}
+
+Result<void> EngineImpl::add_log(const LogOptions& log) {
+  const std::lock_guard lock(changing_);
+  if (closed()) return fail(Code::closed, "the engine is closed");
+  EngineOptions with_it = options_;
+  with_it.logs.clear();
+  for (const HostedLog* const each : logs_.all()) with_it.logs.push_back(each->log.options());
+  with_it.logs.push_back(log);
+  if (auto checked = check(with_it); !checked) return checked;
+  return host(completed(std::move(with_it)).logs.back());
+}
+
+Result<void> EngineImpl::host(const LogOptions& log) {
+  Poller& poller = poller_for_next_log();
+  Result<void> hosted = fail(Code::closed, "the engine is closed");
+  poller.call([&](uint64_t) {
+    auto parts = open_parts(log, poller);
+    if (!parts) {
+      hosted = tl::unexpected(parts.error());
+      return;
+    }
+    auto made = std::make_unique<HostedLog>(log, poller, std::move(*parts), *forwarding_);
+    made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
+    made->handle.reset(new Log(&made->log, &made->at_leader));
+    made->log.set_state_status([this, &of = made->log] { return courier_->status(of); });
+    poller.add(made->log);
+    poller.add(*made->exchange);
+    logs_.add(std::move(made));
+    hosted = {};
+  });
+  return hosted.and_then([&] { return courier_->add(logs_.find(log.id)->log); });
+}
+
+Result<void> EngineImpl::remove_log(std::string_view name) {
+  const std::lock_guard lock(changing_);
+  if (closed()) return fail(Code::closed, "the engine is closed");
+  HostedLog* const hosted = logs_.find(name);
+  if (hosted == nullptr) return no_such_log(name);
+  LogImpl& log = hosted->log;
+  log.poller().call([&](uint64_t now_ns) {
+    const replication::ReplicaStatus now = log.replica().status();
+    if (replication::owner(now.promised) == options_.replica && options_.peers.size() > 1) return;
+    log.close(now_ns);
+    log.poller().remove(log);
+    log.poller().remove(*hosted->exchange);
+    log.poller().waiting_room().wake_all();
+  });
+  if (!log.closed()) {
+    return fail(Code::again, "this replica leads log '" + log.name() +
+                                 "', or has tried to: move the lead to another one first");
+  }
+  logs_.remove(*hosted);
+  courier_->remove(log);
+  {
+    const std::lock_guard marks(marks_mutex_);
+    (void)log.keep_mark(true);
+  }
+  bool released = false;
+  log.poller().call([&](uint64_t) { released = log.release(); });
+  if (released) return {};
+  peers_may_write_ = true;
+  return fail(Code::io, "log '" + log.name() +
+                            "' is closed, but the write access of its peers cannot be ended: "
+                            "restart the node before it is opened again");
+}
+
+}  // namespace caisson::engine

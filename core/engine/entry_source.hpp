@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The committed entries of a log, in order from a position on. Subscriptions, single reads and the
+// reads of clients all take their entries from here. One thread at a time.
+#pragma once
+
+#include <atomic>
+
+#include "core/log/log_state.hpp"
+#include "pmem/region.hpp"
+
+namespace caisson::engine {
+
+class EntrySource {
+ public:
+  // `state` and `region` are of one log, and outlive this object.
+  EntrySource(const log::LogState& state, const pmem::Region& region, Position from)
+      : state_(&state), region_(&region), passed_{Position{from.value - 1}, Offset{}, Term{}, 0} {}
+
+  // The next entry, in place. It stays the next one until pass(). not_yet · trimmed · damaged.
+  Code peek(log::EntryView& out) const {
+    const Code code =
+        placed_ ? state_->read_next(passed_, out) : state_->read(passed_.position + 1, out);
+    return region_->poisoned() ? Code::damaged : code;
+  }
+  void pass(const log::EntryView& entry) {
+    passed_ = entry.cursor;
+    placed_ = true;
+  }
+  // For a reader without a hold, after it has copied the entry. ok: the copy has the entry's bytes.
+  Code confirm_copy(const log::EntryView& entry) const {
+    // Orders the copy before the look at the trim point. Bytes are reused only after the trim point
+    // has moved.
+    std::atomic_thread_fence(std::memory_order_acquire);
+    if (state_->trimmed() >= entry.cursor.position) return Code::trimmed;
+    return region_->poisoned() ? Code::damaged : Code::ok;  // a lost page reads as zeros
+  }
+
+  // The position before the next entry.
+  Position passed() const { return passed_.position; }
+  // The term of the entry there; 0: that entry is not committed yet.
+  Term passed_term() const {
+    Term term = passed_.term;
+    if (!placed_) (void)state_->committed_term(passed_.position, term);
+    return term;
+  }
+
+ private:
+  const log::LogState* state_;
+  const pmem::Region* region_;
+  log::Cursor passed_;
+  bool placed_ = false;  // false: only the position of passed_ is known
+};
+
+}  // namespace caisson::engine

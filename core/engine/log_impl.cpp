@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The part of a log that runs on its poller.
+#include "core/engine/log_impl.hpp"
+
+#include <algorithm>
+
+#include "core/engine/poller.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+// If a peer has changed because of an election, the seal arrives within this time, and postpones
+// the upkeep.
+constexpr uint64_t kSealFollowsNs = 2'000'000;
+
+}  // namespace
+
+LogImpl::LogImpl(const LogOptions& options, Poller& poller, LogParts parts)
+    : options_(options),
+      self_(poller.options().self),
+      poller_(poller),
+      parts_(std::move(parts)),
+      replica_(parts_.replica.get()),
+      state_(replica_->log()),
+      openings_(*replica_, poller.waiting_room()),
+      reporter_(options_, *replica_, *parts_.upkeep, poller) {}
+
+uint32_t LogImpl::turn(uint64_t now_ns) {
+  if (closed_.load(std::memory_order_relaxed)) return 0;
+  run_.end();
+  uint32_t work = 0;
+  if (!openings_.empty()) openings_.advance(now_ns);
+  const uint64_t applied = applied_wish_.load(std::memory_order_relaxed);
+  if (applied != applied_seen_) {
+    applied_seen_ = applied;
+    replica_->mark_applied(Position{applied});
+  }
+  if (now_ns - holds_ns_ >= kHoldsNs) {
+    holds_ns_ = now_ns;
+    push_holds(now_ns);
+  }
+  work += intake_.serve(now_ns);
+  work += replica_->poll(now_ns);
+  work += intake_.resolve();
+  if (!reading_.empty()) work += answer_reads();
+  if (reporter_.due(now_ns, work)) publish_now(now_ns);
+  if (state_.batch_tail() != held_) {
+    held_ = state_.batch_tail();
+    held_turn_.store(held_turn_.load(std::memory_order_relaxed) + 1, std::memory_order_release);
+  }
+  if (now_ns >= upkeep_due_ns_) [[unlikely]]
+    look_after(now_ns, work);
+  return work;
+}
+
+void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
+  if (!closed()) replica().on_message(from, message, now_ns);
+}
+
+bool LogImpl::calm() {
+  if (closed_.load(std::memory_order_relaxed)) return true;
+  return reading_.empty() && replica_->calm() && openings_.calm(leading() != Term{}) &&
+         intake_.calm();
+}
+
+bool LogImpl::can_pause(uint64_t now_ns, uint64_t span_ns) {
+  const uint64_t before = std::exchange(filled_to_, held_.end).value;
+  const uint64_t passed_ns = now_ns - std::exchange(filled_ns_, now_ns);
+  if (leading() != Term{} || held_.end.value <= before) return !intake_.held_back();
+  return 16 * static_cast<double>(held_.end.value - before) * static_cast<double>(span_ns) <=
+         static_cast<double>(ring_bytes()) * static_cast<double>(passed_ns);
+}
+
+void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
+  if (work != 0 && now_ns - upkeep_due_ns_ < kUpkeepPatienceNs) return;
+  upkeep_due_ns_ = parts_.upkeep->run() ? kNever : now_ns + 2 * kUpkeepDelayNs;
+}
+
+void LogImpl::detach(std::shared_ptr<Lane> lane) {
+  const auto orphan = [kept = std::move(lane)](uint64_t) { kept->orphan(); };
+  if (poller_.runs_inline()) {
+    orphan(0);
+  } else {
+    // If the mailbox is closed, the lane is closed, too, and no thread reads it any more.
+    poller_.mailbox().post_function(orphan);
+  }
+}
+
+// ---- Streams ----
+
+void LogImpl::open_stream(Opening opening) {
+  if (poller_.runs_inline()) {
+    if (closed()) return opening.done(Code::closed, {});
+    openings_.add(std::move(opening));
+    return;
+  }
+  auto shared = std::make_shared<Opening>(std::move(opening));
+  const bool posted = poller_.mailbox().post_function([this, shared](uint64_t) {
+    if (closed_.load(std::memory_order_relaxed)) return shared->done(Code::closed, {});
+    openings_.add(std::move(*shared));
+  });
+  if (!posted) shared->done(Code::closed, {});
+}
+
+// ---- Holds, publication, end ----
+
+Position LogImpl::push_holds(uint64_t now_ns) {
+  const Position lowest = holds_.lowest(now_ns);
+  replica().set_reader_hold(lowest);
+  return lowest;
+}
+
+Code LogImpl::push_holds_and_wait() {
+  return poller_.call([this](uint64_t now_ns) {
+    if (!closed()) push_holds(now_ns);
+  })
+             ? Code::ok
+             : Code::closed;
+}
+
+void LogImpl::publish_now(uint64_t now_ns) {
+  const Reporter::Changes changes = reporter_.publish(now_ns);
+  // The seal has revoked grants, here and at the peers.
+  if (changes.new_term) upkeep_due_ns_ = now_ns + kUpkeepDelayNs;
+  if (changes.followers && upkeep_due_ns_ == kNever && parts_.upkeep->outdated())
+    upkeep_due_ns_ = now_ns + kSealFollowsNs;
+}
+
+void LogImpl::close(uint64_t now_ns) {
+  if (closed_.load(std::memory_order_relaxed)) return;
+  replica().close(now_ns);
+  intake_.resolve();
+  answer_reads();
+  intake_.close();
+  openings_.close();
+  publish_now(now_ns);
+  closed_.store(true, std::memory_order_release);
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The status of one log.
+#include <algorithm>
+
+#include "core/client/status_json.hpp"
+#include "core/config/config.hpp"
+#include "core/engine/log_impl.hpp"
+#include "core/engine/poller.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kNsPerMs = 1'000'000;
+
+uint64_t distance(Offset from, Offset to) { return to > from ? to - from : 0; }
+
+std::optional<uint64_t> unless(uint64_t none, uint64_t value) {
+  return value != none ? std::optional(value) : std::nullopt;
+}
+
+std::optional<monitoring::ContradictionStatus> status_of(
+    const control::Contradiction& contradiction) {
+  if (contradiction.through.value == 0) return std::nullopt;
+  return monitoring::ContradictionStatus{contradiction.from, contradiction.through};
+}
+
+const char* part_of(const Members& view, ReplicaId id) {
+  if (view.joining.has(id)) return "joining";
+  if (view.leaving.has(id)) return "leaving";
+  if (view.voters.has(id)) return "voter";
+  if (view.outgoing.has(id)) return "outgoing";
+  return view.standbys.has(id) ? "standby" : "learner";
+}
+
+// Adds what a leader knows of its follower.
+void describe_follower(const replication::PeerStatus& peer, Offset tail_end,
+                       monitoring::MemberStatus& member) {
+  member.state = !peer.attached ? "detached" : peer.in_sync ? "in_sync" : "catching_up";
+  member.suspected = peer.suspected;
+  member.slow = peer.slow;
+  member.behind_bytes = distance(peer.validated_end, tail_end);
+  if (!peer.attached && peer.refused != Code::ok) member.refused = caisson::name(peer.refused);
+  member.contradiction = status_of(peer.contradiction);
+  if (peer.attached && !peer.in_sync) {
+    member.caught_up_bytes = peer.written_end - peer.caught_from;
+    member.to_go_bytes = distance(peer.written_end, tail_end);
+  }
+  if (!peer.standby) return;
+  const replication::StandbyLag& lag = peer.lag;
+  const auto ms = lag.ns != UINT64_MAX ? std::optional(lag.ns / kNsPerMs) : std::nullopt;
+  member.lag = {lag.held, lag.entries, lag.bytes, ms, lag.at_bound};
+}
+
+monitoring::ViewStatus status_of(const Members& view, const Followers& followers, Offset tail_end,
+                                 StandbyPolicy policy) {
+  monitoring::ViewStatus status;
+  status.view = view.view;
+  status.position = view.position;
+  status.settled = view.settled();
+  status.commit_quorum = view.commit_quorum;
+  status.election_quorum = view.election_quorum;
+  for_each(view.voters | view.outgoing | view.learners | view.joining, [&](ReplicaId id) {
+    monitoring::MemberStatus& member = status.members.emplace_back();
+    member.replica = id;
+    member.part = part_of(view, id);
+    member.replaced = followers.replaced.has(id);
+    for (const auto& peer : std::span(followers.all).first(followers.count)) {
+      if (peer.id == id) describe_follower(peer, tail_end, member);
+    }
+  });
+  if (view.standbys.empty()) return status;
+  const StandbyBounds& bounds = view.standby_bounds;
+  status.standby_bounds = {bounds.bytes, unless(0, bounds.entries), unless(0, bounds.ms)};
+  status.standby_policy = name(policy);
+  return status;
+}
+
+void describe_readers(const ReaderHolds& holds, uint64_t now_ns, monitoring::LogStatus& status) {
+  Position through = status.marks.committed;
+  for (const ReaderHolds::Reader& reader : holds.readers()) {
+    through = std::min(through, reader.nothing_above);
+    monitoring::ReaderStatus& one = status.readers.emplace_back();
+    one.name = reader.name;
+    one.from = reader.nothing_above + 1;
+    if (reader.expires_ns != kNever)
+      one.expires_in_ms = (std::max(reader.expires_ns, now_ns) - now_ns) / kNsPerMs;
+  }
+  status.readers_through = through;
+}
+
+void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStatus& status) {
+  status.promised = now.promised;
+  status.view = now.membership.view;
+  status.incarnation = now.incarnation;
+  status.tail_end_bytes = now.tail_end.value;
+  status.orphans = {now.orphans.records, now.orphans.bytes, 0, now.orphans.full};
+  status.elections_begun = now.elections_begun;
+  status.elections = now.elections;
+  status.detected_by = control::name(now.detected_by);
+  status.repairs = now.repairs;
+  status.faults = now.faults;
+  status.has_names = now.has_names;
+  status.stuck = now.stuck;
+  status.forgot = now.forgot;
+  status.replaced = now.replaced;
+  status.contradiction = status_of(now.contradiction);
+  status.poison = {now.poisoned, now.poison.pages, now.poison.at, false};
+  status.scrub = {now.scrub.through, now.scrub.rounds, now.scrub.findings, now.scrub.repaired,
+                  now.scrub.rotten};
+  status.base_wanted = now.base_wanted;
+}
+
+// The used part of the ring: from the first entry held to the tail.
+uint64_t used_bytes(const log::LogState& state, Offset tail_end) {
+  log::EntryView first;
+  if (state.read(state.trimmed() + 1, first) != Code::ok) return 0;
+  return distance(Offset{first.cursor.end.value - log::entry_bytes(first.payload.size())},
+                  tail_end);
+}
+
+}  // namespace
+
+Result<monitoring::LogStatus> LogImpl::status() const {
+  const replication::ReplicaStatus now = replica_status();
+  const Leadership leads = leadership();
+  monitoring::LogStatus status;
+  describe_replica(now, status);
+  status.name = options_.name;
+  status.id = options_.id;
+  status.role = closed() ? "closed" : replication::name(now.role);
+  status.leader = leads.leader;
+  status.leads = leads.is_self;
+  status.term = leads.term;
+  status.marks = marks();
+  describe_readers(holds_, poller_.clock().now_ns(), status);
+  status.members = status_of(members(), followers(), now.tail_end, options_.standby_policy);
+  status.used_bytes = closed() ? 0 : used_bytes(state_, now.tail_end);
+  status.ring_bytes = options_.ring_bytes;
+  status.entry_bytes_max = options_.entry_bytes_max;
+  status.outstanding_max = options_.outstanding_max;
+  status.orphans.area_bytes = options_.salvage_bytes;
+  status.poison.deleted = file_deleted();
+  if (const log::Recovered& was = parts_.recovered; was.view.value != 0)
+    status.recovered = {was.view, was.loss_from, Position{was.position.value - 1}};
+  status.state_transfer = state_status_();
+  status.persistence = caisson::name(parts_.region->persistence());
+  status.persists_by = parts_.endpoint->persists_by();
+  for (const auto& [what, often] : parts_.endpoint->counters()) status.fabric.emplace(what, often);
+  status.poller = poller_.options().index;
+  status.numa_node = parts_.numa_node;
+  return status;
+}
+
+std::string LogImpl::status_json() const { return json_of(*status()); }
+
+}  // namespace caisson::engine

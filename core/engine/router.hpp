@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Carries the messages of a node's logs to the other nodes, and hands each one that arrives to the
+// part that it is for. No call blocks.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "core/control/wire.hpp"
+#include "core/engine/engine_housekeeper.hpp"
+#include "core/engine/log_table.hpp"
+#include "core/engine/poller.hpp"
+#include "core/engine/state_courier.hpp"
+#include "core/links/links.hpp"
+
+namespace caisson::engine {
+
+// Serves clients that connect to the engine's port; see NodeServer.
+class ClientAcceptor {
+ public:
+  virtual ~ClientAcceptor() = default;
+  // Called on the thread of the links. Null: the client is refused.
+  virtual std::shared_ptr<ClientHandler> on_client(const std::string& name,
+                                                   std::shared_ptr<ClientChannel> channel) = 0;
+};
+
+class Router final : public LinksHandler, private DirectMessageHandler {
+ public:
+  // The pollers do not run yet. All arguments stay until pollers and links have stopped.
+  Router(const EngineOptions& options, Fabric& fabric,
+         const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
+         StateCourier& courier, Housekeeper& housekeeper);
+
+  // Without links, the messages that would go by them are dropped.
+  void send_by(Links* links) { links_.store(links, std::memory_order_release); }
+  Links* links() const { return links_.load(std::memory_order_acquire); }
+  void send_by_link(ReplicaId to, std::string frame) const;
+  const DirectMessages& direct_messages() const { return direct_messages_; }
+
+  // The parts by which the log with this id reaches its peers.
+  std::unique_ptr<control::Outbox> outbox_for(uint64_t log, Poller& poller) const;
+  std::unique_ptr<EndpointExchange> exchange_for(transport::Introducible& part, uint64_t log) const;
+
+  // Clients are refused while there is no acceptor. Returns only once the old one is no longer
+  // being called.
+  void set_client_acceptor(ClientAcceptor* acceptor);
+
+ private:
+  void on_frame(ReplicaId from, std::string frame) override;
+  void on_link(ReplicaId peer, bool up) override;
+  void on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) override;
+  std::shared_ptr<ClientHandler> on_client(const std::string& name,
+                                           std::shared_ptr<ClientChannel> channel) override;
+  void on_problem(const Error& error) override { housekeeper_.problem(error); }
+  void on_direct_message(ReplicaId from, const std::string& frame, Poller& here,
+                         uint64_t now_ns) override;
+
+  void take(ReplicaId from, std::span<const std::byte> message);
+  void take_introduction(ReplicaId from, const std::string& frame);
+  void take_direct_message(ReplicaId from, std::span<const std::byte> message, Poller& here,
+                           uint64_t now_ns);
+  // The log that a control message is for. Null if this node has no such log, or if the message
+  // names another sender.
+  LogImpl* addressee(ReplicaId from, const control::Envelope& envelope) const;
+  static void mail(LogImpl& log, ReplicaId from, control::Message message);  // to the log's poller
+
+  const EngineOptions& options_;
+  const std::vector<std::unique_ptr<Poller>>& pollers_;
+  const LogTable& logs_;
+  StateCourier& courier_;
+  Housekeeper& housekeeper_;
+  std::atomic<Links*> links_{nullptr};
+  DirectMessages direct_messages_;
+  const std::unique_ptr<EndpointExchange> node_exchange_;  // of the heartbeats
+  std::atomic<uint32_t> introductions_waiting_{0};
+  std::mutex acceptor_mutex_;
+  ClientAcceptor* acceptor_ = nullptr;  // guarded by acceptor_mutex_
+};
+
+}  // namespace caisson::engine

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The state of a node and of its logs, for people and monitors. docs/status.md explains each field.
+// Later releases add fields, and words to the fields that hold one of several words.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "caisson/types.hpp"
+
+namespace caisson {
+
+// How far a log has got, as this replica knows it (R11). Only the leader knows submitted,
+// replicated and persisted; a follower reports its committed mark in their place.
+struct Marks {
+  Position submitted;
+  Position replicated;
+  Position persisted;
+  Position committed;
+  Position delivered;
+  Position applied;
+  Position trimmed;
+  bool operator==(const Marks&) const = default;
+};
+
+// A namespace of its own keeps these names from meeting those of a program.
+namespace monitoring {
+
+// Committed entries that a replica holds, and the log lacks.
+struct ContradictionStatus {
+  Position from;
+  Position through;
+};
+
+// How far a standby is behind.
+struct LagStatus {
+  Position held;
+  uint64_t entries = 0;
+  uint64_t bytes = 0;
+  std::optional<uint64_t> ms;
+  bool at_bound = false;
+};
+
+// One member of a log. Only the leader knows more than `replica`, `part` and `replaced`.
+struct MemberStatus {
+  ReplicaId replica;
+  std::string part;
+  bool replaced = false;
+  std::string state;
+  std::optional<bool> suspected;
+  std::optional<bool> slow;
+  std::optional<uint64_t> behind_bytes;
+  std::string refused;
+  std::optional<uint64_t> caught_up_bytes;
+  std::optional<uint64_t> to_go_bytes;
+  std::optional<ContradictionStatus> contradiction;
+  std::optional<LagStatus> lag;
+};
+
+struct StandbyBoundsStatus {
+  uint64_t bytes = 0;
+  std::optional<uint64_t> entries;
+  std::optional<uint64_t> ms;
+};
+
+// The members of a log, as one replica knows them.
+struct ViewStatus {
+  View view;
+  Position position;
+  bool settled = false;
+  uint32_t commit_quorum = 0;
+  uint32_t election_quorum = 0;
+  std::vector<MemberStatus> members;
+  std::optional<StandbyBoundsStatus> standby_bounds;
+  std::string standby_policy;
+};
+
+// A reader that keeps entries from being trimmed.
+struct ReaderStatus {
+  std::string name;
+  Position from;
+  std::optional<uint64_t> expires_in_ms;
+};
+
+struct SalvageStatus {
+  uint64_t records = 0;
+  uint64_t bytes = 0;
+  uint64_t area_bytes = 0;
+  bool full = false;
+};
+
+struct PoisonStatus {
+  bool poisoned = false;
+  uint64_t pages = 0;
+  uint64_t at_byte = 0;
+  bool deleted = false;
+};
+
+struct ScrubStatus {
+  Position through;
+  uint64_t rounds = 0;
+  uint64_t findings = 0;
+  uint64_t repaired = 0;
+  Position rotten;
+};
+
+struct RecoveryStatus {
+  View view;
+  Position loss_from;
+  Position adopted_through;
+};
+
+struct ErrorStatus {
+  std::string code;
+  std::string message;
+};
+
+// A transfer of the application's state.
+struct StateProgress {
+  ReplicaId replica;
+  Position position;
+  uint64_t bytes_done = 0;
+  std::optional<uint64_t> bytes_of;
+  std::optional<ErrorStatus> error;
+};
+
+// The state that this replica receives, and the one that it gives.
+struct StateTransferStatus : StateProgress {
+  bool hook = false;
+  std::string phase;
+  Position wanted;
+  uint64_t bytes_per_s = 0;
+  uint64_t attempts = 0;
+  std::optional<StateProgress> serving;
+};
+
+// One replica of a log.
+struct LogStatus {
+  std::string name;
+  uint64_t id = 0;
+  std::string role;
+  ReplicaId leader;
+  bool leads = false;
+  Term term;
+  Term promised;
+  View view;
+  Incarnation incarnation;
+  Marks marks;
+  std::optional<Position> readers_through;
+  std::vector<ReaderStatus> readers;
+  ViewStatus members;
+  uint64_t used_bytes = 0;
+  uint64_t ring_bytes = 0;
+  uint64_t tail_end_bytes = 0;
+  uint32_t entry_bytes_max = 0;
+  uint32_t outstanding_max = 0;
+  SalvageStatus orphans;
+  std::optional<uint64_t> elections_begun;
+  uint64_t elections = 0;
+  std::string detected_by;
+  uint64_t repairs = 0;
+  uint64_t faults = 0;
+  bool has_names = false;
+  bool stuck = false;
+  bool forgot = false;
+  bool replaced = false;
+  std::optional<ContradictionStatus> contradiction;
+  PoisonStatus poison;
+  ScrubStatus scrub;
+  std::optional<RecoveryStatus> recovered;
+  Position base_wanted;
+  StateTransferStatus state_transfer;
+  std::string persistence;
+  std::string persists_by;
+  std::map<std::string, uint64_t> fabric;
+  uint32_t poller = 0;
+  int numa_node = -1;
+};
+
+struct PollerStatus {
+  uint32_t index = 0;
+  bool runs_inline = false;
+  int core = -1;
+  bool pinned = false;
+  int running_on = -1;
+  int numa_node = -1;
+  std::string idle;
+  uint32_t priority = 0;
+  uint64_t turns = 0;
+  uint64_t borrowed_turns = 0;
+  uint64_t naps = 0;
+  uint64_t control_messages = 0;
+  uint64_t control_frames = 0;
+  uint64_t seals = 0;
+  uint64_t seal_frames = 0;
+};
+
+// A node of the configuration.
+struct PeerStatus {
+  ReplicaId id;
+  std::string host;
+  uint16_t port = 0;
+  bool spare = false;
+};
+
+struct CertificateStatus {
+  std::string ends;
+  std::string authority_ends;
+  std::string warning;
+};
+
+// A setting that has to be equal, and differs.
+struct DifferenceStatus {
+  ReplicaId replica;
+  std::string key;
+  std::string here;
+  std::string there;
+};
+
+struct DirectMessageStatus {
+  uint64_t sent = 0;
+  uint64_t received = 0;
+  uint64_t refused = 0;
+};
+
+// One node, with its replicas.
+struct NodeStatus {
+  std::string version;
+  std::string cluster;
+  ReplicaId replica;
+  bool closed = false;
+  std::string directory;
+  uint16_t port = 0;
+  bool tls = false;
+  std::optional<CertificateStatus> certificates;
+  std::string fabric;
+  std::string adapter;
+  int adapter_numa_node = -1;
+  std::string adapter_fault;
+  std::string persistence;
+  std::string clock;
+  uint32_t cores_allowed = 0;
+  uint32_t numa_nodes = 0;
+  std::string warning;
+  std::vector<PollerStatus> pollers;
+  std::vector<PeerStatus> peers;
+  std::map<std::string, std::string> links;
+  std::vector<std::string> problems;
+  std::vector<DifferenceStatus> differences;
+  DirectMessageStatus express;
+  std::vector<LogStatus> logs;
+};
+
+}  // namespace monitoring
+}  // namespace caisson

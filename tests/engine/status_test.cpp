@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The status as types, as JSON, and in the manual.
+#include <gmock/gmock.h>
+
+#include <fstream>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+#include "core/client/status_json.hpp"
+#include "core/client/status_shapes.hpp"
+#include "tests/engine/engine_cluster.hpp"
+
+namespace caisson::engine::status_table {
+namespace {
+
+using engine_test::bytes_of;
+using engine_test::Led;
+
+// Calls `row(path, presence, meaning)` for each field in T, and goes into those for which it
+// returns true.
+template <class T, class Row>
+void walk(const std::string& path, const Row& row) {
+  if constexpr (Optional<T>) {
+    walk<typename T::value_type>(path, row);
+  } else if constexpr (List<T>) {
+    walk<typename T::value_type>(path + "[]", row);
+  } else if constexpr (Record<T>) {
+    fields(Of<T>(), [&](const char* name, auto member, Presence presence, const char* meaning) {
+      const std::string inner = path.empty() ? name : path + "." + name;
+      if (row(inner, presence, meaning))
+        walk<std::remove_cvref_t<decltype(std::declval<T>().*member)>>(inner, row);
+    });
+  }
+}
+
+template <class T>
+std::string manual_table() {
+  std::string table = "| field | meaning |\n| --- | --- |\n";
+  walk<T>("", [&](const std::string& path, Presence presence, const char* meaning) {
+    table += "| `" + path + (presence == kIfSet ? "`? | " : "` | ") + meaning + " |\n";
+    return path != "logs";
+  });
+  return table + "\n";
+}
+
+std::string source_text(const std::string& path) {
+  const char* const root = getenv("CAISSON_SOURCE_DIR");
+  std::string text;
+  std::getline(std::ifstream(std::string(root != nullptr ? root : ".") + "/" + path), text, '\0');
+  return text;
+}
+
+TEST(StatusFields, TheManualRepeatsTheTable) {
+  const std::string page = source_text("docs/status.md") + "\n";
+  for (const std::string& table : {manual_table<NodeStatus>(), manual_table<LogStatus>()})
+    EXPECT_NE(page.find(table), std::string::npos) << "docs/status.md lacks this:\n" << table;
+}
+
+// The files hold the answers of nodes of that release.
+TEST(StatusFields, AnswersOfTheLastReleaseKeepEveryFieldAndValue) {
+  std::istringstream lines(source_text("tests/released/9bd5b93/status.jsonl"));
+  int answers = 0;
+  for (std::string line; std::getline(lines, line); ++answers) {
+    const auto status = decode_status(line);
+    ASSERT_TRUE(status) << status.error().message;
+    auto again = nlohmann::json::parse(json_of(*status));
+    EXPECT_EQ(again.erase("differences"), 1u);
+    EXPECT_EQ(nlohmann::json::diff(nlohmann::json::parse(line), again), nlohmann::json::array());
+  }
+  EXPECT_GE(answers, 3);
+}
+
+TEST(StatusFields, UnknownFieldIsIgnoredAndAnotherTypeIsRefused) {
+  const auto later = decode_status(R"({"new": 1, "logs": [{"name": "a", "role": "relay"}]})");
+  ASSERT_TRUE(later) << later.error().message;
+  EXPECT_EQ(later->logs.at(0).role, "relay");
+  EXPECT_FALSE(later->logs.at(0).elections_begun);
+  for (const char* const wrong : {"", "[]", R"({"logs": 1})", R"({"logs": [{"term": "x"}]})"}) {
+    const auto status = decode_status(wrong);
+    EXPECT_EQ(status ? Code::ok : status.error().code, Code::invalid) << wrong;
+    EXPECT_EQ(log_part_of(wrong, "a"), "{}") << wrong;
+  }
+}
+
+TEST(StatusFields, ReadersThroughFollowsTheSlowestReader) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  const Position first = led.appender->append(bytes_of("one")).position;
+  const Position second = led.appender->append(bytes_of("two")).position;
+  {
+    const auto reader = led.log().subscribe(second);
+    ASSERT_TRUE(reader);
+    EXPECT_EQ(led.log().status()->readers_through, first);
+  }
+  EXPECT_EQ(led.log().status()->readers_through, second);
+}
+
+TEST(StatusFields, ElectionThatFailsIsBegunAndNotWon) {
+  engine_test::Cluster cluster;
+  cluster.create_all();
+  ASSERT_NO_FATAL_FAILURE(cluster.open(1));
+  EXPECT_TRUE(cluster.until([&] { return cluster.log(1).status()->elections_begun >= 2u; }));
+  const auto node = cluster.engine(1).status();
+  ASSERT_TRUE(node);
+  EXPECT_EQ(node->logs.at(0).elections, 0u);
+  EXPECT_EQ(node->links.at("2"), "down");
+}
+
+}  // namespace
+}  // namespace caisson::engine::status_table
