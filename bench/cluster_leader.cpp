@@ -15,6 +15,7 @@
 #include "bench/ticks.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/fabrics/verbs_fabric.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"

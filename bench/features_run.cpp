@@ -124,9 +124,9 @@ class FeaturesMeasurement {
     const size_t taken = replica().take_resolutions(resolutions_);
     for (size_t i = 0; i < taken; ++i) {
       if (resolutions_[i].code != Code::ok) return resolutions_[i].code;
+      outstanding_ -= resolutions_[i].count;
+      last_ = resolutions_[i].position + (resolutions_[i].count - 1);
     }
-    outstanding_ -= taken;
-    if (taken > 0) last_ = resolutions_[taken - 1].position;
     return Code::ok;
   }
 
@@ -142,11 +142,12 @@ class FeaturesMeasurement {
   Code submit(const FeatureSet& set) {
     replication::Submission submission;
     if (set.identified) submission.identity = {kClient, incarnation_, sequence_ + 1};
-    submission.payload = {payload_.data(), options().payload_bytes};
+    const replication::Payload payload{payload_.data(), options().payload_bytes};
+    submission.payloads = {&payload, 1};
     submission.level = set.durability;
     submission.tag = appended_;
     if (set.in_view) submission.view = view_;
-    const Code code = replica().submit(submission);
+    const Code code = replica().submit(submission).code;
     if (code == Code::ok) {
       sequence_ += set.identified;
       ++outstanding_;

@@ -14,7 +14,8 @@
 #include "bench/loaded_cluster.hpp"
 #include "bench/product_node.hpp"
 #include "bench/ticks.hpp"
-#include "core/engine/poller.hpp"
+#include "core/threads/idle_policy.hpp"
+#include "core/threads/waiting.hpp"
 
 namespace caisson::bench {
 
@@ -35,9 +36,10 @@ uint64_t time_ns(clockid_t clock) {
 // The share of a processor that `count` threads take if they only sleep as an idle leader's
 // poller does.
 double bare_wake_ups(uint32_t count, double span_s) {
-  engine::PollerOptions poller;
-  poller.detection.suspect_after_ns = EngineOptions{}.suspect_after_us * 1000;
-  const uint64_t sleep_ns = engine::deep_sleep_ns(poller);
+  const uint64_t sleep_ns =
+      engine::pause_for({.suspect_after_ns = EngineOptions{}.suspect_after_us * 1000},
+                        {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
+          .heartbeat_ns;
   const uint32_t unchanged = 0;
   const transport::WakeWord word{&unchanged, unchanged};
   const auto sleep = [&](uint32_t index) {

@@ -110,24 +110,6 @@ void write_run(benchmark::State& state) {
   state.SetItemsProcessed(state.iterations() * static_cast<int64_t>(kEntries));
 }
 
-void write_run_buffer(benchmark::State& state) {
-  const std::vector<std::byte> payload(static_cast<size_t>(state.range(0)), std::byte{3});
-  RunLog log;
-  RunBuffer buffer;
-  EntryIdentity next = kFirst;
-  ++next.sequence;
-  int64_t entries = 0;
-  for (auto _ : state) {
-    RunWriter run(log.state, 1, next);
-    for (; !buffer.full(); ++entries, ++next.sequence) buffer.add(payload);
-    run.write(buffer);
-    run.finish(true);
-    benchmark::DoNotOptimize(buffer.entries().data());
-    buffer.clear();
-  }
-  state.SetItemsProcessed(entries);
-}
-
 void take_on_run(benchmark::State& state) {
   const std::vector<std::byte> payload(static_cast<size_t>(state.range(0)), std::byte{3});
   RunLog written;
@@ -153,7 +135,6 @@ void take_on_run(benchmark::State& state) {
 BENCHMARK(seal)->Arg(0)->Arg(64)->Arg(256)->Arg(1024)->Arg(4096)->Arg(65536);
 BENCHMARK(judge)->Arg(0)->Arg(64)->Arg(256)->Arg(1024)->Arg(4096)->Arg(65536);
 BENCHMARK(write_run)->Arg(64)->Arg(1024);
-BENCHMARK(write_run_buffer)->Arg(64)->Arg(200);
 BENCHMARK(take_on_run)->Arg(64)->Arg(1024)->Arg(4096);
 
 }  // namespace

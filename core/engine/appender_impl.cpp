@@ -161,30 +161,36 @@ Code AppenderImpl::mend() {
   return Code::ok;
 }
 
-// The log itself checks everything that is not of this stream alone.
-inline Code AppenderImpl::take_inline(std::span<const std::byte> payload, uint64_t tag,
-                                      const How& how, Completion* now) {
+inline replication::Submission AppenderImpl::submission(replication::Payloads payloads,
+                                                        const How& how) const {
+  replication::Submission made{{client_, incarnation_, next_sequence_},
+                               payloads,
+                               lane_->tag_of(lane_->next_ticket()),
+                               how.level};
+  made.view = how.view;
+  made.name = how.name;
+  return made;
+}
+
+// For a thread that has the poller's turn. The log itself checks everything that is not of this
+// stream alone.
+inline Code AppenderImpl::submit_here(replication::Payload payload, uint64_t tag, const How& how,
+                                      Completion* now) {
   lane_->start_over_if_empty();
   if (!lane_->fits(1, 0)) [[unlikely]]
     return closed_or(Code::again);
-  const replication::Submission submission{{client_, incarnation_, next_sequence_},
-                                           payload,
-                                           how.level,
-                                           lane_->tag_of(lane_->next_ticket()),
-                                           true,
-                                           true,
-                                           how.view};
-  Token done;
-  replication::Replica& replica = log_.replica();
-  const Code code = now == nullptr ? replica.submit(submission)
-                                   : replica.submit_now(submission, poller_.now_ns(), done);
-  if (code != Code::ok) [[unlikely]]
-    return closed_or(code);
-  if (done.position.value != 0) {
+  replication::Submission one = submission({&payload, 1}, how);
+  if (now != nullptr) one.waits_since_ns = poller_.now_ns();
+  const replication::Taken taken = log_.replica().submit(one);
+  if (taken.code != Code::ok) [[unlikely]]
+    return closed_or(taken.code);
+  if (now != nullptr && taken.done.position.value != 0) {
     now->code = Code::ok;
-    now->position = done.position;
-    now->term = done.term;
+    now->position = taken.done.position;
+    now->term = taken.done.term;
     lane_->acknowledge(next_sequence_);
+  } else if (how.waits) {
+    lane_->admit_awaited(tag, how.deadline_ns, next_sequence_);
   } else {
     lane_->admit(tag, how.deadline_ns, next_sequence_, true);
   }
@@ -192,45 +198,38 @@ inline Code AppenderImpl::take_inline(std::span<const std::byte> payload, uint64
   return Code::ok;
 }
 
-inline Code AppenderImpl::take(std::span<const std::byte> payload, uint64_t tag, const How& how,
+// False: the append has to go through the lane, which also waits for room, and reports refusals.
+bool AppenderImpl::submit_in_borrowed_turn(replication::Payload payload, uint64_t tag,
+                                           const How& how, Completion* now) {
+  bool taken = false;
+  poller_.borrow_turn(log_, [&] {
+    taken = lane_->clear() && !log_.holds_appends_back() &&
+            submit_here(payload, tag, how, now) == Code::ok;
+    return now != nullptr && now->code == Code::ok;
+  });
+  return taken;
+}
+
+inline Code AppenderImpl::take(replication::Payload payload, uint64_t tag, const How& how,
                                Completion* now) {
   if (payload.size() > log_.entry_bytes_max()) [[unlikely]]
     return Code::too_large;
   if (claim_.number != 0 || doubtful_ || lost_) [[unlikely]] {
     if (const Code code = ready(); code != Code::ok) return closed_or(code);
   }
-  if (inline_) return take_inline(payload, tag, how, now);
+  if (inline_) return submit_here(payload, tag, how, now);
   if (log_.closed()) return Code::closed;
   if (log_.leading() == Term{}) return Code::not_leader;
-  if (!lane_->fits(1, Lane::ring_bytes_of(payload.size()))) return Code::again;
-  lane_->push(record(tag, how, next_sequence_, payload.size()), payload);
+  // A turn costs more than the copy of a short payload, unless the caller needs one anyway.
+  const bool worth_a_turn = how.waits || payload.size() >= kWorthATurnBytes;
+  if (worth_a_turn && submit_in_borrowed_turn(payload, tag, how, now)) return Code::ok;
+  const size_t bytes = payload.size() + how.name.size();
+  if (!lane_->fits(1, Lane::ring_bytes_of(bytes))) return Code::again;
+  LaneRecord one = record(tag, how, next_sequence_, bytes);
+  if (!how.name.empty()) one.end_with_name(how.name.size());
+  lane_->push(one, payload, how.name);
   lane_->publish();
   if (!how.waits) poller_.wake_sleeper();  // else await() sees to that
-  took(1);
-  return Code::ok;
-}
-
-Code AppenderImpl::take_named(std::span<const std::byte> payload, std::string_view name,
-                              uint64_t tag, const How& how) {
-  if (payload.size() > log_.entry_bytes_max()) return Code::too_large;
-  if (const Code code = closed_or(ready()); code != Code::ok) return code;
-  const size_t bytes = payload.size() + name.size();
-  if (!lane_->fits(1, inline_ ? 0 : Lane::ring_bytes_of(bytes))) return Code::again;
-  LaneRecord named = record(tag, how, next_sequence_, bytes);
-  if (inline_) {
-    const Code code =
-        log_.replica().submit_named({named.identity, payload, how.level,
-                                     lane_->tag_of(lane_->next_ticket()), true, true, how.view},
-                                    name);
-    if (code != Code::ok) return code;
-    lane_->admit(tag, how.deadline_ns, next_sequence_, true);
-  } else {
-    if (log_.leading() == Term{}) return Code::not_leader;
-    named.end_with_name(name.size());
-    lane_->push(named, payload, name);
-    lane_->publish();
-    if (!how.waits) poller_.wake_sleeper();
-  }
   took(1);
   return Code::ok;
 }
@@ -249,8 +248,6 @@ Code AppenderImpl::append_outside_run(std::span<const std::byte> payload, uint64
                                       const AppendOptions& options) {
   if (full()) [[unlikely]]
     return closed_or(Code::again);
-  if (!options.name.empty()) [[unlikely]]
-    return take_named(payload, options.name, tag, how(options));
   const Code code = take(payload, tag, how(options));
   if (code == Code::ok && inline_ && !doubtful_ && fits_a_run(payload, options)) {
     const auto room = static_cast<uint32_t>(outstanding_max_ - outstanding());
@@ -277,11 +274,9 @@ LaneRecord AppenderImpl::record(uint64_t tag, const How& how, uint64_t sequence,
 Code AppenderImpl::append_batch_async(std::span<const std::span<const std::byte>> payloads,
                                       uint64_t tag, const AppendOptions& options) {
   if (payloads.empty()) return Code::invalid;
-  uint64_t payload_bytes = 0;
   uint64_t lane_bytes = 0;
   for (const auto payload : payloads) {
     if (payload.size() > log_.entry_bytes_max()) return Code::too_large;
-    payload_bytes += payload.size();
     lane_bytes += Lane::ring_bytes_of(payload.size());
   }
   const size_t entries_max =
@@ -299,11 +294,10 @@ Code AppenderImpl::append_batch_async(std::span<const std::span<const std::byte>
     LaneRecord entry = record(tag, how, next_sequence_ + i, payloads[i].size());
     if (i == 0) {
       entry.batch_count = static_cast<uint16_t>(payloads.size());
-      entry.batch_payload_bytes = payload_bytes;
     } else {
       entry.flags &= static_cast<uint8_t>(~LaneRecord::kFresh);
     }
-    if (i + 1 != payloads.size()) entry.flags &= LaneRecord::kFresh;
+    if (i + 1 != payloads.size()) entry.flags &= static_cast<uint8_t>(~LaneRecord::kReports);
     lane_->push(entry, payloads[i]);
   }
   lane_->publish();
@@ -315,16 +309,9 @@ Code AppenderImpl::append_batch_async(std::span<const std::span<const std::byte>
 Code AppenderImpl::take_batch_inline(std::span<const std::span<const std::byte>> payloads,
                                      uint64_t tag, const How& how) {
   if (!lane_->fits(1, 0)) return closed_or(Code::again);
-  const replication::Submission batch{{client_, incarnation_, next_sequence_},
-                                      {},
-                                      how.level,
-                                      lane_->tag_of(lane_->next_ticket()),
-                                      true,
-                                      true,
-                                      how.view};
-  if (const Code code = log_.replica().submit_batch(batch, payloads); code != Code::ok) {
-    return closed_or(code);
-  }
+  replication::Submission batch = submission(payloads, how);
+  batch.grouping = replication::Grouping::batch_resolved_once;
+  if (const Code code = log_.replica().submit(batch).code; code != Code::ok) return closed_or(code);
   const auto count = static_cast<uint32_t>(payloads.size());
   // The whole batch has one ticket. If it is lost, its first number is the lowest lost one.
   lane_->admit(tag, how.deadline_ns, next_sequence_, true, count);
@@ -335,7 +322,11 @@ Code AppenderImpl::take_batch_inline(std::span<const std::span<const std::byte>>
 // ---- Completions ----
 
 size_t AppenderImpl::completions(std::span<Completion> out) {
-  if (inline_) poller_.turn();
+  if (inline_) {
+    poller_.turn();
+  } else if (lane_->waits_for_a_turn()) {
+    poller_.borrow_turn(log_);
+  }
   size_t count = 0;
   while (count < out.size() && kept_read_ != kept_written_) {
     tell(kept_[kept_read_++ & kept_mask_], out[count++]);
@@ -365,14 +356,12 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
   how.waits = true;
   // Every path returns this object, so that it is built in the caller's memory and never copied.
   Completion done{0, Code::again, {}, {}};
-  const bool named = !options.name.empty();
-  Code code = named ? take_named(payload, options.name, 0, how) : take(payload, 0, how, &done);
+  Code code = take(payload, 0, how, &done);
   if (done.code == Code::ok) [[likely]] {
-    // The usual case with an inline poller: the entry is placed, persisted and counted at once.
-    if (appends_++ % kAppendsPerLook == 0 && poller_.look_at_clock() - turned_ns_ >= kTurnEveryNs)
-        [[unlikely]] {
-      turned_ns_ = poller_.now_ns();
-      poller_.turn();
+    // The usual case: the entry is placed, persisted and counted at once.
+    if (inline_ && appends_++ % kAppendsPerLook == 0) [[unlikely]] {
+      poller_.look_at_clock();
+      if (poller_.turn_due()) poller_.turn();
     }
     return done;
   }
@@ -381,7 +370,7 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
     // meanwhile are kept apart, and need none of this room.
     const Code waited = log_.await(
         [&] {
-          code = named ? take_named(payload, options.name, 0, how) : take(payload, 0, how);
+          code = take(payload, 0, how);
           if (code != Code::again) return true;
           while (const LaneCompletion* const other = pop()) keep(*other);
           return false;
@@ -515,13 +504,8 @@ Code AppenderImpl::submit(uint64_t number, uint32_t payload_bytes, uint64_t tag,
   // The caller waits until this job is done, so the job may use both ends of the lane.
   poller_.call([&](uint64_t) {
     if (log_.closed()) return;
-    code = log_.replica().submit_claim(claim, {{client_, incarnation_, next_sequence_},
-                                               {claim.payload, payload_bytes},
-                                               how.level,
-                                               lane_->tag_of(lane_->next_ticket()),
-                                               true,
-                                               true,
-                                               how.view});
+    const replication::Payload payload{claim.payload, payload_bytes};
+    code = log_.replica().submit_claim(claim, submission({&payload, 1}, how));
     if (code == Code::ok) return lane_->admit(tag, how.deadline_ns, next_sequence_, true);
     // The caller has given up this claim. It must not stay open, because the log takes no append
     // while a claim is open.

@@ -51,27 +51,27 @@ class AppenderImpl final : public AnyAppender {
  private:
   AppenderImpl(LogImpl& log, uint64_t client, uint32_t outstanding_max);
 
-  // With an inline poller, how many synchronous appends pass between two looks at the clock, and
-  // how long it is between two whole turns of the engine.
+  // With an inline poller, how many synchronous appends pass between two looks at the clock.
   static constexpr uint32_t kAppendsPerLook = 8;
-  static constexpr uint64_t kTurnEveryNs = 20'000;
+  static constexpr size_t kWorthATurnBytes = 4096;
 
   // The resolved options of one append. The deadline is a time of the clock.
   struct How {
     Durability level;
     uint64_t deadline_ns;
     View view;
+    std::string_view name;
     bool waits = false;  // the caller waits, and gets `again` if there is no room in time
   };
   How how(const AppendOptions& options) const {
     const bool endless = options.timeout_ns == kNoDeadline;
     return {options.durability, endless ? kNever : clock_.deadline_ns(options.timeout_ns),
-            options.view};
+            options.view, options.name};
   }
   uint64_t outstanding() const { return lane_->unfinished() + (kept_written_ - kept_read_); }
   bool full() const { return outstanding() >= outstanding_max_; }
   static bool fits_a_run(std::span<const std::byte> payload, const AppendOptions& options) {
-    return payload.size() <= log::RunBuffer::kPayloadMax &&
+    return payload.size() <= InlineRun::kPayloadMax &&
            options.durability == Durability::persisted && options.timeout_ns == kNoDeadline &&
            options.view.value == 0 && options.name.empty();
   }
@@ -82,10 +82,12 @@ class AppenderImpl final : public AnyAppender {
   // stored there, and is not reported again.
   [[gnu::always_inline]] Code take(std::span<const std::byte> payload, uint64_t tag, const How& how,
                                    Completion* now = nullptr);
-  [[gnu::always_inline]] Code take_inline(std::span<const std::byte> payload, uint64_t tag,
+  [[gnu::always_inline]] Code submit_here(replication::Payload payload, uint64_t tag,
                                           const How& how, Completion* now);
-  Code take_named(std::span<const std::byte> payload, std::string_view name, uint64_t tag,
-                  const How& how);
+  bool submit_in_borrowed_turn(replication::Payload payload, uint64_t tag, const How& how,
+                               Completion* now);
+  [[gnu::always_inline]] replication::Submission submission(replication::Payloads payloads,
+                                                            const How& how) const;
   Code take_batch_inline(std::span<const std::span<const std::byte>> payloads, uint64_t tag,
                          const How& how);
   Code ready();
@@ -138,8 +140,7 @@ class AppenderImpl final : public AnyAppender {
   bool fresh_ = false;     // the numbering went back, and the next entry tells the poller
   bool lost_ = false;      // acknowledged entries are not in the log, so the stream has ended
   std::vector<Apology> apologies_;
-  uint32_t appends_ = 0;    // synchronous appends with an inline poller
-  uint64_t turned_ns_ = 0;  // when one of these last ran a whole turn
+  uint32_t appends_ = 0;  // synchronous appends with an inline poller
   // Completions of other appends that a synchronous append received while it waited. A ring.
   std::unique_ptr<LaneCompletion[]> kept_;
   uint64_t kept_mask_ = 0;

@@ -4,28 +4,35 @@
 // replica, so LogImpl ends the run before each such call.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <cstring>
 #include <span>
 
 #include "core/engine/lane.hpp"
-#include "core/log/run_buffer.hpp"
 #include "core/replication/replica.hpp"
 
 namespace caisson::engine {
 
 class InlineRun {
  public:
+  static constexpr size_t kPayloadMax = 255;
+
   explicit InlineRun(replication::Replica& replica) : replica_(replica) {}
 
   // Begins a run at the lane's next ticket, if the leader has room. `next` is the identity of its
   // first entry, and the stream takes at most `entries_max` more appends.
   void begin(Lane& lane, const EntryIdentity& next, uint32_t entries_max);
   bool takes(const Lane& lane) const { return &lane == lane_ && entries_left_ != 0; }
-  // Preconditions: takes(), the payload fits a RunBuffer, and the lane has just admitted it.
-  void add(std::span<const std::byte> payload) {
+  // Preconditions: takes(), the payload has at most kPayloadMax bytes, and the lane has just
+  // admitted it.
+  void add(replication::Payload payload) {
     --entries_left_;
-    buffer_.add(payload);
-    if (buffer_.full()) submit();
+    std::byte* const at = bytes_.data() + used_;
+    if (!payload.empty()) std::memcpy(at, payload.data(), payload.size());
+    payloads_[count_++] = {at, payload.size()};
+    used_ += log::padded(payload.size());
+    if (count_ == payloads_.size() || used_ >= kFullBytes) submit();
   }
   void end() {
     if (lane_ == nullptr) [[likely]]
@@ -35,15 +42,21 @@ class InlineRun {
   }
 
  private:
+  static constexpr size_t kFullBytes = 2048;
+
   void submit();
 
   replication::Replica& replica_;
   Lane* lane_ = nullptr;  // null: there is no run
   uint32_t entries_left_ = 0;
-  uint32_t left_at_submit_ = 0;  // entries_left_ when the buffer was empty
-  uint32_t ticket_ = 0;          // of the buffer's first entry
+  // The entries that are not submitted yet: the first one's ticket and identity, and their
+  // payloads.
+  uint32_t ticket_ = 0;
   EntryIdentity identity_;
-  log::RunBuffer buffer_;
+  uint32_t count_ = 0;
+  size_t used_ = 0;
+  std::array<replication::Payload, 32> payloads_{};
+  alignas(kCacheLineBytes) std::array<std::byte, kFullBytes + log::padded(kPayloadMax)> bytes_{};
 };
 
 }  // namespace caisson::engine

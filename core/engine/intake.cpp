@@ -6,14 +6,26 @@
 
 namespace caisson::engine {
 
+namespace {
+
+bool has(const LaneRecord& record, uint8_t flag) { return (record.flags & flag) != 0; }
+
+// True if `next` can be submitted together with the `count` singles from `first` on.
+bool goes_with(const LaneRecord& first, uint32_t count, const LaneRecord& next) {
+  const EntryIdentity expected{first.identity.client, first.identity.incarnation,
+                               first.identity.sequence + count};
+  return next.flags == first.flags && next.batch_count == 0 && next.identity == expected &&
+         next.level == first.level && next.view == first.view;
+}
+
+}  // namespace
+
 uint32_t Intake::serve(uint64_t now_ns) {
   held_back_ = false;
-  if (open_batch_ != nullptr) return drain(*open_batch_);
   uint32_t work = 0;
   for (size_t i = 0; i < active_.size(); ++i) {
     Lane& lane = *active_[i];
     work += drain(lane);
-    if (open_batch_ != nullptr) break;
     if (lane.deadline_passed(now_ns)) lane.expire(now_ns);
     if (lane.orphaned() && lane.drained()) retire(lane);
   }
@@ -21,129 +33,110 @@ uint32_t Intake::serve(uint64_t now_ns) {
 }
 
 uint32_t Intake::drain(Lane& lane) {
-  uint32_t taken = 0;
-  while (taken < kDrainedPerTurn || open_batch_ != nullptr) {
+  uint32_t handled = 0;
+  while (handled < kDrainedPerTurn) {
     const LaneRecord* const record = lane.front();
     if (record == nullptr) break;
-    if (!submit_front(lane, *record)) {
+    const uint32_t count = submit_front(lane, *record);
+    if (count == 0) {
       held_back_ = true;
       lane.register_all();
       break;
     }
-    ++taken;
+    handled += count;
   }
-  if (taken != 0) lane.release();
-  return taken;
+  if (handled != 0) lane.release();
+  return handled;
 }
 
-// Submits the first record of a lane. False: the log takes no appends now.
-bool Intake::submit_front(Lane& lane, const LaneRecord& record) {
-  const bool offer = (record.flags & LaneRecord::kOffer) != 0;
+// The first record of a lane, and those that go with it. A lane gets a batch as a whole.
+replication::Submission Intake::gather(Lane& lane, const LaneRecord& first) {
+  replication::Submission submission{
+      first.identity, {}, lane.tag_of(lane.front_ticket()), first.level};
+  submission.may_be_retry = has(first, LaneRecord::kForeign);
+  submission.view = first.view;
+  payloads_[0] = Lane::payload(first);
+  uint32_t count = 1;
+  const bool batch = first.batch_count != 0;
+  if (batch) submission.grouping = replication::Grouping::batch;
+  if (has(first, LaneRecord::kNamed)) [[unlikely]] {
+    const auto name = payloads_[0].last(first.name_bytes);
+    submission.name = {reinterpret_cast<const char*>(name.data()), name.size()};
+    payloads_[0] = payloads_[0].first(first.payload_bytes - name.size());
+  } else if (!has(first, LaneRecord::kOffer)) {
+    const uint32_t most = batch ? first.batch_count : kSinglesAtOnce;
+    for (const LaneRecord* last = &first; count < most; ++count) {
+      last = lane.after(*last, count);
+      if (last == nullptr || (!batch && !goes_with(first, count, *last))) break;
+      payloads_[count] = Lane::payload(*last);
+    }
+  }
+  submission.payloads = std::span(payloads_).first(count);
+  return submission;
+}
+
+// Returns the number of records that it has submitted or refused; 0: the log takes no appends now.
+uint32_t Intake::submit_front(Lane& lane, const LaneRecord& record) {
+  const bool offer = has(record, LaneRecord::kOffer);
   if (offer && lane.front_taken_back()) {
     lane.drop_front();
-    return true;
+    return 1;
   }
-  const bool foreign = (record.flags & LaneRecord::kForeign) != 0;
-  if (lane.broken != Code::ok && !foreign) {
-    if ((record.flags & LaneRecord::kFresh) == 0) {
-      refuse_front(lane, record, lane.broken);
-      return true;
+  if (lane.broken != Code::ok && !has(record, LaneRecord::kForeign)) {
+    if (!has(record, LaneRecord::kFresh)) {
+      refuse_front(lane, lane.broken);
+      return 1;
     }
     lane.broken = Code::ok;
   }
-  Code code = Code::ok;
-  if (record.batch_count != 0)
-    code = replica_.reserve(record.identity.client, record.batch_count, record.batch_payload_bytes);
-  const bool batch_end = (record.flags & LaneRecord::kBatchEnd) != 0;
-  if ((record.flags & LaneRecord::kNamed) != 0) [[unlikely]] {
-    code = submit_named(lane, record);
-  } else if (code == Code::ok) {
-    code = replica_.submit({record.identity, Lane::payload(record), record.level,
-                            lane.tag_of(lane.front_ticket()), batch_end, true, record.view});
-  }
-  if (code != Code::ok && foreign) code = recognise(lane, record, code);
-  if (code == Code::again) return false;
-  if (code != Code::ok) {
-    refuse_front(lane, record, code);
-    return true;
-  }
-  open_batch_ = batch_end ? nullptr : &lane;
-  if (offer) lane.accept_front();
-  lane.drop_front();
-  return true;
+  const replication::Submission submission = gather(lane, record);
+  const replication::Taken taken = replica_.submit(submission);
+  if (offer && taken.count != 0) lane.accept_front();
+  for (uint32_t i = 0; i < taken.count; ++i) lane.drop_front();
+  const bool batch = submission.grouping != replication::Grouping::singles;
+  const bool waits = taken.code == Code::again;
+  if (taken.code == Code::ok || (waits && (!batch || taken.count == 0))) return taken.count;
+  // The rest of a batch shares the refusal. It cannot wait, because it is no batch by itself.
+  const auto handled = batch ? static_cast<uint32_t>(submission.payloads.size()) : taken.count + 1;
+  for (uint32_t i = taken.count; i < handled; ++i)
+    refuse_front(lane, waits ? Code::broken_stream : taken.code);
+  return handled;
 }
 
-Code Intake::submit_named(const Lane& lane, const LaneRecord& record) {
-  const auto name = Lane::payload(record).last(record.batch_payload_bytes);
-  return replica_.submit_named(
-      {record.identity, Lane::payload(record).first(record.payload_bytes - name.size()),
-       record.level, lane.tag_of(lane.front_ticket()), true, true, record.view},
-      {reinterpret_cast<const char*>(name.data()), name.size()});
-}
-
-// A client may send an entry again that the log holds. Neither a full ring nor a new view must keep
-// it from its answer.
-Code Intake::recognise(const Lane& lane, const LaneRecord& record, Code refusal) {
-  const bool unjudged =
-      refusal == Code::again || refusal == Code::held || refusal == Code::wrong_view;
-  if (!unjudged || (record.flags & LaneRecord::kNamed) != 0) return refusal;
-  const Code code = replica_.recognise(
-      {record.identity, Lane::payload(record), record.level, lane.tag_of(lane.front_ticket())});
-  return code == Code::not_found ? refusal : code;
-}
-
-void Intake::refuse_front(Lane& lane, const LaneRecord& record, Code code) {
-  open_batch_ = nullptr;
-  if ((record.flags & LaneRecord::kForeign) == 0) {
+void Intake::refuse_front(Lane& lane, Code code) {
+  const LaneRecord& record = *lane.front();
+  if (!has(record, LaneRecord::kForeign)) {
     // The refusal is final for this stream, because the entry is in no log. A later entry of the
     // stream would leave a gap.
     if (code == Code::not_leader) code = Code::not_appended;
     // A name is refused for reasons of its own, which later entries do not share.
-    lane.broken = (record.flags & LaneRecord::kNamed) != 0 ? Code::not_appended : code;
+    lane.broken = has(record, LaneRecord::kNamed) ? Code::not_appended : code;
   }
   lane.resolve(lane.front_ticket(), code, {}, {});
   lane.drop_front();
 }
 
-// Null if the tag is of no lane.
-Lane* Intake::lane_of(uint64_t tag) const {
-  const uint64_t id = tag >> 32;
-  return id < lanes_.size() ? lanes_[id].get() : nullptr;
-}
-
-void Intake::resolve_laneless(const replication::Resolution& resolution) {
-  if (resolution.tag >> 32 != Openings::kLaneId) return;
-  openings_.resolve(resolution, [this](std::shared_ptr<Lane> lane) { attach(std::move(lane)); });
-}
-
-uint32_t Intake::resolve_runs() {
-  uint32_t total = 0;
-  for (auto run = replica_.take_resolved_run(); run.count != 0;
-       run = replica_.take_resolved_run()) {
-    total += static_cast<uint32_t>(run.count);
-    while (run.count != 0) {
-      Lane* const lane = lane_of(run.tag);
-      if (lane == nullptr) resolve_laneless({run.tag, Code::ok, run.position, run.term});
-      const size_t done = lane != nullptr ? lane->resolve(run) : 1;
-      run = {run.tag + done, run.position + done, run.term, run.count - done};
-    }
-  }
-  return total;
-}
-
 uint32_t Intake::resolve() {
-  uint32_t total = resolve_runs();
+  uint32_t total = 0;
   for (;;) {
     const size_t count = replica_.take_resolutions(resolutions_);
-    for (size_t i = 0; i < count;) {
-      if (Lane* const lane = lane_of(resolutions_[i].tag)) [[likely]] {
-        i += lane->resolve(std::span(resolutions_).subspan(i, count - i));
-      } else {
-        resolve_laneless(resolutions_[i++]);
+    for (const replication::Resolution& each : std::span(resolutions_).first(count)) {
+      total += each.count;
+      const uint64_t id = each.tag >> Lane::kIdShift;
+      if (id < lanes_.size() && lanes_[id] != nullptr) [[likely]] {
+        lanes_[id]->resolve(each);
+      } else if (id == Openings::kLaneId) {
+        resolve_openings(each);
       }
     }
-    total += static_cast<uint32_t>(count);
     if (count < resolutions_.size()) return total;
+  }
+}
+
+void Intake::resolve_openings(const replication::Resolution& outcome) {
+  for (uint32_t i = 0; i < outcome.count; ++i) {
+    openings_.resolve({outcome.tag + i, outcome.code, outcome.position + i, outcome.term},
+                      [this](std::shared_ptr<Lane> lane) { attach(std::move(lane)); });
   }
 }
 
@@ -164,15 +157,13 @@ void Intake::retire(Lane& lane) {
 }
 
 bool Intake::calm() {
-  return open_batch_ == nullptr &&
-         std::ranges::all_of(active_, [](Lane* lane) { return lane->front() == nullptr; });
+  return std::ranges::all_of(active_, [](Lane* lane) { return lane->front() == nullptr; });
 }
 
 void Intake::close() {
   for (Lane* lane : active_) lane->close();
   active_.clear();
   lanes_.clear();
-  open_batch_ = nullptr;
 }
 
 }  // namespace caisson::engine

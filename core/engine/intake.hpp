@@ -3,11 +3,13 @@
 // back. Thread: the log's poller.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
+#include "core/client/handles.hpp"
 #include "core/engine/lane.hpp"
 #include "core/engine/openings.hpp"
 #include "core/replication/replica.hpp"
@@ -35,24 +37,23 @@ class Intake {
 
  private:
   static constexpr size_t kResolutionsPerTurn = 256;
+  // Their records and payloads stay in the first-level cache until they are written.
+  static constexpr uint32_t kSinglesAtOnce = 64;
 
   uint32_t drain(Lane& lane);
-  bool submit_front(Lane& lane, const LaneRecord& record);
-  Code submit_named(const Lane& lane, const LaneRecord& record);
-  Code recognise(const Lane& lane, const LaneRecord& record, Code refusal);
-  void refuse_front(Lane& lane, const LaneRecord& record, Code code);
-  Lane* lane_of(uint64_t tag) const;
-  uint32_t resolve_runs();
-  void resolve_laneless(const replication::Resolution& resolution);
+  replication::Submission gather(Lane& lane, const LaneRecord& first);
+  uint32_t submit_front(Lane& lane, const LaneRecord& record);
+  static void refuse_front(Lane& lane, Code code);
+  void resolve_openings(const replication::Resolution& outcome);
   void retire(Lane& lane);
 
   replication::Replica& replica_;
   Openings& openings_;
   std::vector<std::shared_ptr<Lane>> lanes_;  // by id; null: free
   std::vector<Lane*> active_;
-  Lane* open_batch_ = nullptr;  // its batch has begun, so no other lane may append
   bool held_back_ = false;
   std::array<replication::Resolution, kResolutionsPerTurn> resolutions_{};
+  std::array<replication::Payload, std::max(kBatchEntriesMax, kSinglesAtOnce)> payloads_{};
 };
 
 }  // namespace caisson::engine

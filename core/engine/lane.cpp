@@ -117,7 +117,15 @@ const LaneRecord* Lane::front() {
   return record_at(read_at_);
 }
 
+const LaneRecord* Lane::after(const LaneRecord& record, uint32_t nth) {
+  if (front_ticket_ + nth == registered_ticket_ && !register_next()) return nullptr;
+  const auto at = static_cast<uint64_t>(reinterpret_cast<const std::byte*>(&record) - ring_.get());
+  const LaneRecord* const next = record_at(at + ring_bytes_of(record.payload_bytes));
+  return next->flags == LaneRecord::kPad ? record_at(0) : next;
+}
+
 void Lane::drop_front() {
+  if (record_at(read_at_)->flags == LaneRecord::kPad) read_at_ = next_lap(read_at_);
   read_at_ += ring_bytes_of(record_at(read_at_)->payload_bytes);
   ++front_ticket_;
 }
@@ -127,60 +135,51 @@ void Lane::register_all() {
   }
 }
 
-// `resolution_at(i)` is the i-th of `size` resolutions.
-template <class At>
-size_t Lane::resolve_successes(size_t size, At resolution_at) {
-  const uint64_t first_tag = tag_of(0);
+// Resolves the appends of `outcome` from index `from` on, as long as they simply wait. Returns the
+// index after them.
+uint32_t Lane::resolve_successes(const replication::Resolution& outcome, uint32_t from) {
   uint64_t settled = settled_ticket_;
   uint64_t at = completion_at_;
   uint64_t acknowledged = 0;
-  size_t count = 0;
   // The loop stores bytes, after which the compiler would load members again.
+  const replication::Resolution range = outcome;
   Slot* const slots = slots_.get();
   LaneCompletion* const completions = completions_.get();
   const uint64_t slot_mask = slot_mask_;
   const uint64_t completion_mask = completion_mask_;
   const bool orphaned = orphaned_;
-  while (count < size) {
-    const replication::Resolution& each = resolution_at(count);
-    const uint64_t ticket = each.tag - first_tag;  // no ticket if the tag is of another lane
+  uint32_t index = from;
+  for (; index < range.count; ++index) {
+    const auto ticket = static_cast<uint32_t>(range.tag + index);
     Slot& slot = slots[ticket & slot_mask];
-    if (each.code != Code::ok || slot.state != State::waiting || slot.ticket != ticket) break;
+    if (slot.state != State::waiting || slot.ticket != ticket) break;
     slot.state = State::free;
     if (ticket == static_cast<uint32_t>(settled)) ++settled;
-    ++count;
     if (!slot.reports || orphaned) continue;
     acknowledged = std::max(acknowledged, slot.sequence + slot.more);
     LaneCompletion& completion = completions[at++ & completion_mask];
     completion.tag = slot.tag;
-    completion.position = each.position;
-    completion.term = each.term;
-    completion.ticket = slot.ticket;
+    completion.position = range.position + index;
+    completion.term = range.term;
+    completion.ticket = ticket;
     completion.code = Code::ok;
     completion.final = true;
-  }
-  if (count == 0) [[unlikely]] {
-    const replication::Resolution& first = resolution_at(0);
-    resolve(static_cast<uint32_t>(first.tag), first.code, first.position, first.term);
-    return 1;
   }
   acknowledge(acknowledged);
   completion_at_ = at;
   settled_ticket_ = settled;
   settle();
   publish_completions();
-  return count;
+  return index;
 }
 
-size_t Lane::resolve(std::span<const replication::Resolution> some) {
-  return resolve_successes(
-      some.size(), [some](size_t i) -> const auto& { return some[i]; });
-}
-
-size_t Lane::resolve(const replication::ResolvedRun& run) {
-  return resolve_successes(run.count, [run](size_t i) {
-    return replication::Resolution{run.tag + i, Code::ok, run.position + i, run.term};
-  });
+void Lane::resolve(const replication::Resolution& outcome) {
+  for (uint32_t index = 0; index < outcome.count; ++index) {
+    if (outcome.count > 1) index = resolve_successes(outcome, index);
+    if (index == outcome.count) return;
+    resolve(static_cast<uint32_t>(outcome.tag + index), outcome.code, outcome.position + index,
+            outcome.term);
+  }
 }
 
 void Lane::note_failure(Code code) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries the appends of one stream to the poller of its log, and their completions back. It has a
 // byte ring of submissions, a table of outstanding entries, and a ring of completions. The
-// application's thread is the only producer, and the poller the only consumer. With an inline
-// poller both are the same thread, and the submission ring is unused. After construction, a lane
+// application's thread is the only producer, and the poller the only consumer. A producer that
+// has the poller's turn is both, and submits past the ring. After construction, a lane
 // allocates no memory, takes no lock, and makes no system call.
 //
 // Tickets count the lane's entries. An entry holds the slot `ticket & mask` from its submission to
@@ -91,6 +91,8 @@ class Lane {
     if (next != nullptr) out = *next;
     return next != nullptr;
   }
+  // The poller has not taken all that was pushed.
+  bool waits_for_a_turn() const { return consumed_.load(std::memory_order_relaxed) != write_at_; }
   // Operations whose final completion has not been popped.
   uint32_t unfinished() const { return unfinished_; }
   // All submitted entries are resolved, those that timed out included.
@@ -105,7 +107,9 @@ class Lane {
   // True if an append that no call waited for has ended as `closed`.
   bool dropped() const { return dropped_.load(std::memory_order_acquire); }
 
-  // ---- Inline: producer and consumer in one, without the submission ring ----
+  // ---- A producer that has the poller's turn, and needs no submission ring ----
+  // Precondition of the rest: the log has taken all that was pushed, and has refused nothing.
+  bool clear() const { return front_ticket_ == next_ticket_ && broken == Code::ok; }
   // Restarts the tickets if no entry is outstanding and no completion waits. A stream of
   // synchronous appends then uses a single slot, which stays in the first-level cache.
   void start_over_if_empty() {
@@ -131,8 +135,15 @@ class Lane {
     if (reports) ++unfinished_;
   }
 
-  // Notes that the entry of this sequence is acknowledged. Called by the poller, and with an inline
-  // poller also by the producer, for an entry that was never admitted.
+  // As admit(), for an entry that a call waits for. That call reports its end.
+  void admit_awaited(uint64_t tag, uint64_t deadline_ns, uint64_t sequence) {
+    occupy(next_ticket_, tag, deadline_ns, sequence, true, 1);
+    registered_ticket_ = front_ticket_ = ++next_ticket_;
+    ++unfinished_;
+  }
+
+  // Notes that the entry of this sequence is acknowledged. Called by the poller, and by a producer
+  // that has its turn for an entry that was never admitted.
   void acknowledge(uint64_t sequence) {
     if (sequence > acknowledged_.load(std::memory_order_relaxed)) {
       acknowledged_.store(sequence, std::memory_order_release);
@@ -142,6 +153,8 @@ class Lane {
   // ---- Poller ----
   // The record to submit next, registered as outstanding; nullptr if there is none.
   const LaneRecord* front();
+  // The record after `record`, which is the `nth` one from the front on; as front().
+  const LaneRecord* after(const LaneRecord& record, uint32_t nth);
   static std::span<const std::byte> payload(const LaneRecord& record) {
     return {reinterpret_cast<const std::byte*>(&record + 1), record.payload_bytes};
   }
@@ -173,11 +186,8 @@ class Lane {
     settle();
     publish_completions();
   }
-  // Resolves the first of `some`, which belongs to this lane, and with it all successes of this
-  // lane that follow. Returns their number.
-  size_t resolve(std::span<const replication::Resolution> some);
-  // The same for a run. Returns how many of its appends are resolved, at least one.
-  size_t resolve(const replication::ResolvedRun& run);
+  // Resolves the appends of this lane that `outcome` stands for.
+  void resolve(const replication::Resolution& outcome);
   bool deadline_passed(uint64_t now_ns) const { return now_ns >= deadline_min_ns_; }
   void expire(uint64_t now_ns);
   // Resolves all outstanding entries as `closed`, and takes no more.
@@ -191,8 +201,10 @@ class Lane {
   // (R4). Used by the poller only.
   Code broken = Code::ok;
   uint32_t id = 0;
-  // The tag under which the replica knows an entry of this lane.
-  uint64_t tag_of(uint32_t ticket) const { return uint64_t{id} << 32 | ticket; }
+  // The tag under which the replica knows an entry of this lane. Tags that count up from there name
+  // the next entries, also where the tickets wrap.
+  static constexpr int kIdShift = 33;
+  uint64_t tag_of(uint32_t ticket) const { return uint64_t{id} << kIdShift | ticket; }
 
  private:
   enum class State : uint8_t { free, offered, waiting, indefinite, timed_out };
@@ -231,8 +243,7 @@ class Lane {
   bool refill();
   bool ring_fits(uint64_t ring_bytes);
   bool register_next();
-  template <class At>
-  size_t resolve_successes(size_t size, At resolution_at);
+  uint32_t resolve_successes(const replication::Resolution& outcome, uint32_t from);
   void resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term);
   void note_failure(Code code);
   void report(const Slot& slot, Code code, Position position, Term term, bool final) {

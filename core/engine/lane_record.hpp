@@ -14,9 +14,7 @@ inline constexpr uint64_t kNever = UINT64_MAX;
 
 // The header of a submission. It lies in the submission ring in front of the payload.
 struct LaneRecord {
-  static constexpr uint8_t kPad = 1;  // no entry: the ring wraps here
-  // Commits with all entries since the last batch end (P10).
-  static constexpr uint8_t kBatchEnd = 2;
+  static constexpr uint8_t kPad = 1;      // no entry: the ring wraps here
   static constexpr uint8_t kReports = 4;  // the producer gets its completion
   // The first entry of a stream that continues after lost appends.
   static constexpr uint8_t kFresh = 8;
@@ -26,21 +24,21 @@ struct LaneRecord {
   // The producer waits for this entry. If the log has no room for it before its deadline, the entry
   // is taken back as if it had never been pushed, and completes as `again`.
   static constexpr uint8_t kOffer = 32;
-  // The payload ends with the name of the request, and batch_payload_bytes is the name's length.
+  // The payload ends with the name of the request.
   static constexpr uint8_t kNamed = 64;
-  void end_with_name(size_t name_bytes) {
+  void end_with_name(size_t bytes) {
     flags |= kNamed;
-    batch_payload_bytes = name_bytes;
+    name_bytes = bytes;
   }
 
   uint64_t tag = 0;  // of its completion
   uint64_t deadline_ns = kNever;
   EntryIdentity identity;
-  uint64_t batch_payload_bytes = 0;  // of the whole batch, where batch_count > 0
+  uint64_t name_bytes = 0;
   uint32_t payload_bytes = 0;
-  uint16_t batch_count = 0;  // in the first entry of a batch: the number of its entries
+  uint16_t batch_count = 0;  // in the first entry of a batch (P10): the number of its entries
   Durability level = Durability::persisted;
-  uint8_t flags = kBatchEnd | kReports;
+  uint8_t flags = kReports;
   View view;  // not 0: only in this view
 };
 static_assert(sizeof(LaneRecord) == 64);

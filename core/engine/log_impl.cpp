@@ -45,10 +45,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   work += intake_.resolve();
   if (!reading_.empty()) work += answer_reads();
   if (reporter_.due(now_ns, work)) publish_now(now_ns);
-  if (state_.batch_tail() != held_) {
-    held_ = state_.batch_tail();
-    held_turn_.store(held_turn_.load(std::memory_order_relaxed) + 1, std::memory_order_release);
-  }
+  note_held();
   if (now_ns >= upkeep_due_ns_) [[unlikely]]
     look_after(now_ns, work);
   return work;

@@ -156,12 +156,20 @@ class LogImpl {
 
   // ---- Poller ----
   uint32_t turn(uint64_t now_ns);
+  // Lets speculative readers see the entries that this replica holds.
+  void note_held() {
+    if (state_.batch_tail() == held_) return;
+    held_ = state_.batch_tail();
+    held_turn_.store(held_turn_.load(std::memory_order_relaxed) + 1, std::memory_order_release);
+  }
   // See Replica::calm().
   bool calm();
   // False if appends wait for room. Also false on a follower whose entries have come so fast since
   // the last call that they would fill a sixteenth of its ring within `span_ns`. Its leader can
   // trim only entries that it has looked at.
   bool can_pause(uint64_t now_ns, uint64_t span_ns);
+  // An append has found no room in the last turn, and no other one may overtake it.
+  bool holds_appends_back() const { return intake_.held_back(); }
   void note_condition() { reporter_.note_condition(); }
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns);
   void close(uint64_t now_ns);

@@ -12,7 +12,7 @@ void Openings::advance(uint64_t now_ns) {
     Code code = Code::again;
     if (!opening.taken) {
       opening.serial = ++serial_;
-      const uint64_t tag = uint64_t{kLaneId} << 32 | opening.serial;
+      const uint64_t tag = uint64_t{kLaneId} << Lane::kIdShift | opening.serial;
       code = opening.taken_through.value == 0
                  ? replica_.open_stream(opening.stream, tag)
                  : replica_.take_apologies(opening.stream.client, opening.taken_through, tag);

@@ -29,7 +29,7 @@ class Openings {
  public:
   using Opening = StreamRequest;
   // The replica knows these requests under the tags of a lane with this id.
-  static constexpr uint32_t kLaneId = UINT32_MAX;
+  static constexpr uint32_t kLaneId = UINT32_MAX >> 1;
   using Attach = std::function<void(std::shared_ptr<Lane>)>;
 
   Openings(replication::Replica& replica, WaitingRoom& waiting_room)

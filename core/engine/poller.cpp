@@ -107,7 +107,7 @@ void Poller::on_link(ReplicaId peer, bool up) {
 uint32_t Poller::turn() {
   if (closed_) [[unlikely]]
     return 0;
-  const uint64_t now_ns = look_at_clock();
+  const uint64_t now_ns = turned_ns_ = look_at_clock();
   uint32_t work = fabric_.serve(options_.index);
   // Heartbeats are read before the mail is handled, so that a question about a leader gets the
   // present state.

@@ -125,9 +125,26 @@ class Poller {
 
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
-  // For a thread that waits for its own appends: runs turns of `log` on that thread, if the poller
+  // For a thread that appends: runs `first`, and then turns of `log`, on that thread, if the poller
   // is thrifty and sleeps. False: the caller has to wake the poller instead.
-  bool borrow_turn(LogImpl& log) { return thrifty_ && run_borrowed(log); }
+  // `first` returns true if it has left nothing to do.
+  template <class First>
+  bool borrow_turn(LogImpl& log, First&& first) {
+    if (!thrifty_) return false;
+    const auto work = [&] {
+      look_at_clock();
+      run_borrowed(log, first());
+    };
+    for (uint64_t until_ns = 0; !loan_.borrow(work);) {
+      if (!may_lend_soon(until_ns)) return false;
+    }
+    // While the poller sleeps, so do the threads that wait for its entries.
+    mailbox_.parking_place().end(transport::WokenBy::any_news);
+    return true;
+  }
+  bool borrow_turn(LogImpl& log) {
+    return borrow_turn(log, [] { return false; });
+  }
   // For a thread that waits at a follower, before each look: makes the poller look often.
   void await_entries() {
     if (!thrifty_) return;
@@ -172,6 +189,8 @@ class Poller {
     return fabric_.traits().needs_peers_poller &&
            (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
   }
+  // For a thread whose appends need no turn: true if the rest of the work has waited long enough.
+  bool turn_due() const { return now_ns_ - turned_ns_ >= kTurnEveryNs; }
   // The time of this turn. It never goes back, even if a processor's counter does.
   uint64_t now_ns() const { return now_ns_; }
   uint64_t look_at_clock() {
@@ -181,9 +200,11 @@ class Poller {
   }
 
  private:
+  static constexpr uint64_t kTurnEveryNs = 20'000;
   class Idler;
   void run();
-  bool run_borrowed(LogImpl& log) noexcept;
+  void run_borrowed(LogImpl& log, bool settled) noexcept;
+  bool may_lend_soon(uint64_t& until_ns);
   bool leads() const;
   uint32_t take_direct_messages(uint64_t now_ns);
   void tell_exchanges(uint64_t now_ns);
@@ -201,6 +222,7 @@ class Poller {
   control::FailureDetector detector_;
   const uint64_t detection_interval_ns_;
   uint64_t now_ns_ = 0;
+  uint64_t turned_ns_ = 0;
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive

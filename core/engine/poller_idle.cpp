@@ -43,7 +43,7 @@ ReplicaId watched_by(ReplicaId self, ReplicaSet live) {
 class Poller::Idler {
  public:
   Idler(Poller& poller, RealTimeShare& share) : poller_(poller), share_(share) {}
-  // Pauses, unless the turn has found work.
+  // Makes the pause after a turn.
   void after(uint32_t work, uint64_t now_ns);
 
  private:
@@ -93,7 +93,9 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
     poller_.events_.wake_consumer();
   }
   note(work != 0, now_ns);
-  if (work != 0) return;
+  // A thread that asks for the turn would do the same work without moving each entry between two
+  // cores. It serves only its own log.
+  if (work != 0 && !(lent_ && poller_.logs_.size() == 1 && poller_.leads())) return;
   const Pause pause = pause_for(rules_, state(now_ns));
   switch (pause.kind) {
     case Pause::Kind::spin:
@@ -222,25 +224,25 @@ void Poller::Idler::lend_turn_during(Block block) {
 }
 
 // Mail and heartbeats stay with the poller's own thread, whose end is the node's death notice.
-bool Poller::run_borrowed(LogImpl& log) noexcept {
-  const auto turns = [&] {
-    for (int turn = 0; turn < kBorrowedTurnsMax; ++turn) {
-      if (log.turn(look_at_clock()) < Intake::kDrainedPerTurn) break;
-    }
-    unannounced_writes_ = true;
-    // A sleeping poller is woken below, and then spares the borrower these system calls.
-    if (!mailbox_.parking_place().holds(WokenBy::any_news)) wake_followers();
-    borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
-  };
-  for (uint64_t until_ns = 0; !loan_.borrow(turns); _mm_pause()) {
-    if (!mailbox_.parking_place().sleep_announced()) return false;
-    const uint64_t now_ns = clock_.now_ns();
-    if (until_ns == 0) until_ns = now_ns + kLookBetweenSleepsNs;
-    if (now_ns >= until_ns) return false;
-  }
-  // While the poller sleeps, so do the threads that wait for its entries.
-  mailbox_.parking_place().end(WokenBy::any_news);
-  return true;
+void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
+  unannounced_writes_ = true;
+  borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
+  if (settled && !turn_due()) return log.note_held();
+  turned_ns_ = now_ns_;
+  for (int turn = 1; log.turn(now_ns_) >= Intake::kDrainedPerTurn && turn < kBorrowedTurnsMax;
+       ++turn)
+    look_at_clock();
+  // A sleeping poller is woken next, and then spares the borrower these system calls.
+  if (!mailbox_.parking_place().holds(WokenBy::any_news)) wake_followers();
+}
+
+// One step of a borrower's wait. `until_ns` is 0 at first.
+bool Poller::may_lend_soon(uint64_t& until_ns) {
+  if (!mailbox_.parking_place().sleep_announced()) return false;
+  const uint64_t now_ns = clock_.now_ns();
+  if (until_ns == 0) until_ns = now_ns + kLookBetweenSleepsNs;
+  _mm_pause();
+  return now_ns < until_ns;
 }
 
 void Poller::run() {

@@ -6,12 +6,20 @@
 
 #include <algorithm>
 #include <cassert>
+#include <cstring>
 #include <span>
 
 #include "core/log/log_state.hpp"
-#include "core/log/run_buffer.hpp"
 
 namespace caisson::log {
+
+// Copies a payload behind the header at `entry`, pads it with zeros, and returns its checksum.
+inline uint32_t copy_payload(std::byte* entry, std::span<const std::byte> payload) {
+  if (payload.size() % kEntryAlignBytes != 0) {
+    std::memset(entry + entry_bytes(payload.size()) - kEntryAlignBytes, 0, kEntryAlignBytes);
+  }
+  return copy_crc32c(kCrcSeed, entry + kHeaderBytes, payload.data(), payload.size());
+}
 
 class RunWriter {
  public:
@@ -36,16 +44,6 @@ class RunWriter {
   // of 64.
   void write(std::byte* to, std::span<const std::byte> payload, bool batch_end) {
     write_header(to, payload.size(), copy_payload(to, payload), batch_end);
-  }
-
-  // Fills in the headers of the next entries. Each entry is a batch of its own.
-  void write(RunBuffer& buffer) {
-    const std::span<std::byte> entries = buffer.entries();
-    for (size_t at = 0; at < entries.size();) {
-      const RunBuffer::Note note = RunBuffer::note_at(&entries[at]);
-      write_header(&entries[at], note.payload_bytes, note.payload_crc, true);
-      at += entry_bytes(note.payload_bytes);
-    }
   }
 
   // Writes only the header of the next entry.

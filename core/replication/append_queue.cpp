@@ -38,18 +38,8 @@ inline void AppendQueue::drop(Fifo& fifo, uint64_t count) {
   first.count -= count;
 }
 
-ResolvedRun AppendQueue::take_run(Position committed, Term term) {
-  Fifo& fifo = fifos_[index(Durability::persisted)];
-  if (fifo.head == fifo.tail || !ready_.empty()) return {};
-  const Waiting& first = fifo.slots[fifo.head & mask_];
-  if (first.count < 2 || first.position >= committed.value) return {};
-  const ResolvedRun run{first.tag, Position{first.position}, term,
-                        std::min(first.count, committed.value - first.position + 1)};
-  drop(fifo, run.count);
-  return run;
-}
-
-size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Term term) {
+size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Term term,
+                         uint32_t count_max) {
   size_t count = 0;
   while (ready_taken_ < ready_.size() && count < out.size()) out[count++] = ready_[ready_taken_++];
   if (ready_taken_ == ready_.size() && ready_taken_ > 0) {
@@ -65,15 +55,10 @@ size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Ter
         uint64_t n = 1;
         if (waiting.count > 1) {
           const uint64_t committed = marks.committed.value - waiting.position + 1;
-          n = std::min({waiting.count, committed, uint64_t{out.size() - count}});
+          n = std::min({waiting.count, committed, uint64_t{count_max}});
         }
-        for (uint64_t i = 0; i < n; ++i) {
-          Resolution& resolution = out[count++];
-          resolution.tag = waiting.tag + i;
-          resolution.code = Code::ok;
-          resolution.position = Position{waiting.position + i};
-          resolution.term = term;
-        }
+        out[count++] = {waiting.tag, Code::ok, Position{waiting.position}, term,
+                        static_cast<uint32_t>(n)};
         drop(fifo, n);
       }
     }

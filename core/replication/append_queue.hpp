@@ -59,8 +59,8 @@ class AppendQueue {
   // Adds an append that is resolved already.
   void push_ready(const Resolution& resolution) { ready_.push_back(resolution); }
 
-  size_t take(std::span<Resolution> out, const LevelMarks& marks, Term term);
-  ResolvedRun take_run(Position committed, Term term);  // see Replica::take_resolved_run()
+  // No Resolution stands for more than `count_max` appends.
+  size_t take(std::span<Resolution> out, const LevelMarks& marks, Term term, uint32_t count_max);
   // Removes the append of this tag if it has reached its level, and no other append waits. Returns
   // its position, or 0.
   Position take_only(Durability level, uint64_t tag, const LevelMarks& marks) {

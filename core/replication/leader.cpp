@@ -171,7 +171,7 @@ Code Leader::admit(uint64_t payload_bytes, uint32_t entries) {
   return admit_end(end, entries);
 }
 
-Code Leader::repeat(const Submission& s) {
+Code Leader::repeat(const SingleAppend& s) {
   // Wait until this client's newest session entry is committed. It may still be rolled back, so it
   // must not decide about an append. The table can roll back only one session per client.
   if (c_.state.streams().session_position(s.identity.client) > c_.state.committed()) {
@@ -193,14 +193,17 @@ Code Leader::repeat(const Submission& s) {
   return Code::exists;
 }
 
-Code Leader::recognise(const Submission& s) {
-  if (!serving() || c_.state.streams().is_next(s.identity)) return Code::not_found;
+// Answers a retry that has met `refusal` before it was compared with the log.
+Code Leader::recognise(const SingleAppend& s, Code refusal) {
+  const bool unjudged =
+      refusal == Code::again || refusal == Code::held || refusal == Code::wrong_view;
+  if (!unjudged || !serving() || c_.state.streams().is_next(s.identity)) return refusal;
   const Code code = repeat(s);
-  return code == Code::exists ? Code::ok : code == Code::stale_stream ? code : Code::not_found;
+  return code == Code::exists ? Code::ok : code == Code::stale_stream ? code : refusal;
 }
 
 // Makes all checks of a submission. exists: an earlier append of the same entry resolves it.
-Code Leader::begin_run(const Submission& s) {
+Code Leader::begin_run(const SingleAppend& s) {
   if (const Code code = admit(s.payload.size(), 1); code != Code::ok) {
     // A retry of an entry in the log adds nothing that a standby could miss, so it is not held.
     const bool known = code == Code::held && s.identity.client != 0 && repeat(s) == Code::exists;
@@ -219,35 +222,36 @@ Code Leader::begin_run(const Submission& s) {
     run_left_ = static_cast<uint32_t>(std::min<uint64_t>(batch_max(), room));
     return Code::ok;
   }
-  // For the entries of a batch, reserve() has checked that they can be rolled back.
+  // For the entries of a batch, admit_batch() has checked that they can be rolled back.
   const bool single = s.batch_end && c_.state.tail().position == c_.state.batch_tail().position;
   return single && !window_open(client, 1) ? Code::again : Code::ok;
 }
 
 // True if the checks of the last begin_run() hold for this submission, too.
-inline bool Leader::continues_run(const Submission& s, uint64_t payload_max) const {
+inline bool Leader::continues_run(const SingleAppend& s, uint64_t payload_max) const {
   const Offset end = c_.state.tail().end + log::entry_bytes(s.payload.size());
   return run_left_ != 0 && s.identity == run_next_ && s.view.value == 0 &&
          s.payload.size() <= payload_max && end + headroom_bytes_ <= limit_;
 }
 
-// Appends the next entries of the run.
-inline void Leader::write_run(const Payloads& payloads, bool batch_end) {
+// Appends the next entries of the run. The flags say which of them end a batch.
+inline void Leader::write_run(const Payloads& payloads, bool each_ends, bool last_ends) {
   log::RunWriter run(c_.state, view_, run_next_);
   for (const auto& payload : payloads) {
-    run.write(staging_ + staged_, payload, batch_end && &payload == &payloads.back());
+    run.write(staging_ + staged_, payload,
+              each_ends || (last_ends && &payload == &payloads.back()));
     staged_ += log::entry_bytes(payload.size());
     if (staged_ >= kFanBytes) fan_staging();
   }
-  run.finish(batch_end);
-  if (queue_.waiting() == 0 && batch_end) fan_staging();
+  run.finish(last_ends);
+  if (queue_.waiting() == 0 && last_ends) fan_staging();
   run_left_ -= static_cast<uint32_t>(payloads.size());
   run_next_.sequence += payloads.size();
 }
 
-Code Leader::submit(const Submission& s) {
+Code Leader::submit_one(const SingleAppend& s) {
   if (continues_run(s, run_payload_max_)) [[likely]] {
-    write_run({&s.payload, 1}, s.batch_end);
+    write_run({&s.payload, 1}, false, s.batch_end);
   } else if (continues_run(s, c_.options.entry_bytes_max)) {
     write_large_in_run(s.payload, s.batch_end);
   } else {
@@ -268,85 +272,116 @@ Code Leader::submit(const Submission& s) {
   return Code::ok;
 }
 
-Code Leader::submit_batch(const Submission& batch, const Payloads& payloads) {
+uint32_t Leader::room(const EntryIdentity& next, uint64_t payload_bytes) const {
+  const Offset end = c_.state.tail().end + headroom_bytes_;
+  if (next != run_next_ || end >= limit_ || payload_bytes > run_payload_max_) return 0;
+  return static_cast<uint32_t>(
+      std::min<uint64_t>(run_left_, (limit_ - end) / log::entry_bytes(payload_bytes)));
+}
+
+// Takes the singles from index `from` on that need no new checks, and returns their number.
+uint32_t Leader::submit_run(const Submission& s, uint32_t from) {
+  const SingleAppend first = append_of(s, from);
+  if (s.level != Durability::persisted || !continues_run(first, run_payload_max_)) return 0;
+  const Payloads rest = s.payloads.subspan(from);
+  const size_t most = std::min<size_t>(rest.size(), run_left_);
+  Offset end = c_.state.tail().end + headroom_bytes_;
+  uint32_t count = 0;
+  for (; count < most && rest[count].size() <= run_payload_max_; ++count) {
+    end = end + log::entry_bytes(rest[count].size());
+    if (end > limit_) break;
+  }
+  const Position position = c_.state.tail().position + 1;
+  write_run(rest.first(count), true, true);
+  queue_.push_run(first.tag, position, count);
+  return count;
+}
+
+Taken Leader::submit(const Submission& s) {
+  if (s.grouping != Grouping::singles) return submit_batch(s);
+  if (!s.name.empty()) [[unlikely]] {
+    const Code code = submit_named(append_of(s, 0), s.name);
+    return {code == Code::ok ? 1U : 0U, code};
+  }
+  uint32_t taken = 0;
+  while (taken < s.payloads.size()) {
+    if (const uint32_t count = submit_run(s, taken); count != 0) {
+      taken += count;
+      continue;
+    }
+    const SingleAppend one = append_of(s, taken);
+    Code code = submit_one(one);
+    if (code != Code::ok && s.may_be_retry) code = recognise(one, code);
+    if (code != Code::ok) return {taken, code};
+    ++taken;
+  }
+  return {taken};
+}
+
+Taken Leader::submit_batch(const Submission& batch) {
   uint64_t bytes = 0;
   bool small = true;
-  for (const auto& payload : payloads) {
-    if (payload.size() > c_.options.entry_bytes_max) return Code::too_large;
+  for (const auto& payload : batch.payloads) {
+    if (payload.size() > c_.options.entry_bytes_max) return {0, Code::too_large};
     bytes += payload.size();
     small = small && payload.size() <= run_payload_max_;
   }
-  const auto count = static_cast<uint32_t>(payloads.size());
-  if (const Code code = reserve(batch.identity.client, count, bytes); code != Code::ok) return code;
-  // reserve() has made all other checks of begin_run() for the whole batch.
+  const auto count = static_cast<uint32_t>(batch.payloads.size());
+  const bool once = batch.grouping == Grouping::batch_resolved_once;
+  const Code admitted = admit_batch(batch.identity.client, count, bytes);
+  // admit_batch() has made all other checks of begin_run() for the whole batch.
   const bool in_view = batch.view.value == 0 || batch.view.value == view_;
-  if (small && in_view && c_.state.streams().is_next(batch.identity)) [[likely]] {
+  const bool usual = admitted == Code::ok && once && small;
+  if (usual && in_view && c_.state.streams().is_next(batch.identity)) [[likely]] {
     run_next_ = batch.identity;
     run_left_ = count;
-    write_run(payloads, true);
-    enqueue(batch);
-    return Code::ok;
+    write_run(batch.payloads, false, true);
+    enqueue(append_of(batch, 0));
+    return {count};
   }
-  Submission entry = batch;
-  for (const auto& payload : payloads) {
-    entry.payload = payload;
-    entry.batch_end = entry.resolves = &payload == &payloads.back();
-    // Only the first entry can be refused (see reserve()), because all have the same view.
-    if (const Code code = submit(entry); code != Code::ok) return code;
-    ++entry.identity.sequence;
+  for (uint32_t i = 0; i < count; ++i) {
+    SingleAppend one = append_of(batch, i);
+    one.batch_end = i + 1 == count;
+    one.resolves = one.batch_end || !once;
+    if (once) one.tag = batch.tag;
+    // Of new entries, only the first can be refused, because all have the same view.
+    Code code = admitted == Code::ok ? submit_one(one) : admitted;
+    if (code != Code::ok && batch.may_be_retry) code = recognise(one, code);
+    if (code != Code::ok) return {i, code};
   }
-  return Code::ok;
+  return {count};
 }
 
-uint32_t Leader::run_room(const EntryIdentity& next) const {
-  constexpr uint64_t kEntryMax = log::entry_bytes(log::RunBuffer::kPayloadMax);
-  const Offset end = c_.state.tail().end + headroom_bytes_;
-  if (next != run_next_ || end >= limit_ || run_payload_max_ < log::RunBuffer::kPayloadMax)
-    return 0;
-  return static_cast<uint32_t>(std::min<uint64_t>(run_left_, (limit_ - end) / kEntryMax));
-}
-
-Code Leader::submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
-                        log::RunBuffer& buffer) {
-  if (count > run_room(first)) return Code::again;
-  fan_staging();
-  const Position position = c_.state.tail().position + 1;
-  log::RunWriter run(c_.state, view_, run_next_);
-  run.write(buffer);
-  run.finish(true);
-  run_left_ -= count;
-  run_next_.sequence += count;
-  queue_.push_run(tag, position, count);
-  fan(buffer.entries());
-  return Code::ok;
-}
-
-Code Leader::submit_now(const Submission& s, uint64_t now_ns, Token& done) {
+Taken Leader::submit_now(const Submission& submission, uint64_t now_ns) {
+  const SingleAppend s = append_of(submission, 0);
   // The usual append enters the queue only if it does not commit at once.
-  const bool usual = s.level == Durability::persisted && queue_.waiting() == 0 &&
+  const bool named = !submission.name.empty();
+  const bool usual = s.level == Durability::persisted && queue_.waiting() == 0 && !named &&
                      continues_run(s, run_payload_max_);
   if (usual) [[likely]] {
-    write_run({&s.payload, 1}, true);
-  } else if (const Code code = submit(s); code != Code::ok) {
-    return code;
+    write_run({&s.payload, 1}, true, true);
+  } else if (const Taken taken = submit(submission); taken.count == 0 || named) {
+    return taken;
   }
   const bool sound = !c_.region.poisoned();
   if (sound) [[likely]] {
     flush();
     reap(now_ns);
+    if (c_.options.commit_idle_ns == 0) tell_commit(now_ns);  // the next turn may be far away
   }
-  done.term = term_;
+  Position done;
   if (!usual) {
-    if (sound) done.position = queue_.take_only(s.level, s.tag, marks_);
+    if (sound) done = queue_.take_only(s.level, s.tag, marks_);
   } else if (marks_.committed == c_.state.tail().position) [[likely]] {
-    done.position = marks_.committed;
+    done = marks_.committed;
   } else {
     enqueue(s);
   }
-  return Code::ok;
+  return {1, Code::ok, {term_, done}};
 }
 
-Code Leader::reserve(uint64_t client, uint32_t count, uint64_t payload_bytes) {
+// ok: the next `count` entries of `client` are not refused with `again`.
+Code Leader::admit_batch(uint64_t client, uint32_t count, uint64_t payload_bytes) {
   // Each entry may need a header and one line of padding.
   const uint64_t bytes =
       payload_bytes + uint64_t{count} * (log::kHeaderBytes + log::kEntryAlignBytes);
@@ -413,68 +448,6 @@ void Leader::append_for(uint64_t client, log::EntryHeader header,
   header.client = client;
   write_entry(header, payload);
   queue_.push(Durability::persisted, tag, c_.state.tail().position, c_.state.tail().end);
-}
-
-// ---- Claims ----
-
-Result<Claim> Leader::claim(uint32_t payload_bytes, uint64_t now_ns) {
-  if (const Code code = admit(payload_bytes, 1); code != Code::ok) {
-    return fail(code, std::string("claim: ") + std::string(caisson::name(code)));
-  }
-  fan_staging();
-  const Offset at = c_.state.tail().end + log::kHeaderBytes;
-  claim_.payload = c_.endpoint.claim(at, log::padded(payload_bytes));
-  if (claim_.payload == nullptr) return fail(Code::io, "claim: no mapping of the ring to lend");
-  claim_.payload_bytes = payload_bytes;
-  ++claim_.number;
-  claim_open_ = true;
-  claim_deadline_ns_ = now_ns + c_.options.claim_timeout_ns;
-  return claim_;
-}
-
-Code Leader::submit_claim(const Claim& claim, const Submission& s) {
-  if (!active_ || !claim_open_ || claim.number != claim_.number) return Code::fenced;
-  if (s.payload.size() > claim_.payload_bytes) return Code::too_large;
-  if (!window_open(s.identity.client, 1)) return Code::again;
-  // The standbys may have fallen behind while the claim was open.
-  const Offset claimed_end = c_.state.tail().end + log::entry_bytes(s.payload.size());
-  if (const Code code = ask_standbys(claimed_end, 1); code != Code::ok) return code;
-  claim_open_ = false;
-  const bool other_view = s.view.value != 0 && s.view.value != view_;
-  if (other_view || (s.identity.client != 0 && !c_.state.streams().is_next(s.identity))) {
-    c_.endpoint.revoke_claims();
-    return other_view ? Code::wrong_view : Code::broken_stream;
-  }
-  const log::Cursor& tail = c_.state.tail();
-  const Offset at = tail.end + log::kHeaderBytes;
-  const uint64_t bytes = s.payload.size();
-  const uint64_t padding = log::padded(bytes) - bytes;
-  if (padding > 0) {
-    constexpr std::array<std::byte, kCacheLineBytes> kZero{};
-    c_.region.store_ring(at + bytes, kZero.data(), padding);
-  }
-  const uint32_t crc = log::crc32c(log::kCrcSeed, c_.state.ring().at(at), bytes);
-  if (bytes > 0) c_.endpoint.fan_out_own(in_sync_, at, log::padded(bytes));
-  log::EntryHeader header = next_header(log::Kind::data, bytes, s.batch_end);
-  header.client = s.identity.client;
-  header.sequence = s.identity.sequence;
-  header.incarnation = s.identity.incarnation;
-  finish(header, crc);
-  enqueue(s);
-  return Code::ok;
-}
-
-void Leader::abandon_claim(const Claim& claim) {
-  if (!claim_open_ || claim.number != claim_.number) return;
-  // The application may still store to the lent address, where the next entry will lie.
-  c_.endpoint.revoke_claims();
-  claim_open_ = false;
-}
-
-bool Leader::expire_claim(uint64_t now_ns) {
-  if (!claim_open_ || now_ns < claim_deadline_ns_) return false;
-  abandon_claim(claim_);
-  return true;
 }
 
 // ---- Counting ----

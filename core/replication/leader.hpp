@@ -27,6 +27,17 @@
 
 namespace caisson::replication {
 
+// One entry of a Submission.
+struct SingleAppend {
+  EntryIdentity identity;
+  Payload payload;
+  Durability level;
+  uint64_t tag;
+  View view;
+  bool batch_end = true;  // false: commits only with the next one
+  bool resolves = true;
+};
+
 class Leader : private LeaderConstants {
  public:
   Leader(Context& context, Follower& follower, Mender& mender);
@@ -49,16 +60,11 @@ class Leader : private LeaderConstants {
   Term term() const { return term_; }
 
   // ---- Appending; see Replica ----
-  [[nodiscard]] Code submit(const Submission& submission);
-  [[nodiscard]] Code submit_named(const Submission& submission, std::string_view name);
+  [[nodiscard]] Taken submit(const Submission& submission);
+  [[nodiscard]] Taken submit_now(const Submission& submission, uint64_t now_ns);
+  uint32_t room(const EntryIdentity& next, uint64_t payload_bytes) const;
   ReplicaSet without_names() const;  // see ReplicaStatus
   bool heeds(ReplicaId from, const control::Message& message) const;
-  [[nodiscard]] Code recognise(const Submission& submission);
-  [[nodiscard]] Code submit_batch(const Submission& batch, const Payloads& payloads);
-  uint32_t run_room(const EntryIdentity& next) const;
-  [[nodiscard]] Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
-                                log::RunBuffer& buffer);
-  [[nodiscard]] Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes);
   [[nodiscard]] Code open_stream(const StreamOpening& opening, uint64_t tag);
   [[nodiscard]] Code take_apologies(uint64_t client, Position through, uint64_t tag);
   Result<Claim> claim(uint32_t payload_bytes, uint64_t now_ns);
@@ -68,15 +74,12 @@ class Leader : private LeaderConstants {
   [[nodiscard]] Code trim(Position p, ReplicaId* held_by);
   void flush();
   size_t take(std::span<Resolution> out) {
-    const size_t count = queue_.take(out, marks_, term_);
-    if (!answers_.empty()) [[unlikely]]
-      answer_repeats(out.first(count));
+    if (answers_.empty()) [[likely]]
+      return queue_.take(out, marks_, term_, UINT32_MAX);
+    const size_t count = queue_.take(out, marks_, term_, 1);
+    answer_repeats(out.first(count));
     return count;
   }
-  ResolvedRun take_run() {
-    return answers_.empty() ? queue_.take_run(marks_.committed, term_) : ResolvedRun{};
-  }
-  [[nodiscard]] Code submit_now(const Submission& submission, uint64_t now_ns, Token& done);
   AppendQueue& queue() { return queue_; }
   Position replicated() const { return replicated_; }
 
@@ -138,12 +141,18 @@ class Leader : private LeaderConstants {
   Code admit_end(Offset end, uint32_t entries);
   void refresh_limit();
   uint32_t batch_max() const { return std::max(1u, c_.options.stream_window / 4); }
-  Code repeat(const Submission& submission);
+  static SingleAppend append_of(const Submission& submission, uint32_t index);
+  [[nodiscard]] Code submit_one(const SingleAppend& append);
+  uint32_t submit_run(const Submission& submission, uint32_t from);
+  Taken submit_batch(const Submission& batch);
+  [[nodiscard]] Code admit_batch(uint64_t client, uint32_t count, uint64_t payload_bytes);
+  Code recognise(const SingleAppend& append, Code refusal);
+  Code repeat(const SingleAppend& append);
   bool window_open(uint64_t client, uint32_t entries) const;
-  [[nodiscard]] Code begin_run(const Submission& submission);
-  bool continues_run(const Submission& submission, uint64_t payload_max) const;
-  [[gnu::always_inline]] void write_run(const Payloads& payloads, bool batch_end);
-  void enqueue(const Submission& submission);
+  [[nodiscard]] Code begin_run(const SingleAppend& append);
+  bool continues_run(const SingleAppend& append, uint64_t payload_max) const;
+  [[gnu::always_inline]] void write_run(const Payloads& payloads, bool each_ends, bool last_ends);
+  void enqueue(const SingleAppend& append);
   void append_for(uint64_t client, log::EntryHeader header, std::span<const std::byte> payload,
                   uint64_t tag);
   uint32_t reap(uint64_t now_ns);
@@ -172,12 +181,13 @@ class Leader : private LeaderConstants {
   Term grant_along(ReplicaId id) const;
 
   // leader_names.cpp
+  [[nodiscard]] Code submit_named(const SingleAppend& append, std::string_view name);
   uint64_t headroom(bool with_names) const;
   Code expect_names_readable() const;
   std::optional<Token> answer_at(Position at, std::string_view name);
-  Code retry_named(const Submission& submission, std::string_view name, uint32_t crc);
-  Code write_first(const Submission& submission, std::string_view name);
-  void write_request(log::Kind kind, const Submission& s, std::span<const std::byte> payload);
+  Code retry_named(const SingleAppend& append, std::string_view name, uint32_t crc);
+  Code write_first(const SingleAppend& append, std::string_view name);
+  void write_request(log::Kind kind, const SingleAppend& s, std::span<const std::byte> payload);
   void answer_repeats(std::span<Resolution> resolved);
 
   // leader_pace.cpp

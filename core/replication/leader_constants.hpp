@@ -6,14 +6,13 @@
 #include <cstdint>
 
 #include "core/log/entry_format.hpp"
-#include "core/log/run_buffer.hpp"
 
 namespace caisson::replication {
 
 struct LeaderConstants {
   // While appends wait, small entries are staged in a buffer, which is written to the rings at this
   // size (docs/decisions.md).
-  static constexpr size_t kFanBytes = log::RunBuffer::kFullBytes;
+  static constexpr size_t kFanBytes = 1024;
   // Larger payloads are not staged, because copying them would cost more than it saves.
   static constexpr size_t kStagedPayloadMax = 1024;
   // Larger payloads are written in pieces of this size. The checksum of a piece is computed while

@@ -11,13 +11,13 @@ namespace caisson::replication {
 
 namespace {
 
-bool same_request(const log::NameRecord& first, const Submission& s) {
+bool same_request(const log::NameRecord& first, const SingleAppend& s) {
   return first.payload_bytes == s.payload.size() && first.payload_crc64 == log::crc64_of(s.payload);
 }
 
 // The answer to a repeat does not name its own entry. So its client could not wait for that entry
 // later (Appender::make_durable).
-Submission at_least_persisted(Submission s) {
+SingleAppend at_least_persisted(SingleAppend s) {
   s.level = std::max(s.level, Durability::persisted);
   return s;
 }
@@ -71,7 +71,7 @@ std::optional<Token> Leader::answer_at(Position at, std::string_view name) {
 }
 
 // As repeat(), for a request that its own stream sends again.
-Code Leader::retry_named(const Submission& s, std::string_view name, uint32_t crc) {
+Code Leader::retry_named(const SingleAppend& s, std::string_view name, uint32_t crc) {
   const auto verdict = c_.state.streams().judge(s.identity, crc, c_.state.tail().position);
   // A checkpoint keeps only a few entries of each stream, but every name.
   const log::NameRecord* const first = c_.state.names().find(name, c_.state.tail().position);
@@ -88,7 +88,7 @@ Code Leader::retry_named(const Submission& s, std::string_view name, uint32_t cr
   return code;
 }
 
-void Leader::write_request(log::Kind kind, const Submission& s,
+void Leader::write_request(log::Kind kind, const SingleAppend& s,
                            std::span<const std::byte> payload) {
   log::EntryHeader header = next_header(kind, payload.size(), true);
   header.client = s.identity.client;
@@ -98,7 +98,7 @@ void Leader::write_request(log::Kind kind, const Submission& s,
   enqueue(s);
 }
 
-Code Leader::write_first(const Submission& s, std::string_view name) {
+Code Leader::write_first(const SingleAppend& s, std::string_view name) {
   const log::Cursor& tail = c_.state.tail();
   if (const Code code = expect_names_readable(); code != Code::ok) return code;
   c_.state.names().forget(c_.state.committed());
@@ -127,7 +127,7 @@ Code Leader::write_first(const Submission& s, std::string_view name) {
   return Code::ok;
 }
 
-Code Leader::submit_named(const Submission& s, std::string_view name) {
+Code Leader::submit_named(const SingleAppend& s, std::string_view name) {
   if (name.empty() || name.size() > kRequestNameBytesMax || s.identity.client == 0)
     return Code::invalid;
   run_left_ = 0;

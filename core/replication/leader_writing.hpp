@@ -2,10 +2,18 @@
 // The steps of an append that the leader inlines into each of its paths.
 #pragma once
 
-#include "core/log/run_buffer.hpp"
+#include "core/log/run_writer.hpp"
 #include "core/replication/leader.hpp"
 
 namespace caisson::replication {
+
+inline SingleAppend Leader::append_of(const Submission& s, uint32_t index) {
+  return {{s.identity.client, s.identity.incarnation, s.identity.sequence + index},
+          s.payloads[index],
+          s.level,
+          s.tag + index,
+          s.view};
+}
 
 inline log::EntryHeader Leader::next_header(log::Kind kind, size_t payload_bytes,
                                             bool batch_end) const {
@@ -56,7 +64,7 @@ inline bool Leader::window_open(uint64_t client, uint32_t entries) const {
 }
 
 // Puts the last append into the queue, which resolves it when it reaches its durability level.
-inline void Leader::enqueue(const Submission& s) {
+inline void Leader::enqueue(const SingleAppend& s) {
   const log::Cursor& tail = c_.state.tail();
   if (s.level == Durability::volatile_) [[unlikely]] {
     queue_.push_ready({s.tag, Code::ok, tail.position, term_});

@@ -46,24 +46,12 @@ class ReplicaImpl final : public Replica {
   uint32_t poll(uint64_t now_ns) override;
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
 
-  Code submit(const Submission& s) override { return leader_.submit(s); }
-  Code submit_named(const Submission& s, std::string_view name) override {
-    return leader_.submit_named(s, name);
+  Taken submit(const Submission& s) override {
+    return s.waits_since_ns != 0 ? leader_.submit_now(s, steady(s.waits_since_ns))
+                                 : leader_.submit(s);
   }
-  Code recognise(const Submission& s) override { return leader_.recognise(s); }
-  Code submit_now(const Submission& s, uint64_t now_ns, Token& done) override {
-    return leader_.submit_now(s, steady(now_ns), done);
-  }
-  Code submit_batch(const Submission& s, const Payloads& payloads) override {
-    return leader_.submit_batch(s, payloads);
-  }
-  uint32_t run_room(const EntryIdentity& next) const override { return leader_.run_room(next); }
-  Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
-                  log::RunBuffer& buffer) override {
-    return leader_.submit_run(first, tag, count, buffer);
-  }
-  Code reserve(uint64_t client, uint32_t count, uint64_t bytes) override {
-    return leader_.reserve(client, count, bytes);
+  uint32_t room(const EntryIdentity& next, uint64_t payload_bytes) const override {
+    return leader_.room(next, payload_bytes);
   }
   void flush() override { leader_.flush(); }
   Code open_stream(const StreamOpening& opening, uint64_t tag) override {
@@ -90,7 +78,6 @@ class ReplicaImpl final : public Replica {
   }
   size_t peers(std::span<PeerStatus> out) const override { return leader_.peers(out); }
   size_t take_resolutions(std::span<Resolution> out) override { return leader_.take(out); }
-  ResolvedRun take_resolved_run() override { return leader_.take_run(); }
   ReadPoint read_point(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) override {
     if (closed_) return {tag, Code::closed, {}};
     if (poisoned()) return {tag, Code::damaged, {}};

@@ -16,15 +16,13 @@
 #include "core/control/failure_detector.hpp"
 #include "core/control/messages.hpp"
 #include "core/log/log_state.hpp"
-#include "core/log/run_buffer.hpp"
 #include "core/replication/replica_options.hpp"
 #include "core/replication/salvage.hpp"
+#include "core/replication/submission.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::replication {
-
-using Payloads = std::span<const std::span<const std::byte>>;
 
 enum class Role : uint8_t {
   follower,   // follows a leader, or waits for one
@@ -37,35 +35,6 @@ enum class Role : uint8_t {
   closed,
 };
 std::string_view name(Role role);
-
-// One append. The bytes are copied, or placed, before submit() returns.
-struct Submission {
-  EntryIdentity identity;  // client 0: not deduplicated
-  std::span<const std::byte> payload;
-  Durability level = Durability::persisted;
-  uint64_t tag = 0;       // comes back in its Resolution
-  bool batch_end = true;  // false: commits only with the next one (P10); see reserve()
-  bool resolves = true;   // false: its outcome is not reported; only if batch_end is false
-  View view{};            // not 0: refused in any other view (R34)
-};
-
-// The outcome of one append. Exactly one final code follows `indefinite`: ok, not_appended, or
-// not_leader if this replica cannot tell, because the entry was trimmed, or committed without proof
-// that every voter has it. Every other code is final.
-struct Resolution {
-  uint64_t tag = 0;
-  Code code = Code::ok;
-  Position position;  // where code == ok
-  Term term;
-};
-
-// `count` successful appends with consecutive tags and positions.
-struct ResolvedRun {
-  uint64_t tag = 0;
-  Position position;
-  Term term;
-  uint64_t count = 0;
-};
 
 struct StreamOpening {
   uint64_t client = 0;
@@ -207,34 +176,17 @@ class Replica {
 
   // ---- Appending (leader) ----
 
-  // ok: taken; a Resolution with its tag follows. Any other code: not taken. again, not_leader,
-  // held (a standby is at its bound, and standby_refuses), closed, too_large, stale_stream,
-  // broken_stream, aged_out, identity_reused. A duplicate of a known identity is taken, too, and
-  // resolves to the original position.
-  [[nodiscard]] virtual Code submit(const Submission& submission) = 0;
-  // As submit(), for a single entry with a name (R49). If the log remembers the name, the request
-  // resolves to the position of the first one. identity_reused: that one has other bytes ·
-  // no_space: the table of names is full · unsupported: see ReplicaStatus::without_names.
-  [[nodiscard]] virtual Code submit_named(const Submission& submission, std::string_view name) = 0;
-  // For an entry that submit() has no room for, or refuses for its view. ok: it is a retry, and is
-  // taken · stale_stream · not_found: the answer of submit() stands.
-  [[nodiscard]] virtual Code recognise(const Submission& submission) = 0;
-  // As submit(), for a single entry. If the level is reached now, `done` has its position, and no
-  // Resolution follows. Otherwise the position of `done` stays 0.
-  [[nodiscard]] virtual Code submit_now(const Submission&, uint64_t now_ns, Token& done) = 0;
-  // Takes one atomic batch (P10): `batch` has the identity of the first entry, and no payload. It
-  // resolves once. Codes of submit() and reserve().
-  [[nodiscard]] virtual Code submit_batch(const Submission& batch, const Payloads& payloads) = 0;
-  // The number of entries of one stream, from `next` on, that submit_run() takes. This holds until
-  // any other function changes the replica.
-  virtual uint32_t run_room(const EntryIdentity& next) const = 0;
-  // Takes the `count` entries of `buffer` as single appends at Durability::persisted, with
-  // consecutive sequences and tags. again: run_room() is less than `count`, and none is taken.
-  [[nodiscard]] virtual Code submit_run(const EntryIdentity& first, uint64_t tag, uint32_t count,
-                                        log::RunBuffer& buffer) = 0;
-  // ok: the next `count` submissions of `client`, a batch of so many payload bytes in all, are not
-  // refused with `again`. too_large: more than stream_window / 4 entries, or a quarter of the ring.
-  [[nodiscard]] virtual Code reserve(uint64_t client, uint32_t count, uint64_t payload_bytes) = 0;
+  // A Resolution follows for what is taken. A retry of a known identity is taken, too, and resolves
+  // to the original position; so does a request whose name the log remembers. Refusals: again ·
+  // not_leader · closed · held: a standby is at its bound, and standby_refuses · too_large: also a
+  // batch of more than stream_window / 4 entries, or a quarter of the ring · wrong_view ·
+  // stale_stream · broken_stream · aged_out · identity_reused. Those of a name: no_space: the table
+  // of names is full · unsupported: see ReplicaStatus::without_names. A batch is taken whole or not
+  // at all, unless it is a retry.
+  [[nodiscard]] virtual Taken submit(const Submission& submission) = 0;
+  // So many entries of one stream, from `next` on, are certain to be taken as singles of at most
+  // `payload_bytes` each. This holds until another entry or call changes the replica.
+  virtual uint32_t room(const EntryIdentity& next, uint64_t payload_bytes) const = 0;
   // Posts the taken appends now, not at the next poll. Inline callers use it.
   virtual void flush() = 0;
   // Opens a new incarnation of a client; resolves by tag, then opened_stream() has the result. The
@@ -250,15 +202,14 @@ class Replica {
   // later stores go to scratch memory (P1). After submit() the bytes belong to the log: a later
   // store is the caller's error, and damages the entry.
   virtual Result<Claim> claim(uint32_t payload_bytes, uint64_t now_ns) = 0;
-  // Only the size of `submission.payload` counts (<= claimed). fenced: the claim has ended. again:
+  // Only the size of the one payload counts (<= claimed). fenced: the claim has ended. again:
   // too many entries of this client are uncommitted; the claim stays open.
   [[nodiscard]] virtual Code submit_claim(const Claim& claim, const Submission& submission) = 0;
   virtual void abandon_claim(const Claim& claim) = 0;
 
-  // Takes resolved appends, in position order within each level. Returns their number.
+  // Takes resolved appends, in position order within each level. Returns how many of `out` it
+  // has filled.
   virtual size_t take_resolutions(std::span<Resolution> out) = 0;
-  // Takes the first of them at once, if they are a run of at least two. Otherwise the count is 0.
-  virtual ResolvedRun take_resolved_run() = 0;
 
   // ---- Linearizable reads (any replica) ----
 

@@ -136,7 +136,6 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
   LaneRecord common;
   common.deadline_ns = arriving.deadline_ns;
   common.identity = {request.client, request.incarnation, 0};
-  common.batch_payload_bytes = request.packed.size();
   common.level = request.durability;
   common.flags = LaneRecord::kForeign | LaneRecord::kReports;
   common.view = request.view;
@@ -149,7 +148,6 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
     record.tag = arriving.serial << kIndexBits | i;
     record.identity.sequence = request.first_sequence + i;
     record.payload_bytes = length;
-    if (!request.atomic || i + 1 == count) record.flags |= LaneRecord::kBatchEnd;
     record.batch_count = static_cast<uint16_t>(request.atomic && i == 0 ? count : 0);
     arriving.at += length;
   }

@@ -17,9 +17,9 @@ class AppendQueueTest : public testing::Test {
   void push(uint64_t tag, uint64_t position, Durability level = Durability::persisted) {
     queue_.push(level, tag, Position{position}, Offset{position * kEntryBytes});
   }
-  std::vector<Resolution> take(size_t room = 16) {
+  std::vector<Resolution> take(uint32_t count_max = 1, size_t room = 16) {
     std::vector<Resolution> out(room);
-    out.resize(queue_.take(out, marks_, kTerm));
+    out.resize(queue_.take(out, marks_, kTerm, count_max));
     return out;
   }
   static void expect(const Resolution& is, uint64_t tag, Code code, uint64_t position) {
@@ -51,36 +51,41 @@ TEST_F(AppendQueueTest, RunIsTakenAtOnceAsFarAsItIsCommitted) {
   push(100, 7);
   queue_.push_run(101, Position{8}, 9);
   EXPECT_EQ(queue_.waiting(), 10u);
-  EXPECT_EQ(queue_.take_run(Position{6}, kTerm).count, 0u);
-  const ResolvedRun run = queue_.take_run(Position{10}, kTerm);
-  EXPECT_EQ(run.tag, 100u);
-  EXPECT_EQ(run.position, Position{7});
-  EXPECT_EQ(run.term, kTerm);
-  EXPECT_EQ(run.count, 4u);
-  EXPECT_EQ(queue_.take_run(Position{10}, kTerm).count, 0u);
-  const ResolvedRun rest = queue_.take_run(Position{99}, kTerm);
-  EXPECT_EQ(rest.tag, 104u);
-  EXPECT_EQ(rest.position, Position{11});
-  EXPECT_EQ(rest.count, 6u);
+  marks_.committed = Position{6};
+  EXPECT_TRUE(take(99).empty());
+  marks_.committed = Position{10};
+  const auto part = take(99);
+  ASSERT_EQ(part.size(), 1u);
+  expect(part[0], 100, Code::ok, 7);
+  EXPECT_EQ(part[0].term, kTerm);
+  EXPECT_EQ(part[0].count, 4u);
+  EXPECT_TRUE(take(99).empty());
+  marks_.committed = Position{99};
+  const auto rest = take(99);
+  ASSERT_EQ(rest.size(), 1u);
+  expect(rest[0], 104, Code::ok, 11);
+  EXPECT_EQ(rest[0].count, 6u);
   EXPECT_EQ(queue_.waiting(), 0u);
 }
 
 TEST_F(AppendQueueTest, RunDoesNotOvertakeAnEarlierResult) {
   queue_.push_ready({5, Code::indefinite, {}, kTerm});
   queue_.push_run(100, Position{7}, 3);
-  EXPECT_EQ(queue_.take_run(Position{9}, kTerm).count, 0u);
-  ASSERT_EQ(take(1).size(), 1u);
-  EXPECT_EQ(queue_.take_run(Position{9}, kTerm).count, 3u);
+  marks_.committed = Position{9};
+  const auto resolved = take(99);
+  ASSERT_EQ(resolved.size(), 2u);
+  expect(resolved[0], 5, Code::indefinite, 0);
+  EXPECT_EQ(resolved[1].count, 3u);
 }
 
 TEST_F(AppendQueueTest, RunLongerThanTheCallersRoomIsTakenInPieces) {
   for (uint64_t i = 0; i < 5; ++i) push(i, 1 + i);
   marks_.committed = Position{5};
-  EXPECT_EQ(take(2).size(), 2u);
-  const auto next = take(2);
+  EXPECT_EQ(take(1, 2).size(), 2u);
+  const auto next = take(1, 2);
   ASSERT_EQ(next.size(), 2u);
   expect(next[0], 2, Code::ok, 3);
-  EXPECT_EQ(take(2).size(), 1u);
+  EXPECT_EQ(take(1, 2).size(), 1u);
 }
 
 TEST_F(AppendQueueTest, GapInTagsOrPositionsEndsARun) {

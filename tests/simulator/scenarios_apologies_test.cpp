@@ -52,7 +52,7 @@ bool take(World& world, uint8_t id, uint64_t client, Position through) {
 // Appends sequence `s` of the stream; true once it is acknowledged.
 bool append(World& world, uint8_t id, const EntryIdentity& identity, Durability level) {
   const std::string payload(80, 'x');
-  replication::Submission s;
+  OneAppend s;
   s.identity = identity;
   s.payload = std::as_bytes(std::span(payload));
   s.level = level;

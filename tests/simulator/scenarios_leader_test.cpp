@@ -11,12 +11,12 @@ namespace {
 constexpr uint64_t kUnavailableMaxNs = 40 * kMs;
 
 // S1: dies before its write, after one replica, after a quorum, before the acknowledgement.
-Outcome leader_killed(uint64_t seed) {
+Outcome leader_killed_under(uint64_t seed, const ClientOptions& clients) {
   WorldOptions o = quiet_world(seed, seed % 2 == 0 ? 5 : 3);
   o.auto_apply = seed % 3 != 0;
   World world(o);
   Script script(world);
-  add_clients(world, 3);
+  add_clients(world, 3, clients);
   for (int round = 0; round < 4; ++round) {
     const uint8_t id = script.await_leader();
     if (id == 0) break;
@@ -42,6 +42,14 @@ Outcome leader_killed(uint64_t seed) {
     world.start(id);
   }
   return conclude(world);
+}
+
+Outcome leader_killed(uint64_t seed) { return leader_killed_under(seed, {}); }
+
+TEST(LeaderDeath_S1, OneOutcomePerEntryOfEveryFormOfSubmission) {
+  const Outcome sum = over_seeds(
+      1, 40, [](uint64_t seed) { return leader_killed_under(seed, {.like_the_engine = true}); });
+  EXPECT_GT(sum.elections, 40u);
 }
 
 TEST(LeaderDeath_S1, OneOutcomePerEntryWhereverTheLeaderDies) {

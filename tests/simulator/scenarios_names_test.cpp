@@ -25,16 +25,15 @@ class NamedStream {
     if (term < latest_) return last_;
     latest_ = term;
     const std::string payload = name + more;
-    const replication::Submission s{
-        {client_, 1, sequence_},
-        std::as_bytes(std::span(payload)),
-        level,
-        world_.new_tag([answer = last_](const replication::Resolution& r) { *answer = r; })};
-    Machine& m = world_.machine(id);
-    world_.inside(m, [&] { last_->code = m.replica->submit_named(s, name); });
+    const replication::Payload bytes = std::as_bytes(std::span(payload));
+    replication::Submission s{{client_, 1, sequence_}, {&bytes, 1}, 0, level};
+    s.name = name;
+    last_->code =
+        world_.submit(id, s, {[answer = last_](const replication::Resolution& r) { *answer = r; }})
+            .code;
     if (last_->code != Code::ok) return last_;
     world_.record(
-        {.what = What::submit, .id = {client_, 1, sequence_}, .digest = digest_of(s.payload)});
+        {.what = What::submit, .id = {client_, 1, sequence_}, .digest = digest_of(bytes)});
     last_->code = Code::not_yet;
     return last_;
   }

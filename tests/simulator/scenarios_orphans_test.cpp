@@ -26,7 +26,7 @@ class Displacement {
     for (size_t i = 0; i < entries; ++i) {
       const uint64_t client = 1000 + clients_++;
       const Position at = script_.tail_position(old_) + 1;
-      replication::Submission s;
+      OneAppend s;
       s.identity = {client, 1, 1};
       const std::string payload(bytes, static_cast<char>('a' + i % 26));
       s.payload = std::as_bytes(std::span(payload));

@@ -23,7 +23,7 @@ struct SimulatedHandle {
       const uint8_t leader = world.leader();
       if (leader == 0) continue;
       const auto answer = std::make_shared<std::optional<replication::Resolution>>();
-      const replication::Submission submission{
+      const OneAppend submission{
           {client, 1, sequence}, recipes::as_bytes(payload), Durability::persisted};
       world.record({.what = What::submit,
                     .id = {client, 1, sequence},

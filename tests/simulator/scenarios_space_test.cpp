@@ -125,7 +125,7 @@ TEST(HostileInput_S13, HostileAppendsAreRefusedAndTheLogIsUnchanged) {
     const Position before = script.tail_position(id);
     const auto refused = [&](const EntryIdentity& identity, size_t bytes) {
       const std::string payload(bytes, 'x');
-      replication::Submission s;
+      OneAppend s;
       s.identity = identity;
       s.payload = std::as_bytes(std::span(payload));
       return world.submit(id, s, [](const auto&) {});
@@ -137,7 +137,7 @@ TEST(HostileInput_S13, HostileAppendsAreRefusedAndTheLogIsUnchanged) {
     EXPECT_EQ(refused({101, 0, 1}, 10), Code::stale_stream);
     EXPECT_EQ(refused({101, 2, 5}, 10), Code::broken_stream);
     const uint8_t other = script.others(id)[0];
-    replication::Submission s;
+    OneAppend s;
     EXPECT_EQ(world.submit(other, s, [](const auto&) {}), Code::not_leader);
     EXPECT_EQ(script.tail_position(id), before);
     return conclude(world);

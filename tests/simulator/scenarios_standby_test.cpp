@@ -64,7 +64,7 @@ class StandbyLoad {
       entry.digest = digest_of(std::as_bytes(std::span(payload)));
       world_.record({.what = What::submit, .id = id, .digest = entry.digest, .count = 1});
     }
-    replication::Submission s;
+    OneAppend s;
     s.identity = {client, 1, next_};
     s.payload = std::as_bytes(std::span(payload));
     const Code code =
@@ -319,7 +319,7 @@ class Shipping {
  private:
   void append_once(const Id& id, const std::vector<std::byte>& payload) {
     world_.record({.what = What::submit, .id = id, .digest = digest_of(payload), .count = 1});
-    replication::Submission s;
+    OneAppend s;
     s.identity = {id.client, static_cast<uint32_t>(id.incarnation), id.sequence};
     s.payload = payload;
     auto done = std::make_shared<bool>(false);

@@ -15,7 +15,7 @@ struct Asked {
 // One append of `identity`, and what came of it.
 Asked ask(World& world, uint8_t id, const EntryIdentity& identity, char fill = 'x') {
   const std::string payload(80, fill);
-  replication::Submission s;
+  OneAppend s;
   s.identity = identity;
   s.payload = std::as_bytes(std::span(payload));
   auto asked = std::make_shared<Asked>();

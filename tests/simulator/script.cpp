@@ -93,20 +93,9 @@ std::vector<uint8_t> Script::others(uint8_t id) {
   return all;
 }
 
-void Script::submit(uint8_t id, uint64_t number, const std::string& payload, Durability level,
-                    bool batch_end, uint64_t group, uint64_t count) {
+OnResolution Script::noting(uint64_t number, Durability level) {
   const Id who = appends_[number].id;
-  world_.record({.what = What::submit,
-                 .id = who,
-                 .digest = digest_of(std::as_bytes(std::span(payload))),
-                 .group = group,
-                 .count = count});
-  replication::Submission s;
-  s.identity = {who.client, static_cast<uint32_t>(who.incarnation), who.sequence};
-  s.payload = std::as_bytes(std::span(payload));
-  s.level = level;
-  s.batch_end = batch_end;
-  accepted_ = world_.submit(id, s, [this, number, who, level](const replication::Resolution& r) {
+  return [this, number, who, level](const replication::Resolution& r) {
     appends_[number].outcome = r.code;
     if (r.code == Code::ok) {
       appends_[number].acknowledged = true;
@@ -120,26 +109,41 @@ void Script::submit(uint8_t id, uint64_t number, const std::string& payload, Dur
     } else if (r.code == Code::not_appended) {
       world_.record({.what = What::refuse, .term = r.term.value, .id = who});
     }
-  });
+  };
 }
 
-uint64_t Script::append(uint8_t id, size_t bytes, Durability level) {
-  const uint64_t number = ++number_;
-  appends_[number].id = {++client_, 1, 1};
-  submit(id, number, bytes_of(number, bytes), level, true, 0, 1);
-  return number;
-}
-
-std::vector<uint64_t> Script::append_batch(uint8_t id, size_t count, size_t bytes,
-                                           Durability level) {
+std::vector<uint64_t> Script::submit(uint8_t id, size_t count, size_t bytes, Durability level,
+                                     replication::Grouping grouping) {
   std::vector<uint64_t> numbers;
+  std::vector<std::string> texts(count);
+  std::vector<replication::Payload> payloads;
+  std::vector<OnResolution> done;
+  const uint64_t group = grouping == replication::Grouping::singles ? 0 : client_ + 1;
   ++client_;
   for (size_t i = 0; i < count; ++i) {
     numbers.push_back(++number_);
     appends_[number_].id = {client_, 1, i + 1};
-    submit(id, number_, bytes_of(number_, bytes), level, i + 1 == count, client_, count);
+    texts[i] = bytes_of(number_, bytes);
+    payloads.push_back(std::as_bytes(std::span(texts[i])));
+    done.push_back(noting(number_, level));
+    world_.record({.what = What::submit,
+                   .id = appends_[number_].id,
+                   .digest = digest_of(payloads.back()),
+                   .group = group,
+                   .count = count});
   }
+  accepted_ =
+      world_.submit(id, {{client_, 1, 1}, payloads, 0, level, grouping}, std::move(done)).code;
   return numbers;
+}
+
+uint64_t Script::append(uint8_t id, size_t bytes, Durability level) {
+  return submit(id, 1, bytes, level, replication::Grouping::singles).front();
+}
+
+std::vector<uint64_t> Script::append_batch(uint8_t id, size_t count, size_t bytes,
+                                           Durability level) {
+  return submit(id, count, bytes, level, replication::Grouping::batch);
 }
 
 bool Script::append_acknowledged(uint8_t id, size_t bytes) {

@@ -77,8 +77,9 @@ class Script {
     Position position;
     Term term;
   };
-  void submit(uint8_t id, uint64_t number, const std::string& payload, Durability level,
-              bool batch_end, uint64_t group, uint64_t count);
+  OnResolution noting(uint64_t number, Durability level);
+  std::vector<uint64_t> submit(uint8_t id, size_t count, size_t bytes, Durability level,
+                               replication::Grouping grouping);
 
   World& world_;
   std::map<uint64_t, Append> appends_;

@@ -144,6 +144,11 @@ void Client::send() {
       ++sent_;
       continue;
     }
+    if (const size_t count = options_.like_the_engine ? send_together() : 0; count != 0) {
+      sent_ += count;
+      forget_answered();
+      continue;
+    }
     const bool claimed = op.claim;
     const Code code = op.group != 0 ? send_batch(sent_) : send_one(op);
     if (code != Code::ok) last_refusal_ = code;
@@ -178,50 +183,83 @@ void Client::send() {
   }
 }
 
-Code Client::submit(const Op& op, std::string_view payload, bool batch_end) {
-  replication::Submission s;
-  s.identity = {op.id.client, static_cast<uint32_t>(op.id.incarnation), op.id.sequence};
-  s.payload = std::as_bytes(std::span(payload.data(), payload.size()));
-  s.level = op.level;
-  s.batch_end = batch_end;
-  return world_.submit(
-      connected_, s, [this, id = op.id, level = op.level](const auto& r) { answer(id, r, level); });
+// Submits `count` of the unanswered appends, from `at` on.
+replication::Taken Client::submit(size_t at, size_t count, replication::Grouping grouping) {
+  const Op& first = unanswered_[at];
+  std::vector<replication::Payload> payloads;
+  std::vector<OnResolution> answers;
+  for (size_t i = at; i < at + count; ++i) {
+    const Op& op = unanswered_[i];
+    payloads.push_back(std::as_bytes(std::span(op.payload)));
+    answers.emplace_back(
+        [this, id = op.id, level = op.level](const auto& r) { answer(id, r, level); });
+  }
+  if (grouping == replication::Grouping::batch_resolved_once) {
+    answers = {[each = answers](replication::Resolution r) {
+      if (r.code == Code::ok) r.position.value -= each.size();
+      for (const OnResolution& answer : each) {
+        if (r.code == Code::ok) ++r.position.value;
+        answer(r);
+      }
+    }};
+  }
+  replication::Submission s{
+      {first.id.client, static_cast<uint32_t>(first.id.incarnation), first.id.sequence},
+      payloads,
+      0,
+      first.level,
+      grouping};
+  if (options_.like_the_engine) {
+    s.may_be_retry = first.sent_ns != 0;
+    const bool waits =
+        count == 1 && grouping == replication::Grouping::singles && random_.permille(500);
+    if (waits) s.waits_since_ns = world_.local_now(world_.machine(connected_));
+  }
+  const replication::Taken taken = world_.submit(connected_, s, std::move(answers));
+  for (size_t i = at; i < at + taken.count; ++i) unanswered_[i].sent_ns = world_.now();
+  return taken;
+}
+
+// Returns how many appends, from the next one on, the log has taken together.
+size_t Client::send_together() {
+  const auto goes_with_it = [&](const Op& op) {
+    return op.group == 0 && !op.claim && !settled(op) && op.level == unanswered_[sent_].level;
+  };
+  size_t count = 0;
+  while (sent_ + count < unanswered_.size() && goes_with_it(unanswered_[sent_ + count])) ++count;
+  return count > 1 ? submit(sent_, count, replication::Grouping::singles).count : 0;
 }
 
 Code Client::send_one(Op& op) {
+  const Code code =
+      op.claim ? send_claimed(op) : submit(sent_, 1, replication::Grouping::singles).code;
   op.sent_ns = world_.now();
-  return op.claim ? send_claimed(op) : submit(op, op.payload, true);
+  return code;
 }
 
 Code Client::send_batch(size_t at) {
   const Op& first = unanswered_[at];
-  Machine& m = world_.machine(connected_);
-  uint64_t bytes = 0;
-  for (size_t i = at; i < at + first.count; ++i) bytes += unanswered_[i].payload.size();
-  Code code = Code::closed;
-  if (!world_.inside(m, [&] {
-        code = m.replica->reserve(first.id.client, static_cast<uint32_t>(first.count), bytes);
-      })) {
-    return Code::closed;
-  }
-  if (code == Code::too_large) {
-    // Each alone is legal, together they are not: what was never submitted may be asked for
-    // otherwise.
-    sequence_ = first.id.sequence - 1;
-    unanswered_.erase(unanswered_.begin() + static_cast<std::ptrdiff_t>(at), unanswered_.end());
-    return Code::again;
-  }
-  for (size_t i = at; code == Code::ok && i < at + first.count; ++i) {
-    Op& op = unanswered_[i];
-    op.sent_ns = world_.now();
-    code = submit(op, op.payload, i + 1 == at + first.count);
-    if (code == Code::aged_out) {
-      op.answered = true;
-      code = Code::ok;
+  const size_t end = at + first.count;
+  const bool once = options_.like_the_engine && first.sent_ns == 0;
+  const auto grouping =
+      once ? replication::Grouping::batch_resolved_once : replication::Grouping::batch;
+  for (size_t from = at; from < end; ++from) {
+    const replication::Taken taken = submit(from, end - from, grouping);
+    from += taken.count;
+    if (taken.code == Code::too_large && from == at) {
+      // Each alone is legal, together they are not: what was never submitted may be asked for
+      // otherwise.
+      sequence_ = first.id.sequence - 1;
+      unanswered_.erase(unanswered_.begin() + static_cast<std::ptrdiff_t>(at), unanswered_.end());
+      return Code::again;
     }
-    if (code == Code::again) world_.breach("R9", "a reserved batch is refused for want of room");
+    if (taken.code == Code::again && taken.count != 0)
+      world_.breach("R9", "a part of a batch is refused for want of room");
+    if (taken.code != Code::aged_out) return taken.code;
+    unanswered_[from].sent_ns = world_.now();
+    unanswered_[from].answered = true;
   }
-  return code;
+  return Code::ok;
 }
 
 Code Client::send_claimed(Op& op) {
@@ -255,7 +293,7 @@ Code Client::send_claimed(Op& op) {
   }
   replication::Submission s;
   s.identity = {op.id.client, static_cast<uint32_t>(op.id.incarnation), op.id.sequence};
-  s.payload = bytes;
+  s.payloads = {&bytes, 1};
   s.level = op.level;
   s.tag = world_.new_tag(
       [this, op_id = op.id, level = op.level](const auto& r) { answer(op_id, r, level); });
@@ -354,7 +392,7 @@ void Client::repeat(const Op& op, uint64_t times) {
     if (op.level < Durability::persisted && !world_.exposed(op.id)) reuse = false;
     std::string payload = op.payload;
     if (reuse) payload[0] = static_cast<char>(payload[0] + 1);
-    replication::Submission s;
+    OneAppend s;
     s.identity = {op.id.client, static_cast<uint32_t>(op.id.incarnation), op.id.sequence};
     s.payload = std::as_bytes(std::span(payload));
     const Code code = world_.submit(id, s, [this, op_id = op.id](const auto& r) {

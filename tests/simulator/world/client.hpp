@@ -27,6 +27,9 @@ struct ClientOptions {
   // The client never repeats an acknowledged append, at whatever level. Only an apology tells it of
   // a loss.
   bool forgetful = false;
+  // It submits as lanes and appenders do: several entries at once, batches that resolve once,
+  // entries that it waits for, and retries that say so.
+  bool like_the_engine = false;
   uint32_t batch_permille = 100;
   uint32_t claim_permille = 50;
   uint32_t lost_answer_permille = 30;
@@ -85,7 +88,8 @@ class Client {
   Code send_batch(size_t at);
   Code send_claimed(Op& op);
   void late_store(uint8_t id, const std::byte* address, size_t bytes);
-  Code submit(const Op& op, std::string_view payload, bool batch_end);
+  replication::Taken submit(size_t at, size_t count, replication::Grouping grouping);
+  size_t send_together();
   void answer(const Id& id, const replication::Resolution& r, Durability level);
   void ask_again(const Op& op);
   void repeat(const Op& op, uint64_t times);

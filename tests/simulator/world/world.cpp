@@ -620,16 +620,6 @@ uint64_t World::new_tag(OnResolution done) {
   return tags_;
 }
 
-Code World::submit(uint8_t id, replication::Submission submission, OnResolution done) {
-  Machine& m = machine(id);
-  if (!m.turns()) return Code::closed;
-  submission.tag = new_tag(std::move(done));
-  Code code = Code::closed;
-  if (!inside(m, [&] { code = m.replica->submit(submission); })) return Code::closed;
-  if (code != Code::ok) waiting_.erase(submission.tag);
-  return code;
-}
-
 Client& World::add_client(std::unique_ptr<Client> client) {
   clients_.push_back(std::move(client));
   return *clients_.back();

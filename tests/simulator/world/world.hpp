@@ -104,6 +104,13 @@ class Witness {
 using OnResolution = std::function<void(const replication::Resolution&)>;
 using OnReadPoint = std::function<void(const replication::ReadPoint&)>;
 
+struct OneAppend {
+  EntryIdentity identity;
+  replication::Payload payload;
+  Durability level = Durability::persisted;
+  View view{};
+};
+
 class World {
  public:
   explicit World(const WorldOptions& options);
@@ -176,7 +183,10 @@ class World {
   // Runs `f` as the machine's own code: hooks may kill it there. False if it died.
   bool inside(Machine& m, const std::function<void()>& f);
   // Submits for a client; resolutions come back through `done`.
-  Code submit(uint8_t id, replication::Submission submission, OnResolution done);
+  Code submit(uint8_t id, const OneAppend& append, OnResolution done);
+  // `done` has one function for each Resolution that may follow.
+  replication::Taken submit(uint8_t id, replication::Submission submission,
+                            std::vector<OnResolution> done);
   uint64_t new_tag(OnResolution done);
   // A linearizable read; the judge compares it with what was acknowledged before.
   void read(uint8_t id, ReadPath path, uint64_t timeout_ns, OnReadPoint done);

@@ -120,16 +120,20 @@ void World::observe(Machine& m) {
   for (;;) {
     size_t n = 0;
     if (!inside(m, [&] { n = m.replica->take_resolutions(resolved); })) return;
-    for (size_t i = 0; i < n; ++i) {
-      const auto found = waiting_.find(resolved[i].tag);
-      if (found == waiting_.end()) {
-        breach("R13", "tag " + std::to_string(resolved[i].tag) + " is resolved twice");
-        continue;
+    for (const replication::Resolution& range : std::span(resolved).first(n)) {
+      for (uint32_t i = 0; i < range.count; ++i) {
+        const replication::Resolution one{range.tag + i, range.code, range.position + i,
+                                          range.term};
+        const auto found = waiting_.find(one.tag);
+        if (found == waiting_.end()) {
+          breach("R13", "tag " + std::to_string(one.tag) + " is resolved twice");
+          continue;
+        }
+        // An indefinite one is followed by exactly one more.
+        const OnResolution done = found->second;
+        if (one.code != Code::indefinite) waiting_.erase(found);
+        done(one);
       }
-      // An indefinite one is followed by exactly one more.
-      const OnResolution done = found->second;
-      if (resolved[i].code != Code::indefinite) waiting_.erase(found);
-      done(resolved[i]);
     }
     if (n < resolved.size()) return;
   }
