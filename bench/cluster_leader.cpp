@@ -341,10 +341,10 @@ class Lead {
   // only this processor and the adapters.
   Result<void> pause_followers() {
     if (frames_ != nullptr) {  // frames always need the followers' processors
-      const json status = json::parse(log_->status_json());
-      tools::print_json({{"persists_by", status["persists_by"]},
-                         {"persistence", status["persistence"]},
-                         {"fabric", status["fabric"]}});
+      const auto status = log_->status().value();
+      tools::print_json({{"persists_by", status.persists_by},
+                         {"persistence", status.persistence},
+                         {"fabric", status.fabric}});
       return tools::finish_output();
     }
     if (options_.fabric != FabricKind::verbs || followers_.empty()) return {};
@@ -360,9 +360,9 @@ class Lead {
     const uint64_t stopped = monotonic_ns() + kPauseLeadNs;
     while (monotonic_ns() < stopped) engine_->poll();
     // If the followers' pollers have to flush, no append is acknowledged while they are stopped.
-    const json status = json::parse(log_->status_json());
+    const auto status = log_->status().value();
     uint64_t appends = 0;
-    if (status.value("persists_by", "") != "target_flush") {
+    if (status.persists_by != "target_flush") {
       const uint64_t began = monotonic_ns();
       const auto ran = load.run_for(kPauseMs * 1'000'000 / 3, nullptr);
       if (!ran) return ran;
@@ -371,8 +371,8 @@ class Lead {
       if (monotonic_ns() - began > kPauseMs * 1'000'000 / 2 && appends > 0) --appends;
     }
     tools::print_json({{"acknowledged_while_stopped", appends},
-                       {"persists_by", status.value("persists_by", "")},
-                       {"persistence", status.value("persistence", "")}});
+                       {"persists_by", status.persists_by},
+                       {"persistence", status.persistence}});
     // Waits until the followers run again. If the run ended while they are stopped, it would leave
     // them behind.
     const uint64_t awake = monotonic_ns() + 2 * kPauseMs * 1'000'000;

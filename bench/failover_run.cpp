@@ -129,7 +129,7 @@ class FailoverRounds {
     const ReplicaId leader = tools::leader_of(reports, loaded_->log_name());
     for (const auto& report : reports) {
       if (report.id != leader) continue;
-      ++result_.detected_by[report.log(loaded_->log_name())->raw.value("detected_by", "unknown")];
+      ++result_.detected_by[report.log(loaded_->log_name())->detected_by];
     }
   }
 

@@ -229,11 +229,9 @@ bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::strin
   const ReplicaId leader = leader_of(cluster, log);
   const auto leads = std::ranges::find(cluster, leader, &ReplicaReport::id);
   if (leads == cluster.end() || leads->log(log) == nullptr) return false;
-  const Json view = leads->log(log)->raw.value("members", Json::object());
-  const Json members = view.value("members", Json::array());
-  return !members.empty() && std::ranges::none_of(members, [&](const Json& member) {
-    return member.value("replica", 0) == id.value;
-  });
+  const auto& members = leads->log(log)->members.members;
+  return !members.empty() &&
+         std::ranges::find(members, id, &MemberStatus::replica) == members.end();
 }
 
 // Waits until the replica knows a leader, because it takes part from then on.
@@ -251,7 +249,7 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
     const bool takes_part =
         report && std::all_of(report->logs.begin(), report->logs.end(), [](const LogStatus& log) {
           // A replica that is not admitted yet knows no leader, and waits to be admitted.
-          return log.leader.value != 0 || log.raw.value("role", "") == "learner";
+          return log.leader.value != 0 || log.role == "learner";
         });
     if (takes_part) return {};
     if (report && std::chrono::steady_clock::now() >= look_around) {

@@ -2,6 +2,7 @@
 // `member` and `leader`: the members of the logs, and their leaders.
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <set>
 #include <thread>
 
@@ -53,67 +54,69 @@ Result<std::vector<std::string>> chosen_logs(const Cluster& cluster, const std::
 }
 
 // A log's view, as its leader knows it.
-struct SeenView {
-  Json raw;
-  bool settled() const { return raw.value("settled", false); }
-  // The replica's role in the view; empty: it is no member.
-  std::string part(ReplicaId id) const { return of(id, "part"); }
-  std::string state(ReplicaId id) const { return of(id, "state"); }
-
- private:
-  std::string of(ReplicaId id, const char* key) const {
-    for (const Json& member : raw.value("members", Json::array())) {
-      if (member.value("replica", 0) == id.value) return member.value(key, "");
-    }
-    return "";
+struct SeenView : ViewStatus {
+  Json json;                               // as the node has sent it, for --json
+  std::map<ReplicaId, LogStatus> waiting;  // members that wait for their application's state
+  // Empty: the replica is no member.
+  MemberStatus of(ReplicaId id) const {
+    const auto found = std::ranges::find(members, id, &MemberStatus::replica);
+    return found != members.end() ? *found : MemberStatus{};
   }
+  std::string part(ReplicaId id) const { return of(id).part; }
+  std::string state(ReplicaId id) const { return of(id).state; }
 };
 
-Result<Json> log_of(NodeLink& link, const std::string& log) {
-  const auto status = link.call<protocol::StatusIs>(protocol::Status{}, kCallTimeout);
-  if (!status) return tl::unexpected(status.error());
-  const Json json = Json::parse(status->json, nullptr, false);
-  if (json.is_discarded())
-    return fail(Code::invalid, link.who() + " answered with a status that is not JSON");
-  for (const Json& one : json.value("logs", Json::array())) {
-    if (one.value("name", "") == log) return one;
+struct SeenLog {
+  LogStatus status;
+  Json json;
+};
+
+Result<SeenLog> log_of(NodeLink& link, const std::string& log) {
+  const auto report = link.call<protocol::StatusIs>(protocol::Status{}, kCallTimeout)
+                          .and_then([&](const protocol::StatusIs& said) {
+                            return report_of(said.json, link.who());
+                          });
+  if (!report) return tl::unexpected(report.error());
+  for (size_t i = 0; i < report->logs.size(); ++i) {
+    if (report->logs[i].name == log) return SeenLog{report->logs[i], report->answer["logs"][i]};
   }
   return fail(Code::not_found, link.who() + " has no log '" + log + "'");
 }
 
 Result<SeenView> view_of(NodeLink& link, const std::string& log) {
-  const auto json = log_of(link, log);
-  if (!json) return tl::unexpected(json.error());
-  return SeenView{json->value("members", Json::object())};
+  return log_of(link, log).map([](const SeenLog& seen) {
+    return SeenView{seen.status.members, seen.json.value("members", Json::object()), {}};
+  });
 }
 
 // Adds which replicas wait for their application's state. Only such a replica itself reports this,
 // so each one that lags is asked. A replica that does not answer adds nothing.
 void add_transfers(NodeLinks& links, const std::string& log, SeenView& view) {
-  for (Json& member : view.raw["members"]) {
-    if (member.value("state", "in_sync") == "in_sync") continue;
-    const ReplicaId id = id_of(member.value("replica", 0u));
-    const auto link = links.node(id, kTransferTimeout);
-    const auto status = link ? log_of(**link, log) : Result<Json>(Json::object());
-    if (!status || status->value("base_wanted", uint64_t{0}) == 0) continue;
-    member["base_wanted"] = (*status)["base_wanted"];
-    member["state_transfer"] = status->value("state_transfer", Json::object());
+  for (size_t i = 0; i < view.members.size(); ++i) {
+    const MemberStatus& member = view.members[i];
+    if (member.state.empty() || member.state == "in_sync") continue;
+    const auto link = links.node(member.replica, kTransferTimeout);
+    if (!link) continue;
+    const auto own = log_of(**link, log);
+    if (!own || own->status.base_wanted == Position{}) continue;
+    view.waiting[member.replica] = own->status;
+    view.json["members"][i]["base_wanted"] = own->status.base_wanted.value;
+    view.json["members"][i]["state_transfer"] = own->json.value("state_transfer", Json::object());
   }
 }
 
-std::string transfer_text(const Json& member) {
-  const Json& transfer = member["state_transfer"];
-  std::string text = ", needs the application's state through " +
-                     std::to_string(member.value("base_wanted", uint64_t{0}));
-  if (transfer.value("phase", "") == "copying") {
-    text += ": " + human_bytes(transfer.value("bytes_done", 0.0));
-    if (transfer.contains("bytes_of")) {
-      text += " of " + human_bytes(transfer.value("bytes_of", 0.0));
-    }
-    text += " from replica " + std::to_string(transfer.value("replica", 0)) + ", " +
-            human_bytes(transfer.value("bytes_per_s", 0.0)) + "/s";
+std::string transfer_text(const LogStatus& member) {
+  const monitoring::StateTransferStatus& transfer = member.state_transfer;
+  const auto bytes = [](uint64_t count) { return human_bytes(static_cast<double>(count)); };
+  std::string text =
+      ", needs the application's state through " + std::to_string(member.base_wanted.value);
+  if (transfer.phase == "copying") {
+    text += ": " + bytes(transfer.bytes_done);
+    if (transfer.bytes_of) text += " of " + bytes(*transfer.bytes_of);
+    text += " from replica " + std::to_string(transfer.replica.value) + ", " +
+            bytes(transfer.bytes_per_s) + "/s";
   }
-  if (transfer.contains("error")) text += ", " + transfer["error"].value("message", "");
+  if (transfer.error) text += ", " + transfer.error->message;
   return text;
 }
 
@@ -143,7 +146,7 @@ struct Goal {
     return any;
   }
   bool reached(const SeenView& view) const {
-    bool all = view.settled();
+    bool all = view.settled;
     for_each(change.add, [&](ReplicaId id) { all = all && view.part(id) == "voter"; });
     for_each(change.learn, [&](ReplicaId id) {
       const std::string part = view.part(id);
@@ -194,14 +197,13 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
 }
 
 std::string progress_text(const SeenView& view, const std::string& log) {
-  std::string text = log + ": view " + std::to_string(view.raw.value("view", 0));
-  for (const Json& member : view.raw.value("members", Json::array())) {
-    const std::string part = member.value("part", "");
-    if (part != "joining" && (part != "learner" || member.value("state", "") == "in_sync"))
+  std::string text = log + ": view " + std::to_string(view.view.value);
+  for (const MemberStatus& member : view.members) {
+    if (member.part != "joining" && (member.part != "learner" || member.state == "in_sync"))
       continue;
-    text += ", replica " + std::to_string(member.value("replica", 0)) + " " +
-            member.value("state", "detached") + ", " +
-            engine::bytes_text(member.value("behind_bytes", uint64_t{0})) + " behind";
+    text += ", replica " + std::to_string(member.replica.value) + " " +
+            (member.state.empty() ? "detached" : member.state) + ", " +
+            engine::bytes_text(member.behind_bytes.value_or(0)) + " behind";
   }
   return text;
 }
@@ -264,25 +266,25 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
 }
 
 void print_view(const std::string& log, const SeenView& view) {
-  std::printf("log %s, view %d%s, %u copies commit, %u votes elect\n", log.c_str(),
-              view.raw.value("view", 0), view.settled() ? "" : " (changing)",
-              view.raw.value("commit_quorum", 0u), view.raw.value("election_quorum", 0u));
-  for (const Json& member : view.raw.value("members", Json::array())) {
-    std::printf("  replica %-3d %-9s %s", member.value("replica", 0),
-                member.value("part", "").c_str(), member.value("state", "").c_str());
-    if (member.contains("behind_bytes")) {
-      std::printf(", %s behind%s%s",
-                  engine::bytes_text(member.value("behind_bytes", uint64_t{0})).c_str(),
-                  member.value("suspected", false) ? ", suspected" : "",
-                  member.value("slow", false) ? ", slow" : "");
+  std::printf("log %s, view %s%s, %u copies commit, %u votes elect\n", log.c_str(),
+              std::to_string(view.view.value).c_str(), view.settled ? "" : " (changing)",
+              view.commit_quorum, view.election_quorum);
+  for (const MemberStatus& member : view.members) {
+    std::printf("  replica %-3d %-9s %s", member.replica.value, member.part.c_str(),
+                member.state.c_str());
+    if (member.behind_bytes) {
+      std::printf(", %s behind%s%s", engine::bytes_text(*member.behind_bytes).c_str(),
+                  member.suspected.value_or(false) ? ", suspected" : "",
+                  member.slow.value_or(false) ? ", slow" : "");
     }
-    if (member.contains("to_go_bytes")) {
+    if (member.to_go_bytes) {
       std::printf(", %s caught up, %s to go",
-                  engine::bytes_text(member.value("caught_up_bytes", uint64_t{0})).c_str(),
-                  engine::bytes_text(member.value("to_go_bytes", uint64_t{0})).c_str());
+                  engine::bytes_text(member.caught_up_bytes.value_or(0)).c_str(),
+                  engine::bytes_text(*member.to_go_bytes).c_str());
     }
-    if (member.contains("lag")) std::printf("; %s", lag_text(view.raw, member).c_str());
-    if (member.contains("state_transfer")) std::printf("%s", transfer_text(member).c_str());
+    if (member.lag) std::printf("; %s", lag_text(view, *member.lag).c_str());
+    if (const auto own = view.waiting.find(member.replica); own != view.waiting.end())
+      std::printf("%s", transfer_text(own->second).c_str());
     std::printf("\n");
   }
 }
@@ -356,7 +358,7 @@ Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& 
             reach_in_turn(cluster, log, chosen ? goals : std::vector<Goal>(1), deadline, progress);
         if (!view) return tl::unexpected(view.error());
         if (!json) print_view(log, *view);
-        return view->raw;
+        return view->json;
       });
 }
 
@@ -403,9 +405,7 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
     }
     const std::string part = own->part(id);
     if (part.empty() || part == "joining") lost.insert(log);
-    for (const Json& member : own->raw.value("members", Json::array())) {
-      replaced |= member.value("replica", 0) == id.value && member.value("replaced", false);
-    }
+    replaced |= own->of(id).replaced;
   }
   if (!lost.empty() || replaced) return lost;
   return fail(Code::exists, "replica " + std::to_string(id.value) +
@@ -437,14 +437,14 @@ Exit run_list(const LogChoice& choice, bool json) {
                      if (!view) return tl::unexpected(view.error());
                      add_transfers(links, log, *view);
                      const std::vector<int> outside = outsiders(cluster, *view);
-                     view->raw["outside"] = outside;
+                     view->json["outside"] = outside;
                      if (!json) print_view(log, *view);
                      for (size_t i = 0; !json && i < outside.size(); ++i) {
                        const auto id = id_of(static_cast<unsigned>(outside[i]));
                        std::printf("  replica %-3d outside   is no member; to admit it: %s\n",
                                    outside[i], command_on(cluster, "member add", id).c_str());
                      }
-                     Json one = view->raw;
+                     Json one = view->json;
                      one["leader"] = leader.value;
                      return one;
                    });

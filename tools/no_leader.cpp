@@ -11,32 +11,29 @@ namespace caisson::tools {
 namespace {
 
 // A replica with an empty region knows no view until it is admitted.
-bool waits_to_be_admitted(const LogStatus& status) {
-  return status.raw.value("view", uint64_t{0}) == 0;
-}
+bool waits_to_be_admitted(const LogStatus& status) { return status.view.value == 0; }
 
 std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const LogStatus* status) {
   if (!report.problem.empty()) return report.problem;
   if (report.state != "running") return report.state;
-  if (const Json differences = differences_of(report); !differences.empty()) {
-    const Json& first = differences.front();
-    return "it refuses replica " + first.value("replica", Json()).dump() + ", which has another " +
-           first.value("key", "") + "; for the values and the remedy run " +
-           command_on(cluster, "status");
+  if (!report.node.differences.empty()) {
+    const monitoring::DifferenceStatus& first = report.node.differences.front();
+    return "it refuses replica " + std::to_string(first.replica.value) + ", which has another " +
+           first.key + "; for the values and the remedy run " + command_on(cluster, "status");
   }
   if (status == nullptr) return "does not have this log";
-  if (status->raw.value("poison", Json::object()).value("poisoned", false)) {
+  if (status->poison.poisoned) {
     return "its region is damaged or deleted, and it takes part in nothing";
   }
-  if (status->raw.value("replaced", false)) {
+  if (status->replaced) {
     return "its region was recreated, and has no vote; for the remedy run " +
            command_on(cluster, "status");
   }
   if (waits_to_be_admitted(*status)) return "its region is empty, and it waits to be admitted";
-  if (status->raw.value("orphans", Json::object()).value("full", false)) {
+  if (status->orphans.full) {
     return "its salvage area is full, and it follows no leader until there is room";
   }
-  if (status->raw.value("stuck", false)) {
+  if (status->stuck) {
     return "it cannot end the grants of other nodes, and has no vote until it can";
   }
   return "";
@@ -59,18 +56,17 @@ Electorate electorate_of(const Cluster& cluster, const std::vector<ReplicaReport
   uint64_t newest = 0;
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
-    const uint64_t view = status != nullptr ? status->raw.value("view", uint64_t{0}) : 0;
+    const uint64_t view = status != nullptr ? status->view.value : 0;
     // Position 1, the first view of a log, is committed from the beginning. Only a leader can have
     // committed a later position.
     if (status != nullptr && status->marks.committed.value > 1) found.founding = false;
     if (view <= newest) continue;
     newest = view;
-    const Json members = status->raw.value("members", Json::object());
-    found = {{}, members.value("election_quorum", size_t{0}), found.founding};
-    for (const Json& member : members.value("members", Json::array())) {
-      const std::string part = member.value("part", "");
-      const bool votes = part == "voter" || part == "leaving" || part == "outgoing";
-      if (votes) found.voters.add(ReplicaId{member.value("replica", uint8_t{0})});
+    found = {{}, status->members.election_quorum, found.founding};
+    for (const MemberStatus& member : status->members.members) {
+      const std::string& part = member.part;
+      if (part == "voter" || part == "leaving" || part == "outgoing")
+        found.voters.add(member.replica);
     }
   }
   return found;

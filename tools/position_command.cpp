@@ -63,26 +63,27 @@ Exit run_tail(const TailOptions& options, bool json) {
 }
 
 // The reader whose hold keeps position `through` longest, by the replica's answer.
-std::optional<Json> reader_that_holds(const Cluster& cluster, ReplicaId replica,
-                                      const std::string& log, uint64_t through) {
+std::optional<monitoring::ReaderStatus> reader_that_holds(const Cluster& cluster, ReplicaId replica,
+                                                          const std::string& log,
+                                                          uint64_t through) {
   const auto status = log_status(cluster, replica, log);
   if (!status) return std::nullopt;
-  std::optional<Json> longest;
-  const auto expires_in_ms = [](const Json& reader) {
-    return reader.value("expires_in_ms", UINT64_MAX);
+  std::optional<monitoring::ReaderStatus> longest;
+  const auto expires_in_ms = [](const monitoring::ReaderStatus& reader) {
+    return reader.expires_in_ms.value_or(UINT64_MAX);
   };
-  for (const Json& reader : status->raw.value("readers", Json::array())) {
-    if (reader.value("from", UINT64_MAX) > through) continue;
+  for (const monitoring::ReaderStatus& reader : status->readers) {
+    if (reader.from.value > through) continue;
     if (!longest || expires_in_ms(reader) > expires_in_ms(*longest)) longest = reader;
   }
   return longest;
 }
 
-std::string reader_text(const Json& reader) {
-  std::string text = "reader '" + reader.value("name", "") + "'";
-  if (!reader.contains("expires_in_ms")) return text + ", whose hold ends only with the reader";
+std::string reader_text(const monitoring::ReaderStatus& reader) {
+  std::string text = "reader '" + reader.name + "'";
+  if (!reader.expires_in_ms) return text + ", whose hold ends only with the reader";
   return text + ", whose hold ends, unless it reads on, in " +
-         human_ns(1e6 * static_cast<double>(reader.value("expires_in_ms", uint64_t{0})));
+         human_ns(1e6 * static_cast<double>(*reader.expires_in_ms));
 }
 
 // The replica or reader that prevents a trim, and for how long.
@@ -157,7 +158,7 @@ Exit run_status(const StatusOptions& options, bool json) {
     return leader_of(reports, log.name).value != 0;
   });
   const bool alike = std::ranges::all_of(
-      reports, [](const ReplicaReport& one) { return differences_of(one).empty(); });
+      reports, [](const ReplicaReport& one) { return one.node.differences.empty(); });
   return answered && ((led && alike) || !options.strict) ? Exit::ok : Exit::unreachable;
 }
 

@@ -129,9 +129,9 @@ TEST_F(Advice, StatusNamesCommandsForThisCluster) {
   auto all = reports(*cluster);
   for (tools::ReplicaReport& report : all) {
     tools::LogStatus& log = report.logs.front();
-    log.raw["orphans"] = {{"records", 1}, {"bytes", 64}};
+    log.orphans = {.records = 1, .bytes = 64};
     if (report.id.value != leads) continue;
-    for (auto& member : log.raw["members"]["members"]) member["slow"] = true;
+    for (auto& member : log.members.members) member.slow = true;
   }
   testing::internal::CaptureStdout();
   tools::print_status(*cluster, all);
@@ -289,14 +289,16 @@ TEST_F(Advice, ReplicaIsMadeAnewOnlyWhileAQuorumIsUnharmed) {
   ASSERT_TRUE(cluster);
   leader();
   const auto sound = reports(*cluster);
-  const tools::Json entries{{"from", 1}, {"through", 2}};
-  for (const auto& [key, value] : {std::pair<const char*, tools::Json>{"forgot", true},
-                                   std::pair<const char*, tools::Json>{"contradiction", entries},
-                                   std::pair<const char*, tools::Json>{"replaced", true}}) {
+  for (const std::string key : {"forgot", "contradiction", "replaced"}) {
     for (const size_t harmed : {size_t{1}, size_t{2}, size_t{3}}) {
       SCOPED_TRACE(key + std::to_string(harmed));
       auto all = sound;
-      for (size_t i = 0; i < harmed; ++i) all[i].logs.front().raw[key] = value;
+      for (size_t i = 0; i < harmed; ++i) {
+        tools::LogStatus& log = all[i].logs.front();
+        log.forgot = key == "forgot";
+        log.replaced = key == "replaced";
+        if (key == "contradiction") log.contradiction = {Position{1}, Position{2}};
+      }
       testing::internal::CaptureStdout();
       tools::print_status(*cluster, all);
       std::string text = testing::internal::GetCapturedStdout();

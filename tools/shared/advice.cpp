@@ -60,10 +60,10 @@ std::vector<std::string> admit_commands(const Cluster& cluster,
   std::vector<std::pair<std::string, std::string>> parts;  // of each log: its name, and the role
   for (const ClusterLog& each : cluster.logs) {
     if (!log.empty() && each.name != log) continue;
-    const Json members = newest_view(reports, each.name).value("members", Json::array());
+    const auto members = newest_view(reports, each.name).members;
     std::string part = members.empty() ? "voter" : "";
-    for (const Json& member : members) {
-      if (member.value("replica", 0) == id.value) part = member.value("part", "");
+    for (const MemberStatus& member : members) {
+      if (member.replica == id) part = member.part;
     }
     parts.emplace_back(each.name, part);
   }

@@ -39,9 +39,8 @@ std::vector<EndingCertificate> ending_certificates(const Cluster& cluster,
                                                    const std::vector<ReplicaReport>& reports) {
   std::vector<EndingCertificate> ending;
   for (const ReplicaReport& report : reports) {
-    const auto node = report.node.find("certificates");
-    if (node == report.node.end() || !node->is_object()) continue;
-    const std::string text = node->value("warning", "");
+    if (!report.node.certificates) continue;
+    const std::string& text = report.node.certificates->warning;
     if (!text.empty()) ending.push_back({"replica " + std::to_string(report.id.value), text});
   }
   const TlsOptions own = cluster.client_tls();

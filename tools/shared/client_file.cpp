@@ -6,42 +6,32 @@
 #include "core/config/address.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::tools {
 
 namespace {
 
 // The answers of the cluster take the place of a node's file.
-Result<void> ask_for_shape(engine::ClientContext& context, Cluster& cluster) try {
-  engine::RemoteLog nodes(context, {});
-  const auto said = nodes.call<engine::client::StatusIs>(
-      engine::client::Status{}, engine::Needs::any_node, nodes.usual_deadline_ns());
-  if (!said) return tl::unexpected(said.error());
-  const auto status = nlohmann::json::parse(said->json);
-  if (!status.contains("peers")) {
-    return fail(Code::wrong_version, "replica " + status.at("replica").dump() +
+Result<void> ask_for_shape(engine::ClientContext& context, Cluster& cluster) {
+  const auto status = engine::RemoteLog(context, {}).node_status();
+  if (!status) return tl::unexpected(status.error());
+  if (status->peers.empty()) {
+    return fail(Code::wrong_version, "replica " + std::to_string(status->replica.value) +
                                          " is of an older release, which does not name the other "
                                          "nodes: upgrade it, or use the file of a node");
   }
-  for (const FabricKind fabric : {FabricKind::verbs, FabricKind::dpdk}) {
-    if (status.at("fabric") == std::string(engine::name(fabric))) cluster.fabric = fabric;
+  for (const transport::FabricTraits& fabric : transport::kFabrics) {
+    if (status->fabric == fabric.name) cluster.fabric = fabric.kind;
   }
-  if (status.at("persistence") == "real") cluster.persistence = PersistenceMode::real;
-  for (const auto& peer : status.at("peers")) {
-    cluster.replicas.push_back({ReplicaId{peer.at("id").get<uint8_t>()}, peer.at("host"),
-                                peer.at("port"), peer.at("spare")});
-  }
+  if (status->persistence == "real") cluster.persistence = PersistenceMode::real;
+  for (const auto& peer : status->peers)
+    cluster.replicas.push_back({peer.id, peer.host, peer.port, peer.spare});
   std::ranges::sort(cluster.replicas, {}, &ClusterReplica::id);
-  for (const auto& log : status.at("logs")) {
-    cluster.logs.push_back(
-        {log.at("name"), log.at("id"), log.at("ring_bytes"), log.at("entry_bytes_max")});
-  }
-  if (cluster.replicas.empty() || cluster.logs.empty())
-    return fail(Code::invalid, "a node names no replica or no log: is it caisson?");
+  for (const auto& log : status->logs)
+    cluster.logs.push_back({log.name, log.id, log.ring_bytes, log.entry_bytes_max});
+  if (cluster.logs.empty()) return fail(Code::invalid, "a node names no log: is it caisson?");
   return {};
-} catch (const nlohmann::json::exception& error) {
-  return fail(Code::invalid,
-              std::string("a node answered with a status of an unknown form: ") + error.what());
 }
 
 }  // namespace

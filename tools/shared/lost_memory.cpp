@@ -11,16 +11,12 @@ namespace caisson::tools {
 
 namespace {
 
-bool poisoned(const LogStatus& status) {
-  return status.raw.value("poison", Json::object()).value("poisoned", false);
-}
+bool poisoned(const LogStatus& status) { return status.poison.poisoned; }
 
 // True if the replica lacks entries that it acknowledged or that the others have, or if its region
 // is another one.
 bool harmed(const LogStatus& status) {
-  return poisoned(status) || status.raw.value("forgot", false) ||
-         status.raw.value("replaced", false) ||
-         status.raw.value("contradiction", Json()).is_object();
+  return poisoned(status) || status.forgot || status.replaced || status.contradiction.has_value();
 }
 
 // The commands that replace the region of one log and move its remains away. If `log` is empty,
@@ -36,19 +32,19 @@ std::vector<std::string> replacement(const Cluster& cluster,
 
 // True if the replica lacks entries that it had acknowledged, and a leader can repair it.
 bool damaged(const LogStatus& status) {
-  return status.role == "damaged" && !harmed(status) && !status.raw.value("stuck", false);
+  return status.role == "damaged" && !harmed(status) && !status.stuck;
 }
 
 // A voter that can take over the lead; 0: there is none.
 ReplicaId next_leader(const std::vector<ReplicaReport>& reports, const std::string& log) {
   const ReplicaId leader = leader_of(reports, log);
-  const Json members = newest_view(reports, log).value("members", Json::array());
+  const auto members = newest_view(reports, log).members;
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     if (leader.value == 0 || status == nullptr || report.state != "running") continue;
     if (report.id == leader || status->role != "follower") continue;
-    const bool votes = std::ranges::any_of(members, [&](const Json& member) {
-      return member.value("replica", 0u) == report.id.value && member.value("part", "") == "voter";
+    const bool votes = std::ranges::any_of(members, [&](const MemberStatus& member) {
+      return member.replica == report.id && member.part == "voter";
     });
     if (votes) return report.id;
   }
@@ -59,19 +55,18 @@ ReplicaId next_leader(const std::vector<ReplicaReport>& reports, const std::stri
 
 bool sound_quorum(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
                   const std::string& log) {
-  const Json view = newest_view(reports, log);
+  const ViewStatus view = newest_view(reports, log);
   size_t sound = 0;
-  for (const Json& member : view.value("members", Json::array())) {
-    const std::string part = member.value("part", "");
+  for (const MemberStatus& member : view.members) {
+    const std::string& part = member.part;
     if (part != "voter" && part != "leaving" && part != "outgoing") continue;
     for (const ReplicaReport& report : reports) {
       const LogStatus* const status = report.log(log);
-      if (report.id.value != member.value("replica", 0u) || status == nullptr) continue;
+      if (report.id != member.replica || status == nullptr) continue;
       sound += harmed(*status) || report.state == "stopped" ? 0 : 1;
     }
   }
-  const size_t quorum =
-      std::max(view.value("commit_quorum", size_t{0}), view.value("election_quorum", size_t{0}));
+  const size_t quorum = std::max(view.commit_quorum, view.election_quorum);
   return sound >= (quorum != 0 ? quorum : cluster.replicas.size() / 2 + 1);
 }
 
@@ -99,11 +94,10 @@ void print_memory(const Cluster& cluster, const std::vector<ReplicaReport>& repo
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     if (status == nullptr || !poisoned(*status)) continue;
-    const Json poison = status->raw["poison"];
-    const bool deleted = poison.value("deleted", false);
+    const bool deleted = status->poison.deleted;
     const std::string what = deleted ? "'s region was deleted while it runs"
                                      : " is poisoned: its region lost the page at byte " +
-                                           std::to_string(poison.value("at_byte", uint64_t{0}));
+                                           std::to_string(status->poison.at_byte);
     std::printf("  replica %u%s, and takes part in nothing\n", unsigned{report.id.value},
                 what.c_str());
     if (others_go_on) {

@@ -10,10 +10,6 @@ namespace caisson::tools {
 
 namespace {
 
-bool forgot(const LogStatus& log) { return log.raw.value("forgot", false); }
-// Entries that only this replica holds; null: there are none.
-Json only_here(const LogStatus& log) { return log.raw.value("contradiction", Json()); }
-
 // The commands that bring the replica back and keep its entries. While too few others are sound
 // there are none, because this replica may hold the last copy.
 std::string come_back(const Cluster& cluster, const std::vector<ReplicaReport>& all, ReplicaId id,
@@ -30,7 +26,7 @@ std::string come_back(const Cluster& cluster, const std::vector<ReplicaReport>& 
 
 bool in_memory_trouble(const ReplicaReport& report) {
   return std::any_of(report.logs.begin(), report.logs.end(), [](const LogStatus& log) {
-    return forgot(log) || only_here(log).is_object();
+    return log.forgot || log.contradiction.has_value();
   });
 }
 
@@ -39,7 +35,7 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
                                             const ReplicaReport& report) {
   const std::string who = "replica " + std::to_string(report.id.value);
   for (const LogStatus& log : report.logs) {
-    if (forgot(log)) {
+    if (log.forgot) {
       return MemoryTrouble{
           "amnesia",
           "log " + log.name + ": the data of " + who +
@@ -47,10 +43,9 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
               come_back(cluster, all, report.id, log.name),
           Code::amnesia};
     }
-    const Json entries = only_here(log);
-    if (!entries.is_object()) continue;
-    const std::string from = std::to_string(entries.value("from", uint64_t{0}));
-    const std::string through = std::to_string(entries.value("through", uint64_t{0}));
+    if (!log.contradiction) continue;
+    const std::string from = std::to_string(log.contradiction->from.value);
+    const std::string through = std::to_string(log.contradiction->through.value);
     return MemoryTrouble{
         "diverged",
         "log " + log.name + ": acknowledged entries " + from + " to " + through + " are only at " +

@@ -17,35 +17,18 @@ namespace caisson::tools {
 
 namespace {
 
-Json marks_object(const Marks& marks) {
-  return {{"submitted", marks.submitted.value}, {"replicated", marks.replicated.value},
-          {"persisted", marks.persisted.value}, {"committed", marks.committed.value},
-          {"delivered", marks.delivered.value}, {"applied", marks.applied.value},
-          {"trimmed", marks.trimmed.value}};
-}
-
-Json replica_log_object(const LogStatus& log) {
-  Json object = log.raw;
-  object["name"] = log.name;
-  object["role"] = log.role;
-  object["term"] = log.term.value;
-  object["leader"] = log.leader.value;
-  object["leads"] = log.leads;
-  object["marks"] = marks_object(log.marks);
-  return object;
-}
-
 Json replica_object(const ReplicaReport& report) {
-  Json logs = Json::array();
-  for (const LogStatus& log : report.logs) logs.push_back(replica_log_object(log));
   Json object{{"id", report.id.value},
               {"state", report.state},
               {"alive", report.process.has_value() || !report.logs.empty()},
               {"pid", report.process ? Json(report.process->pid) : Json(nullptr)},
               {"address", report.address}};
   if (!report.problem.empty()) object["problem"] = report.problem;
-  object["logs"] = logs;
-  if (!report.node.is_null()) object["node"] = report.node;
+  object["logs"] = Json::array();
+  if (report.answer.is_null()) return object;
+  object["logs"] = report.answer.value("logs", Json::array());
+  object["node"] = report.answer;
+  object["node"].erase("logs");
   return object;
 }
 
@@ -76,46 +59,43 @@ Json log_object(const std::vector<ReplicaReport>& reports, const ClusterLog& log
 
 // Names the orphans that wait for a decision (R15).
 void print_orphans(const Cluster& cluster, const ReplicaReport& report, const LogStatus& status) {
-  const Json orphans = status.raw.value("orphans", Json::object());
-  const auto records = orphans.value("records", uint64_t{0});
+  const uint64_t records = status.orphans.records;
   if (records == 0) return;
   std::printf("  replica %u holds %" PRIu64
               " %s of entries that the log goes on without (%s)%s:\n"
               "    %s --log %s --replica %u\n"
               "  then resubmit or discard them\n",
               unsigned{report.id.value}, records, records == 1 ? "record" : "records",
-              human_bytes(static_cast<double>(orphans.value("bytes", uint64_t{0}))).c_str(),
-              orphans.value("full", false) ? ", has no room for more, and follows no leader" : "",
+              human_bytes(static_cast<double>(status.orphans.bytes)).c_str(),
+              status.orphans.full ? ", has no room for more, and follows no leader" : "",
               command_on(cluster, "salvage list").c_str(), status.name.c_str(),
               unsigned{report.id.value});
 }
 
 // Names the entries that became corrupt, and how many were repaired from peers (R44).
 void print_scrub(const ReplicaReport& report, const LogStatus& status) {
-  const Json scrub = status.raw.value("scrub", Json::object());
-  const auto findings = scrub.value("findings", uint64_t{0});
+  const uint64_t findings = status.scrub.findings;
   if (findings == 0) return;
-  const auto rotten = scrub.value("rotten", uint64_t{0});
+  const uint64_t corrupt = status.scrub.rotten.value;
   std::printf(
       "  replica %u: %" PRIu64 " %s found corrupt since it started, %" PRIu64 " repaired%s\n",
       unsigned{report.id.value}, findings, findings == 1 ? "entry was" : "entries were",
-      scrub.value("repaired", uint64_t{0}),
-      rotten == 0 ? "" : (", not yet the one at position " + std::to_string(rotten)).c_str());
+      status.scrub.repaired,
+      corrupt == 0 ? "" : (", not yet the one at position " + std::to_string(corrupt)).c_str());
 }
 
-// Calls visit(view, member) for each standby, by the answer of the log's leader.
-template <class Visit>
-void each_standby(const std::vector<ReplicaReport>& reports, const std::string& log,
-                  Visit&& visit) {
+const LogStatus* leading(const std::vector<ReplicaReport>& reports, const std::string& log) {
   const ReplicaId leader = leader_of(reports, log);
   for (const ReplicaReport& report : reports) {
-    const LogStatus* const status = report.log(log);
-    if (report.id != leader || status == nullptr) continue;
-    const Json view = status->raw.value("members", Json::object());
-    for (const Json& member : view.value("members", Json::array())) {
-      if (member.contains("lag")) visit(view, member);
-    }
+    if (report.id == leader) return report.log(log);
   }
+  return nullptr;
+}
+
+// Empty: the log has no leader.
+ViewStatus view_of_leader(const std::vector<ReplicaReport>& reports, const std::string& log) {
+  const LogStatus* const status = leading(reports, log);
+  return status != nullptr ? status->members : ViewStatus{};
 }
 
 }  // namespace
@@ -181,17 +161,11 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
   return reports;
 }
 
-Json differences_of(const ReplicaReport& report) {
-  return report.node.is_object() ? report.node.value("differences", Json::array()) : Json::array();
-}
-
-Json newest_view(const std::vector<ReplicaReport>& reports, const std::string& log) {
-  Json view = Json::object();
+ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log) {
+  ViewStatus view;
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
-    if (status == nullptr) continue;
-    const Json members = status->raw.value("members", Json::object());
-    if (members.value("view", uint64_t{0}) >= view.value("view", uint64_t{0})) view = members;
+    if (status != nullptr && status->members.view >= view.view) view = status->members;
   }
   return view;
 }
@@ -212,19 +186,12 @@ namespace {
 
 // A member of the leader's view, apart from learners, that does not answer; 0: there is none.
 ReplicaId silent_voter(const std::vector<ReplicaReport>& reports, const std::string& log) {
-  const ReplicaId leader = leader_of(reports, log);
   ReplicaId silent;
-  for (const ReplicaReport& report : reports) {
-    const LogStatus* const status = report.log(log);
-    if (report.id != leader || status == nullptr) continue;
-    const Json view = status->raw.value("members", Json::object());
-    for (const Json& member : view.value("members", Json::array())) {
-      const ReplicaId id{member.value("replica", uint8_t{0})};
-      const bool answers = std::any_of(reports.begin(), reports.end(), [&](const auto& other) {
-        return other.id == id && other.log(log) != nullptr;
-      });
-      if (!answers && member.value("part", "") != "learner") silent = id;
-    }
+  for (const MemberStatus& member : view_of_leader(reports, log).members) {
+    const bool answers = std::any_of(reports.begin(), reports.end(), [&](const auto& other) {
+      return other.id == member.replica && other.log(log) != nullptr;
+    });
+    if (!answers && member.part != "learner") silent = member.replica;
   }
   return silent;
 }
@@ -244,30 +211,19 @@ struct Holder {
 Holder holder_of(const std::vector<ReplicaReport>& reports, const std::string& log,
                  const LogStatus& leads) {
   Holder holder;
-  const Json view = leads.raw.value("members", Json::object());
-  for (const Json& member : view.value("members", Json::array())) {
+  for (const MemberStatus& member : leads.members.members) {
     for (const ReplicaReport& report : reports) {
       const LogStatus* const status = report.log(log);
-      if (status == nullptr || report.id.value != member.value("replica", 0u)) continue;
-      if (member.value("part", "") == "learner") continue;
+      if (status == nullptr || report.id != member.replica || member.part == "learner") continue;
       const std::string id = "replica " + std::to_string(report.id.value);
       holder.add(status->marks.applied, id);
-      for (const Json& reader : status->raw.value("readers", Json::array())) {
-        const auto from = reader.value("from", uint64_t{0});
-        holder.add(Position{from == 0 ? 0 : from - 1},
-                   "reader '" + reader.value("name", "") + "' at " + id);
+      for (const monitoring::ReaderStatus& reader : status->readers) {
+        holder.add(Position{std::max<uint64_t>(reader.from.value, 1) - 1},
+                   "reader '" + reader.name + "' at " + id);
       }
     }
   }
   return holder;
-}
-
-const LogStatus* leading(const std::vector<ReplicaReport>& reports, const std::string& log) {
-  const ReplicaId leader = leader_of(reports, log);
-  for (const ReplicaReport& report : reports) {
-    if (report.id == leader) return report.log(log);
-  }
-  return nullptr;
 }
 
 }  // namespace
@@ -278,8 +234,7 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   if (status == nullptr) return "";
   // The part of the ring that the engine keeps free for its own entries, mainly checkpoints, and
   // for padding.
-  const uint64_t reserve_bytes =
-      (64 << 10) + status->ring_bytes / (status->raw.value("has_names", false) ? 8 : 16);
+  const uint64_t reserve_bytes = (64 << 10) + status->ring_bytes / (status->has_names ? 8 : 16);
   if (status->ring_bytes >= status->used_bytes + payload_bytes + reserve_bytes) return "";
   const Holder holder = holder_of(reports, log, *status);
   const bool held = holder.free <= status->marks.trimmed;
@@ -310,17 +265,15 @@ std::string why_full(const Cluster& cluster, const std::string& log, uint64_t pa
   return lagging.empty() ? full_ring(cluster, log, payload_bytes) : lagging;
 }
 
-std::string lag_text(const Json& view, const Json& member) {
-  const Json lag = member.value("lag", Json::object());
-  const Json bounds = view.value("standby_bounds", Json::object());
-  const auto of = [&](const char* what, const std::string& unit) {
-    const Json is = lag.value(what, Json());
-    const Json bound = bounds.value(what, Json());
-    const std::string number = is.is_null() ? "?" : std::to_string(is.get<uint64_t>());
-    return number + (bound.is_null() ? "" : " of " + std::to_string(bound.get<uint64_t>())) + unit;
+std::string lag_text(const ViewStatus& view, const monitoring::LagStatus& lag) {
+  using Number = std::optional<uint64_t>;
+  const auto of = [](Number is, Number bound, const std::string& unit) {
+    return (is ? std::to_string(*is) : "?") + (bound ? " of " + std::to_string(*bound) : "") + unit;
   };
-  return "lacks " + of("entries", " entries") + ", " + of("bytes", " B") + ", " + of("ms", " ms") +
-         (lag.value("at_bound", false) ? ": appends wait for it" : "");
+  const auto bounds = view.standby_bounds.value_or(monitoring::StandbyBoundsStatus{});
+  return "lacks " + of(lag.entries, bounds.entries, " entries") + ", " +
+         of(lag.bytes, bounds.bytes, " B") + ", " + of(lag.ms, bounds.ms, " ms") +
+         (lag.at_bound ? ": appends wait for it" : "");
 }
 
 std::string lagging_standby(const Cluster& cluster, const std::string& log) {
@@ -331,17 +284,16 @@ std::string lagging_standby(const Cluster& cluster, const std::string& log) {
   for (int look = 0; look < kLooks && any && text.empty(); ++look) {
     if (look > 0) std::this_thread::sleep_for(std::chrono::milliseconds(20));
     any = false;
-    each_standby(ask_cluster(cluster), log, [&](const Json&, const Json& member) {
-      any = true;
-      const Json lag = member["lag"];
-      if (!lag.value("at_bound", false)) return;
-      const std::string id = std::to_string(member.value("replica", 0));
-      text = "standby " + id + " lacks " + std::to_string(lag.value("entries", uint64_t{0})) +
-             " entries (" + human_bytes(static_cast<double>(lag.value("bytes", uint64_t{0}))) +
-             ") of log '" + log + "', and may not be farther behind. Find out what delays it (" +
+    for (const MemberStatus& member : view_of_leader(ask_cluster(cluster), log).members) {
+      any = any || member.lag.has_value();
+      if (!member.lag || !member.lag->at_bound) continue;
+      const std::string id = std::to_string(member.replica.value);
+      text = "standby " + id + " lacks " + std::to_string(member.lag->entries) + " entries (" +
+             human_bytes(static_cast<double>(member.lag->bytes)) + ") of log '" + log +
+             "', and may not be farther behind. Find out what delays it (" +
              command_on(cluster, "member list") +
              "), or go on without it: " + command_on(cluster, "member remove") + " --replica " + id;
-    });
+    }
   }
   return text;
 }
@@ -370,7 +322,7 @@ namespace {
 // Prints what to do about a recreated region. A founder's vote belongs to its first region (P17).
 void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
                  const ReplicaReport& report, const LogStatus& status) {
-  if (!status.raw.value("replaced", false)) return;
+  if (!status.replaced) return;
   const std::string id = std::to_string(report.id.value);
   std::printf(
       "  replica %s has a recreated region, which has no vote, because it knows no earlier "
@@ -384,21 +336,6 @@ void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& repor
   const auto commands =
       replace_commands(cluster, reports, report.id, "", {data, data.string() + "-recreated"});
   std::printf("  admit the new region:\n%s", command_lines(commands).c_str());
-}
-
-// The replicas that the log's leader calls slow.
-std::vector<unsigned> slow_of(const std::vector<ReplicaReport>& reports, const std::string& log) {
-  const ReplicaId leader = leader_of(reports, log);
-  std::vector<unsigned> slow;
-  for (const ReplicaReport& report : reports) {
-    const LogStatus* const status = report.log(log);
-    if (report.id != leader || status == nullptr) continue;
-    const Json members = status->raw.value("members", Json::object());
-    for (const Json& member : members.value("members", Json::array())) {
-      if (member.value("slow", false)) slow.push_back(member.value("replica", 0u));
-    }
-  }
-  return slow;
 }
 
 }  // namespace
@@ -416,12 +353,10 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                 report.state.c_str(),
                 report.process ? std::to_string(report.process->pid).c_str() : "-",
                 report.address.c_str(), report.problem.empty() ? "" : "  ", report.problem.c_str());
-    if (!report.node.is_object()) continue;
-    const auto fault = report.node.value("adapter_fault", std::string());
+    const std::string& fault = report.node.adapter_fault;
     if (!fault.empty()) std::printf("    its adapter: %s\n", fault.c_str());
-    for (const Json& problem : report.node.value("problems", Json::array())) {
-      std::printf("    %s\n", problem.get<std::string>().c_str());
-    }
+    for (const std::string& problem : report.node.problems)
+      std::printf("    %s\n", problem.c_str());
   }
   const std::string ending = ending_advice(cluster, ending_certificates(cluster, reports));
   if (!ending.empty()) std::printf("  %s\n", ending.c_str());
@@ -449,18 +384,22 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     }
     print_memory(cluster, reports, log.name);
     print_damage(cluster, reports, log.name);
-    for (const unsigned slow : slow_of(reports, log.name)) {
-      std::printf("  replica %u is slow, as the leader sees it: see %s\n", slow,
-                  command_on(cluster, "member list").c_str());
+    const ViewStatus view = view_of_leader(reports, log.name);
+    for (const MemberStatus& member : view.members) {
+      if (!member.slow.value_or(false)) continue;
+      std::printf("  replica %u is slow, as the leader sees it: see %s\n",
+                  unsigned{member.replica.value}, command_on(cluster, "member list").c_str());
     }
     for (const ReplicaReport& report : reports) {
       if (const LogStatus* status = report.log(log.name)) {
         print_place(cluster, reports, report, *status);
       }
     }
-    each_standby(reports, log.name, [](const Json& view, const Json& member) {
-      std::printf("  standby %u %s\n", member.value("replica", 0u), lag_text(view, member).c_str());
-    });
+    for (const MemberStatus& member : view.members) {
+      if (!member.lag) continue;
+      std::printf("  standby %u %s\n", unsigned{member.replica.value},
+                  lag_text(view, *member.lag).c_str());
+    }
   }
 }
 

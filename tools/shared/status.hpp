@@ -13,17 +13,9 @@
 
 namespace caisson::tools {
 
-struct LogStatus {
-  std::string name;
-  std::string role;
-  Term term;
-  ReplicaId leader;    // as this replica knows it; 0: none
-  bool leads = false;  // this replica leads, and serves
-  Marks marks;
-  uint64_t used_bytes = 0;  // of its ring
-  uint64_t ring_bytes = 0;
-  Json raw;  // the node's complete answer
-};
+using monitoring::LogStatus;
+using monitoring::MemberStatus;
+using monitoring::ViewStatus;
 
 struct ReplicaReport {
   ReplicaId id;
@@ -34,7 +26,9 @@ struct ReplicaReport {
   std::string address;
   std::string problem;  // why it does not answer, or take part
   std::vector<LogStatus> logs;
-  Json node;  // the engine's answer about its node
+  monitoring::NodeStatus node;  // without its logs
+  // The node's answer, for --json. It may have fields of a later release. Null: there is none.
+  Json answer;
   const LogStatus* log(const std::string& name) const;
 };
 
@@ -45,6 +39,8 @@ inline constexpr uint64_t kStatusTimeoutMs = 1'000;
 Result<ReplicaReport> ask_replica(const Cluster& cluster, ReplicaId id,
                                   uint64_t timeout_ms = kStatusTimeoutMs,
                                   bool* no_clients = nullptr);
+// The report of a node that has given this answer. `who` names it in an error.
+Result<ReplicaReport> report_of(const std::string& answer, const std::string& who);
 // One log of one replica.
 Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::string& log,
                              uint64_t timeout_ms = kStatusTimeoutMs);
@@ -54,19 +50,15 @@ Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::st
 std::vector<ReplicaReport> ask_cluster(const Cluster& cluster,
                                        uint64_t timeout_ms = kStatusTimeoutMs);
 
-// The settings in which the node's peers differ from it: `differences` in its status.
-Json differences_of(const ReplicaReport& report);
-
-// The newest view of the log that any replica knows: `members` in its status. Empty: none is known.
-Json newest_view(const std::vector<ReplicaReport>& reports, const std::string& log);
+// The newest view of the log that any replica knows. Empty: none is known.
+ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log);
 
 // The replica that leads the log by its own answer. Of several, the one with the highest term; 0:
 // none.
 ReplicaId leader_of(const std::vector<ReplicaReport>& reports, const std::string& log);
 
-// The lag of a standby, each number beside its bound. `view`: `members` in a log's status;
-// `member`: one of them, with a `lag`.
-std::string lag_text(const Json& view, const Json& member);
+// The lag of a standby of this view, each number beside its bound.
+std::string lag_text(const ViewStatus& view, const monitoring::LagStatus& lag);
 // The message for a log that takes no appends because a standby is at a bound of its lag. Empty: no
 // standby is.
 std::string lagging_standby(const Cluster& cluster, const std::string& log);
