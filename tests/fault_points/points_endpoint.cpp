@@ -187,11 +187,11 @@ class PointsPostbox final : public Postbox {
     const size_t n = under_->take(from, out);
     return lost ? 0 : n;
   }
-  std::optional<WakeWord> lie_down(uint32_t poller, transport::Rest rest) override {
-    return under_->lie_down(poller, rest);
+  std::optional<WakeWord> announce_sleep(uint32_t poller, transport::WokenBy woken_by) override {
+    return under_->announce_sleep(poller, woken_by);
   }
-  bool lies(uint32_t poller) const override { return under_->lies(poller); }
-  void get_up(uint32_t poller) override { under_->get_up(poller); }
+  bool sleep_announced(uint32_t poller) const override { return under_->sleep_announced(poller); }
+  void end_sleep(uint32_t poller) override { under_->end_sleep(poller); }
   void wake(ReplicaId to, News news) override { under_->wake(to, news); }
 
  private:
