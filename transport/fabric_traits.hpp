@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What code outside of a fabric may know about it. Such code never asks for the kind.
+// The traits by which other code knows a fabric. Such code never asks for the kind.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the regions of the peers on this machine show, without a question to their nodes.
+// Reads the regions of the peers on this machine, without a question to their nodes.
 #pragma once
 
 #include <map>

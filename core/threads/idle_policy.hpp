@@ -26,7 +26,7 @@ struct IdleRules {
   uint64_t suspect_after_ns = 0;
 };
 
-// What the poller knows after the turn.
+// The poller's knowledge after the turn.
 struct IdleState {
   uint64_t idle_ns = 0;          // since the last work, its own or that of a borrower
   uint64_t asleep_ns = 0;        // since it announced a sleep that no news has ended

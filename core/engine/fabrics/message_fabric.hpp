@@ -16,7 +16,7 @@ class Carriers {
  public:
   virtual ~Carriers() = default;
   virtual transport::message::Carrier& of_poller(uint32_t index) = 0;
-  // What is wrong with the network, and the cure; empty: nothing. The peers of `unheard` have
+  // The fault of the network, and its cure; empty: there is none. The peers of `unheard` have
   // answered over their control links, but sent no frame. Thread: the housekeeper.
   virtual std::string trouble(ReplicaSet unheard) const = 0;
 };

@@ -107,6 +107,7 @@ Client::Op Client::make_one(uint64_t group, uint64_t count, uint64_t index) {
              : falls(options_.volatile_permille) ? Durability::volatile_
              : falls(options_.local_permille)    ? Durability::local
                                                  : Durability::persisted;
+  if (index != 0) op.level = unanswered_.back().level;  // a batch has one level
   op.group = group;
   op.count = count;
   op.index = index;
