@@ -60,7 +60,7 @@ uint64_t fill(pmem::Region& region, const LogIdentity& identity, uint64_t payloa
     cursor = {Position{header.position}, cursor.end + entry.size(), Term{header.term}, chain};
     ++entries;
   }
-  region.persist_ring(Offset{0}, region.geometry().ring_bytes);
+  (void)region.persist_ring(Offset{0}, region.geometry().ring_bytes);
   return entries;
 }
 

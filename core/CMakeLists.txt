@@ -6,7 +6,7 @@ caisson_add_library(caisson_log SOURCES ${log_sources}
 # The core of the engine. Nodes and the simulator link this same archive.
 file(GLOB core_messages CONFIGURE_DEPENDS log/*.proto replication/*.proto control/*.proto)
 caisson_add_messages(caisson_messages ${core_messages})
-file(GLOB core_sources CONFIGURE_DEPENDS replication/*.cpp control/*.cpp)
+file(GLOB core_sources CONFIGURE_DEPENDS replication/*.cpp replication/leader/*.cpp control/*.cpp)
 caisson_objects(log_objects caisson_log)
 caisson_add_library(caisson_core SOURCES ${core_sources} ${log_objects}
   PUBLIC caisson_transport PkgConfig::libisal PRIVATE caisson_messages)

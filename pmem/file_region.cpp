@@ -14,11 +14,22 @@ namespace caisson::pmem {
 void FileRegion::store_ring(Offset at, const void* source, size_t n) {
   assert(writable_ && n <= geometry_.ring_bytes);
   kernels_.copy(ring_at(at), source, n);
+  unfenced_ = true;
 }
 
-void FileRegion::persist_ring(Offset at, uint64_t n) {
+void FileRegion::adopt_ring(Offset at, uint64_t n) {
   kernels_.flush_lines(ring_at(at), n);
-  store_fence();
+  unfenced_ = true;
+}
+
+Code FileRegion::persist_stores() {
+  begin_persist();
+  return Code::ok;
+}
+
+Code FileRegion::persist_ring(Offset at, uint64_t n) {
+  adopt_ring(at, n);
+  return persist_stores();
 }
 
 Result<std::vector<std::byte>> FileRegion::read_superblock() const {
@@ -44,8 +55,9 @@ void FileRegion::store_salvage(uint64_t at, const void* source, size_t n) {
   kernels_.copy(header_.data() + layout_->salvage_at + at, source, n);
 }
 
-void FileRegion::persist_salvage(uint64_t at, uint64_t n) {
+Code FileRegion::persist_salvage(uint64_t at, uint64_t n) {
   header_.persist(layout_->salvage_at + at, n);
+  return Code::ok;
 }
 
 uint64_t FileRegion::slots_in_file() const {

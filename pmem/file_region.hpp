@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pmem/backing_file.hpp"
@@ -99,12 +100,19 @@ class FileRegion final : public Region {
   Persistence persistence() const override { return persistence_; }
   std::byte* ring_data() const override { return ring_.data(); }
   void store_ring(Offset at, const void* source, size_t n) override;
-  void persist_ring(Offset at, uint64_t n) override;
+  void adopt_ring(Offset at, uint64_t n) override;
+  uint64_t begin_persist() override {
+    if (std::exchange(unfenced_, false)) store_fence();
+    return 0;
+  }
+  bool persisted(uint64_t /*step*/) override { return true; }
+  Code persist_stores() override;
+  Code persist_ring(Offset at, uint64_t n) override;
   Result<std::vector<std::byte>> read_superblock() const override;
   Code write_superblock(std::span<const std::byte> payload, Slots slots) override;
   std::span<const std::byte> salvage() const override;
   void store_salvage(uint64_t at, const void* source, size_t n) override;
-  void persist_salvage(uint64_t at, uint64_t n) override;
+  Code persist_salvage(uint64_t at, uint64_t n) override;
   bool poisoned() const override { return mark_.found(); }
   Poison poison() const override;
 
@@ -186,6 +194,7 @@ class FileRegion final : public Region {
   std::array<uint8_t, 16> uuid_{};
   bool writable_ = false;
 
+  bool unfenced_ = false;  // stores or write-backs of the ring are under way
   mutable PoisonMark mark_;
   std::atomic<bool> deleted_{false};
   HeaderMapping header_;

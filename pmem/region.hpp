@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One persistent region. The log reaches its persistent memory only through this interface (R38).
+// One persistent region (R38). Fabrics may store straight into its ring, but only the region says
+// when its own bytes are persistent.
 //
 // A region holds, besides its ring, two superblock slots and a salvage area. A region does not know
 // the log: its superblock is an opaque payload, and its ring is bytes. Implementations: FileRegion
@@ -44,11 +45,23 @@ class Region {
   virtual std::byte* ring_data() const = 0;
 
   // Stores into the ring at logical offset `at` (taken modulo ring_bytes). Visible to this process
-  // on return, persistent only after a persist_ring() that covers it. n <= ring_bytes.
+  // on return, but not yet persistent. n <= ring_bytes.
   virtual void store_ring(Offset at, const void* source, size_t n) = 0;
+  // These bytes were stored by an application or an adapter. They count as if store_ring() had.
+  virtual void adopt_ring(Offset at, uint64_t n) = 0;
 
-  // On return every byte of [at, at + n) that was visible before the call is persistent.
-  virtual void persist_ring(Offset at, uint64_t n) = 0;
+  // ---- Persisting takes time, and may fail. A failure is never retried: it poisons the region
+  // ----
+
+  // Begins a step that persists all that store_ring() has stored, and all that a fabric has stored
+  // past the caches and fenced. Does not wait. Returns the number of the step.
+  virtual uint64_t begin_persist() = 0;
+  // The step is complete. In memory it is so at once. A step that fails never is.
+  virtual bool persisted(uint64_t step) = 0;
+  // These two wait, so the path of an append does not call them. The first is a whole step. The
+  // second persists every byte of [at, at + n) that is visible now. io: the region has failed.
+  [[nodiscard]] virtual Code persist_stores() = 0;
+  [[nodiscard]] virtual Code persist_ring(Offset at, uint64_t n) = 0;
 
   // The newest valid superblock payload. Code::amnesia if no slot is valid (P17).
   virtual Result<std::vector<std::byte>> read_superblock() const = 0;
@@ -62,12 +75,12 @@ class Region {
   // The salvage area: salvage_bytes plain bytes, persisted by persist_salvage.
   virtual std::span<const std::byte> salvage() const = 0;
   virtual void store_salvage(uint64_t at, const void* source, size_t n) = 0;
-  virtual void persist_salvage(uint64_t at, uint64_t n) = 0;
+  [[nodiscard]] virtual Code persist_salvage(uint64_t at, uint64_t n) = 0;
 
-  // True once a thread has touched a page of the region that cannot be read any more. A page of
-  // zeros stands in for it in this process, so nothing that the region holds may be believed or
-  // counted from then on (R44). The thread that touched the page gets true from its next call on.
-  // Never becomes false again. [any thread]
+  // True once persisting has failed, or a thread has touched a page of the region that cannot be
+  // read any more, for which a page of zeros then stands in. Nothing that the region holds may be
+  // believed or counted from then on (R44). The thread that touched the page gets true from its
+  // next call on. Never becomes false again. [any thread]
   virtual bool poisoned() const = 0;
   // The lost pages that were found. Thread: the owner's.
   virtual Poison poison() const = 0;

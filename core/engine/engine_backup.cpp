@@ -13,6 +13,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
+#include "core/engine/entry_source.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
@@ -73,24 +74,33 @@ Run walk(const log::Ring& ring, const log::Cursor& from, Position committed) {
   return run;
 }
 
-void copy_ring(const log::Ring& from, Offset begin, Offset end, pmem::Region& to) {
+Code copy_ring(const log::Ring& from, Offset begin, Offset end, pmem::Region& to) {
   for (Offset at = begin; at < end;) {
     const uint64_t n = std::min({kCopyBytes, end - at, from.bytes()});
     to.store_ring(at, from.at(at), n);
     at = at + n;
   }
-  to.persist_ring(begin, end - begin);
+  return to.persist_ring(begin, end - begin);
 }
 
 // `superblock` is that of a backup, but for its end.
-CopiedLog copied_log(log::Superblock superblock, const log::Ring& ring, const Run& run) {
+CopiedLog copied_log(log::Superblock superblock, const pmem::Region& region, const Run& run) {
   superblock.validated = run.end;
   superblock.committed = run.end.position;
   // Every view of a log has the same quorum system. The superblock of a replica that was not
   // admitted yet names none.
   const log::Membership& view = run.view ? *run.view : superblock.membership;
+  const replication::ReplicaOptions usual;
+  auto state = std::make_shared<log::LogState>(superblock.identity,
+                                               log::Ring(region.ring_data(), superblock.ring_bytes),
+                                               usual.streams_max, usual.stream_window);
+  state->reset(superblock.trim);
+  state->take_on(static_cast<uint32_t>(
+      std::min<uint64_t>(run.tail.position - superblock.trim.position, UINT32_MAX)));
+  state->commit(run.tail.position, run.tail.end);  // so that all can be read
   return {superblock,
-          ring,
+          &region,
+          std::move(state),
           run.tail,
           {{inverted(superblock.identity.cluster), superblock.identity.log},
            superblock.trim.position,
@@ -168,21 +178,11 @@ Draft copy_into(const std::string& file, Copy copy) {
 }  // namespace
 
 bool CopiedLog::for_each(const Visit& visit) const {
-  for (log::Cursor at = superblock.trim; at != tail;) {
-    const log::Step step = log::step(ring, at, tail.end);
-    if (step.reason != log::Break::none) return false;
-    visit(step.header, log::payload(ring, at.end, step.header));
-    at = step.next;
+  EntrySource source(*state, *region, superblock.trim.position + 1);
+  for (log::EntryView entry; source.peek(entry) == Code::ok; source.pass(entry)) {
+    visit(entry.header, entry.payload);
   }
-  return true;
-}
-
-Term CopiedLog::term_at(Position position) const {
-  Term term = position == superblock.trim.position ? superblock.trim.term : Term{};
-  for_each([&](const log::EntryHeader& header, std::span<const std::byte> /*payload*/) {
-    if (header.position == position.value) term = Term{header.term};
-  });
-  return term;
+  return source.passed() == tail.position;
 }
 
 bool CopiedLog::has_stream(uint64_t client) const {
@@ -215,7 +215,8 @@ Result<void> BackupDraft::fill(const log::Ring& from, const log::Superblock& sup
                                  std::to_string(run.end.position.value) + ", and " +
                                  std::to_string(superblock.committed.value) + " is committed");
   }
-  copy_ring(from, superblock.trim.end, run.tail.end, *region_);
+  const Code code = copy_ring(from, superblock.trim.end, run.tail.end, *region_);
+  if (code != Code::ok) return fail(code, ": its copy cannot be persisted");
   // The replica goes on writing and trimming during the copy, so the copy is judged by the bytes
   // that arrived.
   const log::Ring ring(region_->ring_data(), from.bytes());
@@ -228,7 +229,7 @@ Result<void> BackupDraft::fill(const log::Ring& from, const log::Superblock& sup
   copied.promise_nonce = copied.birth = copied.region_id = copied.salvage_bytes = 0;
   copied.damaged_through = {};
   copied.applied = copied.trim.position;
-  log_ = copied_log(copied, ring, arrived);
+  log_ = copied_log(copied, *region_, arrived);
   return {};
 }
 
@@ -245,11 +246,11 @@ Result<BackupReport> BackupDraft::finish(Position through) {
   for (at = end.end; at < log_.tail.end; at = at + zeros.size()) {
     region_->store_ring(at, zeros.data(), std::min<uint64_t>(zeros.size(), log_.tail.end - at));
   }
-  if (end != log_.tail) region_->persist_ring(end.end, log_.tail.end - end.end);
-  log_ =
-      copied_log(log_.superblock, log_.ring, walk(log_.ring, log_.superblock.trim, end.position));
-  const Code code =
-      region_->write_superblock(log::encode(log_.superblock), pmem::Region::Slots::both);
+  Code code = end != log_.tail ? region_->persist_ring(end.end, log_.tail.end - end.end) : Code::ok;
+  if (code != Code::ok) return fail(code, file_ + ": the entries cannot be persisted");
+  log_ = copied_log(log_.superblock, *region_,
+                    walk(log_.state->ring(), log_.superblock.trim, end.position));
+  code = region_->write_superblock(log::encode(log_.superblock), pmem::Region::Slots::both);
   if (code != Code::ok) return fail(code, file_ + ": the superblock cannot be written");
   finished_ = true;
   return log_.report;
@@ -283,7 +284,8 @@ Result<OpenBackup> open_backup(const std::string& file) {
                                    ": this copy is damaged, use another one");
   }
   run.tail = run.end;
-  return OpenBackup{std::move(*region), copied_log(*superblock, ring, run)};
+  CopiedLog log = copied_log(*superblock, **region, run);
+  return OpenBackup{std::move(*region), std::move(log)};
 }
 
 std::optional<log::Superblock> superblock_at(const std::string& path) {
@@ -329,11 +331,6 @@ Draft rescue_log(const std::vector<std::string>& sources, const std::string& fil
     if (!superblock) return fail(Code::damaged, best + " cannot be read any more");
     return copy_region(best, *superblock, kWholeLog, file);
   });
-}
-
-Position committed_in_file(const EngineOptions& options, const LogOptions& log) {
-  const auto superblock = peer_superblock(options, log, region_path(options.directory, log.name));
-  return superblock ? superblock->committed : Position{};
 }
 
 Result<BackupReport> verify_backup(const std::string& file) {

@@ -15,6 +15,7 @@
 #include "caisson/options.hpp"
 #include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
+#include "core/log/log_state.hpp"
 #include "core/log/quorum.hpp"
 #include "core/log/superblock_format.hpp"
 #include "pmem/region.hpp"
@@ -34,14 +35,16 @@ struct BackupReport {
 // The entries in a backup's file.
 struct CopiedLog {
   log::Superblock superblock;  // `validated` is the last committed entry
-  log::Ring ring;
+  const pmem::Region* region = nullptr;
+  std::shared_ptr<const log::LogState> state;
   log::Cursor tail;  // in a draft, entries that are not known to be committed may follow
   BackupReport report;
 
   using Visit = std::function<void(const log::EntryHeader&, std::span<const std::byte> payload)>;
   // Visits all entries through the tail. False: the file has changed since it was verified.
   bool for_each(const Visit& visit) const;
-  Term term_at(Position position) const;   // 0: it lies below the trim point, or beyond the tail
+  // 0: it lies below the trim point, or beyond the tail.
+  Term term_at(Position position) const { return state->term_at(position); }
   bool has_stream(uint64_t client) const;  // also if all entries of the client are trimmed
 };
 
@@ -91,9 +94,6 @@ class BackupDraft {
 // BackupDraft::copy().
 Result<BackupReport> backup_log(const EngineOptions& options, const LogOptions& log,
                                 const std::string& file);
-
-// The position that this node's region knows to be committed; 0: there is no region.
-Position committed_in_file(const EngineOptions& options, const LogOptions& log);
 
 struct OpenBackup {
   std::unique_ptr<const pmem::Region> region;

@@ -55,7 +55,6 @@ class Rewriter {
  private:
   void store(std::span<const std::byte> entry, const log::Cursor& behind) {
     to_.store_ring(cursor_.end, entry.data(), entry.size());
-    to_.persist_ring(cursor_.end, entry.size());
     cursor_ = behind;
   }
 
@@ -97,7 +96,9 @@ Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
   next.promised = replication::term_above(
       std::max(promised, replication::jump_over(backup.tail.term)), options.replica);
   next.founded_at = next.committed;
-  const Code code = region.write_superblock(log::encode(next), pmem::Region::Slots::both);
+  Code code = region.persist_stores();
+  if (code != Code::ok) return fail(code, "the entries cannot be persisted");
+  code = region.write_superblock(log::encode(next), pmem::Region::Slots::both);
   if (code != Code::ok) return fail(code, "the superblock cannot be written");
   return {};
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The committed entries of a log, in order from a position on. Subscriptions, single reads and the
-// reads of clients all take their entries from here. One thread at a time.
+// The committed entries of a log, in order from a position on. Subscriptions, single reads, the
+// reads of clients and the readers of backups all take their entries from here. One thread at a
+// time.
 #pragma once
 
 #include <atomic>

@@ -107,7 +107,7 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.contradiction = status_of(now.contradiction);
   status.poison = {now.poisoned, now.poison.pages, now.poison.at, false};
   status.scrub = {now.scrub.through, now.scrub.rounds, now.scrub.findings, now.scrub.repaired,
-                  now.scrub.rotten};
+                  now.scrub.corrupt};
   status.base_wanted = now.base_wanted;
 }
 

@@ -38,8 +38,7 @@ inline void AppendQueue::drop(Fifo& fifo, uint64_t count) {
   first.count -= count;
 }
 
-size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Term term,
-                         uint32_t count_max) {
+size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Term term) {
   size_t count = 0;
   while (ready_taken_ < ready_.size() && count < out.size()) out[count++] = ready_[ready_taken_++];
   if (ready_taken_ == ready_.size() && ready_taken_ > 0) {
@@ -53,9 +52,8 @@ size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Ter
         Waiting& waiting = fifo.slots[fifo.head & mask_];
         if (!reached(level, waiting, marks)) break;
         uint64_t n = 1;
-        if (waiting.count > 1) {
-          const uint64_t committed = marks.committed.value - waiting.position + 1;
-          n = std::min({waiting.count, committed, uint64_t{count_max}});
+        if (waiting.count > 1 && answers_.empty()) {
+          n = std::min(waiting.count, marks.committed.value - waiting.position + 1);
         }
         out[count++] = {waiting.tag, Code::ok, Position{waiting.position}, term,
                         static_cast<uint32_t>(n)};
@@ -72,7 +70,21 @@ size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Ter
     out[count++] = {duplicate.waiting.tag, Code::ok, Position{duplicate.waiting.position}, term};
     duplicates_.erase(duplicates_.begin() + static_cast<std::ptrdiff_t>(i));
   }
+  if (!answers_.empty()) [[unlikely]]
+    replace_answers(out.first(count));
   return count;
+}
+
+void AppendQueue::replace_answers(std::span<Resolution> resolved) {
+  for (Resolution& each : resolved) {
+    const auto answer = answers_.find(each.tag);
+    if (answer == answers_.end() || each.code == Code::indefinite) continue;
+    if (each.code == Code::ok) {
+      each.position = answer->second.position;
+      each.term = answer->second.term;
+    }
+    answers_.erase(answer);
+  }
 }
 
 void AppendQueue::step_down(Term term, const LevelMarks& marks) {

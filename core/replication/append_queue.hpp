@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdint>
 #include <span>
+#include <unordered_map>
 #include <vector>
 
 #include "core/log/log_state.hpp"
@@ -59,8 +60,10 @@ class AppendQueue {
   // Adds an append that is resolved already.
   void push_ready(const Resolution& resolution) { ready_.push_back(resolution); }
 
-  // No Resolution stands for more than `count_max` appends.
-  size_t take(std::span<Resolution> out, const LevelMarks& marks, Term term, uint32_t count_max);
+  // If the append of this tag resolves as `ok`, it names `first`, and not its own entry (R49).
+  void answer_with(uint64_t tag, const Token& first) { answers_[tag] = first; }
+
+  size_t take(std::span<Resolution> out, const LevelMarks& marks, Term term);
   // Removes the append of this tag if it has reached its level, and no other append waits. Returns
   // its position, or 0.
   Position take_only(Durability level, uint64_t tag, const LevelMarks& marks) {
@@ -114,6 +117,7 @@ class AppendQueue {
   };
   // Removes `count` appends of the first slot.
   void drop(Fifo& fifo, uint64_t count);
+  void replace_answers(std::span<Resolution> resolved);
   static size_t index(Durability level) { return static_cast<size_t>(level) - 1; }
   static bool reached(Durability level, const Waiting& waiting, const LevelMarks& marks) {
     switch (level) {
@@ -135,6 +139,7 @@ class AppendQueue {
   std::vector<Resolution> ready_;
   size_t ready_taken_ = 0;
   std::vector<Limbo> limbo_;
+  std::unordered_map<uint64_t, Token> answers_;  // by tag
 };
 
 }  // namespace caisson::replication

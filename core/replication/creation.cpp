@@ -16,7 +16,8 @@ Code create_replica(pmem::Region& region, const LogIdentity& identity, ReplicaId
   const log::Cursor origin = log::origin(identity);
   const log::ViewEntry entry = log::view_entry(origin, superblock.membership, Term{1});
   region.store_ring(origin.end, entry.bytes.data(), entry.bytes.size());
-  region.persist_ring(origin.end, entry.bytes.size());
+  if (const Code code = region.persist_ring(origin.end, entry.bytes.size()); code != Code::ok)
+    return code;
   superblock.view_position = Position{1};
   superblock.identity = identity;
   superblock.replica = self;

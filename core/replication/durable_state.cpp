@@ -53,19 +53,19 @@ log::Superblock DurableState::with(const Progress& progress) const {
 
 // Persists the ring from the saved cursor to `end`. Begins at the trim point if a trim has passed
 // that cursor, because older bytes are no longer held.
-void DurableState::persist_through(Offset end) {
+Code DurableState::persist_through(Offset end) {
   const Offset from = std::max(superblock_.trim.end, std::min(superblock_.validated.end, end));
-  if (end > from) region_.persist_ring(from, end - from);
+  return end > from ? region_.persist_ring(from, end - from) : Code::ok;
 }
 
 Code DurableState::save_progress(const Progress& progress) {
-  persist_through(progress.validated.end);
+  if (const Code code = persist_through(progress.validated.end); code != Code::ok) return code;
   return write(with(progress));
 }
 
 Code DurableState::save_trim(const log::Cursor& to, const log::ViewRun& view,
                              const Progress& progress) {
-  persist_through(progress.validated.end);
+  if (const Code code = persist_through(progress.validated.end); code != Code::ok) return code;
   log::Superblock next = with(progress);
   next.trim = to;
   next.membership = view.membership;

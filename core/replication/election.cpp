@@ -300,8 +300,8 @@ Code Election::fetch() {
     c_.region.store_ring(at, buffer.data(), n);
     at = at + n;
   }
-  c_.region.persist_ring(keep->end, best.tail.end - keep->end);
-  return follower_.resume_at(best.tail);
+  const Code code = c_.region.persist_ring(keep->end, best.tail.end - keep->end);
+  return code == Code::ok ? follower_.resume_at(best.tail) : code;
 }
 
 void Election::poll(uint64_t now_ns) {

@@ -31,7 +31,7 @@ Code Follower::seal_ring(Extent extent) {
   return Code::ok;
 }
 
-Code Follower::confess() {
+Code Follower::mark_damaged() {
   if (const Code code = c_.durable.save_damage(c_.state.tail().position); code != Code::ok) {
     return code;
   }
@@ -150,8 +150,7 @@ Code Follower::cut(const log::Cursor& keep, Term sealed_by) {
   }
   c_.state.truncate(keep);
   chained_end_ = keep.end;
-  blank_behind(keep);
-  return Code::ok;
+  return blank_behind(keep);
 }
 
 Code Follower::discard_orphans(uint64_t id) {
@@ -167,12 +166,12 @@ Code Follower::discard_orphans(uint64_t id) {
 }
 
 // Blanks the line after `tail`, so that no old entry continues the chain there.
-void Follower::blank_behind(const log::Cursor& tail) {
+Code Follower::blank_behind(const log::Cursor& tail) {
   // In a full ring, the oldest entry that is still held begins right after the tail, and stays.
-  if (tail.end + log::kHeaderBytes > c_.state.window_end()) return;
+  if (tail.end + log::kHeaderBytes > c_.state.window_end()) return Code::ok;
   constexpr std::array<std::byte, log::kHeaderBytes> kBlank{};
   c_.region.store_ring(tail.end, kBlank.data(), kBlank.size());
-  c_.region.persist_ring(tail.end, kBlank.size());
+  return c_.region.persist_ring(tail.end, kBlank.size());
 }
 
 Code Follower::name_founders(const log::Membership& founders, Term term) {
@@ -180,9 +179,9 @@ Code Follower::name_founders(const log::Membership& founders, Term term) {
   const auto [bytes, behind] = log::view_entry(tail, founders, term, false);
   if (behind.end > c_.state.window_end()) return Code::no_space;
   c_.region.store_ring(tail.end, bytes.data(), bytes.size());
-  c_.region.persist_ring(tail.end, bytes.size());
-  blank_behind(behind);
-  return resume_at(behind);
+  Code code = c_.region.persist_ring(tail.end, bytes.size());
+  if (code == Code::ok) code = blank_behind(behind);
+  return code == Code::ok ? resume_at(behind) : code;
 }
 
 Code Follower::resume_at(const log::Cursor& expected) {
@@ -268,7 +267,7 @@ Code Follower::rebase(const control::Rebase& request) {
   c_.state.reset(base, request.view);
   c_.applied = base.position;
   chained_end_ = base.end;
-  blank_behind(base);
+  if (const Code code = blank_behind(base); code != Code::ok) return code;
   publish();
   return Code::ok;
 }
@@ -322,7 +321,7 @@ uint32_t Follower::poll(uint64_t now_ns) {
     accept(c_.endpoint.commit_cell(leader_));
     if (c_.state.committed() != before) ++work;
   }
-  return work + keep_books(now_ns);
+  return work + note_progress(now_ns);
 }
 
 uint32_t Follower::follow_trim() {
@@ -360,7 +359,7 @@ void Follower::take_place() {
   if (save_progress() == Code::ok) (void)c_.durable.save_places(view.membership);
 }
 
-uint32_t Follower::keep_books(uint64_t now_ns) {
+uint32_t Follower::note_progress(uint64_t now_ns) {
   if (c_.durable.superblock().birth == 0) [[unlikely]]
     take_place();
   if (c_.options.auto_apply) c_.applied = c_.state.committed();

@@ -22,7 +22,7 @@ class Follower {
   [[nodiscard]] Code seal_ring(Extent extent);
   // An entry of the own log is corrupt, so this replica has no vote until a repair (P16). Scans the
   // whole ring again. Call it only while no replica has a grant for this ring.
-  [[nodiscard]] Code confess();
+  [[nodiscard]] Code mark_damaged();
   // A peer remembers entries as committed with this replica's copy. If some of them are missing
   // here, this replica is damaged until a leader has repaired it (P27).
   [[nodiscard]] Code expect_held(const log::Remembered& was);
@@ -93,7 +93,7 @@ class Follower {
 
   // The part of poll() that a leader needs, too. Updates the applied mark, and persists the cursor
   // when it is due.
-  uint32_t keep_books(uint64_t now_ns);
+  uint32_t note_progress(uint64_t now_ns);
   // Persists cursor and marks now.
   [[nodiscard]] Code save_progress();
   // Trims through p, a committed position that is applied here and not held by a reader.
@@ -107,7 +107,7 @@ class Follower {
   void take_place();
   log::Cursor durable_tail() const;
   [[nodiscard]] Code let_in(const control::GrantRequest& request);
-  void blank_behind(const log::Cursor& tail);
+  [[nodiscard]] Code blank_behind(const log::Cursor& tail);
   Result<uint64_t> put_aside(const log::Cursor& keep, Term sealed_by);
   uint32_t validate();
   void accept(const transport::CommitCell& cell);

@@ -9,8 +9,8 @@ bool Mender::mend(const log::Cursor& at, Offset end) {
   bool mended = false;
   for_each(c_.options.peers, [&](ReplicaId peer) {
     if (mended || !fetch(peer, at, end)) return;
-    store_differing(at);
-    mended = log::step(c_.state.ring(), at, end).reason == log::Break::none;
+    mended = store_differing(at) == Code::ok &&
+             log::step(c_.state.ring(), at, end).reason == log::Break::none;
   });
   return mended;
 }
@@ -45,13 +45,13 @@ bool Mender::fetch(ReplicaId from, const log::Cursor& at, Offset end) {
 
 // Writes only the lines that differ. If the process ends in the middle, every good line is as it
 // was (P15).
-void Mender::store_differing(const log::Cursor& at) {
+Code Mender::store_differing(const log::Cursor& at) {
   for (uint64_t i = 0; i < fetched_.size(); i += kCacheLineBytes) {
     const std::byte* const line = fetched_.data() + i;
     if (std::memcmp(c_.state.ring().at(at.end + i), line, kCacheLineBytes) == 0) continue;
     c_.region.store_ring(at.end + i, line, kCacheLineBytes);
   }
-  c_.region.persist_ring(at.end, fetched_.size());
+  return c_.region.persist_ring(at.end, fetched_.size());
 }
 
 }  // namespace caisson::replication

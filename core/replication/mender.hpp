@@ -20,7 +20,7 @@ class Mender {
 
  private:
   bool fetch(ReplicaId from, const log::Cursor& at, Offset end);
-  void store_differing(const log::Cursor& at);
+  [[nodiscard]] Code store_differing(const log::Cursor& at);
 
   Context& c_;
   std::vector<std::byte> fetched_;  // the entry as a peer holds it

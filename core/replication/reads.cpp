@@ -7,7 +7,7 @@
 
 namespace caisson::replication {
 
-Reads::Reads(Context& context, Leader& leader, const Follower& follower)
+Reads::Reads(Context& context, std::optional<Leader>& leader, const Follower& follower)
     : c_(context),
       leader_(leader),
       follower_(follower),
@@ -19,8 +19,8 @@ Reads::Reads(Context& context, Leader& leader, const Follower& follower)
 }
 
 ReadPoint Reads::begin(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) {
-  if (path != ReadPath::log && leader_.active()) {
-    const ReadPoint point = leader_.prove();
+  if (path != ReadPath::log && leader_) {
+    const ReadPoint point = leader_->prove();
     if (point.code == Code::ok) return {tag, Code::ok, point.position};
     if (timeout_ns == 0) return {tag, Code::no_quorum, {}};
   }
@@ -41,7 +41,7 @@ size_t Reads::take(std::span<ReadPoint> out) {
 
 uint32_t Reads::advance(uint64_t now_ns) {
   follow_entry();
-  uint32_t work = leader_.active() ? lead() : follow(now_ns);
+  uint32_t work = leader_ ? lead(*leader_) : follow(now_ns);
   work += answer(now_ns);
   return work;
 }
@@ -50,12 +50,12 @@ uint32_t Reads::advance(uint64_t now_ns) {
 
 void Reads::on_request(ReplicaId from, const control::ReadRequest& request) {
   if (!request.through_log) {
-    const ReadPoint point = leader_.prove();
+    const ReadPoint point = leader_ ? leader_->prove() : ReadPoint{0, Code::not_leader, {}};
     return c_.outbox.send(from, control::ReadReply{request.nonce, point.code, point.position});
   }
-  const Code code = !leader_.serving()             ? Code::not_leader
-                    : askers_.size() >= kAskersMax ? Code::again
-                                                   : Code::ok;
+  const Code code = !(leader_ && leader_->serving()) ? Code::not_leader
+                    : askers_.size() >= kAskersMax   ? Code::again
+                                                     : Code::ok;
   if (code != Code::ok) return c_.outbox.send(from, control::ReadReply{request.nonce, code, {}});
   askers_.push_back({from, request.nonce, begun_ + 1});
 }
@@ -64,7 +64,7 @@ void Reads::on_request(ReplicaId from, const control::ReadRequest& request) {
 // committed, but this replica cannot tell, and the readers need another one.
 void Reads::follow_entry() {
   if (entry_at_ == Position{}) return;
-  const bool ours = leader_.serving() && leader_.term() == entry_term_;
+  const bool ours = leader_ && leader_->serving() && leader_->term() == entry_term_;
   if (ours && c_.state.committed() < entry_at_) return;
   if (ours) {
     done_ = begun_;
@@ -73,13 +73,13 @@ void Reads::follow_entry() {
   entry_at_ = Position{};
 }
 
-uint32_t Reads::append_entry() {
+uint32_t Reads::append_entry(Leader& leader) {
   if (entry_at_ != Position{}) return 0;
-  const Code code = leader_.append_noop();
+  const Code code = leader.append_noop();
   if (code == Code::ok) {
     ++begun_;
     entry_at_ = c_.state.tail().position;
-    entry_term_ = leader_.term();
+    entry_term_ = leader.term();
     return 1;
   }
   for (Waiting& w : waiting_) {
@@ -88,7 +88,7 @@ uint32_t Reads::append_entry() {
   return 0;
 }
 
-uint32_t Reads::lead() {
+uint32_t Reads::lead(Leader& leader) {
   uint32_t work = 0;
   for (const Asker& asker : askers_) {
     if (asker.turn > done_) continue;
@@ -106,11 +106,11 @@ uint32_t Reads::lead() {
       entry_wanted = entry_wanted || w.turn > done_;
       continue;
     }
-    if (proof.code == Code::not_yet) proof = leader_.prove();
+    if (proof.code == Code::not_yet) proof = leader.prove();
     w.reason = proof.code;
     if (proof.code == Code::ok) w.position = proof.position;
   }
-  return entry_wanted ? work + append_entry() : work;
+  return entry_wanted ? work + append_entry(leader) : work;
 }
 
 // ---- Following ----

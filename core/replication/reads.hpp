@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -12,13 +13,13 @@
 #include "core/control/messages.hpp"
 #include "core/replication/context.hpp"
 #include "core/replication/follower.hpp"
-#include "core/replication/leader.hpp"
+#include "core/replication/leader/leader.hpp"
 
 namespace caisson::replication {
 
 class Reads {
  public:
-  Reads(Context& context, Leader& leader, const Follower& follower);
+  Reads(Context& context, std::optional<Leader>& leader, const Follower& follower);
 
   // See Replica.
   ReadPoint begin(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns);
@@ -61,9 +62,9 @@ class Reads {
   static constexpr size_t kAskersMax = 256;
 
   uint32_t advance(uint64_t now_ns);
-  uint32_t lead();
+  uint32_t lead(Leader& leader);
   void follow_entry();
-  uint32_t append_entry();
+  uint32_t append_entry(Leader& leader);
   uint32_t follow(uint64_t now_ns);
   uint32_t ask(bool through_log, uint64_t now_ns);
   void prove();
@@ -73,7 +74,7 @@ class Reads {
   }
 
   Context& c_;
-  Leader& leader_;
+  std::optional<Leader>& leader_;
   const Follower& follower_;
   std::vector<Waiting> waiting_;
   std::vector<Asker> askers_;  // leading: other replicas that wait for an entry

@@ -122,7 +122,7 @@ Result<log::ViewRun> last_view(const pmem::Region& region) {
 namespace {
 
 // Blanks every header after `keep`, so that none continues the chain or says what was committed.
-void blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
+Code blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
   constexpr std::array<std::byte, log::kHeaderBytes> kBlank{};
   for (Offset at = keep.end; at + log::kHeaderBytes <= window_end;
@@ -133,8 +133,9 @@ void blank(pmem::Region& region, const log::Cursor& keep, Offset window_end) {
       continue;
     }
     region.store_ring(at, kBlank.data(), kBlank.size());
-    region.persist_ring(at, kBlank.size());
+    if (const Code code = region.persist_ring(at, kBlank.size()); code != Code::ok) return code;
   }
+  return Code::ok;
 }
 
 // Appends a view after held.tail in which `self` votes alone.
@@ -157,8 +158,11 @@ Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint6
   }
   if (trial == Trial::yes) return next.recovered;
   region.store_ring(held.tail.end, entry.data(), entry.size());
-  region.persist_ring(next.trim.end, held.tail.end + entry.size() - next.trim.end);
-  blank(region, behind, next.trim.end + region.geometry().ring_bytes);
+  if (region.persist_ring(next.trim.end, held.tail.end + entry.size() - next.trim.end) !=
+          Code::ok ||
+      blank(region, behind, next.trim.end + region.geometry().ring_bytes) != Code::ok) {
+    return fail(Code::io, "the ring cannot be persisted");
+  }
   // If this region was recovered before, the position at which it first went on alone is kept. It
   // cannot be found again, because the view of that time may have been trimmed.
   const Position kept = held.before_end.position;

@@ -6,7 +6,7 @@
 #include "core/replication/context.hpp"
 #include "core/replication/election.hpp"
 #include "core/replication/follower.hpp"
-#include "core/replication/leader.hpp"
+#include "core/replication/leader/leader.hpp"
 #include "core/replication/opened_stream.hpp"
 #include "core/replication/opening.hpp"
 #include "core/replication/peer_memory.hpp"
@@ -36,7 +36,7 @@ class ReplicaImpl final : public Replica {
         opened_(log::remembered_of(superblock)),
         follower_(c_),
         mender_(c_),
-        leader_(c_, follower_, mender_),
+        memory_(c_.options.outstanding_max),
         election_(c_, follower_),
         reads_(c_, leader_, follower_),
         scrubber_(c_, mender_) {}
@@ -47,45 +47,57 @@ class ReplicaImpl final : public Replica {
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
 
   Taken submit(const Submission& s) override {
-    return s.waits_since_ns != 0 ? leader_.submit_now(s, steady(s.waits_since_ns))
-                                 : leader_.submit(s);
+    if (!leader_) return {0, Code::not_leader};
+    return leader_->submit(s, s.waits_since_ns != 0 ? steady(s.waits_since_ns) : 0);
   }
   uint32_t room(const EntryIdentity& next, uint64_t payload_bytes) const override {
-    return leader_.room(next, payload_bytes);
+    return leader_ ? leader_->appends().room(next, payload_bytes) : 0;
   }
-  void flush() override { leader_.flush(); }
+  void flush() override {
+    if (leader_) leader_->flush();
+  }
   Code open_stream(const StreamOpening& opening, uint64_t tag) override {
-    return leader_.open_stream(opening, tag);
+    return leader_ ? leader_->appends().open_stream(opening, tag) : Code::not_leader;
   }
   Code take_apologies(uint64_t client, Position through, uint64_t tag) override {
-    return leader_.take_apologies(client, through, tag);
+    return leader_ ? leader_->appends().take_apologies(client, through, tag) : Code::not_leader;
   }
   OpenedStream opened_stream(uint64_t client, Position session) const override {
     return stream_as_opened(c_.state, client, session);
   }
   Result<Claim> claim(uint32_t bytes, uint64_t now_ns) override {
-    return leader_.claim(bytes, steady(now_ns));
+    return leader_ ? leader_->appends().claim(bytes, steady(now_ns))
+                   : refused_claim(Code::not_leader);
   }
   Code submit_claim(const Claim& claim, const Submission& s) override {
-    return leader_.submit_claim(claim, s);
+    return leader_ ? leader_->appends().submit_claim(claim, s) : Code::fenced;
   }
-  void abandon_claim(const Claim& claim) override { leader_.abandon_claim(claim); }
+  void abandon_claim(const Claim& claim) override {
+    if (leader_) leader_->abandon_claim(claim);
+  }
   Code change_members(const MemberChange& change) override {
-    return leader_.change_members(change);
+    return serving() ? leader_->views().change(change) : Code::not_leader;
   }
   Code hand_over(ReplicaId to, uint64_t now_ns) override {
-    return leader_.hand_over(to, steady(now_ns));
+    return serving() ? leader_->hand_over().begin(to, steady(now_ns)) : Code::not_leader;
   }
-  size_t peers(std::span<PeerStatus> out) const override { return leader_.peers(out); }
-  size_t take_resolutions(std::span<Resolution> out) override { return leader_.take(out); }
+  size_t peers(std::span<PeerStatus> out) const override {
+    return leader_ ? leader_->peers(out) : 0;
+  }
+  size_t take_resolutions(std::span<Resolution> out) override {
+    return leader_ ? memory_.queue.take(out, leader_->counter().marks(), leader_->term())
+                   : memory_.queue.take(out, {}, {});
+  }
   ReadPoint read_point(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) override {
     if (closed_) return {tag, Code::closed, {}};
     if (poisoned()) return {tag, Code::damaged, {}};
     return reads_.begin(path, tag, timeout_ns, steady(now_ns));
   }
   size_t take_read_points(std::span<ReadPoint> out) override { return reads_.take(out); }
-  Code trim(Position p, ReplicaId* holder) override { return leader_.trim(p, holder); }
-  Position trimmable() override { return leader_.trimmable(); }
+  Code trim(Position p, ReplicaId* holder) override {
+    return serving() ? leader_->trimmer().trim(p, holder) : Code::not_leader;
+  }
+  Position trimmable() override { return serving() ? leader_->trimmer().trimmable() : Position{}; }
 
   void mark_applied(Position p) override {
     c_.applied = std::max(c_.applied, std::min(p, c_.state.committed()));
@@ -101,7 +113,7 @@ class ReplicaImpl final : public Replica {
     return closed_ ? Code::closed : follower_.discard_orphans(id);
   }
   ReplicaStatus status() const override;
-  Term leading() const override { return leader_.serving() ? leader_.term() : Term{0}; }
+  Term leading() const override { return serving() ? leader_->term() : Term{0}; }
   bool calm() const override;
   void scrub(uint32_t turns, uint64_t now_ns) override {
     if (!closed_ && !poisoned()) scrubber_.make_up(steady(now_ns), turns);
@@ -138,9 +150,10 @@ class ReplicaImpl final : public Replica {
   bool has_place(ReplicaId id, const control::Hello& m) const {
     return log::speaks_for(c_.membership().births[id.value], m.birth, m.region_id);
   }
-  bool may_start() const;
+  bool may_start(const Leader& leader) const;
   void say_hello(uint64_t now_ns);
 
+  bool serving() const { return leader_ && leader_->serving(); }
   Term promised() const { return c_.durable.superblock().promised; }
   // The sum of the clock's steps forward. A clock that jumps back adds nothing.
   uint64_t steady(uint64_t reading_ns) {
@@ -165,7 +178,8 @@ class ReplicaImpl final : public Replica {
   void watch(uint64_t now_ns);
   // The replica that holds the grant has sent an entry of its term, or still has time to do so.
   bool led(uint64_t now_ns) const {
-    return follower_.granted() && !forsaken_ && (!follower_.unsure() || now_ns < quiet_until_ns_);
+    return follower_.granted() && !leader_resigned_ &&
+           (!follower_.unsure() || now_ns < quiet_until_ns_);
   }
   void lead(uint64_t now_ns);
   void settle(uint64_t now_ns, uint64_t wait_ns);
@@ -187,7 +201,8 @@ class ReplicaImpl final : public Replica {
   const log::Remembered opened_;  // what the region held when this process opened it
   Follower follower_;
   Mender mender_;
-  Leader leader_;
+  LeaderMemory memory_;
+  std::optional<Leader> leader_;
   Election election_;
   Reads reads_;
   Scrubber scrubber_;
@@ -196,13 +211,12 @@ class ReplicaImpl final : public Replica {
   bool forgot_ = false;     // its region went back in time (P27)
   control::Contradiction contradiction_;  // as the latest leader said when it sealed us
   uint64_t now_ns_ = 0, reading_ns_ = 0;
-  bool started_term_ = false;    // the term-start entry of our term is written
   bool founding_ = false;        // our term is the first of this log
   bool replaced_ = false;        // another region has this replica's place
   uint64_t quiet_until_ns_ = 0;  // no candidacy before this
   uint64_t hello_ns_ = 0;
-  Offset hello_end_;        // our tail at hello_ns_
-  bool forsaken_ = false;   // the replica that we follow is alive, but no longer leads
+  Offset hello_end_;              // our tail at hello_ns_
+  bool leader_resigned_ = false;  // the replica that we follow is alive, but no longer leads
   bool suspicion_ = false;  // the leader we follow looks dead, and we wait for our turn to stand
   uint64_t failures_ = 0;   // failed candidacies in a row
   uint64_t elections_ = 0, repairs_ = 0;
@@ -223,7 +237,7 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
 
 // Starts no candidacy for a while, because another replica may be about to lead.
 void ReplicaImpl::settle(uint64_t now_ns, uint64_t wait_ns) {
-  suspicion_ = forsaken_ = false;
+  suspicion_ = leader_resigned_ = false;
   quiet_until_ns_ = now_ns + wait_ns + c_.random.below(c_.options.election_jitter_ns + 1);
   hello_ns_ = now_ns;
 }
@@ -252,16 +266,13 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   }
   work += c_.endpoint.attend();
   const Position before = c_.state.committed();
-  if (leader_.active()) {
-    work += leader_.poll(now_ns);
-    work += follower_.keep_books(now_ns);
-    if (!started_term_ && may_start()) {
-      started_term_ = true;
-      if (leader_.start() != Code::ok) step_down(now_ns);
-      ++work;
-    }
-    if (leader_.serving()) failures_ = 0;
-    if (leader_.quorum_lost(now_ns)) step_down(now_ns);
+  if (leader_) {
+    work += leader_->poll(now_ns);
+    work += follower_.note_progress(now_ns);
+    const bool starts = !leader_->started() && may_start(*leader_);
+    if (starts) ++work;
+    if (serving()) failures_ = 0;
+    if ((starts && leader_->start() != Code::ok) || leader_->quorum_lost(now_ns)) step_down(now_ns);
   } else {
     const Offset tail = c_.state.tail().end;
     work += follower_.poll(now_ns);
@@ -274,20 +285,20 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
     watch(now_ns);
     if (election_.stage() == Election::Stage::won) lead(now_ns);
   }
-  if (c_.state.committed() != before && leader_.queue().undecided()) {
-    leader_.queue().decide(c_.state);
+  if (c_.state.committed() != before && memory_.queue.undecided()) {
+    memory_.queue.decide(c_.state);
   }
   work += reads_.poll(now_ns);
   // Trims last, because a trim forgets which term wrote an entry, and the steps above ask for it.
-  if (!leader_.active()) work += follower_.follow_trim();
+  if (!leader_) work += follower_.follow_trim();
   scrubber_.poll(now_ns, work == 0);
   return work;
 }
 
 bool ReplicaImpl::calm() const {
   const bool follows = election_.stage() == Election::Stage::idle && follower_.calm() &&
-                       !forsaken_ && !c_.detector.suspected(follower_.leader());
-  const bool in_step = leader_.active() ? leader_.calm() : follows;
+                       !leader_resigned_ && !c_.detector.suspected(follower_.leader());
+  const bool in_step = leader_ ? leader_->calm() : follows;
   return closed_ || (in_step && !poisoned() && reads_.idle());
 }
 
@@ -305,7 +316,7 @@ void ReplicaImpl::withdraw(uint64_t now_ns) {
 void ReplicaImpl::say_hello(uint64_t now_ns) {
   const log::Superblock& superblock = c_.durable.superblock();
   const control::Hello hello{promised(), superblock.incarnation, c_.birth(), superblock.region_id};
-  const bool attached = follower_.granted() && !forsaken_ && member(c_.options.self, hello);
+  const bool attached = follower_.granted() && !leader_resigned_ && member(c_.options.self, hello);
   // A candidate sends no Hello, not even in the turn in which it has won, because it may lead the
   // term that it has promised; see handle(Hello).
   const bool sealing =
@@ -313,7 +324,8 @@ void ReplicaImpl::say_hello(uint64_t now_ns) {
   if (attached || sealing || now_ns < hello_ns_ + c_.options.retry_ns) return;
   hello_ns_ = now_ns;
   // While entries arrive, a Hello would make the leader take this replica for lost.
-  const bool arrives = follower_.granted() && !forsaken_ && c_.state.tail().end != hello_end_;
+  const bool arrives =
+      follower_.granted() && !leader_resigned_ && c_.state.tail().end != hello_end_;
   hello_end_ = c_.state.tail().end;
   if (arrives) return;
   for_each((c_.membership().members() | c_.options.peers) - just(c_.options.self),
@@ -326,7 +338,7 @@ void ReplicaImpl::watch(uint64_t now_ns) {
   }
   const ReplicaId expected = follower_.granted() ? follower_.leader() : owner(promised());
   const bool silent = expected != ReplicaId{} && expected != c_.options.self &&
-                      (forsaken_ || c_.detector.suspected(expected));
+                      (leader_resigned_ || c_.detector.suspected(expected));
   if (led(now_ns) && !silent) {
     suspicion_ = false;
     failures_ = 0;
@@ -355,20 +367,19 @@ void ReplicaImpl::watch(uint64_t now_ns) {
 
 // The first term of a log starts once every founder holds the view with the region ids. No founder
 // can then take a recreated region for the first one (P17).
-bool ReplicaImpl::may_start() const {
+bool ReplicaImpl::may_start(const Leader& leader) const {
   const log::Membership& view = c_.membership();
-  if (!view.commits(leader_.attached())) return false;
+  if (!view.commits(leader.followers().attached())) return false;
   if (!founding_) return true;
   ReplicaSet named;
   for_each(view.electors(), [&](ReplicaId id) {
     if (view.births[id.value] != 0) named.add(id);
   });
-  return leader_.held_by(named);
+  return leader.followers().hold(named, c_.state.tail().end);
 }
 
 void ReplicaImpl::lead(uint64_t now_ns) {
   ++elections_;
-  started_term_ = false;
   const ReplicaId holder = election_.holder();
   const auto founders = election_.founders();
   founding_ = founders.has_value();
@@ -377,21 +388,24 @@ void ReplicaImpl::lead(uint64_t now_ns) {
     if (holder != ReplicaId{}) c_.endpoint.detach(holder);
     return step_down(now_ns);
   }
-  leader_.begin(election_.term(), election_.nonce(), now_ns);
+  Attacher& attacher =
+      leader_.emplace(c_, follower_, mender_, memory_, election_.term(), election_.nonce(), now_ns)
+          .attacher();
   for_each(c_.membership().members() - just(c_.options.self), [&](ReplicaId id) {
     const auto& reply = election_.reply(id);
     if (!reply.has_value()) return;
     if (id == holder) {
-      leader_.take_over(id, *reply, now_ns);
+      attacher.take_over(id, *reply, now_ns);
     } else {
-      leader_.on_seal_reply(id, *reply, now_ns);
+      attacher.on_seal_reply(id, *reply, now_ns);
     }
   });
   election_.give_up();
 }
 
 void ReplicaImpl::step_down(uint64_t now_ns) {
-  if (leader_.active()) leader_.step_down();
+  if (leader_) leader_->step_down();
+  leader_.reset();
   if (election_.stage() == Election::Stage::fetching) c_.endpoint.detach(election_.holder());
   election_.give_up();
   settle(now_ns, c_.options.leaderless_patience_ns);
@@ -400,7 +414,7 @@ void ReplicaImpl::step_down(uint64_t now_ns) {
 // Another replica has promised a higher term, so this one is over. A leader that still had its
 // quorum asks for a term above that promise, so that it can lead every replica again (P21).
 void ReplicaImpl::met_higher(Term higher, uint64_t now_ns) {
-  const bool strong = leader_.serving() && c_.membership().commits(leader_.attached());
+  const bool strong = serving() && c_.membership().commits(leader_->followers().attached());
   step_down(now_ns);
   election_.met(higher);
   if (strong && c_.elector()) election_.ask(higher, now_ns);
@@ -414,14 +428,14 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   now_ns = steady(now_ns);
   learn(c_.remembered[from.value], message);
   learn(c_.reads_names, from, message);
-  if (!leader_.heeds(from, message)) return;
+  if (!heeds(c_, leader_.has_value(), from, message)) return;
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
-  const bool leads = leader_.active() || election_.stage() == Election::Stage::sealing ||
+  const bool leads = leader_ || election_.stage() == Election::Stage::sealing ||
                      election_.stage() == Election::Stage::fetching;
   const bool follows =
       led(now_ns) && !c_.detector.suspected(follower_.leader()) && follower_.leader() != from;
@@ -474,12 +488,12 @@ void ReplicaImpl::handle(ReplicaId from, const control::SealReply& m, uint64_t n
   const bool had_before =
       m.promised == promised() && m.nonce == c_.durable.superblock().promise_nonce;
   if (m.code == Code::fenced && (m.promised > promised() || had_before) &&
-      (leader_.active() || election_.stage() == Election::Stage::idle)) {
-    if (leader_.active() && m.term == leader_.term()) met_higher(m.promised, now_ns);
+      (leader_ || election_.stage() == Election::Stage::idle)) {
+    if (leader_ && m.term == leader_->term()) met_higher(m.promised, now_ns);
     return;
   }
-  if (leader_.active()) {
-    leader_.on_seal_reply(from, m, now_ns);
+  if (leader_) {
+    leader_->attacher().on_seal_reply(from, m, now_ns);
   } else {
     election_.on_seal_reply(from, m, now_ns);
   }
@@ -498,8 +512,8 @@ void ReplicaImpl::handle(ReplicaId from, const control::GrantRequest& m, uint64_
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::GrantReply& m, uint64_t now_ns) {
-  if (leader_.active()) {
-    leader_.on_grant_reply(from, m, now_ns);
+  if (leader_) {
+    leader_->attacher().on_grant_reply(from, m, now_ns);
   } else {
     election_.on_grant_reply(from, m);
   }
@@ -514,32 +528,32 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
   if (anew && c_.state.view_position() <= c_.state.committed()) {
     c_.outbox.send(from, control::Fenced{promised(), holder});
   }
-  if (!leader_.active()) {
+  if (!leader_) {
     // A leader never sends Hello. The sender has lost its term or its region.
     const bool over = m.promised >= promised() || !has_place(from, m);
-    if (follower_.leader() == from && over) forsaken_ = true;
+    if (follower_.leader() == from && over) leader_resigned_ = true;
     return;
   }
   // Only promises of members count.
-  if (m.promised > leader_.term() && member(from, m)) {
+  if (m.promised > leader_->term() && member(from, m)) {
     met_higher(m.promised, now_ns);
     return;
   }
   // A founder's region was recreated before the first append. The next leader names the new one.
   const bool founder = c_.membership().electors().has(from);
-  if (founding_ && !started_term_ && founder && !has_place(from, m)) return step_down(now_ns);
-  leader_.on_hello(from, m, now_ns);
+  if (founding_ && !leader_->started() && founder && !has_place(from, m)) return step_down(now_ns);
+  leader_->on_hello(from, m, now_ns);
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
   if (m.holder != 0) replaced_ = m.holder != c_.durable.superblock().region_id;
-  if (leader_.active() && m.promised > leader_.term() && c_.membership().members().has(from)) {
+  if (leader_ && m.promised > leader_->term() && c_.membership().members().has(from)) {
     met_higher(m.promised, now_ns);
   }
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Rebase& m, uint64_t now_ns) {
-  if (!promised_to(from, m) || leader_.active() || follower_.granted()) return;
+  if (!promised_to(from, m) || leader_ || follower_.granted()) return;
   const Code code = follower_.rebase(m);
   base_wanted_ = code == Code::not_yet ? m.base.position : Position{0};
   if (code != Code::ok) return;
@@ -550,7 +564,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::Rebase& m, uint64_t now_
 // The leader itself hands over, so no pre-seal is needed (P21).
 void ReplicaImpl::handle(ReplicaId from, const control::Succeed& m, uint64_t now_ns) {
   if (m.term < promised()) return c_.outbox.send(from, control::Fenced{promised()});
-  if (leader_.active() || !c_.elector() || follower_.damaged() || owner(m.term) != from ||
+  if (leader_ || !c_.elector() || follower_.damaged() || owner(m.term) != from ||
       m.term != promised() || election_.stage() != Election::Stage::idle) {
     return;
   }
@@ -562,11 +576,11 @@ void ReplicaImpl::handle(ReplicaId from, const control::Succeed& m, uint64_t now
 
 ReplicaStatus ReplicaImpl::status() const {
   ReplicaStatus s;
-  const bool leads = leader_.active();
+  const bool leads = leader_.has_value();
   if (closed_) {
     s.role = Role::closed;
   } else if (leads) {
-    s.role = leader_.serving() ? Role::leader : Role::attaching;
+    s.role = serving() ? Role::leader : Role::attaching;
   } else if (withdrawn_ || follower_.damaged()) {
     s.role = Role::damaged;
   } else if (election_.stage() == Election::Stage::asking) {
@@ -579,12 +593,12 @@ ReplicaStatus ReplicaImpl::status() const {
   s.promised = promised();
   const bool follows = follower_.granted() && !follower_.unsure();
   s.leader = leads ? c_.options.self : follows ? follower_.leader() : ReplicaId{};
-  s.term = leads ? leader_.term() : follows ? promised() : Term{0};
+  s.term = leads ? leader_->term() : follows ? promised() : Term{0};
   s.membership = c_.membership();
   s.view_position = c_.state.view_position();
   const Position committed = c_.state.committed();
   s.marks = {leads ? c_.state.tail().position : committed,
-             leads ? std::max(leader_.replicated(), committed) : committed,
+             leads ? std::max(leader_->counter().replicated(), committed) : committed,
              committed,
              committed,
              committed,
@@ -593,7 +607,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.tail_end = c_.state.tail().end;
   s.incarnation = c_.durable.superblock().incarnation;
   s.birth = c_.birth();
-  s.without_names = leader_.without_names();
+  s.without_names = without_names(c_);
   s.has_names = c_.state.names().used();
   s.region_id = c_.durable.superblock().region_id;
   s.replaced = replaced_ && c_.birth() == 0;
@@ -620,7 +634,7 @@ ReplicaStatus ReplicaImpl::status() const {
 void ReplicaImpl::close(uint64_t now_ns) {
   if (closed_) return;
   step_down(steady(now_ns));
-  leader_.queue().close();
+  memory_.queue.close();
   reads_.close();
   // A failure does no harm: the cursor only shortens the scan at the next start.
   if (!withdrawn_) (void)follower_.save_progress();

@@ -76,7 +76,7 @@ struct ScrubStatus {
   uint64_t rounds = 0;    // complete passes over the committed entries
   uint64_t findings = 0;  // corrupt entries
   uint64_t repaired = 0;  // corrupt entries that were repaired from a peer
-  Position rotten;        // the corrupt entry that no peer could repair yet; 0: none
+  Position corrupt;       // the corrupt entry that no peer could repair yet; 0: none
 };
 
 struct ReplicaStatus {

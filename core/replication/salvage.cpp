@@ -160,9 +160,12 @@ Result<uint64_t> SalvageArea::keep(const log::Ring& ring, const log::Cursor& kee
     const Run& run = runs[i];
     const uint64_t bytes = run.end - run.before.end;
     region_.store_salvage(run.at, ring.at(run.before.end), bytes);
-    region_.persist_salvage(run.at, bytes);
-    store(slots[i], {++id, run.before.chain, run.before.end.value, bytes, run.before.position.value,
-                     run.before.term.value, sealed_by.value, run.at, 0, 0});
+    Code code = region_.persist_salvage(run.at, bytes);
+    if (code == Code::ok)
+      code = store(slots[i],
+                   {++id, run.before.chain, run.before.end.value, bytes, run.before.position.value,
+                    run.before.term.value, sealed_by.value, run.at, 0, 0});
+    if (code != Code::ok) return fail(code, "the salvage area cannot be persisted");
     stored += bytes;
   }
   if (!runs.empty()) records_ = read_salvage(region_.salvage());
@@ -170,15 +173,15 @@ Result<uint64_t> SalvageArea::keep(const log::Ring& ring, const log::Cursor& kee
 }
 
 // Stores the fields first, and then the word that makes them count.
-void SalvageArea::store(uint32_t index, SalvageSlot slot) {
+Code SalvageArea::store(uint32_t index, SalvageSlot slot) {
   const uint64_t at = index * sizeof slot;
   region_.store_salvage(at, &slot, sizeof slot);
-  region_.persist_salvage(at, sizeof slot);
+  if (const Code code = region_.persist_salvage(at, sizeof slot); code != Code::ok) return code;
   slot.crc = slot_crc(slot);
   slot.state = kSlotKept;
   constexpr size_t kWord = offsetof(SalvageSlot, crc);
   region_.store_salvage(at + kWord, &slot.crc, sizeof slot - kWord);
-  region_.persist_salvage(at + kWord, sizeof slot - kWord);
+  return region_.persist_salvage(at + kWord, sizeof slot - kWord);
 }
 
 Code SalvageArea::discard(uint64_t id) {
@@ -192,7 +195,8 @@ Code SalvageArea::discard(uint64_t id) {
     constexpr size_t kWord = offsetof(SalvageSlot, crc);
     const uint64_t at = i * sizeof slot + kWord;
     region_.store_salvage(at, &slot.crc, sizeof slot - kWord);
-    region_.persist_salvage(at, sizeof slot - kWord);
+    if (const Code code = region_.persist_salvage(at, sizeof slot - kWord); code != Code::ok)
+      return code;
   }
   if (!found) return Code::not_found;
   records_ = read_salvage(area);

@@ -71,7 +71,7 @@ class SalvageArea {
   const SalvageRecord* holder(const log::Ring& ring, Offset at) const;
   std::vector<Extent> free_extents() const;
   std::vector<uint32_t> free_slots() const;
-  void store(uint32_t index, SalvageSlot slot);
+  [[nodiscard]] Code store(uint32_t index, SalvageSlot slot);
 
   pmem::Region& region_;
   std::vector<SalvageRecord> records_;

@@ -23,7 +23,7 @@ void Scrubber::verify(uint64_t now_ns, uint32_t pieces) {
   // The entries at at_ were trimmed, or the log has begun anew after a base.
   if (at_.position < state.trimmed()) {
     at_ = state.trim_cursor();
-    rotten_ = status_.rotten = Position{};
+    status_.corrupt = Position{};
   }
   uint64_t spent = 0;
   while (spent < pieces * kPieceBytes) {
@@ -40,7 +40,7 @@ void Scrubber::verify(uint64_t now_ns, uint32_t pieces) {
     spent += next.next.end - at_.end;
     at_ = next.next;
     // This entry was corrupt at the last look. The leader has repaired it since.
-    if (at_.position == rotten_) rotten_ = status_.rotten = Position{};
+    if (at_.position == status_.corrupt) status_.corrupt = Position{};
     status_.through = at_.position;
   }
   rest(now_ns, spent * 1'000'000'000 / bytes_per_s_);
@@ -49,11 +49,11 @@ void Scrubber::verify(uint64_t now_ns, uint32_t pieces) {
 // Repairs the entry after at_. True if it is whole now.
 bool Scrubber::mend() {
   const Position p = at_.position + 1;
-  if (p != rotten_) ++status_.findings;
-  rotten_ = status_.rotten = p;
+  if (p != status_.corrupt) ++status_.findings;
+  status_.corrupt = p;
   if (!mender_.mend(at_, c_.state.committed_end())) return false;
   ++status_.repaired;
-  rotten_ = status_.rotten = Position{};
+  status_.corrupt = Position{};
   return true;
 }
 

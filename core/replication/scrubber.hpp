@@ -40,8 +40,7 @@ class Scrubber {
   Context& c_;
   Mender& mender_;
   const uint64_t bytes_per_s_;
-  log::Cursor at_;   // after the last entry that was verified
-  Position rotten_;  // the corrupt entry found last; 0: it is repaired
+  log::Cursor at_;  // after the last entry that was verified
   uint64_t due_ns_ = 0;
   uint64_t overdue_ns_ = 0;
   ScrubStatus status_;

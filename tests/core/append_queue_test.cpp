@@ -17,9 +17,9 @@ class AppendQueueTest : public testing::Test {
   void push(uint64_t tag, uint64_t position, Durability level = Durability::persisted) {
     queue_.push(level, tag, Position{position}, Offset{position * kEntryBytes});
   }
-  std::vector<Resolution> take(uint32_t count_max = 1, size_t room = 16) {
+  std::vector<Resolution> take(size_t room = 16) {
     std::vector<Resolution> out(room);
-    out.resize(queue_.take(out, marks_, kTerm, count_max));
+    out.resize(queue_.take(out, marks_, kTerm));
     return out;
   }
   static void expect(const Resolution& is, uint64_t tag, Code code, uint64_t position) {
@@ -32,19 +32,21 @@ class AppendQueueTest : public testing::Test {
   LevelMarks marks_;
 };
 
-TEST_F(AppendQueueTest, RunIsResolvedAsFarAsItIsCommitted) {
+TEST_F(AppendQueueTest, RepeatedRequestInARunGetsTheAnswerOfTheFirstOne) {
   for (uint64_t i = 0; i < 10; ++i) push(100 + i, 7 + i);
+  queue_.answer_with(101, {Term{1}, Position{3}});
   marks_.committed = Position{10};
   const auto resolved = take();
   ASSERT_EQ(resolved.size(), 4u);
-  for (uint64_t i = 0; i < 4; ++i) expect(resolved[i], 100 + i, Code::ok, 7 + i);
-  EXPECT_EQ(queue_.waiting(), 6u);
+  expect(resolved[0], 100, Code::ok, 7);
+  expect(resolved[1], 101, Code::ok, 3);
+  EXPECT_EQ(resolved[1].term, Term{1});
+  expect(resolved[2], 102, Code::ok, 9);
   marks_.committed = Position{16};
   const auto rest = take();
-  ASSERT_EQ(rest.size(), 6u);
-  expect(rest.front(), 104, Code::ok, 11);
-  expect(rest.back(), 109, Code::ok, 16);
-  EXPECT_EQ(queue_.waiting(), 0u);
+  ASSERT_EQ(rest.size(), 1u);
+  expect(rest[0], 104, Code::ok, 11);
+  EXPECT_EQ(rest[0].count, 6u);
 }
 
 TEST_F(AppendQueueTest, RunIsTakenAtOnceAsFarAsItIsCommitted) {
@@ -52,16 +54,16 @@ TEST_F(AppendQueueTest, RunIsTakenAtOnceAsFarAsItIsCommitted) {
   queue_.push_run(101, Position{8}, 9);
   EXPECT_EQ(queue_.waiting(), 10u);
   marks_.committed = Position{6};
-  EXPECT_TRUE(take(99).empty());
+  EXPECT_TRUE(take().empty());
   marks_.committed = Position{10};
-  const auto part = take(99);
+  const auto part = take();
   ASSERT_EQ(part.size(), 1u);
   expect(part[0], 100, Code::ok, 7);
   EXPECT_EQ(part[0].term, kTerm);
   EXPECT_EQ(part[0].count, 4u);
-  EXPECT_TRUE(take(99).empty());
+  EXPECT_TRUE(take().empty());
   marks_.committed = Position{99};
-  const auto rest = take(99);
+  const auto rest = take();
   ASSERT_EQ(rest.size(), 1u);
   expect(rest[0], 104, Code::ok, 11);
   EXPECT_EQ(rest[0].count, 6u);
@@ -72,20 +74,20 @@ TEST_F(AppendQueueTest, RunDoesNotOvertakeAnEarlierResult) {
   queue_.push_ready({5, Code::indefinite, {}, kTerm});
   queue_.push_run(100, Position{7}, 3);
   marks_.committed = Position{9};
-  const auto resolved = take(99);
+  const auto resolved = take();
   ASSERT_EQ(resolved.size(), 2u);
   expect(resolved[0], 5, Code::indefinite, 0);
   EXPECT_EQ(resolved[1].count, 3u);
 }
 
-TEST_F(AppendQueueTest, RunLongerThanTheCallersRoomIsTakenInPieces) {
-  for (uint64_t i = 0; i < 5; ++i) push(i, 1 + i);
+TEST_F(AppendQueueTest, ResultsBeyondTheCallersRoomWait) {
+  for (uint64_t i = 0; i < 5; ++i) push(2 * i, 1 + i);
   marks_.committed = Position{5};
-  EXPECT_EQ(take(1, 2).size(), 2u);
-  const auto next = take(1, 2);
+  EXPECT_EQ(take(2).size(), 2u);
+  const auto next = take(2);
   ASSERT_EQ(next.size(), 2u);
-  expect(next[0], 2, Code::ok, 3);
-  EXPECT_EQ(take(1, 2).size(), 1u);
+  expect(next[0], 4, Code::ok, 3);
+  EXPECT_EQ(take(2).size(), 1u);
 }
 
 TEST_F(AppendQueueTest, GapInTagsOrPositionsEndsARun) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A leader never understates the lag of a standby, however few milestones it keeps. If it keeps all
 // of them, the lag is exact.
-#include "core/replication/milestones.hpp"
+#include "core/replication/leader/milestones.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

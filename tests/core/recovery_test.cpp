@@ -89,7 +89,7 @@ class Stopped {
  private:
   void put(const std::byte* bytes, const Cursor& behind) {
     region.store_ring(tail.end, bytes, behind.end - tail.end);
-    region.persist_ring(tail.end, behind.end - tail.end);
+    EXPECT_EQ(region.persist_ring(tail.end, behind.end - tail.end), Code::ok);
     tail = behind;
   }
   log::MirroredRing mirror_;

@@ -10,10 +10,19 @@
 
 #include "core/engine/engine_restore.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/peer_regions.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {
 namespace {
+
+// The position that the region of a node's first log knows to be committed; 0: there is no region.
+Position committed_in_file(const EngineOptions& options) {
+  const LogOptions& log = options.logs[0];
+  const auto superblock =
+      engine::peer_superblock(options, log, engine::region_path(options.directory, log.name));
+  return superblock ? superblock->committed : Position{};
+}
 
 using engine::BackupReport;
 using ::testing::HasSubstr;
@@ -214,7 +223,7 @@ TEST_F(BackupFiles, OfANodeThatRunsHoldsWhatWasCommittedAndIsNeverOverwritten) {
   // It holds what its own entries, or the superblock, say is committed: both are a little late.
   ASSERT_TRUE(original_.until([&] {
     std::filesystem::remove(file_);
-    const Position known = engine::committed_in_file(options, options.logs[0]);
+    const Position known = committed_in_file(options);
     const auto made = backup();
     if (!made) return false;
     EXPECT_LE(known, made->through);
@@ -286,7 +295,7 @@ TEST_F(BackupFiles, OfWhatIsMissingOrDamagedIsNotMade) {
   EXPECT_EQ(backup().error().code, Code::amnesia);
   EXPECT_FALSE(std::filesystem::exists(file_));
   const EngineOptions options = original_.options(leader_);
-  EXPECT_EQ(engine::committed_in_file(options, options.logs[0]), Position{});
+  EXPECT_EQ(committed_in_file(options), Position{});
 }
 
 TEST_F(BackupFiles, ADamagedCopyIsFoundAndRestoresNothing) {

@@ -19,7 +19,11 @@ class AnyRegion : public pmem::Region {
   void store_ring(Offset at, const void* source, size_t n) override {
     under_->store_ring(at, source, n);
   }
-  void persist_ring(Offset at, uint64_t n) override { under_->persist_ring(at, n); }
+  void adopt_ring(Offset at, uint64_t n) override { under_->adopt_ring(at, n); }
+  uint64_t begin_persist() override { return under_->begin_persist(); }
+  bool persisted(uint64_t step) override { return under_->persisted(step); }
+  Code persist_stores() override { return under_->persist_stores(); }
+  Code persist_ring(Offset at, uint64_t n) override { return under_->persist_ring(at, n); }
   Result<std::vector<std::byte>> read_superblock() const override {
     return under_->read_superblock();
   }
@@ -30,7 +34,7 @@ class AnyRegion : public pmem::Region {
   void store_salvage(uint64_t at, const void* source, size_t n) override {
     under_->store_salvage(at, source, n);
   }
-  void persist_salvage(uint64_t at, uint64_t n) override { under_->persist_salvage(at, n); }
+  Code persist_salvage(uint64_t at, uint64_t n) override { return under_->persist_salvage(at, n); }
   bool poisoned() const override { return under_->poisoned(); }
   pmem::Poison poison() const override { return under_->poison(); }
 
@@ -68,17 +72,17 @@ class ReplicaRegion final : public AnyRegion {
     (void)pass(at("region.blank"));
     AnyRegion::store_ring(to, source, n);
   }
-  void persist_ring(Offset from, uint64_t n) override {
+  Code persist_ring(Offset from, uint64_t n) override {
     (void)pass(at("region.persist"));
-    AnyRegion::persist_ring(from, n);
+    return AnyRegion::persist_ring(from, n);
   }
   void store_salvage(uint64_t to, const void* source, size_t n) override {
     (void)pass(at("region.salvage.store"));
     AnyRegion::store_salvage(to, source, n);
   }
-  void persist_salvage(uint64_t from, uint64_t n) override {
+  Code persist_salvage(uint64_t from, uint64_t n) override {
     (void)pass(at("region.salvage.persist"));
-    AnyRegion::persist_salvage(from, n);
+    return AnyRegion::persist_salvage(from, n);
   }
 
  private:
@@ -112,9 +116,9 @@ class BackupRegion final : public AnyRegion {
     (void)pass(at("backup.entries"));
     AnyRegion::store_ring(to, source, n);
   }
-  void persist_ring(Offset from, uint64_t n) override {
+  Code persist_ring(Offset from, uint64_t n) override {
     (void)pass(at("backup.persist"));
-    AnyRegion::persist_ring(from, n);
+    return AnyRegion::persist_ring(from, n);
   }
   Code write_superblock(std::span<const std::byte> payload, Slots slots) override {
     return pass(at("backup.superblock")) ? Code::io : AnyRegion::write_superblock(payload, slots);

@@ -54,9 +54,9 @@ TEST(FileRegion, KeepsRingSuperblockAndSalvageOverReopening) {
     ASSERT_TRUE(region) << region.error().message;
     EXPECT_EQ(text_of(*(*region)->read_superblock()), "created");
     (*region)->store_ring(Offset{128}, "ring", 4);
-    (*region)->persist_ring(Offset{128}, 4);
+    EXPECT_EQ((*region)->persist_ring(Offset{128}, 4), Code::ok);
     (*region)->store_salvage(64, "saved", 5);
-    (*region)->persist_salvage(64, 5);
+    EXPECT_EQ((*region)->persist_salvage(64, 5), Code::ok);
     ASSERT_EQ((*region)->write_superblock(bytes_of(superblock), Region::Slots::both), Code::ok);
   }
   auto region = FileRegion::open(path, kEmulated);
@@ -77,7 +77,7 @@ TEST(FileRegion, RingIsMappedTwiceSoThatTheWrapIsContiguous) {
   std::vector<std::byte> written(256);
   for (size_t i = 0; i < written.size(); ++i) written[i] = static_cast<std::byte>(i);
   (*region)->store_ring(Offset{5 * ring - 128}, written.data(), written.size());
-  (*region)->persist_ring(Offset{5 * ring - 128}, written.size());
+  EXPECT_EQ((*region)->persist_ring(Offset{5 * ring - 128}, written.size()), Code::ok);
   EXPECT_EQ(std::memcmp(data + ring - 128, written.data(), 256), 0);
   EXPECT_EQ(std::memcmp(data + ring - 128, written.data(), 128), 0);
   EXPECT_EQ(std::memcmp(data, written.data() + 128, 128), 0);

@@ -28,7 +28,7 @@ class Holes : public ::testing::Test {
     auto region = FileRegion::create(scratch_ / "region", small_region());
     ASSERT_TRUE(region) << region.error().message;
     (*region)->store_ring(Offset{0}, "kept", 4);
-    (*region)->persist_ring(Offset{0}, 4);
+    EXPECT_EQ((*region)->persist_ring(Offset{0}, 4), Code::ok);
     region->reset();
     const std::string copy = "cp --sparse=always " + (scratch_ / "region") + " " + copy_;
     ASSERT_EQ(std::system(copy.c_str()), 0);
@@ -60,7 +60,7 @@ TEST_F(Holes, OpenRegionHasItsRoomWhenTheDiskFillsUp) {
   disk_.fill();
   const std::vector<std::byte> full((*region)->geometry().salvage_bytes, std::byte{7});
   (*region)->store_salvage(0, full.data(), full.size());
-  (*region)->persist_salvage(0, full.size());
+  EXPECT_EQ((*region)->persist_salvage(0, full.size()), Code::ok);
   EXPECT_FALSE((*region)->poisoned());
   EXPECT_EQ(std::memcmp((*region)->salvage().data(), full.data(), full.size()), 0);
 }

@@ -85,7 +85,7 @@ TEST(Rehome, RevokedWriterStoresIntoAnOrphanedSegment) {
   ScratchDirectory directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   region->store_ring(Offset{0}, "left", 4);
-  region->persist_ring(Offset{0}, 4);
+  EXPECT_EQ(region->persist_ring(Offset{0}, 4), Code::ok);
   Zombie zombie(region->path(), 3);
   ASSERT_TRUE(changes_within(*region, 3, std::chrono::milliseconds(500)));
   const std::byte* address = region->ring_data();
@@ -200,7 +200,7 @@ TEST(Rehome, APeerFollowsOnlyWhenItRefreshes) {
   const uint32_t segments[] = {4, 5};
   ASSERT_EQ(region->rehome(segments, {}), Code::ok);
   region->store_ring(Offset{4 * kSegment}, "after", 5);
-  region->persist_ring(Offset{4 * kSegment}, 5);
+  EXPECT_EQ(region->persist_ring(Offset{4 * kSegment}, 5), Code::ok);
   EXPECT_NE(std::memcmp(peer->ring_data() + 4 * kSegment, "after", 5), 0);
   EXPECT_NE(peer->owner_generation(), peer->manifest_generation());
   ASSERT_EQ(peer->refresh(), Code::ok);

@@ -46,7 +46,7 @@ TEST(ShadowRegion, PersistedBytesSurviveEveryCut) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     ShadowRegion region(kGeometry);
     store_word(region, 640, 7);
-    region.persist_ring(Offset{640}, 8);
+    EXPECT_EQ(region.persist_ring(Offset{640}, 8), Code::ok);
     region.power_cut(seed);
     EXPECT_EQ(word_at(region, 640), 7u);
   }
@@ -149,10 +149,10 @@ TEST(ShadowRegion, SuperblockIsOldOrNewAtEveryPointOfItsWriting) {
 TEST(ShadowRegion, NothingAfterAnArmedCutReachesTheMedia) {
   ShadowRegion region(kGeometry);
   store_word(region, 0, 1);
-  region.persist_ring(Offset{0}, 8);
+  EXPECT_EQ(region.persist_ring(Offset{0}, 8), Code::ok);
   region.arm_cut(region.points(), 3);
   store_word(region, 0, 2);
-  region.persist_ring(Offset{0}, 8);
+  EXPECT_EQ(region.persist_ring(Offset{0}, 8), Code::ok);
   EXPECT_EQ(word_at(region, 0), 2u) << "the code runs on undisturbed";
   region.power_cut();
   EXPECT_EQ(word_at(region, 0), 1u);
@@ -169,7 +169,7 @@ TEST(ShadowRegion, HookSeesEveryPointBeforeItTakesEffect) {
     kinds += "sfF"[static_cast<int>(point.kind)];
   });
   store_word(region, 0, 1);
-  region.persist_ring(Offset{0}, 8);
+  EXPECT_EQ(region.persist_ring(Offset{0}, 8), Code::ok);
   EXPECT_EQ(kinds, "sfF");
 }
 
@@ -178,7 +178,7 @@ TEST(ShadowRegion, SalvageFollowsTheSameRules) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     ShadowRegion region(kGeometry);
     region.store_salvage(0, "kept", 4);
-    region.persist_salvage(0, 4);
+    EXPECT_EQ(region.persist_salvage(0, 4), Code::ok);
     region.store_salvage(4096, "open", 4);
     region.power_cut(seed);
     EXPECT_EQ(std::memcmp(region.salvage().data(), "kept", 4), 0);
@@ -197,7 +197,7 @@ TEST(ShadowRegion, ErasedSlotsAndFlippedBitsShowWhenTheyAreRead) {
   region.flip_superblock_bit(1, 65, 3);
   EXPECT_EQ(superblock_of(region), "amnesia");
   store_word(region, 64, 0);
-  region.persist_ring(Offset{64}, 8);
+  EXPECT_EQ(region.persist_ring(Offset{64}, 8), Code::ok);
   region.flip_ring_bit(Offset{kGeometry.ring_bytes + 64}, 2);
   EXPECT_EQ(word_at(region, 64), 4u);
   region.power_cut(1);
@@ -223,7 +223,7 @@ RC_GTEST_PROP(ShadowRegion, ACutLeavesOnlyWhatWasThere,
       possible[word].insert(value);
       continue;
     }
-    region.persist_ring(Offset{word * 8}, 8);
+    EXPECT_EQ(region.persist_ring(Offset{word * 8}, 8), Code::ok);
     for (uint64_t i = word / 8 * 8; i < word / 8 * 8 + 8; ++i) {
       possible[i] = {word_at(region, i * 8)};
     }

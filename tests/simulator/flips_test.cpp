@@ -172,7 +172,7 @@ TEST(Flips, ARunningReplicaIsRepaired) {
     const bool done = scene.world().run_until(
         [&] { return m.replica->status().scrub.repaired >= repaired; }, 100 * kMs);
     ASSERT_TRUE(done) << "bit " << bit;
-    EXPECT_EQ(m.replica->status().scrub.rotten, Position{}) << "bit " << bit;
+    EXPECT_EQ(m.replica->status().scrub.corrupt, Position{}) << "bit " << bit;
   }
   expect_sound(conclude(scene.world()), 1);
 }

@@ -53,7 +53,7 @@ Outcome one_copy_after_the_other(uint64_t seed) {
     rot(world, id, victim);
     world.run_for(kLongEnough);
     const replication::ScrubStatus scrub = scrub_of(world, id);
-    if (scrub.findings != 1 || scrub.repaired != 1 || scrub.rotten != Position{}) {
+    if (scrub.findings != 1 || scrub.repaired != 1 || scrub.corrupt != Position{}) {
       world.breach("R44", "replica " + std::to_string(id) + " found " +
                               std::to_string(scrub.findings) + ", repaired " +
                               std::to_string(scrub.repaired));
@@ -119,7 +119,7 @@ Outcome only_an_orphan_to_copy(uint64_t seed) {
   world.run_for(kLongEnough);
   // By its own scrubber; or it gave up the lead and its vote, and the next leader did it.
   const replication::ReplicaStatus after = world.machine(now).replica->status();
-  if (after.faults != 0 || after.scrub.rotten != Position{}) {
+  if (after.faults != 0 || after.scrub.corrupt != Position{}) {
     world.breach("R44", "was not repaired: " + world.describe());
   }
   return conclude(world, found);

@@ -37,7 +37,7 @@ class DpdkBench final : public FabricBench, private message::SystemPlatform {
   }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     node(id)->region->store_ring(at, bytes.data(), bytes.size());
-    node(id)->region->persist_ring(at, bytes.size());
+    EXPECT_EQ(node(id)->region->persist_ring(at, bytes.size()), Code::ok);
   }
   void store_claimed(ReplicaId, std::byte* at, std::span<const std::byte> bytes) override {
     std::ranges::copy(bytes, at);

@@ -25,7 +25,7 @@ class ShmBench final : public FabricBench {
   std::vector<std::byte> ring(ReplicaId id) override { return replica(id)->ring(); }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id)->region->store_ring(at, bytes.data(), bytes.size());
-    replica(id)->region->persist_ring(at, bytes.size());
+    (void)replica(id)->region->persist_ring(at, bytes.size());  // memory never fails
   }
   void store_claimed(ReplicaId, std::byte* at, std::span<const std::byte> bytes) override {
     std::memcpy(at, bytes.data(), bytes.size());

@@ -46,7 +46,7 @@ class SimBench final : public FabricBench {
   }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     region(id)->store_ring(at, bytes.data(), bytes.size());
-    region(id)->persist_ring(at, bytes.size());
+    EXPECT_EQ(region(id)->persist_ring(at, bytes.size()), Code::ok);
   }
   void store_claimed(ReplicaId id, std::byte* at, std::span<const std::byte> bytes) override {
     EXPECT_TRUE(fabric_.application_store(id, at, bytes));

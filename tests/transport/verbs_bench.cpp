@@ -65,7 +65,7 @@ class VerbsBench final : public FabricBench {
   }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id).region->store_ring(at, bytes.data(), bytes.size());
-    replica(id).region->persist_ring(at, bytes.size());
+    EXPECT_EQ(replica(id).region->persist_ring(at, bytes.size()), Code::ok);
   }
   void store_claimed(ReplicaId, std::byte* at, std::span<const std::byte> bytes) override {
     std::memcpy(at, bytes.data(), bytes.size());

@@ -16,6 +16,7 @@
 #include "transport/message/own_ring.hpp"
 #include "transport/message/receive_window.hpp"
 #include "transport/message/send_window.hpp"
+#include "transport/persist_steps.hpp"
 
 namespace caisson::transport::message {
 
@@ -85,13 +86,18 @@ class MessageEndpoint : public Endpoint, private Channel {
     Authenticator write_key;
     std::unique_ptr<Outgoing> out;
   };
+  // The writes that have arrived.
+  struct Arrived {
+    ReceiveWindow window;
+    uint64_t newest_number = 0;
+  };
   // The open grant of our ring.
   struct Incoming {
     Peer* writer = nullptr;   // null: no grant is open
     uint64_t attachment = 0;  // the only one that may use the grant; 0: none has yet
-    ReceiveWindow window;
-    uint64_t newest_number = 0;
+    Arrived arrived;
     bool owes_answer = false;
+    PersistSteps<Arrived> steps;
     CommitCell commit;
     uint64_t commit_number = 0;
   };
@@ -117,6 +123,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   // message_target.cpp
   bool take_write(Peer& peer, const Frame& frame);
   void end_burst() override;
+  bool answer_persisted();
   bool answer(Peer& peer, const Frame& question);
   void send_standing(Peer& peer, uint64_t nonce);
 
@@ -151,8 +158,8 @@ class MessageEndpoint : public Endpoint, private Channel {
   // As initiator.
   ReplicaSet attached_;
   uint64_t attachments_ = 0;
-  Offset stored_end_;                     // of our own stores and claims in this term
-  std::optional<Offset> own_completion_;  // not reported yet
+  Offset stored_end_;  // of our own stores and claims in this term
+  PersistSteps<Offset> own_steps_;
   mutable Question question_;
   mutable ReplicaSet once_silent_;  // attend() asks these peers while they are silent
 

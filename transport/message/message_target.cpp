@@ -10,13 +10,12 @@ Code MessageEndpoint::revoke_all() {
   in_ = {};
   // A seal also ends the writes of the sealed node itself (P1).
   for_each(attached_, [&](ReplicaId id) { detach(id); });
-  own_completion_.reset();
+  own_steps_ = {};
   stored_end_ = Offset{0};
   if (!ring_->revoke_claims()) return Code::io;
-  ring_->persist();
   // An earlier process may have died between a store and its fence (P2).
-  if (!std::exchange(revoked_once_, true)) region_.persist_ring(Offset{0}, ring_bytes_);
-  return Code::ok;
+  if (!std::exchange(revoked_once_, true)) return region_.persist_ring(Offset{0}, ring_bytes_);
+  return region_.persist_stores();
 }
 
 Result<Grant> MessageEndpoint::grant(ReplicaId writer, Term term) {
@@ -51,10 +50,11 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
   // and never be stored.
   if (in_.attachment == 0) in_.attachment = header.attachment;
   if (in_.attachment != header.attachment) return false;
-  in_.newest_number = std::max(in_.newest_number, header.number);
+  in_.arrived.newest_number = std::max(in_.arrived.newest_number, header.number);
   in_.owes_answer = true;
-  if (!in_.window.admit(header.sequence)) return true;
-  if (!frame.rest.empty()) ring_->store(Offset{header.at}, frame.rest);
+  if (!in_.arrived.window.admit(header.sequence)) return true;
+  if (!frame.rest.empty())
+    region_.store_ring(Offset{header.at}, frame.rest.data(), frame.rest.size());
   if (header.with_commit != 0 && header.number > in_.commit_number) {
     const auto cell = load<CommitPart>(frame.part);
     in_.commit = {Term{cell.term}, Position{cell.committed}, static_cast<uint32_t>(cell.chain),
@@ -64,20 +64,25 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
   return true;
 }
 
-// One fence and one answer serve all writes of a burst.
+// One step of persisting and one answer serve all writes of a burst.
 void MessageEndpoint::end_burst() {
   if (!std::exchange(in_.owes_answer, false)) return;
-  ring_->persist();
-  if (region_.poisoned())
-    return;  // the bytes may lie in a page that stands in for a lost one (R44)
+  in_.steps.want(in_.arrived);
+  answer_persisted();
+}
+
+bool MessageEndpoint::answer_persisted() {
+  const std::optional<Arrived> persisted = in_.steps.poll(region_);
+  if (!persisted) return false;
   in_.writer->connection.send(grant_key_,
                               {.kind = Kind::persisted,
                                .generation = generation_,
                                .attachment = in_.attachment,
-                               .sequence = in_.window.expected(),
-                               .at = in_.newest_number},
-                              view_of(standing_.cell), in_.window.later());
+                               .sequence = persisted->window.expected(),
+                               .at = persisted->newest_number},
+                              view_of(standing_.cell), persisted->window.later());
   tell_at_ns_ = 0;
+  return true;
 }
 
 bool MessageEndpoint::answer(Peer& peer, const Frame& question) {
@@ -125,6 +130,7 @@ uint32_t MessageEndpoint::attend() {
   for_each(once_silent_, [&](ReplicaId id) {
     if (Peer& peer = *peer_of(id); peer.heard.silent) ask_in_passing(peer);
   });
+  if (answer_persisted()) dispatcher_.carrier().flush();
   if (in_.writer != nullptr && tell_at_ns_ != 0 && dispatcher_.look_at_clock() >= tell_at_ns_) {
     tell_at_ns_ = 0;
     send_standing(*in_.writer, 0);

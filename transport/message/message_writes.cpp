@@ -53,11 +53,11 @@ void MessageEndpoint::fence(Peer& peer, Count& reason) {
 }
 
 void MessageEndpoint::fan_out(ReplicaSet, Offset at, const void* source, size_t n) {
-  ring_->store(at, {static_cast<const std::byte*>(source), n});
+  region_.store_ring(at, source, n);
   stored_end_ = std::max(stored_end_, at + n);
 }
 
-void MessageEndpoint::fan_out_own(ReplicaSet, Offset at, size_t n) { ring_->adopt(at, n); }
+void MessageEndpoint::fan_out_own(ReplicaSet, Offset at, size_t n) { region_.adopt_ring(at, n); }
 
 std::byte* MessageEndpoint::claim(Offset at, size_t n) {
   if (n > ring_bytes_) return nullptr;
@@ -72,8 +72,8 @@ void MessageEndpoint::complete_through(ReplicaSet targets, bool own, Offset end)
     send_writes(peer);
   });
   if (!own) return;
-  ring_->persist();  // while the frames are on their way
-  own_completion_ = end;
+  own_steps_.want(end);
+  own_steps_.begin(region_);  // while the frames are on their way
 }
 
 void MessageEndpoint::write_commit_cell(ReplicaSet targets, const CommitCell& cell) {
@@ -142,10 +142,8 @@ size_t MessageEndpoint::poll(std::span<Completion> out) {
     to.reported = to.window.persisted();
     out[n++] = {id, Code::ok, to.reported, to.reported};
   });
-  if (own_completion_ && n < out.size() && !region_.poisoned()) {
-    out[n++] = {options_.self, Code::ok, *own_completion_, *own_completion_};
-    own_completion_.reset();
-  }
+  if (n == out.size()) return n;
+  if (const auto end = own_steps_.poll(region_)) out[n++] = {options_.self, Code::ok, *end, *end};
   return n;
 }
 

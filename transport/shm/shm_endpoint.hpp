@@ -27,6 +27,7 @@
 #include "pmem/process_watch.hpp"
 #include "transport/claims.hpp"
 #include "transport/fabric.hpp"
+#include "transport/persist_steps.hpp"
 #include "transport/shm/control_format.hpp"
 
 namespace caisson::transport::shm {
@@ -172,8 +173,7 @@ class BasicShmEndpoint final : public Endpoint {
   const bool names_thread_;
   uint64_t storing_serial_ = 0;  // thread_serial() of the thread that the allowances are for
   uint64_t storing_thread_ = 0;  // the same thread as a StoringThread
-  uint64_t own_handed_ = 0;
-  bool own_unreported_ = false;  // a flag, because a later term may hand over the same offset
+  PersistSteps<Offset> own_steps_;
   std::array<Target, kWriters> targets_{};
 
   pmem::ProcessIdentity process_;

@@ -171,10 +171,7 @@ void BasicShmEndpoint<Probe>::write(ReplicaId target, Offset at, size_t n) {
 
 template <class Probe>
 void BasicShmEndpoint<Probe>::complete_through(ReplicaSet targets, bool own, Offset end) {
-  if (own) {
-    own_handed_ = end.value;
-    own_unreported_ = true;
-  }
+  if (own) own_steps_.want(end);
   for (uint64_t bits = targets.bits & live_.bits; bits != 0; bits &= bits - 1) {
     targets_[static_cast<size_t>(__builtin_ctzll(bits))].handed = end.value;
   }
@@ -201,10 +198,8 @@ size_t BasicShmEndpoint<Probe>::poll(std::span<Completion> out) {
     target.reported = target.handed;
     out[n++] = {id, Code::ok, Offset{target.reported}, Offset{target.reported}};
   }
-  if (own_unreported_ && n < out.size() && !region_.poisoned()) {
-    own_unreported_ = false;
-    out[n++] = {self_, Code::ok, Offset{own_handed_}, Offset{own_handed_}};
-  }
+  if (n == out.size()) return n;
+  if (const auto end = own_steps_.poll(region_)) out[n++] = {self_, Code::ok, *end, *end};
   return n;
 }
 

@@ -21,7 +21,7 @@ Code BasicShmEndpoint<Probe>::revoke_all() {
   // A seal also ends the writes of the sealed node itself (P1).
   fence_stores();
   attached_ = live_ = ReplicaSet{};
-  own_unreported_ = false;  // of a term that is over, and must not count in a later one
+  own_steps_ = {};  // of a term that is over, and must not count in a later one
   revoke_claims();
   if (claims_.stuck()) return Code::io;
 
@@ -37,7 +37,9 @@ Code BasicShmEndpoint<Probe>::revoke_all() {
   if (!revoked_once_) {
     // An earlier process of this replica may have died between a store and its write-back, so the
     // whole ring is persisted once.
-    region_.persist_ring(Offset{0}, region_.geometry().ring_bytes);
+    if (const Code code = region_.persist_ring(Offset{0}, region_.geometry().ring_bytes);
+        code != Code::ok)
+      return code;
     revoked_once_ = true;
   }
   for (auto& writer : control.writers) store_word(writer.line.allowance, 0);
@@ -98,8 +100,10 @@ Code BasicShmEndpoint<Probe>::rehome_allowances() {
     // Read after the allowance, because a writer publishes its identity before its allowance.
     const pmem::ProcessIdentity writer = read_process(line.process);
     if (writer_gone(id, writer)) {
-      region_.persist_ring(Offset{allowance.first * segment_bytes_},
-                           std::min(allowance.count * segment_bytes_, ring_mask_ + 1));
+      const Code code =
+          region_.persist_ring(Offset{allowance.first * segment_bytes_},
+                               std::min(allowance.count * segment_bytes_, ring_mask_ + 1));
+      if (code != Code::ok) return code;
       continue;
     }
     segments.add(allowance);

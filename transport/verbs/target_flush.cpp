@@ -58,7 +58,8 @@ uint32_t VerbsEndpoint::attend() {
       sound = sound && flush_through(be32toh(wc.imm_data)) && await_batch(in);
     }
   } while (n == static_cast<int>(done.size()));
-  if (sound && service_.owed && service_.answers < kBatchesMax) sound = answer(in);
+  if (const auto persisted = service_.steps.poll(region_)) service_.owed = persisted;
+  if (sound && service_.owed && service_.answers < kBatchesMax) sound = answer(in, *service_.owed);
   if (!sound) {  // the writer notices, and attaches again
     service_.needed = false;
     in.stop();
@@ -88,21 +89,21 @@ bool VerbsEndpoint::flush_through(uint32_t mark) {
       whole = window(cell, generation, low, high);
     }
     if (!whole || generation != generation_) return false;
-    service_.flushed = Offset{low.value & ~uint64_t{kCacheLineBytes - 1}};
+    service_.arrived = Offset{low.value & ~uint64_t{kCacheLineBytes - 1}};
     service_.begun = true;
   }
-  const Offset through = marked(mark, service_.flushed);
-  const uint64_t bytes = through - service_.flushed;
+  const Offset through = marked(mark, service_.arrived);
+  const uint64_t bytes = through - service_.arrived;
   if (bytes > ring_bytes_ || region_.poisoned()) return false;
-  region_.persist_ring(service_.flushed, bytes);
-  service_.flushed = through;
-  service_.owed = true;
+  region_.adopt_ring(service_.arrived, bytes);
+  service_.arrived = through;
+  service_.steps.want(through);
   ++counts_.flushes;
   return true;
 }
 
-bool VerbsEndpoint::answer(QueuePair& in) {
-  Flushed message = flushed(generation_, service_.flushed);
+bool VerbsEndpoint::answer(QueuePair& in, Offset persisted) {
+  Flushed message = flushed(generation_, persisted);
   ibv_sge piece{reinterpret_cast<uint64_t>(&message), sizeof message, 0};
   ibv_send_wr request{};
   request.wr_id = generation_ | kAnswerSent;
@@ -114,7 +115,7 @@ bool VerbsEndpoint::answer(QueuePair& in) {
   ibv_send_wr* bad = nullptr;
   if (::ibv_post_send(in.get(), &request, &bad) != 0) return false;
   ++service_.answers;
-  service_.owed = false;
+  service_.owed.reset();
   return true;
 }
 

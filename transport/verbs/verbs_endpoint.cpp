@@ -334,33 +334,31 @@ Code VerbsEndpoint::close_grant() {
 }
 
 // All bytes that may not be persistent yet lie in the window that the writer has announced.
-void VerbsEndpoint::persist_what_was_written() {
+Code VerbsEndpoint::persist_what_was_written() {
   uint64_t generation = 0;
   Offset low, high;
   const WindowCell& cell = memory_->slots[writer_.value].window;
   const bool all =
       !revoked_once_ || !window(cell, generation, low, high) || high - low >= ring_bytes_;
-  if (all) {
-    region_.persist_ring(Offset{0}, ring_bytes_);
-    revoked_once_ = true;
-  } else if (generation == generation_) {
-    region_.persist_ring(low, high - low);
-  }
+  revoked_once_ = true;
+  if (all) return region_.persist_ring(Offset{0}, ring_bytes_);
+  return generation == generation_ ? region_.persist_ring(low, high - low) : Code::ok;
 }
 
 Code VerbsEndpoint::revoke_all() {
   // A seal also ends the writes of the sealed node itself (P1).
   for_each(attached_, [&](ReplicaId id) { detach(id); });
   fence_stores();
-  own_unreported_ = false;  // of an ended term: must not be counted in a later one
+  own_steps_ = {};  // of an ended term: must not be counted in a later one
   claims_.revoke();
   if (claims_.stuck()) return Code::io;
 
   if (const Code code = close_grant(); code != Code::ok) return code;
   if (const Code code = flush_adapter(); code != Code::ok) return code;
-  if (writer_ != ReplicaId{} || !revoked_once_) persist_what_was_written();
+  const bool written = writer_ != ReplicaId{} || !revoked_once_;
+  const Code persisted = written ? persist_what_was_written() : Code::ok;
   writer_ = ReplicaId{};
-  return Code::ok;
+  return persisted;
 }
 
 Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {

@@ -28,6 +28,7 @@
 #include "transport/claims.hpp"
 #include "transport/count.hpp"
 #include "transport/fabric.hpp"
+#include "transport/persist_steps.hpp"
 #include "transport/verbs/device.hpp"
 #include "transport/verbs/method.hpp"
 #include "transport/verbs/verbs_format.hpp"
@@ -125,9 +126,10 @@ class VerbsEndpoint final : public Endpoint {
   struct Service {
     bool needed = false;
     bool begun = false;
-    Offset flushed;        // the ring is flushed up to here; valid once `begun`
-    bool owed = false;     // an answer has to be sent
-    uint32_t answers = 0;  // answers that are being sent
+    Offset arrived;  // the writer's batches end here; valid once `begun`
+    PersistSteps<Offset> steps;
+    std::optional<Offset> owed;  // persistent up to here, and not answered yet
+    uint32_t answers = 0;        // answers that are being sent
   };
 
   VerbsEndpoint(pmem::FileRegion& region, const VerbsOptions& options);
@@ -173,11 +175,11 @@ class VerbsEndpoint final : public Endpoint {
   [[nodiscard]] Code close_grant();
   [[nodiscard]] Code flush_adapter();
   [[nodiscard]] Code read_back();
-  void persist_what_was_written();
+  [[nodiscard]] Code persist_what_was_written();
   [[nodiscard]] bool await_batch(QueuePair& in) const;
   bool flush_through(uint32_t mark);
   void end_service();
-  [[nodiscard]] bool answer(QueuePair& in);
+  [[nodiscard]] bool answer(QueuePair& in, Offset persisted);
 
   pmem::FileRegion& region_;
   const VerbsOptions options_;
@@ -192,8 +194,7 @@ class VerbsEndpoint final : public Endpoint {
 
   // Completions of our own ring.
   bool stored_ = false;
-  uint64_t own_handed_ = 0;
-  bool own_unreported_ = false;
+  PersistSteps<Offset> own_steps_;
 
   ReplicaSet attached_;
   Owned<ibv_cq> sent_;

@@ -77,10 +77,7 @@ void VerbsEndpoint::write(ReplicaId, Offset, size_t) {}
 
 void VerbsEndpoint::complete_through(ReplicaSet targets, bool own, Offset end) {
   fence_stores();  // before the adapter reads the stored bytes
-  if (own) {
-    own_handed_ = end.value;
-    own_unreported_ = true;
-  }
+  if (own) own_steps_.want(end);
   for_each(targets & attached_, [&](ReplicaId id) {
     Peer& peer = *peer_of(id);
     peer.out.named = std::max(peer.out.named, end.value);
@@ -374,10 +371,8 @@ size_t VerbsEndpoint::poll(std::span<Completion> out) {
     to.reported_persisted = persisted;
     out[n++] = {id, Code::ok, Offset{to.reported}, Offset{persisted}};
   });
-  if (own_unreported_ && n < out.size() && !region_.poisoned()) {
-    own_unreported_ = false;
-    out[n++] = {options_.self, Code::ok, Offset{own_handed_}, Offset{own_handed_}};
-  }
+  if (n == out.size()) return n;
+  if (const auto end = own_steps_.poll(region_)) out[n++] = {options_.self, Code::ok, *end, *end};
   return n;
 }
 

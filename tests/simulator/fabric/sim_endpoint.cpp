@@ -18,9 +18,9 @@ Code SimEndpoint::revoke_all() {
     target.fail_revocation = false;
     return Code::io;
   }
-  target.region->persist_ring(Offset{0}, target.region->geometry().ring_bytes);
+  const Code code = target.region->persist_ring(Offset{0}, target.region->geometry().ring_bytes);
   fabric_.hook(self_, "revoked");
-  return Code::ok;
+  return code;
 }
 
 Result<Grant> SimEndpoint::grant(ReplicaId writer, Term term) {
@@ -123,7 +123,8 @@ void SimEndpoint::complete_through(ReplicaSet targets, bool own, Offset end) {
         SimFabric::Node& mine = fabric->node(self);
         if (mine.process != process || mine.own_turn != turn) return;
         if (mine.own_low < end.value) {
-          mine.region->persist_ring(Offset{mine.own_low}, end.value - mine.own_low);
+          const Offset low{mine.own_low};
+          if (mine.region->persist_ring(low, end - low) != Code::ok) return;
           mine.own_low = end.value;
         }
         mine.completions.push_back({self, Code::ok, end, end});

@@ -68,14 +68,6 @@ class SimFrames::ShadowRing final : public message::OwnRing {
       : region_(region), claims_(std::move(claims)), process_(std::move(process)) {}
 
   pmem::Region& region() override { return region_; }
-  void store(Offset at, message::Bytes bytes) override {
-    region_.store_ring(at, bytes.data(), bytes.size());
-    adopt(at, bytes.size());
-  }
-  void adopt(Offset at, size_t bytes) override { stored_.emplace_back(at, bytes); }
-  void persist() override {
-    for (const auto& [at, bytes] : std::exchange(stored_, {})) region_.persist_ring(at, bytes);
-  }
   std::byte* claim(Offset at, size_t bytes) override { return claims_->claim(at, bytes); }
   bool revoke_claims() override {
     claims_->revoke_claims();
@@ -86,7 +78,6 @@ class SimFrames::ShadowRing final : public message::OwnRing {
   pmem::ShadowRegion& region_;
   const std::unique_ptr<Endpoint> claims_;
   const std::shared_ptr<Process> process_;  // held here, because the ring ends last in an endpoint
-  std::vector<std::pair<Offset, size_t>> stored_;
 };
 
 // Notes from where on the endpoint may still read its ring.
@@ -148,6 +139,7 @@ ReplicaSet SimFrames::nodes() const {
 std::unique_ptr<Endpoint> SimFrames::open_endpoint(ReplicaId id, std::unique_ptr<Endpoint> claims) {
   const auto process = std::make_shared<Process>(*this, id);
   processes_[id.value] = process;
+  fabric_.node(id).region->forget_stores();
   auto endpoint = std::make_unique<WatchedEndpoint>(
       *process, std::make_unique<ShadowRing>(*fabric_.node(id).region, std::move(claims), process),
       message::MessageOptions{id, nodes(), kFramesRoundTripNs});

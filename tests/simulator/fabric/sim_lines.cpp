@@ -231,7 +231,8 @@ void SimFabric::persist_due(uint64_t id, Offset end, uint32_t tries) {
   if (!lets_in(target, attachment.generation)) return refuse(id);
   if (end <= attachment.persisted) return;
   land_below(attachment, end);
-  target.region->persist_ring(attachment.persisted, end - attachment.persisted);
+  const Code code = target.region->persist_ring(attachment.persisted, end - attachment.persisted);
+  if (code != Code::ok) return refuse(id);
   attachment.persisted = end;
   attachment.pipe = std::max(attachment.pipe, end);
   report(id, attachment.pipe, end, 0);

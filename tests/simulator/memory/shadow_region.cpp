@@ -96,6 +96,44 @@ uint64_t ShadowRegion::salvage_at() const { return superblock_at() + 2 * kSuperb
 void ShadowRegion::store_ring(Offset at, const void* source, size_t n) {
   pass_point(PointKind::store);
   store_wrapped(at, source, n);
+  adopt_ring(at, n);
+}
+
+void ShadowRegion::adopt_ring(Offset at, uint64_t n) {
+  const uint64_t step = steps_begun_ + 1;
+  if (!stored_.empty() && stored_.back().step == step &&
+      stored_.back().at + stored_.back().bytes == at) {
+    stored_.back().bytes += n;
+  } else {
+    stored_.push_back({step, at, n});
+  }
+}
+
+uint64_t ShadowRegion::begin_persist() {
+  looks_ = 0;
+  return ++steps_begun_;
+}
+
+bool ShadowRegion::persisted(uint64_t step) {
+  return looks_++ >= delay_looks_ && complete_through(step) == Code::ok;
+}
+
+Code ShadowRegion::persist_stores() { return complete_through(begin_persist()); }
+
+Code ShadowRegion::complete_through(uint64_t step) {
+  while (!failed_ && !stored_.empty() && stored_.front().step <= step) {
+    const Range range = stored_.front();
+    stored_.erase(stored_.begin());
+    (void)persist_ring(range.at, std::min(range.bytes, geometry_.ring_bytes));
+  }
+  return failed_ ? Code::io : Code::ok;
+}
+
+void ShadowRegion::forget_stores() { stored_.clear(); }
+
+bool ShadowRegion::medium_fails() {
+  if (persists_left_ && (*persists_left_)-- == 0) failed_ = true;
+  return failed_;
 }
 
 void ShadowRegion::remote_store(Offset at, const void* source, size_t n) {
@@ -110,14 +148,16 @@ void ShadowRegion::store_wrapped(Offset at, const void* source, size_t n) {
   if (first < n) store(0, static_cast<const std::byte*>(source) + first, n - first);
 }
 
-void ShadowRegion::persist_ring(Offset at, uint64_t n) {
+Code ShadowRegion::persist_ring(Offset at, uint64_t n) {
   require(n <= geometry_.ring_bytes);
+  if (medium_fails()) return Code::io;
   pass_point(PointKind::flush);
   pass_point(PointKind::fence);
   const uint64_t begin = at.value & (geometry_.ring_bytes - 1);
   const uint64_t first = std::min(n, geometry_.ring_bytes - begin);
   settle(begin, first);
   settle(0, n - first);
+  return Code::ok;
 }
 
 Result<std::vector<std::byte>> ShadowRegion::read_superblock() const {
@@ -145,7 +185,11 @@ void ShadowRegion::store_salvage(uint64_t at, const void* source, size_t n) {
   store(salvage_at() + at, source, n);
 }
 
-void ShadowRegion::persist_salvage(uint64_t at, uint64_t n) { persist(salvage_at() + at, n); }
+Code ShadowRegion::persist_salvage(uint64_t at, uint64_t n) {
+  if (medium_fails()) return Code::io;
+  persist(salvage_at() + at, n);
+  return Code::ok;
+}
 
 // ---- Lines --------------------------------------------------------------------------------------
 
@@ -283,6 +327,7 @@ void ShadowRegion::put(uint64_t line, const std::byte* content) {
 }
 
 void ShadowRegion::forget_cut() {
+  forget_stores();
   cut_media_.reset();
   armed_point_.reset();
   unpersisted_.clear();

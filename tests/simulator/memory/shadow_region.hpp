@@ -50,13 +50,17 @@ class ShadowRegion final : public Region {
   Persistence persistence() const override { return persistence_; }
   std::byte* ring_data() const override { return ring_; }
   void store_ring(Offset at, const void* source, size_t n) override;
-  void persist_ring(Offset at, uint64_t n) override;
+  void adopt_ring(Offset at, uint64_t n) override;
+  uint64_t begin_persist() override;
+  bool persisted(uint64_t step) override;
+  Code persist_stores() override;
+  Code persist_ring(Offset at, uint64_t n) override;
   Result<std::vector<std::byte>> read_superblock() const override;
   Code write_superblock(std::span<const std::byte> payload, Slots slots) override;
   std::span<const std::byte> salvage() const override;
   void store_salvage(uint64_t at, const void* source, size_t n) override;
-  void persist_salvage(uint64_t at, uint64_t n) override;
-  bool poisoned() const override { return poison_.pages != 0; }
+  Code persist_salvage(uint64_t at, uint64_t n) override;
+  bool poisoned() const override { return poison_.pages != 0 || failed_; }
   Poison poison() const override { return poison_; }
 
   // ---- What the simulated fabric does to a ring -------------------------------------------------
@@ -68,6 +72,16 @@ class ShadowRegion final : public Region {
   // Marks bytes as unpersisted that were written directly through ring_data(), by a claim of the
   // application. `before` are the n bytes that were there earlier.
   void note_direct_store(Offset at, const void* before, size_t n);
+
+  // ---- A slow or failing medium -----------------------------------------------------------------
+
+  // A step of begin_persist() is complete only after persisted() has denied it so many times.
+  void delay_steps(uint64_t looks) { delay_looks_ = looks; }
+  // After `count` more ranges, nothing of the ring or the salvage area is persisted any more.
+  // Superblocks still are, so that one that claims too much would last.
+  void fail_after(uint64_t count) { persists_left_ = count; }
+  // A new process has opened the region. No step covers what the last one has stored.
+  void forget_stores();
 
   // ---- Power ------------------------------------------------------------------------------------
 
@@ -139,6 +153,11 @@ class ShadowRegion final : public Region {
   // Addresses and line numbers run through the ring, the two superblock slots and the salvage area.
   using Line = std::array<std::byte, kCacheLineBytes>;
   class Medium;
+  struct Range {
+    uint64_t step;  // that covers it
+    Offset at;
+    uint64_t bytes;
+  };
 
   uint64_t superblock_at() const { return geometry_.ring_bytes; }
   uint64_t salvage_at() const;
@@ -147,6 +166,8 @@ class ShadowRegion final : public Region {
     return at < geometry_.ring_bytes ? ring_ + at : rest_.get() + (at - geometry_.ring_bytes);
   }
 
+  bool medium_fails();
+  Code complete_through(uint64_t step);
   void pass_point(PointKind kind);
   void store(uint64_t at, const void* source, size_t n);
   void store_wrapped(Offset at, const void* source, size_t n);
@@ -173,6 +194,13 @@ class ShadowRegion final : public Region {
   // visible content is not among them.
   std::unordered_map<uint64_t, std::vector<Line>> unpersisted_;
   std::optional<std::vector<uint64_t>> changed_;  // lines that have changed since load()
+
+  std::vector<Range> stored_;  // by store_ring() or adopt_ring(), and in no complete step
+  uint64_t steps_begun_ = 0;
+  uint64_t delay_looks_ = 0;
+  uint64_t looks_ = 0;
+  std::optional<uint64_t> persists_left_;
+  bool failed_ = false;
 
   uint64_t points_ = 0;
   std::function<void(const Point&)> hook_;

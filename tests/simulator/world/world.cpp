@@ -99,7 +99,8 @@ World::World(const WorldOptions& options) : options_(options), random_(options.s
 void World::make_region(Machine& m, ReplicaSet voters) {
   const pmem::Geometry geometry{options_.ring_bytes, 4096, options_.salvage_bytes};
   m.region = std::make_unique<pmem::ShadowRegion>(geometry, options_.persistence);
-  m.mark = {};  // it is of another region
+  m.region->delay_steps(options_.seed % 4);  // only the message fabric persists in steps
+  m.mark = {};                               // it is of another region
   const LogIdentity identity = identity_of(options_.seed);
   m.founder = voters.has(m.id);
   m.made_late = m.founder && founding_.over();

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/commit_counter.hpp"
+
+#include <algorithm>
+
+namespace caisson::replication {
+
+CommitCounter::CommitCounter(Context& context, Term term, Followers& followers,
+                             std::span<BatchEnd> batches)
+    : c_(context),
+      term_(term),
+      followers_(followers),
+      batches_(batches),
+      handed_end_(context.state.tail().end),
+      own_placed_(handed_end_),
+      own_persisted_(handed_end_),
+      replicated_position_(context.state.committed()) {}
+
+void CommitCounter::follow_view() {
+  const log::Membership& view = c_.membership();
+  voters_ = view.voters;
+  outgoing_ = view.outgoing;
+  commit_voters_ = view.quorum.commits(static_cast<uint32_t>(voters_.count()));
+  commit_outgoing_ = view.quorum.commits(static_cast<uint32_t>(outgoing_.count()));
+}
+
+log::Cursor CommitCounter::last_handed() const {
+  if (handed_ == 0) return c_.state.tail();
+  const BatchEnd& last = batch(handed_ - 1);
+  return {last.position, last.end, term_, last.chain};
+}
+
+// Finds the count-th highest mark of the set. Insertion is fast enough for so few.
+Offset CommitCounter::reached_by(ReplicaSet set, uint32_t count, Mark mark, Offset own) const {
+  uint64_t highest[kReplicaIdMax + 1];  // not cleared, because only kept marks are read
+  uint32_t kept = 0;
+  if (set.has(c_.options.self)) highest[kept++] = own.value;
+  set.remove(c_.options.self);
+  for_each(set, [&](ReplicaId id) {
+    const uint64_t value = (followers_[id].*mark).value;
+    uint32_t i = kept++;
+    for (; i > 0 && highest[i - 1] < value; --i) highest[i] = highest[i - 1];
+    highest[i] = value;
+  });
+  return Offset{kept >= count ? highest[count - 1] : 0};
+}
+
+// In a joint view, both the voters and the outgoing ones have to agree.
+Offset CommitCounter::reached_by_quorum(Mark mark, Offset own) const {
+  const Offset reached = reached_by(voters_, commit_voters_, mark, own);
+  if (outgoing_.empty()) [[likely]]
+    return reached;
+  return std::min(reached, reached_by(outgoing_, commit_outgoing_, mark, own));
+}
+
+uint32_t CommitCounter::take_completions(uint64_t now_ns) {
+  const size_t taken = c_.endpoint.poll(completions_);
+  for (const transport::Completion& done : std::span(completions_).first(taken)) {
+    if (done.target == c_.options.self) {
+      // A page of the region was lost. Bytes that went to the page put in its place do not last
+      // (R44).
+      if (c_.region.poisoned()) continue;
+      own_placed_ = std::max(own_placed_, std::min(done.placed_through, handed_end_));
+      own_persisted_ = std::max(own_persisted_, std::min(done.persisted_through, handed_end_));
+      continue;
+    }
+    if (!followers_.attached(done.target)) continue;
+    if (done.code != Code::ok) {
+      followers_.unseal(done.target, now_ns);
+      continue;
+    }
+    FollowerState& peer = followers_[done.target];
+    peer.placed = std::max(peer.placed, done.placed_through);
+    peer.persisted = std::max(peer.persisted, done.persisted_through);
+  }
+  if (taken > 0) count();
+  return static_cast<uint32_t>(taken);
+}
+
+void CommitCounter::count() {
+  const ReplicaSet all = voters_ | outgoing_;
+  // In the common case every voter has persisted all bytes that were handed over. Counting then
+  // gives the same marks, but takes longer.
+  const bool everywhere = all.has(c_.options.self) && own_persisted_ >= handed_end_ &&
+                          followers_.hold(all, handed_end_);
+  const Offset persisted =
+      everywhere ? handed_end_ : reached_by_quorum(&FollowerState::persisted, own_persisted_);
+  const Offset placed =
+      everywhere ? handed_end_ : reached_by_quorum(&FollowerState::placed, own_placed_);
+  const uint64_t before = committed_;
+  while (committed_ != handed_ && batch(committed_).end <= persisted) ++committed_;
+  if (committed_ != before) {
+    // The first batch of a term ends after its term-start entry, so older entries are never counted
+    // alone (P8, H6).
+    const BatchEnd& last = batch(committed_ - 1);
+    committed_cursor_.position = last.position;  // field by field, as in note_handed()
+    committed_cursor_.end = last.end;
+    committed_cursor_.term = term_;
+    committed_cursor_.chain = last.chain;
+    c_.state.commit(last.position, last.end);
+    marks_.committed = last.position;
+  }
+  replicated_ = std::max(replicated_, committed_);
+  while (replicated_ != handed_ && batch(replicated_).end <= placed) ++replicated_;
+  if (replicated_ > 0) {
+    replicated_position_ = std::max(replicated_position_, batch(replicated_ - 1).position);
+  }
+  marks_.replicated_end = placed;
+  marks_.own_end = own_persisted_;
+  marks_.all_end = everywhere ? handed_end_
+                              : reached_by(all, static_cast<uint32_t>(all.count()),
+                                           &FollowerState::persisted, own_persisted_);
+}
+
+}  // namespace caisson::replication

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Counts the copies that the fabric reports as persisted, and commits what a quorum holds.
+#pragma once
+
+#include <array>
+#include <span>
+
+#include "core/replication/append_queue.hpp"
+#include "core/replication/leader/followers.hpp"
+
+namespace caisson::replication {
+
+// The end of a batch that was handed to the fabric as a whole.
+struct BatchEnd {
+  Offset end;
+  Position position;
+  uint32_t chain;
+};
+
+class CommitCounter {
+ public:
+  // The own log is persistent up to its tail. The size of `batches` is a power of two.
+  CommitCounter(Context& context, Term term, Followers& followers, std::span<BatchEnd> batches);
+
+  // The view in force has changed.
+  void follow_view();
+
+  // No further batch can be counted until one has committed.
+  bool full() const { return handed_ - committed_ == batches_.size(); }
+  // The log was handed to the fabric up to its tail, which is the end of a batch.
+  void note_handed() {
+    const log::Cursor& tail = c_.state.tail();
+    // Field by field. The compiler would build the whole on the stack and read it in larger pieces,
+    // which waits for the stores to the rings.
+    BatchEnd& last = batch(handed_++);
+    last.end = handed_end_ = tail.end;
+    last.position = tail.position;
+    last.chain = tail.chain;
+  }
+  Offset handed_end() const { return handed_end_; }
+  // The last batch that was handed over; the tail of the log if this leader has handed over none.
+  log::Cursor last_handed() const;
+
+  // Takes the completions of the fabric, and counts. Returns their number.
+  uint32_t take_completions(uint64_t now_ns);
+  // Moves the marks to what the replicas hold now.
+  void count();
+
+  // The term-start entry is committed (H6).
+  bool serving() const { return committed_cursor_.term == term_; }
+  // The last committed batch of this term; all 0 if there is none.
+  const log::Cursor& committed() const { return committed_cursor_; }
+  Position replicated() const { return replicated_position_; }
+  Offset own_persisted() const { return own_persisted_; }
+  const LevelMarks& marks() const { return marks_; }
+
+ private:
+  using Mark = Offset FollowerState::*;
+  BatchEnd& batch(uint64_t number) const { return batches_[number & (batches_.size() - 1)]; }
+  Offset reached_by(ReplicaSet set, uint32_t count, Mark mark, Offset own) const;
+  Offset reached_by_quorum(Mark mark, Offset own) const;
+
+  Context& c_;
+  const Term term_;
+  Followers& followers_;
+  const std::span<BatchEnd> batches_;
+  uint64_t handed_ = 0, replicated_ = 0, committed_ = 0;  // counts of batches
+  Offset handed_end_;
+  Offset own_placed_;
+  Offset own_persisted_;
+  // Of the view in force.
+  ReplicaSet voters_;
+  ReplicaSet outgoing_;
+  uint32_t commit_voters_ = 0;  // the commit quorum of the voters
+  uint32_t commit_outgoing_ = 0;
+
+  log::Cursor committed_cursor_;
+  Position replicated_position_;
+  LevelMarks marks_;
+  std::array<transport::Completion, 16> completions_{};  // scratch of take_completions()
+};
+
+}  // namespace caisson::replication

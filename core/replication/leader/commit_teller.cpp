@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/commit_teller.hpp"
+
+namespace caisson::replication {
+
+CommitTeller::CommitTeller(Context& context, Term term, Followers& followers,
+                           const CommitCounter& counter, const Writer& writer,
+                           const Trimmer& trimmer, uint64_t now_ns)
+    : c_(context),
+      term_(term),
+      followers_(followers),
+      counter_(counter),
+      writer_(writer),
+      trimmer_(trimmer),
+      seen_end_(writer.fanned_end()),
+      seen_ns_(now_ns) {}
+
+uint32_t CommitTeller::poll(uint64_t now_ns) {
+  if (writer_.fanned_end() != seen_end_) {
+    seen_end_ = writer_.fanned_end();
+    seen_ns_ = now_ns;
+  }
+  const log::Cursor& committed = counter_.committed();
+  const Position trim_to = trimmer_.trim_to();
+  // Also tells the trim point before the first commit, because a follower may have no room for the
+  // term-start entry until it has trimmed.
+  if (committed.position.value == 0 && trim_to.value == 0) return 0;
+  // While appends flow, their headers tell the commit mark, and no commit cell is needed.
+  if (now_ns - seen_ns_ < c_.options.commit_idle_ns && told_trim_ == trim_to) return 0;
+  const ReplicaSet listeners = followers_.attached() - just(c_.options.self);
+  bool known = up_to_date();
+  for_each(listeners, [&](ReplicaId id) { known = known && followers_[id].told_commit; });
+  if (known) return 0;
+  c_.endpoint.write_commit_cell(listeners, {term_, committed.position, committed.chain, trim_to});
+  told_committed_ = committed.position;
+  told_trim_ = trim_to;
+  for_each(listeners, [&](ReplicaId id) { followers_[id].told_commit = true; });
+  return 1;
+}
+
+}  // namespace caisson::replication

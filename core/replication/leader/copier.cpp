@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/copier.hpp"
+
+#include <algorithm>
+
+namespace caisson::replication {
+
+namespace {
+
+// The most that is copied at once after a pause, and the smallest piece that is copied while more
+// is missing. An append that waits for such a write is hardly delayed.
+constexpr uint64_t kBurstBytes = uint64_t{256} * 1024;
+constexpr uint64_t kPieceBytesMin = uint64_t{16} * 1024;
+
+}  // namespace
+
+Copier::Copier(Context& context, Followers& followers, const CommitCounter& counter, RingRoom& room,
+               const Writer& writer, Mender& mender, uint64_t now_ns)
+    : c_(context),
+      followers_(followers),
+      counter_(counter),
+      room_(room),
+      writer_(writer),
+      mender_(mender),
+      allowed_ns_(now_ns),
+      allowed_end_(writer.fanned_end()) {}
+
+// The replica usually lacks little, and this leader may be waiting for its quorum, so the catch-up
+// begins at once.
+void Copier::begin(ReplicaId id, uint64_t now_ns) {
+  FollowerState& peer = followers_[id];
+  peer.verified = peer.divergence;
+  peer.caught_from = peer.posted;
+  raise_allowance(now_ns);
+  allowance_bytes_ = std::max(allowance_bytes_, kBurstBytes);
+  copy(id, now_ns);
+}
+
+// The follower already got all bytes up to the last batch that was handed to the fabric, so
+// verifying begins after that batch.
+void Copier::take_out_of_step(ReplicaId id) {
+  FollowerState& peer = followers_[id];
+  followers_.take_out_of_step(id);
+  peer.verified = counter_.last_handed();
+  peer.caught_from = peer.posted;
+  room_.forget();
+}
+
+uint32_t Copier::poll(uint64_t now_ns) {
+  const ReplicaSet behind = followers_.all() - followers_.in_step();
+  if (behind.empty()) [[likely]]
+    return 0;
+  raise_allowance(now_ns);
+  uint32_t work = 0;
+  for_each(behind, [&](ReplicaId id) {
+    if (followers_.attached(id)) work += copy(id, now_ns);
+  });
+  return work;
+}
+
+// Appends and catching up share the poller and its way to memory. So old entries are copied at a
+// limited rate, in pieces. Two bytes may always be copied for each appended one, because the
+// replicas would otherwise never catch up under load.
+void Copier::raise_allowance(uint64_t now_ns) {
+  const uint64_t rate = c_.options.catch_up_bytes_per_s;
+  constexpr uint64_t kLongest_ns = 10'000'000;
+  if (now_ns - allowed_ns_ > kLongest_ns) allowed_ns_ = now_ns - std::min(now_ns, kLongest_ns);
+  const uint64_t earned = rate * (now_ns - allowed_ns_) / 1'000'000'000;
+  // Advance only by the time for which bytes were allowed. At a slow rate, the rest would otherwise
+  // be rounded away each time.
+  allowed_ns_ += std::min(now_ns - allowed_ns_, earned * 1'000'000'000 / rate);
+  const uint64_t appended = writer_.fanned_end() - allowed_end_;
+  allowed_end_ = writer_.fanned_end();
+  allowance_bytes_ = std::min(allowance_bytes_ + earned, kBurstBytes) + 2 * appended;
+}
+
+bool Copier::repair(const log::Cursor& at, uint64_t now_ns) {
+  if (now_ns < repair_ns_) return false;
+  repair_ns_ = now_ns + c_.options.retry_ns;
+  corrupt_ = !mender_.mend(at, counter_.own_persisted());
+  return !corrupt_;
+}
+
+// Verifies our own copy before it is written to the replica, and repairs it if needed. A corrupt
+// copy would be counted there, although no replica could read it (P12). Returns where the good
+// bytes end, at `end` or before.
+Offset Copier::verify(FollowerState& peer, Offset end, uint64_t now_ns) {
+  while (peer.verified.end < end) {
+    const log::Step next = log::step(c_.state.ring(), peer.verified, counter_.own_persisted());
+    if (next.reason == log::Break::none) {
+      peer.verified = next.next;
+    } else if (!repair(peer.verified, now_ns)) {
+      return peer.verified.end;
+    }
+  }
+  return end;
+}
+
+uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
+  FollowerState& peer = followers_[id];
+  // Trims do not wait for a replica without a vote, so the entries that it lacks may be gone.
+  if (peer.posted < c_.state.trim_cursor().end) {
+    followers_.unseal(id, 0);
+    return 1;
+  }
+  const Offset until = std::min(counter_.own_persisted(), followers_.room_of(id));
+  const uint64_t wanted = until > peer.posted ? until - peer.posted : 0;
+  uint64_t bytes = std::min(wanted, allowance_bytes_) / kCacheLineBytes * kCacheLineBytes;
+  if (bytes < std::min(wanted, kPieceBytesMin)) bytes = 0;
+  if (bytes > 0) {
+    allowance_bytes_ -= bytes;
+    bytes = verify(peer, peer.posted + bytes, now_ns) - peer.posted;
+    peer.needs_repair = bytes == 0;
+  }
+  if (bytes > 0) {
+    c_.endpoint.write(id, peer.posted, bytes);
+    peer.posted = peer.posted + bytes;
+    c_.endpoint.complete_through(just(id), false, peer.posted);
+  }
+  if (peer.posted == writer_.fanned_end() && !writer_.has_staged()) {
+    followers_.put_in_step(id);
+    room_.forget();  // this follower limits appends, too, from now on
+  }
+  return bytes > 0 ? 1 : 0;
+}
+
+}  // namespace caisson::replication

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Trims the log (R8), and keeps the stream table beyond the trim (R30).
+#pragma once
+
+#include "core/replication/follower.hpp"
+#include "core/replication/leader/followers.hpp"
+#include "core/replication/leader/ring_room.hpp"
+#include "core/replication/leader/writer.hpp"
+
+namespace caisson::replication {
+
+// Only for a leader that serves.
+class Trimmer {
+ public:
+  Trimmer(Context& context, Term term, Follower& own, const Followers& followers,
+          const RingRoom& room, Writer& writer, log::CheckpointParts& scratch);
+
+  // See Replica.
+  Position trimmable();
+  [[nodiscard]] Code trim(Position p, ReplicaId* held_by);
+
+  // Appends a checkpoint of the stream table and the names. too_large: the table is full, and no
+  // stream in it can be forgotten.
+  [[nodiscard]] Code write_checkpoint();
+  // A trim waits until its checkpoint is committed. Then poll() completes it.
+  bool waits() const { return wish_.value != 0; }
+  uint32_t poll();
+
+  // Followers are asked to trim through here.
+  Position trim_to() const { return trim_to_; }
+  // The replica that limited the last trim; 0: none.
+  ReplicaId limited_by() const { return limited_by_; }
+
+ private:
+  struct Holder {
+    ReplicaId id;
+    Position applied;
+  };
+  Holder holder() const;
+  Code trim_through(Position p);
+
+  Context& c_;
+  const Term term_;
+  Follower& own_;
+  const Followers& followers_;
+  const RingRoom& room_;
+  Writer& writer_;
+  log::CheckpointParts& checkpoint_;
+  Position trim_to_;
+  Position wish_;
+  ReplicaId limited_by_;
+};
+
+}  // namespace caisson::replication

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/view_changer.hpp"
+
+#include <algorithm>
+
+namespace caisson::replication {
+
+ViewChanger::ViewChanger(Context& context, Follower& own, Followers& followers,
+                         CommitCounter& counter, StandbyLimit& standbys, RingRoom& room,
+                         Writer& writer)
+    : c_(context),
+      own_(own),
+      followers_(followers),
+      counter_(counter),
+      standbys_(standbys),
+      room_(room),
+      writer_(writer) {
+  follow_view();
+}
+
+void ViewChanger::follow_view() {
+  const log::Membership& view = c_.membership();
+  unsettled_ = !view.settled() || !view.voters.has(c_.options.self) || view.open();
+  followers_.follow_view();
+  counter_.follow_view();
+  standbys_.follow_view();
+  writer_.follow_view();
+  room_.forget();
+}
+
+bool ViewChanger::note_region(ReplicaId from, uint64_t birth) {
+  const log::Membership& view = c_.membership();
+  const bool named = view.members().has(from) && birth == view.births[from.value];
+  births_[from.value] = birth;
+  unnamed_ = named ? unnamed_ - just(from) : unnamed_ | just(from);
+  return named;
+}
+
+Code ViewChanger::append_view(log::Membership next) {
+  next.view = View{c_.membership().view.value + 1};
+  return put_view(next);
+}
+
+Code ViewChanger::put_view(const log::Membership& next) {
+  if (!consistent(next)) return Code::invalid;
+  const Code code = writer_.write_own(log::Kind::view, log::encode_view(next));
+  if (code != Code::ok) return code;
+  follow_view();
+  own_.publish();  // the view may name this region by another id now
+  return Code::ok;
+}
+
+// Checks that these replicas have lost their regions. ok: each has announced another region than
+// the admitted one. exists: one still has its region · not_found: one has sent no `Hello`.
+Code ViewChanger::expect_memory_lost(ReplicaSet replicas) const {
+  const log::Membership& now = c_.membership();
+  Code code = Code::ok;
+  for_each(replicas, [&](ReplicaId id) {
+    if (unnamed_.has(id) && births_[id.value] != now.births[id.value]) return;
+    const bool heard = id == c_.options.self || followers_.attached(id) || unnamed_.has(id);
+    if (code != Code::exists) code = heard ? Code::exists : Code::not_found;
+  });
+  return code;
+}
+
+Code ViewChanger::change(const MemberChange& change) {
+  const log::Membership& now = c_.membership();
+  if (change.view.value != 0 && change.view != now.view) return Code::wrong_view;
+  if (const ReplicaSet both = change.add & change.remove; !both.empty()) {
+    // A replica that is added and removed at once has a new region for its lost one. A lost region
+    // with a vote has to leave before the new one may join. poll() sees to that.
+    const ReplicaSet lost = both & now.electors();
+    if (const Code code = expect_memory_lost(lost); code != Code::ok) return code;
+    MemberChange first = change;
+    first.add = change.add - lost;
+    first.remove = change.remove - (both - lost);
+    const ReplicaSet asked = returning_;
+    const Code code = this->change(first);
+    returning_ = code == Code::ok ? returning_ | lost : asked;
+    return code;
+  }
+  log::Membership next = now;
+  next.joining = (now.joining | change.add) - change.remove - now.electors();
+  next.learners = (now.learners | change.learn) - change.remove - change.add;
+  next.leaving = (now.leaving | (change.remove & now.voters)) - change.add;
+  next.standbys = ((now.standbys - change.learn) | change.standby) & next.learners;
+  // The bounds are those of the leader's configuration. Admitting a standby again renews them.
+  if (!change.standby.empty()) next.standby_bounds = c_.options.standby_bounds;
+  if (next.standbys.empty()) next.standby_bounds = {};
+  if (!(change.learn & (now.electors() | now.joining)).empty()) return Code::exists;
+  if (((change.add | change.learn) & change.remove).bits != 0) return Code::invalid;
+  if (!(change.standby - next.standbys).empty()) return Code::invalid;
+  if (((now.voters | next.joining) - next.leaving).empty()) return Code::invalid;
+  Code code = Code::ok;
+  for_each((change.add | change.learn) - now.electors(), [&](ReplicaId id) {
+    // The view may name a region that was recreated since. The same request, made again, admits the
+    // region that sent the latest `Hello`.
+    const bool there = births_[id.value] == 0 || followers_.attached(id);
+    if (now.members().has(id) && there) return;
+    // A replica is admitted only after its `Hello`, because the region id in it counts from now on.
+    if (births_[id.value] == 0) code = Code::not_found;
+    if (code == Code::ok && c_.state.names().used() && !c_.reads_names.has(id))
+      code = Code::wrong_version;
+    next.births[id.value] = births_[id.value];
+  });
+  if (code != Code::ok) return code;
+  for_each(change.remove - now.voters, [&](ReplicaId id) { next.births[id.value] = 0; });
+  returning_ = returning_ - change.remove;
+  next.view = now.view;
+  if (next == now) return Code::ok;
+  // One change at a time. An earlier one may still be amended until it is joint.
+  if (now.joint() || !may_change()) return Code::again;
+  for_each(change.standby, [&](ReplicaId id) {
+    const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
+    if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
+  });
+  if (code != Code::ok) return code;
+  return append_view(next);
+}
+
+// True if the joining replicas are in step, and have persisted the log through our trim point and
+// through the view that names them (R25). They need these entries before they have a vote, because
+// a voter is never given a new base. Later trims wait until the joining replicas have applied the
+// entries.
+bool ViewChanger::caught_up(ReplicaSet joining) const {
+  if (!(joining - followers_.in_step()).empty()) return false;
+  Offset needed = c_.state.trim_cursor().end;
+  if (const auto named = c_.state.cursor_at(c_.state.view_position())) {
+    needed = std::max(needed, named->end);
+  }
+  return followers_.hold(joining, needed);
+}
+
+// A log that was founded by release 0.1.0 names no regions. This leader names them once every
+// voter is attached and tells its region id, which nodes of that release do not. The view keeps its
+// number, so that appends and reads see no change.
+uint32_t ViewChanger::name_regions() {
+  const log::Membership& now = c_.membership();
+  const auto region_id = [&](ReplicaId id) {
+    return id == c_.options.self ? c_.durable.superblock().region_id : followers_[id].region_id;
+  };
+  bool all = now.open() && (now.voters - followers_.attached()).empty();
+  for_each(now.voters, [&](ReplicaId id) { all = all && region_id(id) != 0; });
+  if (!all) return 0;
+  log::Membership next = now;
+  for_each(now.voters, [&](ReplicaId id) {
+    if (next.births[id.value] == 0) next.births[id.value] = region_id(id);
+  });
+  return put_view(next) == Code::ok ? 1 : 0;
+}
+
+uint32_t ViewChanger::poll() {
+  const log::Membership& now = c_.membership();
+  if (!may_change()) return 0;
+  if (now.settled()) return name_regions();
+  log::Membership next = now;
+  if (now.joint()) {
+    for_each(now.outgoing - now.voters - now.learners,
+             [&](ReplicaId id) { next.births[id.value] = 0; });
+    next.outgoing = {};
+    for_each(returning_ & (now.outgoing - now.voters - now.learners), [&](ReplicaId id) {
+      if (expect_memory_lost(just(id)) != Code::ok) return;
+      next.joining.add(id);
+      next.births[id.value] = births_[id.value];
+    });
+  } else {
+    // A joining replica gets its vote only once it holds all that the others hold (R25).
+    if (!caught_up(now.joining)) return 0;
+    next.outgoing = now.voters;
+    next.voters = (now.voters | now.joining) - now.leaving;
+    next.joining = next.leaving = {};
+  }
+  const bool left = now.joint();
+  if (append_view(next) != Code::ok) return 0;
+  if (left) returning_ = {};
+  return 1;
+}
+
+}  // namespace caisson::replication

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Changes the members (R24, R25). Each step is an entry of the log, so that the next
+// leader completes the change:
+//
+//   intent   names the joining and leaving replicas; joining ones are caught up, and do not count
+//   joint    the new voters and the outgoing ones both have to agree
+//   settled  the new voters alone
+//
+// A view is in force once it is in the leader's log. The next one is appended only when the one
+// before is committed (docs/protocol.md).
+#pragma once
+
+#include <array>
+
+#include "core/replication/follower.hpp"
+#include "core/replication/leader/commit_counter.hpp"
+#include "core/replication/leader/followers.hpp"
+#include "core/replication/leader/ring_room.hpp"
+#include "core/replication/leader/standby_limit.hpp"
+#include "core/replication/leader/writer.hpp"
+
+namespace caisson::replication {
+
+class ViewChanger {
+ public:
+  // Puts the log's latest view in force.
+  ViewChanger(Context& context, Follower& own, Followers& followers, CommitCounter& counter,
+              StandbyLimit& standbys, RingRoom& room, Writer& writer);
+
+  // See Replica::change_members(). Only for a leader that serves.
+  [[nodiscard]] Code change(const MemberChange& change);
+  // Appends `next` under the next number.
+  [[nodiscard]] Code append_view(log::Membership next);
+  // Notes the region from which a replica has sent `Hello`. True: the view names that region.
+  bool note_region(ReplicaId from, uint64_t birth);
+
+  // The view has to change further, or this replica has no vote in it.
+  bool unsettled() const { return unsettled_; }
+  // This leader serves, and the view in force is committed, so another one may follow.
+  bool may_change() const {
+    return counter_.serving() && c_.state.view_position() <= c_.state.committed();
+  }
+  // Takes the next step of a change. Returns the work done.
+  uint32_t poll();
+
+ private:
+  void follow_view();
+  [[nodiscard]] Code put_view(const log::Membership& next);
+  [[nodiscard]] Code expect_memory_lost(ReplicaSet replicas) const;
+  uint32_t name_regions();
+  bool caught_up(ReplicaSet joining) const;
+
+  Context& c_;
+  Follower& own_;
+  Followers& followers_;
+  CommitCounter& counter_;
+  StandbyLimit& standbys_;
+  RingRoom& room_;
+  Writer& writer_;
+  bool unsettled_ = false;
+  ReplicaSet unnamed_;    // their last Hello came from a region that the view does not name
+  ReplicaSet returning_;  // their lost region leaves, then their new one joins
+  std::array<uint64_t, kReplicaIdMax + 1> births_{};  // region ids from their latest Hello
+};
+
+}  // namespace caisson::replication
