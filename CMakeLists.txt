@@ -10,6 +10,7 @@ include(CaissonTargets)
 include(CaissonDependencies)
 
 # Each folder may include headers only of the folders above it in this list. tests/lint checks this.
+add_subdirectory(base)
 add_subdirectory(pmem)
 add_subdirectory(transport)
 add_subdirectory(core)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/cluster_run.hpp"
 
-#include <sys/random.h>
 
 #include <algorithm>
 #include <chrono>
@@ -19,6 +18,7 @@
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/files.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::bench {
 
@@ -63,7 +63,7 @@ std::vector<Point> points_of(const ClusterRunOptions& options) {
 
 std::string random_hex() {
   engine::ClusterUuid bytes{};
-  (void)getrandom(bytes.data(), bytes.size(), 0);
+  (void)random_bytes(std::as_writable_bytes(std::span(bytes)));
   return engine::to_hex(bytes);
 }
 

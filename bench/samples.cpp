@@ -12,12 +12,6 @@
 
 namespace caisson::bench {
 
-uint64_t monotonic_ns() {
-  return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::nanoseconds>(
-                                   std::chrono::steady_clock::now().time_since_epoch())
-                                   .count());
-}
-
 double ticks_per_ns() {
   static const double kRate = [] {
     constexpr uint64_t kSpanNs = 20'000'000;

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 
+#include "base/clock.hpp"
+
 namespace caisson::bench {
 
 // Reads the counter once every store before it is globally visible and every instruction before it
@@ -23,7 +25,5 @@ inline uint64_t ticks() {
 
 // Counter steps in a nanosecond, measured once against CLOCK_MONOTONIC (20 ms).
 double ticks_per_ns();
-
-uint64_t monotonic_ns();
 
 }  // namespace caisson::bench

@@ -20,7 +20,9 @@
 #include "pmem/checksum.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/region_format.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
+#include "base/errors.hpp"
+#include "base/files.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -109,29 +111,18 @@ Result<void> fill_holes(int fd, const std::string& path, uint64_t bytes) {
 
 Error os_error(const std::string& what, const std::string& path, int error) {
   const std::string text = what + " " + path + ": " + std::strerror(error);
-  switch (error) {
-    case ENOENT:
-    case ENOTDIR: return {Code::not_found, text + ": create the directory first"};
-    case EACCES:
-    case EPERM:
-    case EROFS: return {Code::denied, text + ": give this user the right to read and write there"};
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG: return {Code::no_space, text + ": free some space, or choose a smaller ring"};
-    case ENOMEM: return {Code::io, text + ": free memory, or raise vm.max_map_count"};
-    case EEXIST:
-      return {Code::exists, text + ": an existing region is never overwritten: name another file"};
-    default: return {Code::io, text};
+  switch (const Code code = code_of_errno(error)) {
+    case Code::not_found: return {code, text + ": create the directory first"};
+    case Code::denied: return {code, text + ": give this user the right to read and write there"};
+    case Code::no_space: return {code, text + ": free some space, or choose a smaller ring"};
+    case Code::exists: return {code, text + ": an existing region is never overwritten: name another file"};
+    default: return {code, error == ENOMEM ? text + ": free memory, or raise vm.max_map_count" : text};
   }
 }
 
 Result<void> sync_directory(const std::string& directory) {
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return tl::unexpected(os_error("cannot open directory", directory, errno));
-  const int result = ::fsync(fd);
-  const int error = errno;
-  ::close(fd);
-  if (result != 0) return tl::unexpected(os_error("cannot sync directory", directory, error));
+  const int error = sync_names(directory);
+  if (error != 0) return tl::unexpected(os_error("cannot sync directory", directory, error));
   return {};
 }
 

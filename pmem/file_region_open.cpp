@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Creates region files, and opens them.
 #include <sys/mman.h>
-#include <sys/random.h>
 
 #include <bit>
 #include <cerrno>
@@ -12,6 +11,7 @@
 #include "pmem/file_region.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/presence.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -40,10 +40,8 @@ Result<RegionIdentity> new_identity(const Geometry& geometry) {
   identity.ring_bytes = geometry.ring_bytes;
   identity.segment_bytes = geometry.segment_bytes;
   identity.salvage_bytes = geometry.salvage_bytes;
-  if (::getrandom(identity.uuid.data(), identity.uuid.size(), 0) !=
-      static_cast<ssize_t>(identity.uuid.size())) {
-    return fail(Code::io, "cannot get a random region number from the kernel");
-  }
+  const auto drawn = random_bytes(std::as_writable_bytes(std::span(identity.uuid)));
+  if (!drawn) return tl::unexpected(drawn.error());
   return identity;
 }
 

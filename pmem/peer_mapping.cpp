@@ -9,7 +9,7 @@
 #include <cstring>
 #include <utility>
 
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 #include "pmem/presence.hpp"
 #include "pmem/region_format.hpp"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "pmem/backing_file.hpp"
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 #include "pmem/manifest.hpp"
 #include "pmem/ring_mapping.hpp"
 

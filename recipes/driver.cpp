@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/driver.hpp"
 
-#include <sys/random.h>
+
+#include "base/chance.hpp"
 
 namespace caisson::recipes {
 
@@ -15,12 +16,6 @@ constexpr int kExpiriesAtOnce = 64;
 // A log that keeps an entry waiting for so long may have kept renewals waiting, too. An idle handle
 // prevents a trim for a fifth of this time.
 constexpr uint64_t kRenewalPatienceNs = 1000 * kMillisecondNs;
-
-uint64_t random_caller() {
-  uint64_t caller = 0;
-  if (getrandom(&caller, sizeof caller, 0) != sizeof caller) caller = steady_ns();
-  return caller | 1;
-}
 
 // The error of a wait that came before the command was taken.
 tl::unexpected<Error> not_taken(const Error& error) {
@@ -41,7 +36,7 @@ Driver::Driver(Log& log, std::string_view kind, Machine& machine, Options option
       kind_(kind),
       options_(std::move(options)),
       embedded_(log.hold(Position{0}).has_value()),
-      self_(random_caller()),
+      self_(random_word()),
       replay_(machine, kind_, self_),
       feed_(log, replay_),
       sender_(log, self_),
@@ -108,8 +103,8 @@ bool Driver::takes_renewals(Deadline& deadline) {
 }
 
 bool Driver::any_lease_due() {
-  timer_.update(replay_.leases(), replay_.term(), steady_ns());
-  return timer_.next_due_ns() <= steady_ns();
+  timer_.update(replay_.leases(), replay_.term(), monotonic_ns());
+  return timer_.next_due_ns() <= monotonic_ns();
 }
 
 // A failure needs no report, because the timers of all handles go on.
@@ -119,15 +114,15 @@ void Driver::end_leases(Deadline& deadline) {
   if (leases.running.empty() && leases.changed.empty() && !leases.all_changed) return;
   if (!any_lease_due() || !feed_.drain() || !any_lease_due()) return;  // it may bring a renewal
   const bool was_crowded = room_.was_crowded_lately();
-  const uint64_t asked_ns = steady_ns();
+  const uint64_t asked_ns = monotonic_ns();
   const bool takes = takes_renewals(deadline);
   if (!any_lease_due()) return;
-  if (!takes) return timer_.suspend(leases, steady_ns());
-  const bool doubt = was_crowded || steady_ns() - asked_ns >= kRenewalPatienceNs;
+  if (!takes) return timer_.suspend(leases, monotonic_ns());
+  const bool doubt = was_crowded || monotonic_ns() - asked_ns >= kRenewalPatienceNs;
   // Between two runs, the handle learns of the leases that other handles have ended.
   for (int count = kExpiriesAtOnce; count == kExpiriesAtOnce && any_lease_due();) {
     for (count = 0; count < kExpiriesAtOnce; ++count) {
-      const auto proposal = timer_.take_due(leases, steady_ns(), doubt);
+      const auto proposal = timer_.take_due(leases, monotonic_ns(), doubt);
       if (!proposal || !sender_.make_ready(deadline)) break;
       sender_.post(*proposal, feed_.passed());
     }
@@ -238,7 +233,7 @@ Result<void> Driver::poll(uint64_t timeout_ns) {
   unread_sends_ = 0;
   end_leases(deadline);
   if (auto flushed = sender_.flush(deadline); !flushed) return flushed;
-  const uint64_t now_ns = steady_ns();
+  const uint64_t now_ns = monotonic_ns();
   const uint64_t due_ns = replay_.leases().running.empty() ? kNoDeadline : timer_.next_due_ns();
   if (auto drained = feed_.drain(std::min(timeout_ns, due_ns - std::min(due_ns, now_ns))); !drained)
     return drained;

@@ -24,7 +24,7 @@ class GroupProcess::Impl {
         handle->submit(encode(GroupCommand{GroupCommand::Op::join, {}, name_, options.ttl_ns})));
     if (!member) return tl::unexpected(member.error());
     groups_.emplace(log.name(),
-                    Group{std::move(rules), std::move(*handle), options, *member, steady_ns()});
+                    Group{std::move(rules), std::move(*handle), options, *member, monotonic_ns()});
     delivery_.join(log.name(), *member);
     return GroupMember{*member, name_};
   }
@@ -111,8 +111,8 @@ class GroupProcess::Impl {
       if (last) group.owed_view = {};
     }
     group.owed_state = {};
-    if (steady_ns() - group.renewed_ns < group.options.ttl_ns / 3) return {};
-    group.renewed_ns = steady_ns();
+    if (monotonic_ns() - group.renewed_ns < group.options.ttl_ns / 3) return {};
+    group.renewed_ns = monotonic_ns();
     return group.handle.post(encode(GroupCommand{GroupCommand::Op::renew, group.member}));
   }
 

@@ -58,7 +58,7 @@ Result<void> Room::make(std::string_view command, bool for_machine, Deadline& de
   // The handle estimates its unread bytes as if each unread entry had the size of `command`. After
   // a pause it asks the log for its tail, because other handles may have appended.
   Position known = std::max(sender_.committed(), feed_.passed());
-  const uint64_t now_ns = coarse_ns();
+  const uint64_t now_ns = monotonic_ns(CLOCK_MONOTONIC_COARSE);
   if (now_ns - std::exchange(used_ns_, now_ns) >= kIdleNs) known = std::max(known, log_.tail());
   const uint64_t unread = known - feed_.passed() + sender_.outstanding();
   if (unread * ring_bytes_of(command.size()) >= limits_.ring_bytes / 64) {
@@ -145,17 +145,17 @@ Result<void> Room::trim(bool from_anywhere) {
 }
 
 void Room::trim_if_cheap() {
-  if (!may_trim_ || trimmed_to_ == replay_.latest().position || steady_ns() < next_trim_ns_) return;
+  if (!may_trim_ || trimmed_to_ == replay_.latest().position || monotonic_ns() < next_trim_ns_) return;
   (void)trim(sender_.forwards());  // the next call tries again
-  next_trim_ns_ = steady_ns() + kTrimPauseNs;
+  next_trim_ns_ = monotonic_ns() + kTrimPauseNs;
 }
 
 bool Room::round_is_abandoned() {
   const std::pair progress{replay_.round().number, replay_.round().written};
-  if (std::exchange(progress_, progress) != progress) progress_ns_ = steady_ns();
+  if (std::exchange(progress_, progress) != progress) progress_ns_ = monotonic_ns();
   if (progress.first == given_up_) return true;
   const uint64_t failed = std::min<uint64_t>(progress.first - replay_.latest().number - 1, 6);
-  return steady_ns() - progress_ns_ >= kAbandonedNs << failed;
+  return monotonic_ns() - progress_ns_ >= kAbandonedNs << failed;
 }
 
 // The ring holds at most two complete snapshots, because the next one waits for the trim.

@@ -14,6 +14,7 @@ add_subdirectory(simulator)
 add_subdirectory(fault_points)
 
 # The libraries that an area's tests link. Areas not named here link everything.
+set(layers_base caisson_base)
 set(layers_pmem caisson_shadow_region)
 set(layers_transport caisson_transport caisson_sim caisson_verbs OpenSSL::Crypto)
 set(layers_shm caisson_transport)

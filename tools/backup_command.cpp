@@ -2,7 +2,7 @@
 // `backup make` and `backup verify` (R43, R65).
 #include <cstdio>
 
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/backup_making.hpp"
 #include "tools/commands.hpp"

@@ -7,7 +7,7 @@
 #include <set>
 #include <sstream>
 
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"

@@ -3,7 +3,7 @@
 // started, because a running node may have the ports.
 #include <fstream>
 
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/doctor.hpp"
 #include "transport/dpdk/device.hpp"
 

@@ -9,7 +9,7 @@
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_restore.hpp"
 #include "core/replication/term_jump.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
 #include "tools/backup_directory.hpp"

@@ -13,7 +13,7 @@
 #include <deque>
 #include <utility>
 
-#include "transport/verbs/clock.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -186,12 +186,12 @@ class Loop final : public BareLoop {
 
   Result<uint64_t> run(uint64_t bytes, uint32_t inflight, uint32_t needed, uint64_t slice_ns,
                        const std::function<void(uint64_t)>& took) override {
-    const uint64_t until = now_ns() + slice_ns;
+    const uint64_t until = monotonic_ns() + slice_ns;
     const uint32_t room = std::min(inflight, kRequestsMax / kWorks / 2);
     uint64_t done = 0;
     uint64_t turns = 0;
     bool more = true;
-    uint64_t moved = now_ns();
+    uint64_t moved = monotonic_ns();
     while (more || !operations_.empty()) {
       while (more && operations_.size() < room && may_post()) {
         if (!post(bytes)) return fail(Code::io, "a bare write could not be posted");
@@ -205,7 +205,7 @@ class Loop final : public BareLoop {
         moved = 0;
       }
       if (++turns % kLookEvery != 0) continue;
-      const uint64_t now = now_ns();
+      const uint64_t now = monotonic_ns();
       if (moved == 0) moved = now;
       if (now - moved > kStuckNs) return fail(Code::timed_out, "a bare write is not completed");
       more = now < until;

@@ -3,7 +3,7 @@
 
 #include "core/links/link_tls.hpp"
 #include "core/threads/clock.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 #include "transport/openssl_use.hpp"
 
 namespace caisson::engine {
@@ -89,7 +89,7 @@ void ClientContext::learn(const KnownNode& node) {
 
 void ClientContext::start_pumping(Pumped& pumped) {
   const std::lock_guard lock(pump_mutex_);
-  if (!pump_.joinable()) pump_ = pmem::own_thread("caisson-client", [this] { pump_all(); });
+  if (!pump_.joinable()) pump_ = own_thread("caisson-client", [this] { pump_all(); });
   pumped_.push_back(&pumped);
   pump_wanted_.notify_one();
 }

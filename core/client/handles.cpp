@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/handles.hpp"
 
-#include <sys/random.h>
 
 #include "core/log/anonymous_client.hpp"
 #include "core/threads/clock.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::engine {
 
 uint64_t random_client() {
-  uint64_t random = 0;
-  if (getrandom(&random, sizeof random, 0) != sizeof random) random = Clock::instance().now_ns();
-  return log::anonymous_client(random);
+  return log::anonymous_client(random_word());
 }
 
 std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the regions of a replica are created: all of them or none, and never a second time (P17).
-#include <sys/random.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -10,6 +9,7 @@
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "pmem/region_place.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -52,13 +52,9 @@ Result<void> create_to_join(const EngineOptions& options) {
   for (const LogOptions& log : options.logs) {
     if (may_exist(region_path(options.directory, log.name))) continue;
     all = false;
-    uint64_t birth = 0;
-    while (birth == 0) {
-      if (getrandom(&birth, sizeof birth, 0) != sizeof birth) {
-        return fail(Code::io, "no random numbers");
-      }
-    }
-    if (const auto made = create_log_backend(options, log, birth); !made) return made;
+    const auto birth = random_id();
+    if (!birth) return tl::unexpected(birth.error());
+    if (const auto made = create_log_backend(options, log, *birth); !made) return made;
   }
   if (!all) return {};
   return fail(Code::exists, "replica " + std::to_string(options.replica.value) +

@@ -17,29 +17,17 @@
 #include <utility>
 
 #include "pmem/backing_file.hpp"
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 #include "pmem/process_identity.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
+#include "base/errors.hpp"
 
 namespace caisson::engine {
 
 namespace {
 
-Code code_of(int error) {
-  switch (error) {
-    case EACCES:
-    case EPERM:
-    case EROFS: return Code::denied;
-    case ENOSPC:
-    case EDQUOT: return Code::no_space;
-    case ENOENT:
-    case ENOTDIR: return Code::not_found;
-    default: return Code::io;
-  }
-}
-
 tl::unexpected<Error> os_failure(const std::string& what, int error, const std::string& cure) {
-  return fail(code_of(error), what + ": " + std::strerror(error) + cure);
+  return fail(code_of_errno(error), what + ": " + std::strerror(error) + cure);
 }
 
 constexpr std::chrono::milliseconds kLook{2};
@@ -221,7 +209,7 @@ Result<bool> NodeLock::taken(const std::string& directory) {
 }
 
 bool NodeLock::of(const std::string& directory) const {
-  return held() && pmem::leads_to(directory + "/lock", fd_);
+  return held() && leads_to(directory + "/lock", fd_);
 }
 
 NodeLock::NodeLock(NodeLock&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}

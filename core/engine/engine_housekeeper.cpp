@@ -14,7 +14,7 @@
 #include "core/engine/patient_sink.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/lost_memory.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 
@@ -85,7 +85,7 @@ Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& opt
   }
   keeper->logger_->set_level(level);
   keeper->logger_->flush_on(spdlog::level::info);
-  keeper->thread_ = pmem::own_thread("caisson-house", [raw = keeper.get()] { raw->run(); });
+  keeper->thread_ = own_thread("caisson-house", [raw = keeper.get()] { raw->run(); });
   return keeper;
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How an engine takes a log into its table, and lets it go.
-#include <sys/random.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -10,7 +9,8 @@
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/replication/context.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -19,12 +19,6 @@ namespace {
 // The part of a ring that is examined to find its NUMA node. The rest lies on the same node, unless
 // the ring was created without regard to nodes.
 constexpr uint64_t kNodeSampleBytes = 1 << 20;
-
-uint64_t random_seed() {
-  uint64_t seed = 0;
-  if (getrandom(&seed, sizeof seed, 0) != sizeof seed) seed = Clock::instance().now_ns();
-  return seed;
-}
 
 // The remedy for a region that went back in time. It loses nothing.
 std::string how_to_come_back(const EngineOptions& options, const LogOptions& log) {
@@ -54,7 +48,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.identity = {options.cluster, log.id};
   replica.self = options.replica;
   replica.peers = others_of(options);
-  replica.seed = random_seed();
+  replica.seed = random_word();
   set_pace(replica, options.round_trip_us);
   // After a borrowed turn, the next one may be a millisecond away.
   if (poller.thrifty()) replica.commit_idle_ns = 0;

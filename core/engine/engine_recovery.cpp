@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/engine_recovery.hpp"
 
-#include <sys/random.h>
 
 #include <algorithm>
 #include <ctime>
@@ -15,20 +14,13 @@
 #include "core/engine/peer_regions.hpp"
 #include "core/replication/recovery.hpp"
 #include "core/replication/term_jump.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::engine {
 
 namespace {
 
 namespace fs = std::filesystem;
-
-Result<uint64_t> random_word() {
-  uint64_t word = 0;
-  while (word == 0) {
-    if (getrandom(&word, sizeof word, 0) != sizeof word) return fail(Code::io, "no random numbers");
-  }
-  return word;
-}
 
 bool holds_anything(const fs::path& directory) {
   std::error_code ignored;
@@ -162,8 +154,8 @@ Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOpt
                                     " exist. Start them; nothing has to be given up");
     }
   }
-  const auto birth = random_word();
-  const auto nonce = random_word();
+  const auto birth = random_id();
+  const auto nonce = random_id();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
   auto recovered = replication::recover_alone(*backend.region, {options.cluster, log.id},
                                               options.replica, *birth, *nonce, trial, known);
@@ -191,8 +183,8 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
                     ". Two of them must never go on at once: stop what is left of the primary, or "
                     "change over without loss, by caisson member add and caisson leader transfer");
   }
-  const auto birth = random_word();
-  const auto nonce = random_word();
+  const auto birth = random_id();
+  const auto nonce = random_id();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
   auto taken = replication::promote_standby(*backend.region, {options.cluster, log.id},
                                             options.replica, *birth, *nonce, trial, known);
@@ -224,7 +216,7 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
                                      ": no peer's region says that it was given up. Start it as "
                                      "it is; or have it come back empty, with --create --join");
   }
-  const auto birth = random_word();
+  const auto birth = random_id();
   if (!birth) return tl::unexpected(birth.error());
   auto agreed = replication::leave_behind(*backend.region, {options.cluster, log.id},
                                           options.replica, through, term, *birth, trial);

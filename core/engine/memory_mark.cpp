@@ -104,7 +104,7 @@ Result<void> MemoryMark::write() {
                               "directory was put back from an older copy");
   };
   const std::filesystem::path marks = std::filesystem::path(path_).parent_path();
-  if (!pmem::file_at(marks.parent_path().string())) return failed("its directories were deleted");
+  if (!file_at(marks.parent_path().string())) return failed("its directories were deleted");
   const auto there = make_directory(marks.string());
   if (!there) return failed(there.error().message);
   const File file(path_, O_WRONLY | O_CREAT);

@@ -10,7 +10,7 @@
 #include <system_error>
 
 #include "core/threads/scheduling.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 
@@ -65,7 +65,7 @@ Poller::~Poller() { stop(); }
 Result<void> Poller::start() {
   if (options_.runs_inline) return {};
   try {
-    thread_ = pmem::own_thread("caisson-poll-" + std::to_string(options_.index), [this] { run(); });
+    thread_ = own_thread("caisson-poll-" + std::to_string(options_.index), [this] { run(); });
   } catch (const std::system_error& error) {
     return fail(Code::io, std::string("cannot start a poller thread: ") + error.what() +
                               "; raise the limit on threads (ulimit -u)");

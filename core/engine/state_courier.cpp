@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/state_courier.hpp"
 
-#include <sys/random.h>
 
 #include <algorithm>
 #include <chrono>
@@ -13,7 +12,8 @@
 #include "core/engine/state_target.hpp"
 #include "core/replication/context.hpp"
 #include "core/threads/clock.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -112,12 +112,10 @@ StateCourier::StateCourier(const EngineOptions& options, Send send, Problem prob
 StateCourier::~StateCourier() { stop(); }
 
 Result<void> StateCourier::add(LogImpl& log) {
-  uint64_t seed = 0;
-  if (getrandom(&seed, sizeof seed, 0) != sizeof seed) seed = Clock::instance().now_ns();
   {
     const std::lock_guard serving(serving_);
     const std::lock_guard lock(mutex_);
-    posts_.push_back(std::make_unique<Post>(*this, log, options_, seed));
+    posts_.push_back(std::make_unique<Post>(*this, log, options_, random_word()));
     has_hooks_ = has_hooks_ || log.options().state != nullptr;
   }
   return started_ ? start() : Result<void>();
@@ -136,7 +134,7 @@ Result<void> StateCourier::start() {
   started_ = true;
   if (!has_hooks_ || thread_.joinable()) return {};
   try {
-    thread_ = pmem::own_thread("caisson-state", [this] { run(); });
+    thread_ = own_thread("caisson-state", [this] { run(); });
   } catch (const std::system_error& error) {
     return fail(Code::io, std::string("cannot start the thread that carries states: ") +
                               error.what() + "; raise the limit on threads (ulimit -u)");

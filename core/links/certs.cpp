@@ -24,6 +24,8 @@
 
 #include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
+#include "base/errors.hpp"
+#include "base/files.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -50,19 +52,6 @@ tl::unexpected<Error> openssl_failed(const std::string& what) {
   return fail(Code::internal, what + ": OpenSSL says " + reason);
 }
 
-Code code_of_errno(int error) {
-  switch (error) {
-    case ENOENT: return Code::not_found;
-    case EEXIST: return Code::exists;
-    case EACCES:
-    case EPERM:
-    case EROFS: return Code::denied;
-    case ENOSPC:
-    case EDQUOT: return Code::no_space;
-    default: return Code::io;
-  }
-}
-
 tl::unexpected<Error> file_failed(const std::filesystem::path& path, int error) {
   std::string message = path.string() + ": " + std::strerror(error);
   switch (error) {
@@ -76,26 +65,18 @@ tl::unexpected<Error> file_failed(const std::filesystem::path& path, int error) 
     case ENOSPC: message += "; free some space"; break;
     default: break;
   }
-  return fail(code_of_errno(error), std::move(message));
+  return fail(error == ENOTDIR ? Code::io : code_of_errno(error), std::move(message));
 }
 
 // ---- Files -------------------------------------------------------------------------------------
 
 Result<void> write_new_file(const std::filesystem::path& path, const std::string& text,
                             mode_t mode) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-  if (fd < 0) return file_failed(path, errno);
-  int error = ::fchmod(fd, mode) == 0 ? 0 : errno;  // the umask may have removed rights
-  for (size_t done = 0; error == 0 && done < text.size();) {
-    const ssize_t n = ::write(fd, text.data() + done, text.size() - done);
-    if (n >= 0) {
-      done += static_cast<size_t>(n);
-    } else if (errno != EINTR) {
-      error = errno;
-    }
-  }
-  if (error == 0 && ::fsync(fd) != 0) error = errno;
-  if (::close(fd) != 0 && error == 0) error = errno;
+  const Descriptor file(path, O_WRONLY | O_CREAT | O_EXCL, mode);
+  if (!file) return file_failed(path, errno);
+  int error = ::fchmod(file.fd(), mode) == 0 ? 0 : errno;  // the umask may have removed rights
+  if (error == 0) error = file.write_at(0, text);
+  if (error == 0) error = file.sync();
   if (error == 0) return {};
   ::unlink(path.c_str());
   return file_failed(path, error);

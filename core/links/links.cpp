@@ -14,7 +14,7 @@
 #include "core/links/open_files.hpp"
 #include "core/links/private_sockets.hpp"
 #include "core/threads/scheduling.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -118,7 +118,7 @@ Result<void> Links::Impl::open() {
   if (auto listening = listen(); !listening) return listening;
   accept();
   for (const LinkPeer& peer : options.peers) set_peer(peer);
-  thread_ = pmem::own_thread("caisson-links", [this] {
+  thread_ = own_thread("caisson-links", [this] {
     prefer_short_turns();
     io.run();
   });

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "caisson/types.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 
 namespace caisson::engine {
 

@@ -10,7 +10,7 @@
 #include "core/threads/clock.hpp"
 #include "core/threads/scheduling.hpp"
 #include "core/threads/waiting.hpp"
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 
@@ -36,7 +36,7 @@ Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
     if (impl.options().inline_poller) {
       impl.first_poller().host([raw = server.get()] { raw->turn_inline(); });
     } else {
-      server->thread_ = pmem::own_thread("caisson-server", [raw = server.get()] { raw->run(); });
+      server->thread_ = own_thread("caisson-server", [raw = server.get()] { raw->run(); });
     }
   } catch (const std::system_error& error) {
     return fail(Code::io, std::string("cannot start the server thread: ") + error.what());

@@ -2,7 +2,8 @@
 #include "core/threads/clock.hpp"
 
 #include <cpuid.h>
-#include <time.h>
+
+#include "base/clock.hpp"
 
 namespace caisson::engine {
 
@@ -16,12 +17,6 @@ struct Sample {
 bool counter_is_invariant() {
   unsigned a = 0, b = 0, c = 0, d = 0;
   return __get_cpuid(0x80000007, &a, &b, &c, &d) != 0 && (d & (1u << 8)) != 0;
-}
-
-uint64_t monotonic_ns() {
-  timespec ts{};
-  clock_gettime(CLOCK_MONOTONIC, &ts);
-  return static_cast<uint64_t>(ts.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(ts.tv_nsec);
 }
 
 // Reads both clocks several times, and takes the pair that was read fastest, because a preemption

@@ -10,6 +10,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "base/errors.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -17,48 +19,39 @@ namespace {
 // A system call costs little beside the copy of so many bytes.
 constexpr size_t kBufferBytes = 32 << 10;
 
+Result<void> outcome(std::string_view verb, const std::string& path, int number) {
+  if (number != 0) return file_error(verb, path, number);
+  return {};
+}
+
 }  // namespace
 
 tl::unexpected<Error> file_error(std::string_view verb, const std::string& path, int number) {
   const std::string what = "cannot " + std::string(verb) + " " + path + " (" +
                            std::generic_category().message(number) + "). ";
-  switch (number) {
-    case ENOSPC:
-    case EDQUOT: return fail(Code::no_space, what + "Free some space there");
-    case EACCES:
-    case EPERM:
-    case EROFS: return fail(Code::denied, what + "Allow this process to write there");
-    case ENOENT: return fail(Code::not_found, what + "Find out what deleted it");
+  // Only a deleted file is `not_found`, because callers then go on without it.
+  switch (const Code code = number == ENOTDIR ? Code::io : code_of_errno(number)) {
+    case Code::no_space: return fail(code, what + "Free some space there");
+    case Code::denied: return fail(code, what + "Allow this process to write there");
+    case Code::not_found: return fail(code, what + "Find out what deleted it");
     default: return fail(Code::io, what + "Check the path and its file system");
   }
 }
 
 Result<LocalFile> LocalFile::open(const std::string& path, int flags) {
-  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
-  if (descriptor < 0) return file_error("open", path, errno);
-  return LocalFile(path, descriptor);
-}
-
-LocalFile::~LocalFile() {
-  if (descriptor_ >= 0) close(descriptor_);
+  Descriptor file(path, flags);
+  if (!file) return file_error("open", path, errno);
+  return LocalFile(path, std::move(file));
 }
 
 Result<void> LocalFile::write(uint64_t offset_bytes, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t done =
-        pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset_bytes));
-    if (done < 0 && errno == EINTR) continue;
-    if (done < 0) return file_error("write", path_, errno);
-    offset_bytes += static_cast<uint64_t>(done);
-    bytes.remove_prefix(static_cast<size_t>(done));
-  }
-  return {};
+  return outcome("write", path_, file_.write_at(offset_bytes, bytes));
 }
 
 Result<void> LocalFile::read(uint64_t offset_bytes, std::span<char> out) {
   while (!out.empty()) {
     const ssize_t done =
-        pread(descriptor_, out.data(), out.size(), static_cast<off_t>(offset_bytes));
+        pread(file_.fd(), out.data(), out.size(), static_cast<off_t>(offset_bytes));
     if (done < 0 && errno == EINTR) continue;
     if (done < 0) return file_error("read", path_, errno);
     if (done == 0) return fail(Code::damaged, path_ + " is too short. Find out what truncated it");
@@ -70,17 +63,16 @@ Result<void> LocalFile::read(uint64_t offset_bytes, std::span<char> out) {
 
 Result<uint64_t> LocalFile::bytes() const {
   struct stat status {};
-  if (fstat(descriptor_, &status) != 0) return file_error("examine", path_, errno);
+  if (fstat(file_.fd(), &status) != 0) return file_error("examine", path_, errno);
   return static_cast<uint64_t>(status.st_size);
 }
 
 Result<void> LocalFile::sync() {
-  if (fsync(descriptor_) != 0) return file_error("persist", path_, errno);
-  return {};
+  return outcome("persist", path_, file_.sync());
 }
 
 Result<void> LocalFile::lock() {
-  if (flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return {};
+  if (flock(file_.fd(), LOCK_EX | LOCK_NB) == 0) return {};
   if (errno != EWOULDBLOCK) return file_error("lock", path_, errno);
   return fail(Code::busy, "another replica uses " + path_ +
                               ". End its process, or give each replica a directory of its own");
@@ -116,25 +108,15 @@ Result<uint64_t> file_bytes(const std::string& path) {
 }
 
 Result<std::string> read_whole(const std::string& path) {
-  auto file = LocalFile::open(path, O_RDONLY);
-  if (!file) return tl::unexpected(file.error());
-  const auto bytes = file->bytes();
-  if (!bytes) return tl::unexpected(bytes.error());
-  std::string content(*bytes, '\0');
-  if (auto done = file->read(0, content); !done) return tl::unexpected(done.error());
+  std::string content;
+  if (const int error = read_file(path, content); error != 0) return file_error("read", path, error);
   return content;
 }
 
 Result<void> replace_file(const std::string& directory, const std::string& name,
                           std::string_view content) {
   const std::string path = directory + "/" + name;
-  auto file = LocalFile::open(path + ".new", O_WRONLY | O_CREAT | O_TRUNC);
-  if (!file) return tl::unexpected(file.error());
-  Result<void> done = file->write(0, content);
-  if (done) done = file->sync();
-  if (done) done = rename_file(path + ".new", path);
-  if (done) done = sync_directory(directory);
-  return done;
+  return outcome("write", path + ".new", replace_content(path, content)).and_then([&] { return sync_directory(directory); });
 }
 
 Result<std::vector<std::string>> names_in(const std::string& directory) {
@@ -172,9 +154,7 @@ Result<void> rename_file(const std::string& from, const std::string& to) {
 }
 
 Result<void> sync_directory(const std::string& path) {
-  auto directory = LocalFile::open(path, O_RDONLY | O_DIRECTORY);
-  if (!directory) return tl::unexpected(directory.error());
-  return directory->sync();
+  return outcome("persist", path, sync_names(path));
 }
 
 }  // namespace caisson::recipes::rocks

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "caisson/types.hpp"
+#include "base/files.hpp"
 
 namespace caisson::recipes::rocks {
 
@@ -19,10 +20,6 @@ tl::unexpected<Error> file_error(std::string_view verb, const std::string& path,
 class LocalFile {
  public:
   static Result<LocalFile> open(const std::string& path, int flags);  // flags of open(2)
-  LocalFile(LocalFile&& other) noexcept
-      : path_(std::move(other.path_)), descriptor_(std::exchange(other.descriptor_, -1)) {}
-  LocalFile& operator=(LocalFile&&) = delete;
-  ~LocalFile();
 
   Result<void> write(uint64_t offset_bytes, std::string_view bytes);
   Result<void> read(uint64_t offset_bytes, std::span<char> out);  // damaged: the file ends earlier
@@ -31,10 +28,10 @@ class LocalFile {
   Result<void> lock();  // until the file is closed. busy: it is locked already
 
  private:
-  LocalFile(std::string path, int descriptor) : path_(std::move(path)), descriptor_(descriptor) {}
+  LocalFile(std::string path, Descriptor file) : path_(std::move(path)), file_(std::move(file)) {}
 
   std::string path_;
-  int descriptor_;
+  Descriptor file_;
 };
 
 // Appends to a file from an offset on, with few system calls. The destructor drops what is not

@@ -14,13 +14,13 @@ endforeach()
 function(caisson_share_headers owner)
   target_precompile_headers(${owner} PRIVATE <algorithm> <array> <atomic> <chrono> <condition_variable> <deque>
     <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread>
-    <unordered_map> <variant> <vector> <tl/expected.hpp>)
+    <unordered_map> <variant> <vector> <fmt/core.h> <tl/expected.hpp>)
   foreach(library IN LISTS ARGN)
     target_precompile_headers(${library} REUSE_FROM ${owner})
   endforeach()
 endfunction()
 caisson_share_headers(${unoptimised})
-caisson_share_headers(caisson_pmem caisson_transport caisson_log caisson_core caisson_engine caisson_timed)
+caisson_share_headers(caisson_base caisson_pmem caisson_transport caisson_log caisson_core caisson_engine caisson_timed)
 
 # Nothing of this build is installed, so it may link the compiled spdlog and fmt of this machine.
 pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)

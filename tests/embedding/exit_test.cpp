@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "core/config/config.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tests/client/served_cluster.hpp"
 
 namespace caisson::engine_test {

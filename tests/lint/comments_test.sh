@@ -6,7 +6,7 @@ source "$(dirname "$0")/lint.bash"
 
 # Prints "path:line" for each line with such a sentence.
 nameless() {
-  files '^(include|core|recipes|pmem|transport|tools|bench)/.*\.(cpp|hpp|h|cc|c|proto)$' |
+  files '^(include|core|recipes|base|pmem|transport|tools|bench)/.*\.(cpp|hpp|h|cc|c|proto)$' |
     xargs -r -d '\n' awk '
       { line = $0
         gsub(/\\"/, "", line); gsub(/"[^"]*"/, "", line)
@@ -31,7 +31,7 @@ done <<'E2'
 int n = 0;  // What was appended last.
 // The entry is kept. What follows is lost.
 E2
-for folder in include/caisson pmem transport tools bench; do
+for folder in include/caisson base pmem transport tools bench; do
   sample "$folder/a.cpp" <<<'// What is left.'
   caught "^$folder/a.cpp:1: "
 done

@@ -7,39 +7,40 @@ source "$(dirname "$0")/lint.bash"
 allowed() {
   case $1 in
     include/caisson/*) echo '^caisson/' ;;
-    pmem/*) echo '^(caisson|pmem)/' ;;
-    transport/dpdk/*) echo '^((caisson|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
+    base/*) echo '^(caisson|base)/' ;;
+    pmem/*) echo '^(caisson|base|pmem)/' ;;
+    transport/dpdk/*) echo '^((caisson|base|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
     transport/shm/* | transport/verbs/* | transport/message/*)
       local fabric=${1#transport/}
-      echo "^((caisson|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
-    transport/*) echo '^((caisson|pmem)/|transport/[^/]+$)' ;;
-    core/log/*) echo '^((caisson|pmem|core/log)/|transport/[^/]+$)' ;;
-    core/control/*) echo '^((caisson|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
+      echo "^((caisson|base|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
+    transport/*) echo '^((caisson|base|pmem)/|transport/[^/]+$)' ;;
+    core/log/*) echo '^((caisson|base|pmem|core/log)/|transport/[^/]+$)' ;;
+    core/control/*) echo '^((caisson|base|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
     core/replication/*)
-      echo '^((caisson|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
+      echo '^((caisson|base|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
     core/config/* | core/threads/*)
       local folder=${1#core/}
-      echo "^((caisson|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
+      echo "^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
     core/links/*)
-      echo '^((caisson|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
+      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
-      echo '^((caisson|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
+      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/* | core/engine/peer_regions.cpp)
-      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
     core/engine/*)
-      echo '^(caisson|pmem|core/(log|replication|control|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
-    core/server/* | core/api/* | core/c/*) echo '^(caisson|pmem|core)/|^transport/[^/]+$' ;;
-    recipes/rocksdb/*) echo '^(caisson|recipes/rocksdb)/' ;;
-    recipes/rules/*) echo '^(caisson|recipes/rules)/' ;;
-    recipes/*) echo '^(caisson|recipes)/' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
+    core/server/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
+    recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
+    recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
+    recipes/*) echo '^(caisson|base|recipes)/' ;;
     examples/*) echo '^(caisson|examples)/' ;;
-    tools/shared/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared)/' ;;
-    bench/*) echo '^(caisson|pmem|core|transport|recipes|tools/shared|bench)/' ;;
-    tools/*) echo '^(caisson|pmem|core|transport|recipes|tools)/' ;;
-    tests/simulator/memory/*) echo '^(caisson|pmem|tests/simulator/memory)/' ;;
-    tests/simulator/fabric/*) echo '^((caisson|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
+    tools/shared/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared)/' ;;
+    bench/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared|bench)/' ;;
+    tools/*) echo '^(caisson|base|pmem|core|transport|recipes|tools)/' ;;
+    tests/simulator/memory/*) echo '^(caisson|base|pmem|tests/simulator/memory)/' ;;
+    tests/simulator/fabric/*) echo '^((caisson|base|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
     tests/checker/*) echo '^tests/checker/' ;;  # shares no code with what it judges
-    tests/*) echo '^(caisson|pmem|core|transport|recipes|tools|bench|tests)/' ;;
+    tests/*) echo '^(caisson|base|pmem|core|transport|recipes|tools|bench|tests)/' ;;
     *) echo '^$' ;;
   esac
 }
@@ -50,7 +51,7 @@ check() {
     may=$(allowed "$path")
     # Every quoted include, and those in angle brackets that name a folder of this tree.
     names=$(sed -nE -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*"([^"]*)".*/\1/p' \
-      -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*<((caisson|pmem|transport|core|recipes|tools|bench|tests)\/[^>]*)>.*/\1/p' "$path")
+      -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*<((caisson|base|pmem|transport|core|recipes|tools|bench|tests)\/[^>]*)>.*/\1/p' "$path")
     for name in $names; do
       if ! grep -qE "$may" <<<"$name"; then
         echo "$path: may not include \"$name\": includes point downward, written from the root"
@@ -67,6 +68,8 @@ check() {
 }
 
 clean
+sample base/a.cpp <<<'#include "pmem/region.hpp"'
+caught '^base/a.cpp: '
 sample pmem/a.cpp <<<'#include "transport/fabric.hpp"'
 caught '^pmem/a.cpp: '
 sample transport/shm/a.cpp <<<'#include "core/log/ring.hpp"'

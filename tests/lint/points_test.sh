@@ -12,7 +12,7 @@ if ! holds_points bin/caisson-faulty; then
   exit 1
 fi
 faults=0
-for file in bin/caisson bin/caisson-bench $(find pmem transport core tools bench -name 'libcaisson_*.a'); do
+for file in bin/caisson bin/caisson-bench $(find base pmem transport core tools bench -name 'libcaisson_*.a'); do
   if holds_points "$file"; then
     echo "$file holds fault points: they belong into tests/fault_points, and come in by core/engine/fault_hooks.hpp" >&2
     faults=$((faults + 1))

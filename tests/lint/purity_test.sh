@@ -6,7 +6,7 @@ source "$(dirname "$0")/lint.bash"
 
 headers='thread|mutex|shared_mutex|condition_variable|future|chrono|random|fstream|iostream|ostream|istream|sstream|filesystem|semaphore|latch|barrier|stop_token|cstdio|stdio\.h|ctime|time\.h|pthread\.h|unistd\.h|fcntl\.h|signal\.h|csignal|semaphore\.h|poll\.h|netdb\.h|sched\.h|x86intrin\.h|sys/[a-z]+\.h|linux/[a-z_]+\.h|netinet/[a-z]+\.h|arpa/[a-z]+\.h|asio[a-z/_.]*|openssl/[a-z]+\.h|spdlog/[a-z/_.]+'
 standard='thread|jthread|this_thread|(recursive_|timed_|shared_)*mutex|scoped_lock|lock_guard|unique_lock|shared_lock|condition_variable(_any)?|future|promise|async|call_once|once_flag|counting_semaphore|binary_semaphore|latch|barrier|chrono|random_device|mt19937(_64)?|default_random_engine|filesystem|[io]?fstream|cout|cerr|clog|cin|getenv|rand|srand|time|clock'
-words='thread_local|(__)?rdtscp?|_rdrand(16|32|64)_step|_rdseed(16|32|64)_step|random_device|asio::|spdlog::'
+words='thread_local|base/(chance|clock|files|file_identity|own_thread)|(__)?rdtscp?|_rdrand(16|32|64)_step|_rdseed(16|32|64)_step|random_device|asio::|spdlog::'
 calls='pthread_[a-z_]+|clock_gettime|clock_getres|gettimeofday|timerfd_[a-z]+|nanosleep|clock_nanosleep|usleep|sleep|socket|socketpair|epoll_[a-z]+|rand|srand|rand_r|getrandom|getentropy|getenv|secure_getenv|fopen|fdopen|fread|fwrite|fclose|fsync|mmap|munmap|msync|syscall|printf|fprintf|puts|fputs|perror|fork|vfork|execve|sched_[a-z]+|sem_[a-z]+|futex|sigaction|exit|_exit|quick_exit'
 pattern="^[[:space:]]*#[[:space:]]*include[[:space:]]*<($headers)>|\\bstd::($standard)\\b|\\b($words)|(^|[^A-Za-z0-9_.>])($calls)[[:space:]]*\\("
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 
 namespace caisson::tools {
 

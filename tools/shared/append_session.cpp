@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/shared/append_session.hpp"
 
-#include <sys/random.h>
 
 #include <algorithm>
 
 #include "core/log/anonymous_client.hpp"
 #include "tools/shared/waiting.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::tools {
 
@@ -38,11 +38,7 @@ constexpr milliseconds kLastAnswers{1'000};  // to wait for the last answers of 
 
 AppendSession::AppendSession(const Cluster& cluster, const AppendSessionOptions& options)
     : options_(options), links_(cluster, options.log) {
-  while (options_.client == 0) {
-    uint64_t random = 0;
-    if (getrandom(&random, sizeof random, 0) != sizeof random) continue;
-    options_.client = log::anonymous_client(random);
-  }
+  if (options_.client == 0) options_.client = log::anonymous_client(random_word());
 }
 
 bool AppendSession::has_room() const {

@@ -14,7 +14,7 @@
 
 #include "core/config/client_config.hpp"
 #include "core/control/wire_code.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
 #include "tools/shared/lost_regions.hpp"

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <random>
 #include <sstream>
 
 #include "caisson/caisson.hpp"
@@ -19,6 +17,7 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::tools {
 
@@ -156,12 +155,10 @@ class HeldPort {
 };
 
 Result<std::vector<uint16_t>> free_ports(size_t count) {
-  std::random_device random;
-  std::uniform_int_distribution<int> any(kPortFirst, kPortLast);
   std::vector<uint16_t> ports;
   std::vector<HeldPort> held;
   for (int attempt = 0; attempt < kPortAttempts && ports.size() < count; ++attempt) {
-    const auto port = static_cast<uint16_t>(any(random));
+    const auto port = static_cast<uint16_t>(kPortFirst + random_word() % (kPortLast - kPortFirst + 1));
     HeldPort candidate(port);
     if (!candidate.held()) continue;
     ports.push_back(port);
@@ -306,9 +303,8 @@ Result<void> save_cluster(const Cluster& cluster) {
 
 Result<engine::ClusterUuid> random_uuid() {
   engine::ClusterUuid uuid{};
-  if (getrandom(uuid.data(), uuid.size(), 0) != static_cast<ssize_t>(uuid.size())) {
-    return tl::unexpected(system_error("no random numbers", errno));
-  }
+  const auto drawn = random_bytes(std::as_writable_bytes(std::span(uuid)));
+  if (!drawn) return tl::unexpected(drawn.error());
   return uuid;
 }
 

@@ -7,35 +7,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstring>
 
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 #include "tools/shared/kept_file.hpp"
+#include "base/errors.hpp"
+#include "base/files.hpp"
 
 namespace caisson::tools {
 
 namespace {
-
-// A descriptor that closes itself.
-struct File {
-  int fd;
-  ~File() {
-    if (fd >= 0) close(fd);
-  }
-};
-
-bool write_all(int fd, const std::string& text) {
-  size_t done = 0;
-  while (done < text.size()) {
-    const ssize_t n = write(fd, text.data() + done, text.size() - done);
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return false;
-    done += static_cast<size_t>(n);
-  }
-  return fsync(fd) == 0;
-}
 
 // The user's name if there is one, else the number.
 std::string this_user() {
@@ -63,20 +45,7 @@ Error file_error(const std::filesystem::path& path, const char* what, Right want
 }  // namespace
 
 Error system_error(const std::string& what, int error_number) {
-  Code code = Code::io;
-  switch (error_number) {
-    case EACCES:
-    case EPERM: code = Code::denied; break;
-    case EROFS: code = Code::denied; break;
-    case ENOENT:
-    case ENOTDIR: code = Code::not_found; break;
-    case EEXIST: code = Code::exists; break;
-    case ENOSPC:
-    case EDQUOT:
-    case EFBIG: code = Code::no_space; break;
-    case EADDRINUSE: code = Code::busy; break;
-    default: break;
-  }
+  const Code code = error_number == EADDRINUSE ? Code::busy : code_of_errno(error_number);
   const char* const cure =
       code == Code::no_space ? "; free some space there, or name another place" : "";
   return Error{code, what + ": " + std::strerror(error_number) + cure};
@@ -107,21 +76,10 @@ Error with_missing_right(Error error, const std::filesystem::path& path, Right w
 }
 
 Result<std::string> read_text(const std::filesystem::path& path) {
-  const File file{open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (file.fd < 0) {
-    return tl::unexpected(file_error(path, "cannot be read", Right::read, errno));
-  }
   std::string text;
-  std::array<char, 4096> chunk;
-  for (;;) {
-    const ssize_t n = read(file.fd, chunk.data(), chunk.size());
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) {
-      return tl::unexpected(system_error("'" + path.string() + "' cannot be read", errno));
-    }
-    if (n == 0) return text;
-    text.append(chunk.data(), static_cast<size_t>(n));
-  }
+  const int error = read_file(path, text);
+  if (error != 0) return tl::unexpected(file_error(path, "cannot be read", Right::read, error));
+  return text;
 }
 
 std::string first_line(const std::filesystem::path& path) {
@@ -130,32 +88,20 @@ std::string first_line(const std::filesystem::path& path) {
 }
 
 Result<void> write_text(const std::filesystem::path& path, const std::string& text) {
-  const std::string temporary = path.string() + ".new";
-  const auto failed = [&]() -> Result<void> {
-    const Error error = file_error(path, "cannot be written", Right::write, errno);
-    unlink(temporary.c_str());
-    return tl::unexpected(error);
-  };
-  {
-    const File file{open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644)};
-    if (file.fd < 0 || !write_all(file.fd, text)) return failed();
-  }
-  if (rename(temporary.c_str(), path.c_str()) != 0) return failed();
-  const File folder{open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (folder.fd >= 0) fsync(folder.fd);
+  const int error = replace_content(path, text);
+  if (error != 0) return tl::unexpected(file_error(path, "cannot be written", Right::write, error));
+  (void)sync_names(path.parent_path());  // this user may lack the right to read the directory
   return {};
 }
 
 Result<void> overwrite_text(const std::filesystem::path& path, const std::string& text) {
-  const File file{open(path.c_str(), O_RDWR | O_CLOEXEC)};
+  const Descriptor file(path, O_RDWR);
   std::string whole = text;
-  const off_t before = file.fd >= 0 ? lseek(file.fd, 0, SEEK_END) : -1;
+  const off_t before = file ? lseek(file.fd(), 0, SEEK_END) : -1;
   if (before > static_cast<off_t>(whole.size())) whole.resize(static_cast<size_t>(before), '\n');
-  if (before >= 0 &&
-      pwrite(file.fd, whole.data(), whole.size(), 0) == static_cast<ssize_t>(whole.size())) {
-    return {};
-  }
-  return tl::unexpected(system_error("'" + path.string() + "' cannot be written", errno));
+  const int error = before >= 0 ? file.write_at(0, whole) : errno;
+  if (error == 0) return {};
+  return tl::unexpected(system_error("'" + path.string() + "' cannot be written", error));
 }
 
 Result<void> make_directories(const std::filesystem::path& path) {
@@ -185,7 +131,7 @@ Result<FileLock> FileLock::take(const std::filesystem::path& path) {
   }
   // The previous owner of the lock may have removed this file together with its other files. A lock
   // on a removed file excludes no other command.
-  if (pmem::leads_to(path.string(), fd)) return FileLock(fd);
+  if (leads_to(path.string(), fd)) return FileLock(fd);
   close(fd);
   return take(path);
 }

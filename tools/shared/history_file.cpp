@@ -2,7 +2,6 @@
 #include "tools/shared/history_file.hpp"
 
 #include <fcntl.h>
-#include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -12,6 +11,8 @@
 #include <cstdio>
 
 #include "tools/shared/files.hpp"
+#include "base/chance.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::tools {
 
@@ -39,10 +40,7 @@ std::string value_of(const EntryIdentity& identity, std::string_view payload) {
 // The name of this process in the history. It has a random number, because process ids are reused,
 // and are the same on other machines.
 std::string new_reader() {
-  uint32_t number = 0;
-  if (getrandom(&number, sizeof number, 0) != sizeof number) {
-    number = static_cast<uint32_t>(getpid());
-  }
+  const auto number = static_cast<uint32_t>(random_word());
   return "reader-" + std::to_string(number) + ".1";
 }
 
@@ -77,9 +75,7 @@ Result<std::unique_ptr<HistoryFile>> HistoryFile::open(const std::string& path) 
 }
 
 uint64_t HistoryFile::now_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return static_cast<uint64_t>(now.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(now.tv_nsec);
+  return monotonic_ns();
 }
 
 // ---- Appends ------------------------------------------------------------------------------------

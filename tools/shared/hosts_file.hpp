@@ -10,7 +10,7 @@
 
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/shared/process.hpp"
 
 namespace caisson::tools {

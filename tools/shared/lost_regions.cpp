@@ -12,7 +12,7 @@
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "pmem/backing_file.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 #include "tools/shared/cluster.hpp"
 
 namespace caisson::tools {

@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "core/replication/term_jump.hpp"
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 
 namespace caisson::tools {
 

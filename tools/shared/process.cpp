@@ -23,6 +23,7 @@
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
 #include "tools/shared/spawn_in.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::tools {
 
@@ -219,7 +220,7 @@ Result<void> send_signal(const ProcessId& process, int signal, uint64_t* sent_ns
   // Checked after the open: from here on the descriptor can mean only this process.
   const bool same = fd >= 0 && stat_of(process).has_value();
   if (sent_ns != nullptr) {
-    *sent_ns = static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
+    *sent_ns = monotonic_ns();
   }
   const int sent =
       same ? static_cast<int>(syscall(SYS_pidfd_send_signal, fd, signal, nullptr, 0)) : -1;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/shm/endpoint_support.hpp"
 
-#include <sys/random.h>
 
 #include <cstring>
 
 #include "transport/shm/asymmetric_fence.hpp"
 #include "transport/shm/cells.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::transport::shm {
 namespace {
@@ -15,9 +15,7 @@ namespace {
 // counts, so that no generation repeats one of an earlier process, even before a restart of the
 // machine.
 uint64_t first_generation() {
-  uint64_t random = 0;
-  if (::getrandom(&random, sizeof random, 0) != static_cast<ssize_t>(sizeof random)) random = 1;
-  return (random | uint64_t{1} << 62) & ~uint64_t{0xffffffff} & ~(uint64_t{1} << 63);
+  return (random_word() | uint64_t{1} << 62) & ~uint64_t{0xffffffff} & ~(uint64_t{1} << 63);
 }
 
 }  // namespace

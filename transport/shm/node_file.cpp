@@ -40,7 +40,7 @@ NodeMapping::~NodeMapping() {
 Result<OwnFile> OwnFile::open(const std::string& path, uint64_t bytes) {
   auto file = open_or_create(path, bytes);
   if (!file) return tl::unexpected(file.error());
-  const auto opened = pmem::file_of(file->fd());
+  const auto opened = file_of(file->fd());
   auto mapping = NodeMapping::map(*file, bytes, PROT_READ | PROT_WRITE);
   if (mapping == nullptr || !opened) {
     return fail(Code::io, "cannot map " + path + ": delete this file, and the node recreates it");
@@ -49,13 +49,13 @@ Result<OwnFile> OwnFile::open(const std::string& path, uint64_t bytes) {
 }
 
 bool OwnFile::sound() const {
-  const auto there = pmem::file_at(file_.path());
+  const auto there = file_at(file_.path());
   return there && there->identity == identity_ && there->bytes >= bytes_ && !mapping_->lost();
 }
 
 Result<OwnFile> OwnFile::successor() const {
   // Removes only this very file: another one at its path may have an owner.
-  const auto there = pmem::file_at(file_.path());
+  const auto there = file_at(file_.path());
   if (there && there->identity == identity_) ::unlink(file_.path().c_str());
   return open(file_.path(), bytes_);
 }
@@ -65,7 +65,7 @@ size_t PeerFiles::connect(const std::map<ReplicaId, std::string>& paths,
   size_t missing = 0;
   for (const auto& [id, path] : paths) {
     if (id.value >= current_.size() || path == own_path) continue;
-    const auto there = pmem::file_at(path);
+    const auto there = file_at(path);
     if (there && there->identity != identities_[id.value]) {
       const auto file = pmem::BackingFile::open(path, pmem::BackingFile::Access::peer);
       auto mapping = file ? NodeMapping::map(*file, bytes_, protection_) : nullptr;

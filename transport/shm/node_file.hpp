@@ -17,7 +17,7 @@
 
 #include "caisson/types.hpp"
 #include "pmem/backing_file.hpp"
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 #include "pmem/poison_guard.hpp"
 
 namespace caisson::transport::shm {
@@ -67,13 +67,13 @@ class OwnFile {
   void keep_mapped() { (void)mapping_.release(); }
 
  private:
-  OwnFile(pmem::BackingFile file, uint64_t bytes, pmem::FileIdentity identity,
+  OwnFile(pmem::BackingFile file, uint64_t bytes, FileIdentity identity,
           std::unique_ptr<NodeMapping> mapping)
       : file_(std::move(file)), bytes_(bytes), identity_(identity), mapping_(std::move(mapping)) {}
 
   pmem::BackingFile file_;
   uint64_t bytes_ = 0;
-  pmem::FileIdentity identity_;
+  FileIdentity identity_;
   std::unique_ptr<NodeMapping> mapping_;
 };
 
@@ -97,7 +97,7 @@ class PeerFiles {
   const uint64_t bytes_;
   const int protection_;
   std::array<std::atomic<const NodeMapping*>, kReplicaIdMax + 1> current_{};
-  std::array<pmem::FileIdentity, kReplicaIdMax + 1> identities_{};
+  std::array<FileIdentity, kReplicaIdMax + 1> identities_{};
   std::vector<std::unique_ptr<NodeMapping>> all_;
 };
 

@@ -3,7 +3,7 @@
 
 #include <cstring>
 
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 #include "transport/verbs/device.hpp"
 
 namespace caisson::transport::verbs {
@@ -43,7 +43,7 @@ Code Paths::find(const Address& to) {
     path.queued = true;
     queue_.push_back(gid);
     if (!thread_.joinable()) {
-      thread_ = pmem::own_thread("caisson-paths", [this] { run(); });
+      thread_ = own_thread("caisson-paths", [this] { run(); });
     }
     wake_.notify_one();
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/verbs/reading.hpp"
 
-#include <sys/random.h>
 
 namespace caisson::transport::verbs {
 
@@ -14,13 +13,6 @@ uint32_t psn_of(uint64_t life, uint32_t session) {
 }
 
 }  // namespace
-
-uint64_t random_word() {
-  uint64_t word = 0;
-  while (::getrandom(&word, sizeof word, 0) != static_cast<ssize_t>(sizeof word) || word == 0) {
-  }
-  return word;
-}
 
 Code connect_for_reading(const Device& device, QueuePair& half, Handshake& handshake,
                          const Introduction& theirs) {

@@ -13,9 +13,6 @@ namespace caisson::transport::verbs {
 
 inline constexpr uint32_t kReadDepth = 16;
 
-// Random, never 0.
-uint64_t random_word();
-
 // Connects our half in the current session of `handshake`, and tells `handshake` the result. Reads
 // on the earlier connection are lost. again: nothing has changed yet, because the peer's address is
 // still being looked up (paths.hpp) · other codes: the lookup has failed, or the half cannot be

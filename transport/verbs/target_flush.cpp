@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "transport/verbs/verbs_endpoint_impl.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -135,7 +136,7 @@ void VerbsEndpoint::look_after_answers(Peer& peer) {
     out.waits_since_ns = 0;
     return;
   }
-  const uint64_t now = now_ns();
+  const uint64_t now = monotonic_ns();
   if (out.waits_since_ns == 0) out.waits_since_ns = now;
   if (now - out.waits_since_ns < options_.read_patience_ns) return;
   out.waits_since_ns = 0;

@@ -9,6 +9,8 @@
 
 #include "transport/verbs/reading.hpp"
 #include "transport/verbs/verbs_endpoint_impl.hpp"
+#include "base/chance.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -304,9 +306,9 @@ Code VerbsEndpoint::read_back() {
   ibv_send_wr* bad = nullptr;
   loop.done = false;
   loop.failed = ::ibv_post_send(loop.from.get(), &request, &bad) != 0;
-  const uint64_t until_ns = now_ns() + kLoopPatience_ns;
+  const uint64_t until_ns = monotonic_ns() + kLoopPatience_ns;
   while (!loop.done && !loop.failed) {
-    const bool late = now_ns() > until_ns;  // read before the last look at completions
+    const bool late = monotonic_ns() > until_ns;  // read before the last look at completions
     reap_reads();
     loop.failed = loop.failed || (late && !loop.done);
   }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "transport/verbs/clock.hpp"
+#include "base/clock.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 
 namespace caisson::transport::verbs {

@@ -5,7 +5,8 @@
 #include <cstring>
 
 #include "transport/cells.hpp"
-#include "transport/verbs/clock.hpp"
+#include "base/clock.hpp"
+#include "base/chance.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -168,7 +169,7 @@ void VerbsHeartbeats::reap() const {
 // With mutex_ held.
 void VerbsHeartbeats::look_at(Peer& peer) const {
   if (!peer.handshake.is_open() || peer.under_way) return;
-  const uint64_t now = now_ns();
+  const uint64_t now = monotonic_ns();
   if (now - peer.looked_ns < options_.pause_ns) return;
   peer.looked_ns = now;
   ibv_sge piece{reinterpret_cast<uint64_t>(&peer.fetched), sizeof peer.fetched, peer.own->lkey};

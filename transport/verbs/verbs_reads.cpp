@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "transport/verbs/verbs_endpoint_impl.hpp"
+#include "base/clock.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -77,12 +78,12 @@ bool VerbsEndpoint::fetch(Peer& peer, const RemoteMemory& from, uint64_t at, con
   if (!peer.handshake.is_open() || peer.waited_under_way) return false;
   if (!start_read(peer, from, at, reinterpret_cast<uint64_t>(to), n, true)) return false;
   const uint32_t session = peer.handshake.session();
-  const uint64_t until_ns = now_ns() + options_.read_patience_ns;
+  const uint64_t until_ns = monotonic_ns() + options_.read_patience_ns;
   for (;;) {
     reap_reads();
     if (peer.handshake.session() != session) return false;
     if (!peer.waited_under_way) return true;
-    if (now_ns() > until_ns) {
+    if (monotonic_ns() > until_ns) {
       ++counts_.reads_late;
       return false;
     }

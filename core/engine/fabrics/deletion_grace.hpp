@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 
 namespace caisson::engine {
 
@@ -15,7 +15,7 @@ class DeletionGrace {
  public:
   // True if `path` is missing, and was first found missing less than half a second ago.
   bool just_deleted(const std::string& path) {
-    if (pmem::file_at(path)) {
+    if (file_at(path)) {
       missing_since_.reset();
       return false;
     }

@@ -13,7 +13,7 @@
 #include <fstream>
 #include <vector>
 
-#include "pmem/own_thread.hpp"
+#include "base/own_thread.hpp"
 #include "transport/dpdk/device.hpp"
 
 namespace caisson::transport::dpdk {
@@ -84,7 +84,7 @@ Result<Runtime*> Runtime::start(const DpdkOptions& options) {
                   "vm.nr_hugepages=256), or for a virtual device set dpdk.huge_pages = false");
     }
     try {
-      pmem::own_thread("caisson-dpdk", [] { runtime.run(); }).detach();
+      own_thread("caisson-dpdk", [] { runtime.run(); }).detach();
     } catch (const std::system_error& error) {
       return fail(Code::io, std::string("cannot start DPDK's thread: ") + error.what() +
                                 "; raise the limit on threads (ulimit -u)");

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "pmem/file_identity.hpp"
+#include "base/file_identity.hpp"
 
 #include <sys/stat.h>
 
-namespace caisson::pmem {
+namespace caisson {
 namespace {
 
 FileFound found_in(const struct stat& info) {
@@ -30,4 +30,4 @@ bool leads_to(const std::string& path, int fd) {
   return there && open && there->identity == open->identity;
 }
 
-}  // namespace caisson::pmem
+}  // namespace caisson

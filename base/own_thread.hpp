@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-namespace caisson::pmem {
+namespace caisson {
 
 // While an object of this class exists, the thread that created it takes no signal that is sent to
 // the process. Threads that it starts in this time inherit that, because signals are for the
@@ -44,4 +44,4 @@ std::thread own_thread(const std::string& name, Run&& run) {
   return thread;
 }
 
-}  // namespace caisson::pmem
+}  // namespace caisson

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "pmem/shell_word.hpp"
+#include "base/shell_word.hpp"
 
 namespace caisson {
 

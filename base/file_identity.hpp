@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace caisson::pmem {
+namespace caisson {
 
 struct FileIdentity {
   uint64_t device = 0;
@@ -25,4 +25,4 @@ std::optional<FileFound> file_of(int fd);
 // True if `path` leads to the file that `fd` has open. False also if either cannot be examined.
 bool leads_to(const std::string& path, int fd);
 
-}  // namespace caisson::pmem
+}  // namespace caisson

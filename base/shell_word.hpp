@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Every message that advises a command with a path in it quotes the path with this function, so
-// that the command works when it is pasted. The function lies in pmem/, because every layer may
-// include that folder.
+// that the command works when it is pasted.
 #pragma once
 
 #include <string>

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Errors of the operating system.
+#pragma once
+
+#include <cerrno>
+
+#include "caisson/types.hpp"
+
+namespace caisson {
+
+// The Code for an errno of a call on a file. The caller's message names the file and the cure.
+constexpr Code code_of_errno(int number) {
+  switch (number) {
+    case ENOENT:
+    case ENOTDIR: return Code::not_found;
+    case EEXIST: return Code::exists;
+    case EACCES:
+    case EPERM:
+    case EROFS: return Code::denied;
+    case ENOSPC:
+    case EDQUOT:
+    case EFBIG: return Code::no_space;
+    default: return Code::io;
+  }
+}
+
+}  // namespace caisson

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "base/files.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+
+namespace caisson {
+
+Descriptor::Descriptor(const std::string& path, int flags, mode_t mode)
+    : fd_(::open(path.c_str(), flags | O_CLOEXEC, mode)) {}
+
+Descriptor::~Descriptor() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+int Descriptor::write_at(uint64_t offset_bytes, std::string_view bytes) const {
+  while (!bytes.empty()) {
+    const ssize_t done = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset_bytes));
+    if (done < 0 && errno == EINTR) continue;
+    if (done < 0) return errno;
+    offset_bytes += static_cast<uint64_t>(done);
+    bytes.remove_prefix(static_cast<size_t>(done));
+  }
+  return 0;
+}
+
+int Descriptor::sync() const { return ::fsync(fd_) == 0 ? 0 : errno; }
+
+int read_file(const std::string& path, std::string& content) {
+  const Descriptor file(path, O_RDONLY);
+  if (!file) return errno;
+  content.clear();
+  std::array<char, 4096> piece{};
+  for (;;) {
+    const ssize_t done = ::read(file.fd(), piece.data(), piece.size());
+    if (done < 0 && errno == EINTR) continue;
+    if (done <= 0) return done == 0 ? 0 : errno;
+    content.append(piece.data(), static_cast<size_t>(done));
+  }
+}
+
+int replace_content(const std::string& path, std::string_view content) {
+  const std::string fresh = path + ".new";
+  const Descriptor file(fresh, O_WRONLY | O_CREAT | O_TRUNC);
+  int error = file ? file.write_at(0, content) : errno;
+  if (error == 0) error = file.sync();
+  if (error == 0 && std::rename(fresh.c_str(), path.c_str()) != 0) error = errno;
+  if (error != 0) ::unlink(fresh.c_str());
+  return error;
+}
+
+int sync_names(const std::string& directory) {
+  const Descriptor opened(directory.empty() ? "." : directory, O_RDONLY | O_DIRECTORY);
+  return opened ? opened.sync() : errno;
+}
+
+}  // namespace caisson

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Calls on files that go on after a signal or a short count. Each returns 0 or an errno, because
+// only the caller knows the cure that its message has to name.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace caisson {
+
+// Owns a file descriptor.
+class Descriptor {
+ public:
+  // As open(2), with O_CLOEXEC. If it fails, errno says why.
+  Descriptor(const std::string& path, int flags, mode_t mode = 0644);
+  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
+  Descriptor& operator=(Descriptor&&) = delete;
+  ~Descriptor();
+
+  explicit operator bool() const { return fd_ >= 0; }
+  int fd() const { return fd_; }
+
+  [[nodiscard]] int write_at(uint64_t offset_bytes, std::string_view bytes) const;
+  [[nodiscard]] int sync() const;
+
+ private:
+  int fd_;
+};
+
+// Reads to the end, also where a file has no size, as in /proc or a pipe.
+[[nodiscard]] int read_file(const std::string& path, std::string& content);
+// Replaces a file by way of PATH.new. Readers find the old content or the new one, whole. After a
+// loss of power, the new one is there only if the caller has synced the directory.
+[[nodiscard]] int replace_content(const std::string& path, std::string_view content);
+// Makes the names in a directory durable. Empty: the working directory.
+[[nodiscard]] int sync_names(const std::string& directory);
+
+}  // namespace caisson
