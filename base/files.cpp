@@ -19,7 +19,8 @@ Descriptor::~Descriptor() {
 
 int Descriptor::write_at(uint64_t offset_bytes, std::string_view bytes) const {
   while (!bytes.empty()) {
-    const ssize_t done = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset_bytes));
+    const ssize_t done =
+        ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset_bytes));
     if (done < 0 && errno == EINTR) continue;
     if (done < 0) return errno;
     offset_bytes += static_cast<uint64_t>(done);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/cluster_run.hpp"
 
-
 #include <algorithm>
 #include <chrono>
 #include <fstream>
@@ -10,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/chance.hpp"
 #include "bench/perftest.hpp"
 #include "bench/scratch_directory.hpp"
 #include "caisson/caisson.hpp"
@@ -18,7 +18,6 @@
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/files.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::bench {
 

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <string>
 
+#include "base/text.hpp"
 #include "pmem/checksum.hpp"
 
 namespace caisson::pmem {
@@ -32,9 +33,10 @@ Result<SlotView> decode_slot(std::span<const std::byte> slot, SlotKind kind) {
   if (slot_crc(header, payload) != header.crc)
     return fail(Code::damaged, "slot is torn or corrupt");
   if (header.format > kRegionFormat) {
-    return fail(Code::wrong_version, "written by format " + std::to_string(header.format) +
-                                         ", this build reads up to format " +
-                                         std::to_string(kRegionFormat) + ": use a newer caisson");
+    return fail(
+        Code::wrong_version,
+        formatted("written by format {}, this build reads up to format {}: use a newer caisson",
+                  header.format, kRegionFormat));
   }
   return SlotView{header.generation, payload};
 }
@@ -77,8 +79,8 @@ void AbSlots::write_one(SlotMedium& medium, unsigned index, uint64_t generation,
 Result<uint64_t> AbSlots::write(SlotMedium& medium, std::span<const std::byte> payload,
                                 Region::Slots slots) const {
   if (payload.size() > payload_bytes_max()) {
-    return fail(Code::too_large, "payload of " + std::to_string(payload.size()) +
-                                     " bytes, a slot takes " + std::to_string(payload_bytes_max()));
+    return fail(Code::too_large, formatted("payload of {} bytes, a slot takes {}", payload.size(),
+                                           payload_bytes_max()));
   }
   const auto a = decode_slot(slot(medium, 0), kind_);
   const auto b = decode_slot(slot(medium, 1), kind_);

@@ -17,12 +17,13 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/errors.hpp"
+#include "base/files.hpp"
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "pmem/checksum.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/region_format.hpp"
-#include "base/shell_word.hpp"
-#include "base/errors.hpp"
-#include "base/files.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -38,8 +39,7 @@ std::string directory_of(const std::string& path) {
 
 // Returns the path of a device below /sys/dev, such as char/252:0.
 std::string device_number(const char* kind, dev_t device) {
-  return std::string(kind) + '/' + std::to_string(major(device)) + ':' +
-         std::to_string(minor(device));
+  return formatted("{}/{}:{}", kind, major(device), minor(device));
 }
 
 // If the disk had no room for a page, a store to it would raise SIGBUS later. So all room is taken
@@ -48,18 +48,16 @@ Result<void> allocate(int fd, const std::string& path, uint64_t from, uint64_t b
   struct rlimit limit {};
   if (::getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY &&
       bytes > limit.rlim_cur) {
-    return fail(Code::no_space, path + ": " + std::to_string(bytes) +
-                                    " bytes exceed this process's file size limit of " +
-                                    std::to_string(limit.rlim_cur) +
-                                    ": raise it with ulimit -f, or choose a smaller ring");
+    return fail(Code::no_space, formatted("{}: {} bytes exceed this process's file size limit of "
+                                          "{}: raise it with ulimit -f, or choose a smaller ring",
+                                          path, bytes, limit.rlim_cur));
   }
   // Allocates only from the old end on, because the file system walks the whole range, allocated or
   // not.
   const int error =
       ::posix_fallocate(fd, static_cast<off_t>(from), static_cast<off_t>(bytes - from));
   if (error == 0) return {};
-  return tl::unexpected(
-      os_error("cannot allocate " + std::to_string(bytes) + " bytes for", path, error));
+  return tl::unexpected(os_error(formatted("cannot allocate {} bytes for", bytes), path, error));
 }
 
 // A region is written in place, so a copy made of hard links would change with the original.
@@ -96,7 +94,7 @@ Result<void> fill_holes(int fd, const std::string& path, uint64_t bytes) {
   if (held >= bytes || ::fallocate(fd, 0, 0, static_cast<off_t>(bytes)) == 0) return {};
   const int error = errno;
   if (error == EOPNOTSUPP) return {};  // the file system cannot promise room
-  const std::string lacks = std::to_string(bytes - held) + " bytes";
+  const std::string lacks = formatted("{} bytes", bytes - held);
   if (error != ENOSPC && error != EDQUOT) {
     return tl::unexpected(os_error("cannot allocate " + lacks + " for", path, error));
   }
@@ -115,8 +113,10 @@ Error os_error(const std::string& what, const std::string& path, int error) {
     case Code::not_found: return {code, text + ": create the directory first"};
     case Code::denied: return {code, text + ": give this user the right to read and write there"};
     case Code::no_space: return {code, text + ": free some space, or choose a smaller ring"};
-    case Code::exists: return {code, text + ": an existing region is never overwritten: name another file"};
-    default: return {code, error == ENOMEM ? text + ": free memory, or raise vm.max_map_count" : text};
+    case Code::exists:
+      return {code, text + ": an existing region is never overwritten: name another file"};
+    default:
+      return {code, error == ENOMEM ? text + ": free memory, or raise vm.max_map_count" : text};
   }
 }
 
@@ -150,15 +150,17 @@ Result<BackingFile> BackingFile::create(const std::string& path, uint64_t bytes)
     if (!S_ISCHR(info.st_mode)) return tl::unexpected(os_error("cannot create", path, EEXIST));
     auto device = open(path, Access::owner);
     if (device && device->bytes() < bytes) {
-      return fail(Code::no_space, path + " has " + std::to_string(device->bytes()) +
-                                      " bytes, the region needs " + std::to_string(bytes) +
-                                      ": choose a smaller ring or a larger device");
+      return fail(
+          Code::no_space,
+          formatted(
+              "{} has {} bytes, the region needs {}: choose a smaller ring or a larger device",
+              path, device->bytes(), bytes));
     }
     return device;
   }
   file.fd_ = ::open(directory_of(path).c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, kRights);
   if (file.fd_ < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
-    file.temporary_ = path + ".creating." + std::to_string(::getpid());
+    file.temporary_ = formatted("{}.creating.{}", path, ::getpid());
     file.fd_ = ::open(file.temporary_.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, kRights);
     if (file.fd_ < 0) file.temporary_.clear();
   }
@@ -173,7 +175,7 @@ Result<void> BackingFile::publish() {
   if (device_) return {};
   if (::fsync(fd_) != 0) return tl::unexpected(os_error("cannot sync", path_, errno));
   // A link, unlike a rename, never replaces what is there.
-  const std::string self = "/proc/self/fd/" + std::to_string(fd_);
+  const std::string self = formatted("/proc/self/fd/{}", fd_);
   if (::linkat(AT_FDCWD, self.c_str(), AT_FDCWD, path_.c_str(), AT_SYMLINK_FOLLOW) != 0) {
     return tl::unexpected(os_error("cannot create", path_, errno));
   }
@@ -338,9 +340,10 @@ Result<void> HeaderMapping::map(const BackingFile& file, uint64_t n, int protect
   bytes_ = n;
   if (guard_.guard(data_, n, mark != nullptr ? *mark : own_mark_) != Code::ok) {
     unmap();
-    return fail(Code::too_large, "cannot map " + file.path() + ": this process guards " +
-                                     std::to_string(kGuardedRangesMax) +
-                                     " mappings already; open fewer logs in it");
+    return fail(
+        Code::too_large,
+        formatted("cannot map {}: this process guards {} mappings already; open fewer logs in it",
+                  file.path(), kGuardedRangesMax));
   }
   kernels_ = choose_kernels(persistence);
   return {};

@@ -7,11 +7,12 @@
 #include <cstring>
 #include <utility>
 
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "pmem/checksum.hpp"
 #include "pmem/file_region.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/presence.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -139,8 +140,8 @@ Result<std::unique_ptr<FileRegion>> FileRegion::create(const std::string& path,
   auto file = BackingFile::create(path, bytes);
   if (!file) return tl::unexpected(file.error());
   if (file->device() && options.geometry.segment_bytes < kDeviceAlignBytes) {
-    return fail(Code::invalid, "region " + path + ": on a device segment_bytes must be at least " +
-                                   std::to_string(kDeviceAlignBytes));
+    return fail(Code::invalid, formatted("region {}: on a device segment_bytes must be at least {}",
+                                         path, kDeviceAlignBytes));
   }
   const auto persistence = persistence_of(*file, options.persistence);
   if (!persistence) return tl::unexpected(persistence.error());
@@ -313,10 +314,10 @@ Result<void> FileRegion::compare_shutdowns(const OpenOptions& options) {
   if (record.crc == crc) noted = Shutdowns{record.modules, record.unsafe};
   if (lost_lines(noted, now)) {
     if (options.unsafe_shutdown == UnsafeShutdown::refused) {
-      const std::string text =
-          "its memory modules could not save their buffers when the power failed (" +
-          std::to_string(noted->unsafe) + " unsafe shutdowns before, " +
-          std::to_string(now->unsafe) + " now), so flushed data may be missing";
+      const std::string text = formatted(
+          "its memory modules could not save their buffers when the power failed ({} unsafe "
+          "shutdowns before, {} now), so flushed data may be missing",
+          noted->unsafe, now->unsafe);
       return tl::unexpected(named({Code::amnesia, text}, path(), "unsafe shutdown"));
     }
     if (options.unsafe_shutdown == UnsafeShutdown::tolerated) return {};

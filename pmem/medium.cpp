@@ -8,6 +8,7 @@
 #include <system_error>
 #include <vector>
 
+#include "base/text.hpp"
 #include "pmem/checksum.hpp"
 #include "pmem/region_format.hpp"
 
@@ -72,7 +73,7 @@ struct Module {
 std::vector<Module> modules_of(const path& region) {
   std::vector<Module> modules;
   for (int i = 0;; ++i) {
-    const std::string mapping = first_line(region / ("mapping" + std::to_string(i)));
+    const std::string mapping = first_line(region / (formatted("mapping{}", i)));
     if (mapping.empty()) return modules;
     const path module = region.parent_path() / mapping.substr(0, mapping.find(','));
     Module found;
@@ -149,10 +150,12 @@ Result<uint64_t> devdax_bytes(const path& about, const std::string& path) {
   }
   const uint64_t align = number_in(about / "align").value_or(0);
   if (align > kDeviceAlignBytes) {
-    return fail(Code::invalid,
-                path + " can only be mapped in units of " + std::to_string(align) +
-                    " bytes, and regions need units of 2 MiB: recreate its namespace, which "
-                    "erases it, with ndctl create-namespace --mode=devdax --align=2M");
+    return fail(
+        Code::invalid,
+        formatted(
+            "{} can only be mapped in units of {} bytes, and regions need units of 2 MiB: recreate "
+            "its namespace, which erases it, with ndctl create-namespace --mode=devdax --align=2M",
+            path, align));
   }
   return *bytes;
 }

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "pmem/backing_file.hpp"
 #include "base/file_identity.hpp"
+#include "pmem/backing_file.hpp"
 #include "pmem/manifest.hpp"
 #include "pmem/ring_mapping.hpp"
 

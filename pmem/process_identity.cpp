@@ -14,6 +14,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/text.hpp"
+
 namespace caisson::pmem {
 namespace {
 
@@ -90,7 +92,7 @@ bool in_own_time_namespace(uint64_t pid) {
   struct stat own {
   }, other{};
   if (::stat("/proc/self/ns/time", &own) != 0) return errno == ENOENT;  // no such namespaces
-  const std::string path = "/proc/" + std::to_string(pid) + "/ns/time";
+  const std::string path = formatted("/proc/{}/ns/time", pid);
   return ::stat(path.c_str(), &other) == 0 && own.st_ino == other.st_ino;
 }
 
@@ -117,7 +119,7 @@ bool proven_dead(const ProcessIdentity& process) {
   if (own == 0 || process.pid_namespace != own) return false;
   // /proc may hide the processes of other users, but kill() finds them, too.
   if (::kill(static_cast<pid_t>(process.pid), 0) != 0 && errno == ESRCH) return true;
-  const std::string path = "/proc/" + std::to_string(process.pid) + "/stat";
+  const std::string path = formatted("/proc/{}/stat", process.pid);
   Stat stat;
   if (!proc_shows_own_numbers() || !parse_stat(read_small(path.c_str()), stat)) return false;
   if (stat.start_ticks != process.start_ticks) return in_own_time_namespace(process.pid);
@@ -146,7 +148,7 @@ std::string describe(const ProcessIdentity& process) {
   if (!process.known()) return "an unknown process";
   const uint64_t own = own_pid_namespace();
   const bool elsewhere = process.pid_namespace != 0 && own != 0 && process.pid_namespace != own;
-  return "process " + std::to_string(process.pid) + (elsewhere ? " of another container" : "");
+  return formatted("process {}{}", process.pid, elsewhere ? " of another container" : "");
 }
 
 }  // namespace caisson::pmem

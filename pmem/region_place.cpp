@@ -7,6 +7,7 @@
 
 #include <cerrno>
 
+#include "base/text.hpp"
 #include "pmem/region_format.hpp"
 
 namespace caisson::pmem {
@@ -34,7 +35,7 @@ std::string lack_of(int fd, const std::string& path) {
 }  // namespace
 
 Result<void> expect_place_for_regions(const std::string& directory) {
-  const std::string path = directory + "/.place." + std::to_string(::getpid());
+  const std::string path = formatted("{}/.place.{}", directory, ::getpid());
   const int fd = ::open(path.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
   if (fd < 0) return {};
   const std::string lack = lack_of(fd, path);

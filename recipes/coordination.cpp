@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "caisson/recipes/coordination.hpp"
 
+#include "base/text.hpp"
 #include "recipes/answers.hpp"
 #include "recipes/deadline.hpp"
 #include "recipes/rules/coordination_rules.hpp"
@@ -74,8 +75,8 @@ Result<Token> Coordinator::queue_for(Session session, const std::string& key,
   }
   const Session other = state.holder(key).value_or(Holder{}).session;
   if (auto dropped = drop(session, key); !dropped) return tl::unexpected(dropped.error());
-  return fail(Code::busy, quote(key.substr(1)) + " is held by session " +
-                              std::to_string(other.value) + ": wait longer, or try again");
+  return fail(Code::busy, formatted("{} is held by session {}: wait longer, or try again",
+                                    quote(key.substr(1)), other));
 }
 
 Result<Token> Coordinator::lock(Session session, std::string_view name, uint64_t wait_ns) {

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "recipes/rules/leases.hpp"
 #include "base/clock.hpp"
+#include "recipes/rules/leases.hpp"
 
 namespace caisson::recipes {
 

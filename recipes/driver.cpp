@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/driver.hpp"
 
-
 #include "base/chance.hpp"
+#include "base/text.hpp"
 
 namespace caisson::recipes {
 
@@ -73,10 +73,9 @@ Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool fo
     return of_log(log_, {Code::denied, "this handle was opened with Options::read_only"});
   }
   if (command.size() > command_bytes_max()) [[unlikely]] {
-    return of_log(log_, {Code::too_large, "a command of " + std::to_string(command.size()) +
-                                              " bytes exceeds the limit of " +
-                                              std::to_string(command_bytes_max()) +
-                                              ": split it, or use a log with a larger ring"});
+    return of_log(log_, {Code::too_large, formatted("a command of {} bytes exceeds the limit of "
+                                                    "{}: split it, or use a log with a larger ring",
+                                                    command.size(), command_bytes_max())});
   }
   if (!replay_.declared()) [[unlikely]] {
     if (auto declared = declare(deadline); !declared) return not_taken(declared.error());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/feed.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::recipes {
 
 namespace {
@@ -32,10 +34,11 @@ tl::unexpected<Error> Feed::refuse(const Error& why) {
 }
 
 tl::unexpected<Error> Feed::refuse_as_set_back() {
-  return refuse({Code::set_back,
-                 "it was set back below position " + std::to_string(seen_.position.value) +
-                     ", so this handle has applied commands that are lost: open a new handle, and "
-                     "begin its sessions and watches again"});
+  return refuse(
+      {Code::set_back,
+       formatted("it was set back below position {}, so this handle has applied commands that are "
+                 "lost: open a new handle, and begin its sessions and watches again",
+                 seen_.position)});
 }
 
 Result<void> Feed::subscribe() {
@@ -60,8 +63,8 @@ Result<bool> Feed::interrupted(Code code) {
   rest();
   if (code == Code::trimmed) return true;  // the next step subscribes again
   if (code == Code::set_back) return refuse_as_set_back();
-  return of_log(log_, {code, "position " + std::to_string(read_.value + 1) +
-                                 " cannot be read: " + std::string(name(code))});
+  return of_log(log_,
+                {code, formatted("position {} cannot be read: {}", read_.value + 1, name(code))});
 }
 
 // A payload in the ring may be overwritten once the hold has expired, and a lost page reads as
@@ -114,8 +117,9 @@ Result<void> Feed::follow_to(Position position, Deadline& deadline) {
       if (!point) return tl::unexpected(point.error());
       end = *point;
     } else if (wait_ns = std::min(look_ns, deadline.left_ns()); wait_ns == 0) {
-      return of_log(log_, {Code::timed_out, "position " + std::to_string(position.value) +
-                                                " has not arrived in time; see caisson status"});
+      return of_log(
+          log_, {Code::timed_out,
+                 formatted("position {} has not arrived in time; see caisson status", position)});
     }
   }
   return {};

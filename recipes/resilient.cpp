@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "caisson/recipes/resilient.hpp"
 
+#include "base/text.hpp"
 #include "recipes/answers.hpp"
 #include "recipes/feed.hpp"
 #include "recipes/rules/resilient_rules.hpp"
@@ -23,7 +24,7 @@ Result<void> await_durable(const Dependency& dependency, uint64_t timeout_ns) {
                              : log.read(position, {position, timeout_ns}, payload, &found);
   }
   if (code == Code::ok && found == dependency.token) return {};
-  const std::string entry = "the entry at position " + std::to_string(position.value);
+  const std::string entry = formatted("the entry at position {}", position);
   if (code == Code::ok || code == Code::not_found)
     return of_log(log, {Code::revoked, entry + " was lost with its leader: append it again"});
   return of_log(log, {code, entry + " cannot be read: " + std::string(name(code))});

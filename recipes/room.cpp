@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/room.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::recipes {
 
 namespace {
@@ -21,8 +23,8 @@ std::string why_not_trimmed(Code code, const TrimHolder& holder) {
   if (holder.replica == ReplicaId{})
     return "the reader '" + holder.reader +
            "' keeps it from being trimmed: let it read on, or end it";
-  return "replica " + std::to_string(holder.replica.value) +
-         " keeps it from being trimmed: bring it up to date, or remove it";
+  return formatted("replica {} keeps it from being trimmed: bring it up to date, or remove it",
+                   holder.replica);
 }
 
 }  // namespace
@@ -110,11 +112,10 @@ Result<void> Room::check_size(std::string_view command, Deadline& deadline) {
 }
 
 tl::unexpected<Error> Room::too_large() const {
-  return of_log(log_, {Code::no_space, "the state has " + std::to_string(state_bytes_) +
-                                           " bytes, and may have an eighth of the ring (" +
-                                           std::to_string(limits_.ring_bytes / 8) +
-                                           "): remove some of it, or restore a backup into a "
-                                           "larger ring"});
+  return of_log(log_, {Code::no_space,
+                       formatted("the state has {} bytes, and may have an eighth of the ring ({}): "
+                                 "remove some of it, or restore a backup into a larger ring",
+                                 state_bytes_, limits_.ring_bytes / 8)});
 }
 
 // A snapshot that cannot be finished would only take the room of the commands that shrink the
@@ -145,7 +146,8 @@ Result<void> Room::trim(bool from_anywhere) {
 }
 
 void Room::trim_if_cheap() {
-  if (!may_trim_ || trimmed_to_ == replay_.latest().position || monotonic_ns() < next_trim_ns_) return;
+  if (!may_trim_ || trimmed_to_ == replay_.latest().position || monotonic_ns() < next_trim_ns_)
+    return;
   (void)trim(sender_.forwards());  // the next call tries again
   next_trim_ns_ = monotonic_ns() + kTrimPauseNs;
 }

@@ -4,6 +4,7 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/append_session.hpp"
 #include "tools/shared/command.hpp"
@@ -203,11 +204,11 @@ class Append {
     if (session_.recognised_through() >= lines) return;
     problem_ = Error{
         Code::identity_reused,
-        "the input ends with line " + std::to_string(lines) + ", but the log holds " +
-            std::to_string(session_.resumed_behind()) +
-            " lines of this stream. The input may have been cut short or replaced; the log can no "
-            "longer compare so old a line. Nothing was appended. Append a new file under another "
-            "--stream; or leave out --resume, and the stream begins again, with every line"};
+        formatted("the input ends with line {}, but the log holds {} lines of this stream. The "
+                  "input may have been cut short or replaced; the log can no longer compare so old "
+                  "a line. Nothing was appended. Append a new file under another --stream; or "
+                  "leave out --resume, and the stream begins again, with every line",
+                  lines, session_.resumed_behind())};
   }
 
   std::vector<uint64_t> not_appended() const {
@@ -234,10 +235,9 @@ class Append {
     const double seconds = std::chrono::duration<double>(Clock::now() - start_).count();
     const auto acknowledged = static_cast<double>(session_.acknowledged());
     const ReplicaId leader = session_.leader();
-    progress_.show(human_count(acknowledged) + " entries, " + human_count(acknowledged / seconds) +
-                   "/s, " +
-                   (leader.value == 0 ? "looking for a leader"
-                                      : "leader: replica " + std::to_string(leader.value)));
+    progress_.show(
+        human_count(acknowledged) + " entries, " + human_count(acknowledged / seconds) + "/s, " +
+        (leader.value == 0 ? "looking for a leader" : formatted("leader: replica {}", leader)));
   }
 
   const Cluster& cluster_;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
+
 namespace caisson::tools {
 
 namespace {
@@ -119,11 +121,11 @@ class TieFinder {
 
 std::string describe(const std::vector<LogTies>& logs, const Tie& first, size_t count) {
   const std::string what = first.transaction != Position{}
-                               ? "a step of transaction " + std::to_string(first.transaction.value)
+                               ? formatted("a step of transaction {}", first.transaction)
                                : "an entry";
   return "log '" + logs[first.log].name + "' holds " + what + " whose cause in log '" +
          logs[first.cause_log].name + "' is missing" +
-         (count > 1 ? ", and " + std::to_string(count - 1) + " more such entries" : "");
+         (count > 1 ? formatted(", and {} more such entries", count - 1) : "");
 }
 
 // `cuts`: an entry whose cause lies beyond the end of its log may be left out.

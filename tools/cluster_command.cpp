@@ -8,6 +8,7 @@
 #include <set>
 #include <thread>
 
+#include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "tools/commands.hpp"
 #include "tools/no_leader.hpp"
@@ -95,13 +96,13 @@ Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
       static_cast<size_t>(std::count_if(cluster.replicas.begin(), cluster.replicas.end(),
                                         [](const ClusterReplica& each) { return each.spare; }));
   if (*options.replicas_given && options.replicas != cluster.replicas.size() - spares) {
-    return differs(std::to_string(cluster.replicas.size() - spares) + " replicas");
+    return differs(formatted("{} replicas", cluster.replicas.size() - spares));
   }
   if (*options.spares_given && options.spares != spares) {
-    return differs(std::to_string(spares) + " spares");
+    return differs(formatted("{} spares", spares));
   }
   if (*options.ring_given && options.ring_bytes != cluster.logs.front().ring_bytes) {
-    return differs("rings of " + std::to_string(cluster.logs.front().ring_bytes) + " bytes");
+    return differs(formatted("rings of {} bytes", cluster.logs.front().ring_bytes));
   }
   if (*options.logs_given) {
     const bool same = std::equal(
@@ -145,7 +146,7 @@ std::string bad_argument(const StartOptions& options) {
     if (!names.insert(name).second) return "--logs: '" + name + "' is named twice";
   }
   if (names.size() > engine::kLogsMax) {
-    return "--logs: at most " + std::to_string(engine::kLogsMax) + " are possible";
+    return formatted("--logs: at most {} are possible", engine::kLogsMax);
   }
   return "";
 }
@@ -200,8 +201,7 @@ Result<std::vector<ReplicaId>> start_missing(const Cluster& cluster, ReplicaId o
   for (const ClusterReplica& replica : cluster.replicas) {
     if (only.value != 0 && replica.id != only) continue;
     if (running(cluster, replica.id)) continue;
-    if (progress.due())
-      progress.show("starting replica " + std::to_string(replica.id.value) + " …");
+    if (progress.due()) progress.show(formatted("starting replica {} …", replica.id));
     const auto process = start_replica(cluster, replica.id);
     if (process) {
       started.push_back(replica.id);
@@ -268,10 +268,11 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
     }
     const auto process = running(cluster, id);
     if (process && stopped(*process)) {
-      return fail(Code::busy, "replica " + std::to_string(id.value) +
-                                  " is stopped by a signal; continue it with: " +
-                                  command_on(cluster, "cluster kill") +
-                                  " --signal CONT --replica " + std::to_string(id.value));
+      return fail(
+          Code::busy,
+          formatted(
+              "replica {} is stopped by a signal; continue it with: {} --signal CONT --replica {}",
+              id, command_on(cluster, "cluster kill"), id));
     }
     if (std::chrono::steady_clock::now() >= until) {
       const auto all = ask_cluster(cluster);
@@ -279,9 +280,9 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
       for (const ClusterLog& log : cluster.logs) {
         if (leader_of(all, log.name).value == 0) why += why_no_leader(cluster, all, log.name);
       }
-      return fail(Code::timed_out, "replica " + std::to_string(id.value) +
-                                       " runs, but found no leader in time; see " +
-                                       cluster.output(id).string() + why);
+      return fail(Code::timed_out,
+                  formatted("replica {} runs, but found no leader in time; see {}{}", id,
+                            cluster.output(id).string(), why));
     }
     std::this_thread::sleep_for(next_pause(std::chrono::steady_clock::now() - since,
                                            kClusterLookEvery, kClusterLookEveryMax));
@@ -302,7 +303,7 @@ Result<Cluster> open_or_make(const StartOptions& options, Progress& progress) {
                 "there is no cluster in '" + options.directory +
                     "' with a replica to start; leave out --replica to make a cluster");
   }
-  if (progress.due()) progress.show("making " + std::to_string(options.replicas) + " replicas …");
+  if (progress.due()) progress.show(formatted("making {} replicas …", options.replicas));
   return make_cluster(options);
 }
 
@@ -378,8 +379,7 @@ Exit run_stop(const DirectoryOptions& options, bool json) {
   if (failed != results.end()) {
     Error error = failed->error();
     const auto stopped = std::ranges::count_if(results, [](const auto& one) { return !!one; });
-    error.message += "; of " + std::to_string(results.size()) + " replicas, " +
-                     std::to_string(stopped) + " do not run any more";
+    error.message += formatted("; of {} replicas, {} do not run any more", results.size(), stopped);
     return report(error, json);
   }
   if (json) {
@@ -445,14 +445,12 @@ Exit run_kill(const KillOptions& options, bool json) {
   const auto process = running(*cluster, *id);
   if (!process) {
     if (const auto owner = foreign_owner(*cluster, *id)) return report(not_ours(*id, *owner), json);
-    return report({Code::not_found, "replica " + std::to_string(id->value) + " does not run"},
-                  json);
+    return report({Code::not_found, formatted("replica {} does not run", id->value)}, json);
   }
   const int signal = signal_number(options.signal);
   if (const auto sent = send_signal(*process, signal); !sent) return report(sent.error(), json);
   if (signal == SIGKILL && !wait_gone(*process, kKilledTimeoutMs)) {
-    return report({Code::timed_out, "process " + std::to_string(process->pid) + " is still there"},
-                  json);
+    return report({Code::timed_out, formatted("process {} is still there", process->pid)}, json);
   }
   if (json) {
     print_json(

@@ -11,6 +11,7 @@
 #include <string>
 #include <system_error>
 
+#include "base/text.hpp"
 #include "core/threads/placement.hpp"
 #include "tools/doctor.hpp"
 #include "transport/verbs/device.hpp"
@@ -44,7 +45,7 @@ std::vector<std::string> adapters() {
 
 std::string node_text(const engine::Topology* topology, const std::string& name) {
   const int node = topology != nullptr ? topology->site_of(name).numa_node : -1;
-  return node < 0 ? "" : ", NUMA node " + std::to_string(node);
+  return node < 0 ? "" : formatted(", NUMA node {}", node);
 }
 
 // Empty: the adapter is no PCI device.
@@ -98,13 +99,12 @@ void examine_adapter(std::vector<Finding>& findings, const engine::Topology* top
   const bool small = found.ethernet() && mtu < 4096;
   findings.push_back(
       {"RDMA adapter " + name, small ? Level::note : Level::ok,
-       std::string(!found.ethernet()  ? "InfiniBand"
-                   : found.routable() ? "RoCE v2"
-                                      : "RoCE v1") +
-           ", port " + std::to_string(found.port()) + node_text(topology, name) + ", GID " +
-           std::to_string(found.gid_index()) + " (" + transport::verbs::gid_text(found.address()) +
-           "), path MTU " + std::to_string(mtu) + ", " +
-           std::to_string(found.limits().queue_depth) + " work requests a queue",
+       formatted("{}, port {}{}, GID {} ({}), path MTU {}, {} work requests a queue",
+                 !found.ethernet()  ? "InfiniBand"
+                 : found.routable() ? "RoCE v2"
+                                    : "RoCE v1",
+                 found.port(), node_text(topology, name), found.gid_index(),
+                 transport::verbs::gid_text(found.address()), mtu, found.limits().queue_depth),
        small ? "large entries go faster with path MTU 4096: ip link set dev NETDEV mtu 4200 on "
                "every node and switch"
              : ""});
@@ -177,7 +177,7 @@ void examine_adapters(std::vector<Finding>& findings) {
   struct rlimit limit {};
   const bool pins = getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY;
   findings.push_back({"memory that adapters may reach", pins ? Level::ok : Level::warn,
-                      pins ? "not limited" : std::to_string(limit.rlim_cur >> 10) + " KiB",
+                      pins ? "not limited" : formatted("{} KiB", limit.rlim_cur >> 10),
                       pins ? ""
                            : "adapters need the whole rings pinned: ulimit -l unlimited, or "
                              "LimitMEMLOCK=infinity of the systemd unit"});

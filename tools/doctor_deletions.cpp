@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"
@@ -74,12 +75,12 @@ void examine_deletions(std::vector<Finding>& findings) {
   for (const OpenRegion& region : open_regions("")) {
     if (!region.deleted || !region.owned || !homes.insert(home_of(region.name)).second) continue;
     const std::string home = home_of(region.name);
-    findings.push_back({"region " + region.name, Level::warn,
-                        "its file was deleted, and process " + std::to_string(region.pid) +
-                            " still holds its content",
-                        "do not stop the process, and run this first: " +
-                            (cluster_exists(home) ? "caisson status --dir " + shell_word(home)
-                                                  : rescue_command(home))});
+    findings.push_back(
+        {"region " + region.name, Level::warn,
+         formatted("its file was deleted, and process {} still holds its content", region.pid),
+         "do not stop the process, and run this first: " +
+             (cluster_exists(home) ? "caisson status --dir " + shell_word(home)
+                                   : rescue_command(home))});
   }
 }
 

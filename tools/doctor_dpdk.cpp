@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "tools/doctor.hpp"
 #include "transport/dpdk/device.hpp"
 
@@ -111,7 +112,7 @@ void examine_kernel_port(std::vector<Finding>& findings, const fs::path& sys,
     finding.cure = "check its cable, and: ip link set " + shell_word(interface) + " up";
   } else if (value_in(net / "mtu", 0) < mtu) {
     finding.found = "its MTU is below dpdk.mtu";
-    finding.cure = "ip link set " + shell_word(interface) + " mtu " + std::to_string(mtu);
+    finding.cure = formatted("ip link set {} mtu {}", shell_word(interface), mtu);
   } else {
     finding.level = Level::ok;
     finding.found = "up; packets pass through the kernel, and the node needs CAP_NET_RAW";
@@ -130,10 +131,10 @@ Finding huge_pages_for_dpdk(const fs::path& sys, int64_t numa_node) {
   const uint64_t pages =
       static_cast<uint64_t>(value_in(small / "nr_hugepages", 0)) + kDpdkPagesAdvised;
   const bool enough = mib >= kDpdkMiBLeast;
-  return {"huge pages for DPDK", enough ? Level::ok : Level::warn,
-          std::to_string(mib) + " MiB are free" +
-              (numa_node < 0 ? "" : " on the port's NUMA node " + node),
-          enough ? "" : "echo " + std::to_string(pages) + " >" + (small / "nr_hugepages").string()};
+  return {
+      "huge pages for DPDK", enough ? Level::ok : Level::warn,
+      formatted("{} MiB are free{}", mib, numa_node < 0 ? "" : " on the port's NUMA node " + node),
+      enough ? "" : formatted("echo {} >{}", pages, (small / "nr_hugepages").string())};
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/text.hpp"
 #include "core/threads/scheduling.hpp"
 #include "tools/doctor.hpp"
 #include "tools/doctor_deletions.hpp"
@@ -100,8 +101,8 @@ void examine_topology(std::vector<Finding>& findings) {
   const std::string isolated = first_line("/sys/devices/system/cpu/isolated");
   findings.push_back(
       {"cores for pollers", enough ? Level::ok : Level::warn,
-       std::to_string(cores) + " usable" +
-           (isolated.empty() ? "" : ", and isolated ones for poller.cores: " + isolated),
+       formatted("{} usable{}", cores,
+                 isolated.empty() ? "" : ", and isolated ones for poller.cores: " + isolated),
        enough ? ""
               : "three replicas on this machine share cores: keep poller.idle = \"adaptive\"; "
                 "busy pollers would starve each other"});
@@ -133,7 +134,7 @@ void examine_fabrics(std::vector<Finding>& findings) {
 void examine_kernel(std::vector<Finding>& findings) {
   examine_open_files(findings);
   const int slack_ns = prctl(PR_GET_TIMERSLACK);
-  findings.push_back({"timer slack", Level::ok, std::to_string(slack_ns) + " ns", ""});
+  findings.push_back({"timer slack", Level::ok, formatted("{} ns", slack_ns), ""});
   findings.push_back(clock_finding(
       first_line("/sys/devices/system/clocksource/clocksource0/current_clocksource")));
   const std::string governor = first_line("/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor");

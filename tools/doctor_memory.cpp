@@ -10,6 +10,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/text.hpp"
 #include "pmem/medium.hpp"
 #include "pmem/ring_mapping.hpp"
 #include "tools/doctor.hpp"
@@ -77,10 +78,10 @@ Mount mount_of(const std::filesystem::path& directory) {
 }
 
 void examine_huge_pages(std::vector<Finding>& findings, const std::filesystem::path& directory) {
-  findings.push_back({"huge pages", Level::ok,
-                      std::to_string(number_in("/proc/sys/vm/nr_hugepages")) +
-                          " reserved; the fabric shm needs none",
-                      ""});
+  findings.push_back(
+      {"huge pages", Level::ok,
+       formatted("{} reserved; the fabric shm needs none", number_in("/proc/sys/vm/nr_hugepages")),
+       ""});
   // /sys/…/shmem_enabled governs the kernel's own tmpfs mount. Other mounts follow their option
   // `huge=`, unless shmem_enabled says `deny` or `force`.
   const Mount mount = mount_of(directory);

@@ -3,6 +3,7 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
@@ -117,7 +118,7 @@ void print_report(const std::string& file, const LogReport& report) {
     const SlotReport& slot = report.slots[i];
     std::printf(
         "  superblock %c       %s\n", i == 0 ? 'A' : 'B',
-        slot.valid ? ("generation " + std::to_string(slot.generation)).c_str() : slot.what.c_str());
+        slot.valid ? (formatted("generation {}", slot.generation)).c_str() : slot.what.c_str());
   }
   std::printf("  replica            %u of log %" PRIu64 ", cluster %s\n",
               unsigned{report.superblock.replica.value}, report.superblock.identity.log,

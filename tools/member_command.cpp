@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
@@ -108,13 +109,11 @@ void add_transfers(NodeLinks& links, const std::string& log, SeenView& view) {
 std::string transfer_text(const LogStatus& member) {
   const monitoring::StateTransferStatus& transfer = member.state_transfer;
   const auto bytes = [](uint64_t count) { return human_bytes(static_cast<double>(count)); };
-  std::string text =
-      ", needs the application's state through " + std::to_string(member.base_wanted.value);
+  std::string text = formatted(", needs the application's state through {}", member.base_wanted);
   if (transfer.phase == "copying") {
     text += ": " + bytes(transfer.bytes_done);
     if (transfer.bytes_of) text += " of " + bytes(*transfer.bytes_of);
-    text += " from replica " + std::to_string(transfer.replica.value) + ", " +
-            bytes(transfer.bytes_per_s) + "/s";
+    text += formatted(" from replica {}, {}/s", transfer.replica, bytes(transfer.bytes_per_s));
   }
   if (transfer.error) text += ", " + transfer.error->message;
   return text;
@@ -197,13 +196,13 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
 }
 
 std::string progress_text(const SeenView& view, const std::string& log) {
-  std::string text = log + ": view " + std::to_string(view.view.value);
+  std::string text = formatted("{}: view {}", log, view.view);
   for (const MemberStatus& member : view.members) {
     if (member.part != "joining" && (member.part != "learner" || member.state == "in_sync"))
       continue;
-    text += ", replica " + std::to_string(member.replica.value) + " " +
-            (member.state.empty() ? "detached" : member.state) + ", " +
-            engine::bytes_text(member.behind_bytes.value_or(0)) + " behind";
+    text += formatted(", replica {} {}, {} behind", member.replica,
+                      member.state.empty() ? "detached" : member.state,
+                      engine::bytes_text(member.behind_bytes.value_or(0)));
   }
   return text;
 }
@@ -408,10 +407,11 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
     replaced |= own->of(id).replaced;
   }
   if (!lost.empty() || replaced) return lost;
-  return fail(Code::exists, "replica " + std::to_string(id.value) +
-                                " has not lost its region, and nothing was changed. If the region "
-                                "is damaged for good, stop the replica, move its data directory "
-                                "away, and start it with --join first");
+  return fail(Code::exists,
+              formatted("replica {} has not lost its region, and nothing was changed. If the "
+                        "region is damaged for good, stop the replica, move its data directory "
+                        "away, and start it with --join first",
+                        id));
 }
 
 Exit run_replace(const ChangeOptions& options, bool json) {
@@ -463,8 +463,8 @@ Exit run_show(const LogChoice& choice, bool json) {
 }
 
 Error no_vote(const Cluster& cluster, const std::string& log, ReplicaId id) {
-  return {Code::not_found, "log '" + log + "': replica " + std::to_string(id.value) +
-                               " has no vote; see " + command_on(cluster, "member list")};
+  return {Code::not_found, formatted("log '{}': replica {} has no vote; see {}", log, id,
+                                     command_on(cluster, "member list"))};
 }
 
 // Repeats the request until `to` leads.
@@ -482,9 +482,8 @@ Result<void> transfer_lead(const Cluster& cluster, const std::string& log, Repli
       return tl::unexpected(no_vote(cluster, log, to));
     }
     if (done && done->code != Code::ok) {
-      last.message = "log '" + log + "': replica " + std::to_string(to.value) +
-                     " is not up to date, or does not answer (" + std::string(name(done->code)) +
-                     ")";
+      last.message = formatted("log '{}': replica {} is not up to date, or does not answer ({})",
+                               log, to, name(done->code));
     }
     std::this_thread::sleep_for(kLookEvery);
   }

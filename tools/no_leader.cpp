@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
 
@@ -18,8 +19,9 @@ std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const 
   if (report.state != "running") return report.state;
   if (!report.node.differences.empty()) {
     const monitoring::DifferenceStatus& first = report.node.differences.front();
-    return "it refuses replica " + std::to_string(first.replica.value) + ", which has another " +
-           first.key + "; for the values and the remedy run " + command_on(cluster, "status");
+    return formatted(
+        "it refuses replica {}, which has another {}; for the values and the remedy run {}",
+        first.replica, first.key, command_on(cluster, "status"));
   }
   if (status == nullptr) return "does not have this log";
   if (status->poison.poisoned) {
@@ -90,7 +92,7 @@ std::string why_no_leader(const Cluster& cluster, const std::vector<ReplicaRepor
       survivor = report.id;
       continue;
     }
-    text += "\n  replica " + std::to_string(report.id.value) + ": " + what;
+    text += formatted("\n  replica {}: {}", report.id, what);
   }
   const std::string ending = ending_advice(cluster, ending_certificates(cluster, reports));
   if (!ending.empty()) return text + "\n" + ending;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/orphan_source.hpp"
 
+#include "base/text.hpp"
 #include "core/replication/replica.hpp"
 #include "tools/verify.hpp"
 
@@ -35,8 +36,7 @@ class NodeSource final : public OrphanSource {
   Result<void> discard(uint64_t record) override {
     const auto done = ask<protocol::Done>(protocol::DiscardOrphans{log_, record});
     if (!done) return tl::unexpected(done.error());
-    const std::string who =
-        "record " + std::to_string(record) + " of replica " + std::to_string(replica_.value);
+    const std::string who = formatted("record {} of replica {}", record, replica_);
     switch (done->code) {
       case Code::ok: return {};
       case Code::not_found:
@@ -116,7 +116,7 @@ class FileSource final : public OrphanSource {
       return replication::read_orphans(each, from == log::Cursor{} ? each.before() : from, limits,
                                        log_, committed_);
     }
-    return fail(Code::not_found, "the region has no record " + std::to_string(record));
+    return fail(Code::not_found, formatted("the region has no record {}", record));
   }
 
   std::unique_ptr<const pmem::Region> region_;

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/node_link.hpp"
@@ -91,7 +92,7 @@ std::string holder_text(const Cluster& cluster, const std::string& log, ReplicaI
                         ReplicaId holder, uint64_t through) {
   const ReplicaId where = holder.value == 0 ? leader : holder;
   const auto reader = reader_that_holds(cluster, where, log, through);
-  const std::string replica = "replica " + std::to_string(where.value);
+  const std::string replica = formatted("replica {}", where);
   if (reader) return replica + " (" + reader_text(*reader) + ")";
   return holder.value == 0 ? "a reader at " + replica : replica;
 }
@@ -108,24 +109,23 @@ Exit run_trim(const TrimOptions& options, bool json) {
       protocol::Trim{(*link)->log(), Position{options.through}}, kCallTimeout);
   if (!trimmed) return report(trimmed.error(), json);
   if (trimmed->code == Code::held) {
-    return report(
-        {Code::held,
-         holder_text(*cluster, (*log)->name, (*link)->node(), trimmed->holder, options.through) +
-             " still needs entries at or below " + std::to_string(options.through) +
-             "; trimmed up to " + std::to_string(trimmed->trimmed.value)},
-        json);
+    return report({Code::held, formatted("{} still needs entries at or below {}; trimmed up to {}",
+                                         holder_text(*cluster, (*log)->name, (*link)->node(),
+                                                     trimmed->holder, options.through),
+                                         options.through, trimmed->trimmed)},
+                  json);
   }
   if (trimmed->code == Code::not_yet) {
     const auto tail = (*link)->call<protocol::TailIs>(protocol::Tail{(*link)->log()}, kCallTimeout);
     return report(
         {Code::not_yet,
-         "position " + std::to_string(options.through) + " is not committed yet" +
-             (tail ? "; the last committed one is " + std::to_string(tail->position.value) : "")},
+         formatted("position {} is not committed yet{}", options.through,
+                   tail ? formatted("; the last committed one is {}", tail->position) : "")},
         json);
   }
   if (trimmed->code != Code::ok) {
-    return report({trimmed->code, "trimming through " + std::to_string(options.through) +
-                                      " is refused: " + std::string(name(trimmed->code))},
+    return report({trimmed->code, formatted("trimming through {} is refused: {}", options.through,
+                                            name(trimmed->code))},
                   json);
   }
   if (json) {

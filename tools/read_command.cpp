@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
@@ -129,7 +130,7 @@ Exit run_read(const ReadOptions& options, bool json) {
       written = writer.write_raw(text);
     } else {
       const std::string prefix =
-          options.positions ? std::to_string(entry.position.value) + "\t" : std::string();
+          options.positions ? formatted("{}\t", entry.position) : std::string();
       written = writer.write(payload, prefix);
     }
     if (!written) return tl::unexpected(written.error());

@@ -5,6 +5,7 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_recovery.hpp"
@@ -176,9 +177,9 @@ Exit run_recover(const RecoverOptions& options, bool json) {
 
 // The commands that move the lead to the standby without any loss, while the primary still runs.
 std::string change_over(const Subject& subject) {
-  return command_lines({command_on(subject.cluster, "member add", subject.id()),
-                        command_on(subject.cluster, "leader transfer") + " --to " +
-                            std::to_string(subject.id().value)});
+  return command_lines(
+      {command_on(subject.cluster, "member add", subject.id()),
+       formatted("{} --to {}", command_on(subject.cluster, "leader transfer"), subject.id())});
 }
 
 Json unless_0(uint64_t bound) { return bound == 0 ? Json(nullptr) : Json(bound); }

@@ -5,11 +5,12 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_restore.hpp"
 #include "core/replication/term_jump.hpp"
-#include "base/shell_word.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
 #include "tools/backup_directory.hpp"
@@ -55,7 +56,7 @@ class Restorer {
   void complete() {
     copies_.clear();
     // If the backup is read-only, the next restore goes by its clock.
-    (void)write_text(term_file(), std::to_string(term_.value) + "\n");
+    (void)write_text(term_file(), formatted("{}\n", term_));
   }
 
  private:
@@ -103,14 +104,14 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
   const bool founds = std::ranges::any_of(
       node.peers, [&](const PeerOptions& peer) { return peer.id == node.replica && !peer.spare; });
   if (!founds) {
-    return fail(Code::invalid, "replica " + std::to_string(node.replica.value) +
-                                   " is a spare: create it with caisson node --config " +
-                                   shell_word(options_.configuration) + " --create");
+    return fail(Code::invalid,
+                formatted("replica {} is a spare: create it with caisson node --config {} --create",
+                          node.replica, shell_word(options_.configuration)));
   }
   if (node.logs.size() != backup_.logs.size()) {
-    return fail(Code::invalid, "the backup has " + std::to_string(backup_.logs.size()) +
-                                   " logs, the configuration " + std::to_string(node.logs.size()) +
-                                   ": list the same ones");
+    return fail(Code::invalid,
+                formatted("the backup has {} logs, the configuration {}: list the same ones",
+                          backup_.logs.size(), node.logs.size()));
   }
   for (const LogOptions& log : node.logs) {
     const BackedUpLog* const found = find(log.name);
@@ -173,9 +174,10 @@ Result<ClusterShape> shape_for(const RestoreOptions& options, const Backup& back
     const uint8_t commit = log.report.quorum.commit;
     if (commit == log::QuorumSystem::kAll || commit <= shape.replicas) continue;
     if (options.replicas != 0) {
-      return fail(Code::invalid, "log '" + log.name + "' commits with " + std::to_string(commit) +
-                                     " copies: restore it with --replicas " +
-                                     std::to_string(commit) + " or more");
+      return fail(
+          Code::invalid,
+          formatted("log '{}' commits with {} copies: restore it with --replicas {} or more",
+                    log.name, commit, commit));
     }
     shape.replicas = commit;
   }

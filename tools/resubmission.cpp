@@ -3,6 +3,7 @@
 
 #include <thread>
 
+#include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 
 namespace caisson::tools {
@@ -28,10 +29,9 @@ Result<void> Resubmission::survey(uint64_t record) {
       });
   if (!whole) return tl::unexpected(whole.error());
   if (*whole) return {};
-  return fail(Code::damaged,
-              "record " + std::to_string(record) +
-                  " cannot be read completely: export the readable entries, append them, "
-                  "and discard the record");
+  return fail(Code::damaged, formatted("record {} cannot be read completely: export the readable "
+                                       "entries, append them, and discard the record",
+                                       record));
 }
 
 Result<void> Resubmission::open(const Run& run) {
@@ -76,13 +76,12 @@ Result<void> Resubmission::append(uint64_t record) {
           // If an earlier run has appended some of the entries, this run appends the rest.
           begun_ |= session_->resumed_behind() > 0;
           if (doubtful_ > 0 && !begun_ && !options_.again) {
-            return fail(Code::exists,
-                        std::to_string(doubtful_) + " of the " + std::to_string(entries_) +
-                            " entries of record " + std::to_string(record) +
-                            " are in the log again, or may be (" +
-                            command_on(cluster_, "salvage list") +
-                            "): discard the record, or append the others (salvage export "
-                            "--missing), or all of them a second time with --again");
+            return fail(
+                Code::exists,
+                formatted("{} of the {} entries of record {} are in the log again, or may be ({}): "
+                          "discard the record, or append the others (salvage export --missing), or "
+                          "all of them a second time with --again",
+                          doubtful_, entries_, record, command_on(cluster_, "salvage list")));
           }
           begun_ = true;
         }
@@ -122,9 +121,8 @@ Result<void> Resubmission::run(uint64_t record) {
   if (const auto appended = append(record); !appended) {
     session_.reset();
     return fail(appended.error().code,
-                "record " + std::to_string(record) +
-                    " stays; repeat the command, which appends no entry twice: " +
-                    appended.error().message);
+                formatted("record {} stays; repeat the command, which appends no entry twice: {}",
+                          record, appended.error().message));
   }
   return discard(record);
 }

@@ -7,6 +7,7 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/orphan_source.hpp"
 #include "tools/resubmission.hpp"
@@ -79,9 +80,9 @@ std::string fate_text(const OrphanEntry& entry) {
   if (!entry.data) return "an entry of caisson's own";
   switch (entry.fate) {
     case OrphanFate::absent: return "not in the log";
-    case OrphanFate::present: return "in the log again at " + std::to_string(entry.again.value);
+    case OrphanFate::present: return formatted("in the log again at {}", entry.again);
     case OrphanFate::replaced:
-      return "not in the log: other bytes under its number at " + std::to_string(entry.again.value);
+      return formatted("not in the log: other bytes under its number at {}", entry.again);
     case OrphanFate::unknown: return "may be in the log again: this replica cannot tell";
   }
   return "";
@@ -277,8 +278,10 @@ Result<bool> write_all(OrphanSource& source, const SalvageOptions& options, int 
   }
   if (const auto flushed = writer.flush(); !flushed) return tl::unexpected(flushed.error());
   if (!found) {
-    return fail(Code::not_found, "there is no record " + std::to_string(options.record) +
-                                     ": it was resubmitted or discarded, or never existed");
+    return fail(
+        Code::not_found,
+        formatted("there is no record {}: it was resubmitted or discarded, or never existed",
+                  options.record));
   }
   return whole;
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/log/ring.hpp"
 
 namespace caisson::tools {
@@ -58,7 +59,7 @@ class Walk {
   Offset window_end_;
 };
 
-std::string at_position(Position position) { return "position " + std::to_string(position.value); }
+std::string at_position(Position position) { return formatted("position {}", position); }
 
 void judge(const log::Ring& ring, const log::Step& last, Offset window_end, LogReport& report) {
   const Position broken = report.tail.position + 1;

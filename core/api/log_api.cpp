@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The public classes Log and Events. A call goes to the replica in this process, or over a
 // connection.
+#include "base/text.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
 #include "core/client/remote_appender.hpp"
@@ -69,8 +70,9 @@ Code Log::read(Position position, const ReadOptions& options, std::vector<std::b
 
 Result<Position> Log::read_point(ReadPath path, uint64_t timeout_ns) {
   if (path < ReadPath::log || path > ReadPath::proof) {
-    return fail(Code::invalid, "there is no read path " + std::to_string(static_cast<int>(path)) +
-                                   ": use ReadPath::log, leader or proof");
+    return fail(Code::invalid,
+                formatted("there is no read path {}: use ReadPath::log, leader or proof",
+                          static_cast<int>(path)));
   }
   return guarded(at_log([&](auto& log) { return log.read_point_and_wait(path, timeout_ns); }));
 }

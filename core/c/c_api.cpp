@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/text.hpp"
 #include "caisson/caisson.h"
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
@@ -271,9 +272,8 @@ caisson_code caisson_log_trim(caisson_log* log, uint64_t position) {
     TrimHolder holder;
     const Code code = of(log)->trim(Position{position}, holder);
     if (code != Code::held) return result_of(code);
-    const std::string who = holder.replica == ReplicaId{}
-                                ? "the reader '" + holder.reader + "'"
-                                : "replica " + std::to_string(holder.replica.value);
+    const std::string who = holder.replica == ReplicaId{} ? "the reader '" + holder.reader + "'"
+                                                          : formatted("replica {}", holder.replica);
     return fail(code, who + " still needs these entries; trim less, or later");
   });
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/client_context.hpp"
 
+#include "base/own_thread.hpp"
 #include "core/links/link_tls.hpp"
 #include "core/threads/clock.hpp"
-#include "base/own_thread.hpp"
 #include "transport/openssl_use.hpp"
 
 namespace caisson::engine {

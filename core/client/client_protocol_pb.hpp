@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/client/client.pb.h"
 #include "core/client/client_protocol.hpp"
 #include "core/control/wire_code.hpp"
@@ -32,19 +33,20 @@ Result<LogDetails> details_of(const pb::LogDetails& in);
 template <class Out, class Pb, class BodyOf>
 Result<Out> decode_message(std::span<const std::byte> bytes, size_t bytes_max, BodyOf body_of) {
   if (bytes.size() > bytes_max) {
-    return fail(Code::too_large, "client message refused: " + std::to_string(bytes.size()) +
-                                     " bytes, at most " + std::to_string(bytes_max) +
-                                     " are allowed");
+    return fail(Code::too_large,
+                formatted("client message refused: {} bytes, at most {} are allowed", bytes.size(),
+                          bytes_max));
   }
   Pb in;
   if (!in.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return refuse("it is not a protobuf message");
   }
   if (in.version() > kClientProtocolVersion) {
-    return fail(Code::wrong_version, "client message of protocol version " +
-                                         std::to_string(in.version()) + ", spoken here up to " +
-                                         std::to_string(kClientProtocolVersion) +
-                                         ": upgrade the older side");
+    return fail(
+        Code::wrong_version,
+        formatted(
+            "client message of protocol version {}, spoken here up to {}: upgrade the older side",
+            in.version(), kClientProtocolVersion));
   }
   if (in.version() == 0) return refuse("it names no protocol version");
   auto body = body_of(in);

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/handles.hpp"
 
-
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "core/log/anonymous_client.hpp"
 #include "core/threads/clock.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::engine {
 
-uint64_t random_client() {
-  return log::anonymous_client(random_word());
-}
+uint64_t random_client() { return log::anonymous_client(random_word()); }
 
 std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max,
                         ReplicaSet without_names) {
@@ -20,15 +18,14 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
       if (without_names.empty())
         return why + "a batch or a claim cannot have a name; name a single append";
       for_each(without_names, [&](ReplicaId id) {
-        why +=
-            "replica " + std::to_string(id.value) + " has not said that it reads named requests; ";
+        why += formatted("replica {} has not said that it reads named requests; ", id);
       });
       return why + "start it with this release, or remove it";
     case Code::too_large:
-      return why + "an entry has at most " + std::to_string(entry_bytes_max) +
-             " bytes (log.entry_bytes_max), a name " + std::to_string(kRequestNameBytesMax) +
-             ", and a batch at most " + std::to_string(kBatchEntriesMax) +
-             " entries and a limited size; append less at once";
+      return formatted(
+          "{}an entry has at most {} bytes (log.entry_bytes_max), a name {}, and a batch at most "
+          "{} entries and a limited size; append less at once",
+          why, entry_bytes_max, kRequestNameBytesMax, kBatchEntriesMax);
     case Code::no_space:
       return why +
              "its table of names is full: appends without a name let old names expire, and a lower "
@@ -63,11 +60,12 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
 }
 
 std::string why_set_back(Token seen) {
-  return "the log no longer holds the entry of term " + std::to_string(seen.term.value) +
-         " at position " + std::to_string(seen.position.value) +
-         ", which this reader has seen. A restore, a takeover or a recovery has set the log back, "
-         "or the log was made anew. Undo the effects of the lost entries, and read again from the "
-         "first lost position, which that command has printed";
+  return formatted(
+      "the log no longer holds the entry of term {} at position {}, which this reader has seen. A "
+      "restore, a takeover or a recovery has set the log back, or the log was made anew. Undo the "
+      "effects of the lost entries, and read again from the first lost position, which that "
+      "command has printed",
+      seen.term, seen.position);
 }
 
 }  // namespace caisson::engine

@@ -4,6 +4,7 @@
 #include <asio/executor_work_guard.hpp>
 #include <deque>
 
+#include "base/text.hpp"
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
 #include "core/threads/clock.hpp"
@@ -183,9 +184,8 @@ void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
     return rest(node, leader);
   }
   const bool follows = leader != ReplicaId{} && leader != node.known.id;
-  node.problem = {Code::no_quorum,
-                  node.who() + (follows ? " follows replica " + std::to_string(leader.value)
-                                        : " knows no leader")};
+  node.problem = {Code::no_quorum, node.who() + (follows ? formatted(" follows replica {}", leader)
+                                                         : " knows no leader")};
   rest(node, follows ? leader : ReplicaId{});
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/remote_appender.hpp"
 
+#include "base/text.hpp"
 #include "core/threads/clock.hpp"
 
 namespace caisson::engine {
@@ -41,9 +42,9 @@ RemoteAppender::~RemoteAppender() {
 Result<std::unique_ptr<AnyAppender>> RemoteAppender::open(RemoteLog& log,
                                                           const AppenderOptions& options) {
   if (options.outstanding_max == 0 || options.outstanding_max > AppendWindow::kEntriesMax) {
-    return fail(Code::invalid, "AppenderOptions::outstanding_max is " +
-                                   std::to_string(options.outstanding_max) + "; allowed are 1 to " +
-                                   std::to_string(AppendWindow::kEntriesMax));
+    return fail(Code::invalid,
+                formatted("AppenderOptions::outstanding_max is {}; allowed are 1 to {}",
+                          options.outstanding_max, AppendWindow::kEntriesMax));
   }
   auto appender = std::make_unique<RemoteAppender>(log, options);
   if (!appender->drive_until(Clock::instance().deadline_ns(options.timeout_ns),
@@ -83,10 +84,10 @@ void RemoteAppender::send() {
       continue;
     }
     // That node would ignore the name or the view.
-    refused_ = {Code::unsupported, "log '" + log_.name() + "': replica " +
-                                       std::to_string(link_->node().value) +
-                                       " leads, and its release takes no appends with a name or a "
-                                       "view from clients; upgrade it"};
+    refused_ = {Code::unsupported,
+                formatted("log '{}': replica {} leads, and its release takes no appends with a "
+                          "name or a view from clients; upgrade it",
+                          log_.name(), link_->node())};
     for (size_t i = 0; i < message->payloads.size(); ++i)
       window_.answer({message->first_sequence + i, Code::unsupported, {}, {}}, limits_.term);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/remote_log.hpp"
 
+#include "base/text.hpp"
 #include "core/client/status_json.hpp"
 #include "core/replication/term_jump.hpp"
 #include "core/threads/clock.hpp"
@@ -235,8 +236,8 @@ Result<monitoring::LogStatus> RemoteLog::status() {
   if (!node) return tl::unexpected(node.error());
   const auto found = std::ranges::find(node->logs, name_, &monitoring::LogStatus::name);
   if (found != node->logs.end()) return std::move(*found);
-  return fail(Code::not_found, "replica " + std::to_string(node->replica.value) + " has no log '" +
-                                   name_ + "': compare the configurations");
+  return fail(Code::not_found, formatted("replica {} has no log '{}': compare the configurations",
+                                         node->replica, name_));
 }
 
 std::string RemoteLog::status_json() {

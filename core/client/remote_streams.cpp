@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Subscriptions and events of a client. Each is one request that goes on for ever, and is made
 // again at every new node.
+#include "base/text.hpp"
 #include "core/client/remote_log.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/threads/clock.hpp"
@@ -61,9 +62,10 @@ class LastingRequest {
 };
 
 tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
-  return fail(Code::unsupported, "replica " + std::to_string(node.value) +
-                                     " is of an older release, which sends no " + what +
-                                     " to clients: upgrade it");
+  return fail(
+      Code::unsupported,
+      formatted("replica {} is of an older release, which sends no {} to clients: upgrade it", node,
+                what));
 }
 
 class RemoteSubscription final : public AnySubscription {

@@ -5,13 +5,15 @@
 #include <cstdint>
 #include <string>
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 // "host:port". An IPv6 address stands in brackets, because its port could not be told apart
 // otherwise.
 inline std::string address_text(const std::string& host, uint16_t port) {
   const bool ipv6 = host.find(':') != std::string::npos;
-  return (ipv6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
+  return formatted("{}:{}", ipv6 ? '[' + host + ']' : host, port);
 }
 
 // Removes the brackets around an IPv6 address. People copy them together with the address.

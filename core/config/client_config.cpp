@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/toml_reader.hpp"
 
@@ -48,9 +49,8 @@ std::optional<NodeAddress> parse_address(std::string_view text) {
 
 std::optional<Violation> find_violation(const ClientOptions& options) {
   if (options.addresses.empty() || options.addresses.size() > kAddressesMax) {
-    return Violation{"client.addresses", "has " + std::to_string(options.addresses.size()) +
-                                             " addresses: list 1 to " +
-                                             std::to_string(kAddressesMax) + " nodes"};
+    return Violation{"client.addresses", formatted("has {} addresses: list 1 to {} nodes",
+                                                   options.addresses.size(), kAddressesMax)};
   }
   for (const std::string& address : options.addresses) {
     if (parse_address(address)) continue;
@@ -73,7 +73,7 @@ ClientOptions client_beside(const EngineOptions& node) {
     options.addresses.push_back(address_text(peer.host, peer.port));
   options.tls = node.tls;
   options.cluster = node.cluster;
-  options.name = "node-" + std::to_string(node.replica.value);
+  options.name = formatted("node-{}", node.replica);
   return options;
 }
 

@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <string>
 
+#include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
 #include "core/config/toml_reader.hpp"
@@ -117,9 +118,9 @@ void read_cores(Table& table, std::vector<int>& cores) {
   for (const toml::node& item : *array) {
     const auto core = item.value_exact<int64_t>();
     if (!core || *core < -1 || *core > kCoreMax) {
-      table.findings().refuse(table.key("cores"), found_text(item) + " is no core: use 0 to " +
-                                                      std::to_string(kCoreMax) +
-                                                      ", or -1 for no pinning");
+      table.findings().refuse(table.key("cores"),
+                              formatted("{} is no core: use 0 to {}, or -1 for no pinning",
+                                        found_text(item), kCoreMax));
       return;
     }
     cores.push_back(static_cast<int>(*core));

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/log/entry_format.hpp"
 #include "transport/fabric_traits.hpp"
@@ -28,8 +29,7 @@ bool printable_word(std::string_view text) {
 
 Found check_replica_id(const std::string& key, ReplicaId id) {
   if (id.value >= 1 && id.value <= kReplicaIdMax) return std::nullopt;
-  return violation(key, std::to_string(id.value) + " is no replica id: use 1 to " +
-                            std::to_string(kReplicaIdMax));
+  return violation(key, formatted("{} is no replica id: use 1 to {}", id, kReplicaIdMax));
 }
 
 Found check_host(const std::string& key, const std::string& host) {
@@ -45,32 +45,31 @@ Found check_port(const std::string& key, uint16_t port) {
 
 Found check_peer(const EngineOptions& options, size_t index) {
   const PeerOptions& peer = options.peers[index];
-  const std::string key = "peer[" + std::to_string(index) + "].";
+  const std::string key = formatted("peer[{}].", index);
   if (auto found = check_replica_id(key + "id", peer.id)) return found;
   if (auto found = check_host(key + "host", peer.host)) return found;
   if (auto found = check_port(key + "port", peer.port)) return found;
   if (transport::traits_of(options.fabric).shared_memory && peer.directory.empty()) {
     return violation(key + "directory",
-                     "is missing: with fabric = \"shm\" every node must know its peers' data "
-                     "directories; write peer " +
-                         std::to_string(peer.id.value) + "'s node.directory here");
+                     formatted("is missing: with fabric = \"shm\" every node must know its peers' "
+                               "data directories; write peer {}'s node.directory here",
+                               peer.id));
   }
   for (size_t other = 0; other < index; ++other) {
     const PeerOptions& earlier = options.peers[other];
     if (earlier.id == peer.id) {
-      return violation(key + "id", std::to_string(peer.id.value) +
-                                       " is also the id of an earlier peer: ids are unique");
+      return violation(key + "id",
+                       formatted("{} is also the id of an earlier peer: ids are unique", peer.id));
     }
     if (earlier.host == peer.host && earlier.port == peer.port) {
-      return violation(key + "port", peer.host + ":" + std::to_string(peer.port) +
-                                         " is also the address of peer " +
-                                         std::to_string(earlier.id.value) +
-                                         ": give each node its own");
+      return violation(key + "port",
+                       formatted("{}:{} is also the address of peer {}: give each node its own",
+                                 peer.host, peer.port, earlier.id));
     }
     if (!peer.directory.empty() && earlier.directory == peer.directory) {
       return violation(key + "directory",
-                       in_quotes(peer.directory) + " is also the directory of peer " +
-                           std::to_string(earlier.id.value) + ": give each node its own");
+                       formatted("{} is also the directory of peer {}: give each node its own",
+                                 in_quotes(peer.directory), earlier.id));
     }
   }
   return std::nullopt;
@@ -80,15 +79,13 @@ Found check_peers(const EngineOptions& options) {
   const auto voters = std::count_if(options.peers.begin(), options.peers.end(),
                                     [](const PeerOptions& peer) { return !peer.spare; });
   if (voters == 0 || voters > static_cast<ptrdiff_t>(kVotersMax)) {
-    return violation("peer", "names " + std::to_string(voters) + " nodes: list 1 to " +
-                                 std::to_string(kVotersMax) +
-                                 " voters as [[peer]], this node included and spares not; 3 is "
-                                 "usual");
+    return violation("peer", formatted("names {} nodes: list 1 to {} voters as [[peer]], this node "
+                                       "included and spares not; 3 is usual",
+                                       voters, kVotersMax));
   }
   if (options.peers.size() > kPeersMax) {
-    return violation("peer", "names " + std::to_string(options.peers.size()) +
-                                 " nodes: list at most " + std::to_string(kPeersMax) +
-                                 ", spares included");
+    return violation("peer", formatted("names {} nodes: list at most {}, spares included",
+                                       options.peers.size(), kPeersMax));
   }
   for (size_t i = 0; i < options.peers.size(); ++i) {
     if (auto found = check_peer(options, i)) return found;
@@ -97,11 +94,12 @@ Found check_peers(const EngineOptions& options) {
       std::find_if(options.peers.begin(), options.peers.end(),
                    [&](const PeerOptions& peer) { return peer.id == options.replica; });
   if (self == options.peers.end()) {
-    return violation("node.replica", std::to_string(options.replica.value) +
-                                         " is not among the peers: add a [[peer]] with this id");
+    return violation(
+        "node.replica",
+        formatted("{} is not among the peers: add a [[peer]] with this id", options.replica));
   }
   if (!self->directory.empty() && self->directory != options.directory) {
-    return violation("peer[" + std::to_string(self - options.peers.begin()) + "].directory",
+    return violation(formatted("peer[{}].directory", self - options.peers.begin()),
                      in_quotes(self->directory) + " differs from node.directory = " +
                          in_quotes(options.directory) + ": this is the same node; make them equal");
   }
@@ -194,18 +192,19 @@ Found check_verbs(const EngineOptions& options) {
                      "is no name or address: write it without blanks");
   }
   if (verbs.port < 1 || verbs.port > kVerbsPortMax) {
-    return violation("verbs.port", std::to_string(verbs.port) + " is no port: use 1 to " +
-                                       std::to_string(kVerbsPortMax) + ", most often 1");
+    return violation("verbs.port", formatted("{} is no port: use 1 to {}, most often 1", verbs.port,
+                                             kVerbsPortMax));
   }
   if (verbs.gid_index < -1 || verbs.gid_index > static_cast<int>(kGidIndexMax)) {
-    return violation("verbs.gid_index",
-                     std::to_string(verbs.gid_index) + " is no GID's index: use 0 to " +
-                         std::to_string(kGidIndexMax) + ", or leave it out (show_gids lists them)");
+    return violation(
+        "verbs.gid_index",
+        formatted("{} is no GID's index: use 0 to {}, or leave it out (show_gids lists them)",
+                  verbs.gid_index, kGidIndexMax));
   }
   if (verbs.traffic_class > kTrafficClassMax) {
     return violation("verbs.traffic_class",
-                     std::to_string(verbs.traffic_class) + " is none: use 0 to " +
-                         std::to_string(kTrafficClassMax) + ", four times the DSCP");
+                     formatted("{} is none: use 0 to {}, four times the DSCP", verbs.traffic_class,
+                               kTrafficClassMax));
   }
   return std::nullopt;
 }
@@ -263,10 +262,9 @@ Found check_log_sizes(const LogOptions& log, const std::string& key) {
   }
   if (!std::has_single_bit(log.outstanding_max) || log.outstanding_max < kOutstandingMin ||
       log.outstanding_max > kOutstandingMax) {
-    return violation(key + "outstanding_max", std::to_string(log.outstanding_max) +
-                                                  " is not allowed: use a power of two from " +
-                                                  std::to_string(kOutstandingMin) + " to " +
-                                                  std::to_string(kOutstandingMax));
+    return violation(key + "outstanding_max",
+                     formatted("{} is not allowed: use a power of two from {} to {}",
+                               log.outstanding_max, kOutstandingMin, kOutstandingMax));
   }
   return std::nullopt;
 }
@@ -284,14 +282,13 @@ Found check_standby_lag(const LogOptions& log, const std::string& key) {
                                                     bytes_text(log.ring_bytes) + ", the ring");
   }
   if (log.standby_lag.entries > kStandbyLagEntriesMax) {
-    return violation(key + "standby_lag_entries", std::to_string(log.standby_lag.entries) +
-                                                      " is not allowed: use 1 to " +
-                                                      std::to_string(kStandbyLagEntriesMax));
+    return violation(key + "standby_lag_entries",
+                     formatted("{} is not allowed: use 1 to {}", log.standby_lag.entries,
+                               kStandbyLagEntriesMax));
   }
   if (log.standby_lag.ms > kStandbyLagMsMax) {
-    return violation(key + "standby_lag_ms", std::to_string(log.standby_lag.ms) +
-                                                 " is not allowed: use 1 to " +
-                                                 std::to_string(kStandbyLagMsMax));
+    return violation(key + "standby_lag_ms", formatted("{} is not allowed: use 1 to {}",
+                                                       log.standby_lag.ms, kStandbyLagMsMax));
   }
   return std::nullopt;
 }
@@ -301,14 +298,12 @@ Found check_log_pace(const LogOptions& log, const std::string& key) {
     return violation(key + "slow", "is no policy: use \"back_pressure\" or \"demote\"");
   }
   if (log.slow_patience_ms < 1 || log.slow_patience_ms > kSlowPatienceMsMax) {
-    return violation(key + "slow_patience_ms", std::to_string(log.slow_patience_ms) +
-                                                   " is not allowed: use 1 to " +
-                                                   std::to_string(kSlowPatienceMsMax));
+    return violation(key + "slow_patience_ms", formatted("{} is not allowed: use 1 to {}",
+                                                         log.slow_patience_ms, kSlowPatienceMsMax));
   }
   if (log.voters_min > kVotersMax) {
-    return violation(
-        key + "voters_min",
-        std::to_string(log.voters_min) + " is not allowed: use 1 to " + std::to_string(kVotersMax));
+    return violation(key + "voters_min",
+                     formatted("{} is not allowed: use 1 to {}", log.voters_min, kVotersMax));
   }
   if (log.catch_up_bytes_per_s < kCatchUpRateMin || log.catch_up_bytes_per_s > kRingBytesMax) {
     return violation(key + "catch_up_bytes_per_s",
@@ -330,10 +325,10 @@ Found check_log_quorum(const EngineOptions& options, const LogOptions& log,
                                           [](const PeerOptions& peer) { return !peer.spare; }));
   if (log.quorum == Quorums::flexible) {
     if (log.commit_quorum >= 2 && log.commit_quorum <= founders) return std::nullopt;
-    return violation(key + "commit_quorum",
-                     std::to_string(log.commit_quorum) +
-                         " is not allowed with quorum = \"flexible\": use 2 to " +
-                         std::to_string(founders) + ", the voters there are");
+    return violation(
+        key + "commit_quorum",
+        formatted("{} is not allowed with quorum = \"flexible\": use 2 to {}, the voters there are",
+                  log.commit_quorum, founders));
   }
   if (log.quorum != Quorums::majority && log.quorum != Quorums::all) {
     return violation(key + "quorum",
@@ -345,14 +340,14 @@ Found check_log_quorum(const EngineOptions& options, const LogOptions& log,
 
 Found check_logs(const EngineOptions& options) {
   if (options.logs.empty() || options.logs.size() > kLogsMax) {
-    return violation("log", "names " + std::to_string(options.logs.size()) + " logs: list 1 to " +
-                                std::to_string(kLogsMax) + " as [[log]]");
+    return violation(
+        "log", formatted("names {} logs: list 1 to {} as [[log]]", options.logs.size(), kLogsMax));
   }
   std::set<std::string> names;
   std::set<uint64_t> ids;
   for (size_t i = 0; i < options.logs.size(); ++i) {
     const LogOptions& log = options.logs[i];
-    const std::string key = "log[" + std::to_string(i) + "].";
+    const std::string key = formatted("log[{}].", i);
     if (!log_name_allowed(log.name)) {
       return violation(key + "name",
                        in_quotes(log.name) +
@@ -364,13 +359,13 @@ Found check_logs(const EngineOptions& options) {
                                          " is also the name of an earlier log: names are unique");
     }
     if (log.id < 1 || log.id > UINT32_MAX) {
-      return violation(key + "id", std::to_string(log.id) +
-                                       " is no log id: use 1 to 4294967295, the same on "
-                                       "every node");
+      return violation(
+          key + "id",
+          formatted("{} is no log id: use 1 to 4294967295, the same on every node", log.id));
     }
     if (!ids.insert(log.id).second) {
-      return violation(
-          key + "id", std::to_string(log.id) + " is also the id of an earlier log: ids are unique");
+      return violation(key + "id",
+                       formatted("{} is also the id of an earlier log: ids are unique", log.id));
     }
     if (auto found = check_log_sizes(log, key)) return found;
     if (auto found = check_log_device(options, log, key)) return found;
@@ -390,22 +385,22 @@ Found check_poller(const EngineOptions& options) {
   std::set<int> seen;
   for (const int core : options.poller_cores) {
     if (core < -1 || core > kCoreMax) {
-      return violation("poller.cores", std::to_string(core) + " is no core: use 0 to " +
-                                           std::to_string(kCoreMax) + ", or -1 for no pinning");
+      return violation("poller.cores", formatted("{} is no core: use 0 to {}, or -1 for no pinning",
+                                                 core, kCoreMax));
     }
     if (core >= 0 && !seen.insert(core).second) {
-      return violation("poller.cores", "names core " + std::to_string(core) +
-                                           " twice: a poller has a core to itself");
+      return violation("poller.cores",
+                       formatted("names core {} twice: a poller has a core to itself", core));
     }
   }
   if (options.spin_us > kSpinUsMax) {
-    return violation("poller.spin_us", std::to_string(options.spin_us) + " is too long: use 0 to " +
-                                           std::to_string(kSpinUsMax));
+    return violation("poller.spin_us",
+                     formatted("{} is too long: use 0 to {}", options.spin_us, kSpinUsMax));
   }
   if (options.poller_priority > kPriorityMax) {
-    return violation("poller.priority", std::to_string(options.poller_priority) +
-                                            " is none: use 1 to " + std::to_string(kPriorityMax) +
-                                            ", or 0 for an ordinary thread");
+    return violation("poller.priority",
+                     formatted("{} is none: use 1 to {}, or 0 for an ordinary thread",
+                               options.poller_priority, kPriorityMax));
   }
   if (options.poller_priority != 0 && options.inline_poller) {
     return violation("poller.priority",
@@ -418,21 +413,20 @@ Found check_poller(const EngineOptions& options) {
 Found check_failure_detection(const EngineOptions& options) {
   if (options.suspect_after_us < kSuspectUsMin || options.suspect_after_us > kSuspectUsMax) {
     return violation("failure_detection.suspect_after_us",
-                     std::to_string(options.suspect_after_us) + " is not allowed: use " +
-                         std::to_string(kSuspectUsMin) + " to " + std::to_string(kSuspectUsMax) +
-                         " microseconds");
+                     formatted("{} is not allowed: use {} to {} microseconds",
+                               options.suspect_after_us, kSuspectUsMin, kSuspectUsMax));
   }
   if (options.link_hint_us > options.suspect_after_us) {
-    return violation("failure_detection.link_hint_us",
-                     std::to_string(options.link_hint_us) + " is longer than suspect_after_us = " +
-                         std::to_string(options.suspect_after_us) +
-                         ": a dropped link can only shorten the wait");
+    return violation(
+        "failure_detection.link_hint_us",
+        formatted(
+            "{} is longer than suspect_after_us = {}: a dropped link can only shorten the wait",
+            options.link_hint_us, options.suspect_after_us));
   }
   if (options.round_trip_us < kRoundTripUsMin || options.round_trip_us > kRoundTripUsMax) {
     return violation("failure_detection.round_trip_us",
-                     std::to_string(options.round_trip_us) + " is not allowed: use " +
-                         std::to_string(kRoundTripUsMin) + " to " +
-                         std::to_string(kRoundTripUsMax) + " microseconds");
+                     formatted("{} is not allowed: use {} to {} microseconds",
+                               options.round_trip_us, kRoundTripUsMin, kRoundTripUsMax));
   }
   return std::nullopt;
 }
@@ -454,25 +448,25 @@ Found check_state(const EngineOptions& options) {
 
 Found check_service(const EngineOptions& options) {
   if (options.server.clients_max == 0 || options.server.clients_max > kClientsMax) {
-    return violation("server.clients_max", std::to_string(options.server.clients_max) +
-                                               " is not allowed: use 1 to " +
-                                               std::to_string(kClientsMax));
+    return violation("server.clients_max", formatted("{} is not allowed: use 1 to {}",
+                                                     options.server.clients_max, kClientsMax));
   }
   for (size_t i = 0; i < options.logs.size(); ++i) {
     const LogOptions& log = options.logs[i];
-    const std::string table = "log[" + std::to_string(i) + "].";
+    const std::string table = formatted("log[{}].", i);
     if (log.name_entries > kNameEntriesMax)
       return violation(table + "name_entries",
-                       "is too large: use at most " + std::to_string(kNameEntriesMax));
+                       formatted("is too large: use at most {}", kNameEntriesMax));
     for (const auto& [key, names] : {std::pair{"readers", &log.rights.readers},
                                      {"appenders", &log.rights.appenders},
                                      {"operators", &log.rights.operators}}) {
       const auto bad = std::ranges::find_if(
           *names, [](const auto& name) { return name != "*" && !client_name_allowed(name); });
       if (bad == names->end()) continue;
-      return violation(table + key,
-                       "name " + std::to_string(bad - names->begin() + 1) +
-                           " is no client name: use \"*\", or 1 to 64 of A-Z a-z 0-9 - _ . @");
+      return violation(
+          table + key,
+          formatted("name {} is no client name: use \"*\", or 1 to 64 of A-Z a-z 0-9 - _ . @",
+                    bad - names->begin() + 1));
     }
   }
   return std::nullopt;
@@ -525,7 +519,7 @@ std::string bytes_text(uint64_t bytes) {
   for (const auto& [unit, suffix] : kUnits) {
     if (bytes != 0 && bytes % unit == 0) return std::to_string(bytes / unit) + suffix;
   }
-  return std::to_string(bytes) + " B";
+  return formatted("{} B", bytes);
 }
 
 }  // namespace caisson::engine

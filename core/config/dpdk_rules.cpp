@@ -2,6 +2,7 @@
 // The rules of the table [dpdk].
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "transport/ipv4.hpp"
 
@@ -65,8 +66,7 @@ std::optional<Violation> find_dpdk_violation(const EngineOptions& options) {
                  {"traffic_class", dpdk.traffic_class, 0, kTrafficClassMax}};
   for (const auto& [key, value, least, most] : numbers) {
     if (value >= least && value <= most) continue;
-    return dpdk_violation(key, std::to_string(value) + " is not allowed: use " +
-                                   std::to_string(least) + " to " + std::to_string(most));
+    return dpdk_violation(key, formatted("{} is not allowed: use {} to {}", value, least, most));
   }
   return std::nullopt;
 }

@@ -8,6 +8,7 @@
 #include <sstream>
 #include <stdexcept>
 
+#include "base/text.hpp"
 #include "core/config/utf8.hpp"
 
 namespace caisson::engine {
@@ -214,8 +215,8 @@ std::string found_text(const toml::node& node) {
 
 void Findings::refuse(const std::string& key, const std::string& sentence, Code code) {
   if (error_) return;
-  error_ = Error{
-      code, source_ + ':' + std::to_string(line_of(key)) + ": " + one_line(key + ": " + sentence)};
+  error_ =
+      Error{code, formatted("{}:{}: {}", source_, line_of(key), one_line(key + ": " + sentence))};
 }
 
 void Findings::refuse_missing(const std::string& key, const std::string& sentence) {
@@ -322,8 +323,8 @@ Result<void> read_toml(std::string_view text, std::string_view source,
     return fail(Code::invalid, std::string(source) + ":1: the file is in UTF-16: save it as UTF-8");
   }
   if (const auto line = line_toml_cannot_read(text)) {
-    return fail(Code::invalid, std::string(source) + ':' + std::to_string(line->number) + ": " +
-                                   line->why + hint(manual));
+    return fail(Code::invalid,
+                formatted("{}:{}: {}{}", source, line->number, line->why, hint(manual)));
   }
   toml::table document = toml::parse(set_aside(text), source);
   put_back(document);
@@ -333,9 +334,10 @@ Result<void> read_toml(std::string_view text, std::string_view source,
   if (findings.failed()) return tl::unexpected(findings.take());
   return {};
 } catch (const toml::parse_error& error) {
-  return fail(Code::invalid, std::string(source) + ':' + std::to_string(error.source().begin.line) +
-                                 ": not valid TOML: " + one_line(std::string(error.description())) +
-                                 invisible_in_line(text, error.source().begin.line) + hint(manual));
+  return fail(Code::invalid,
+              formatted("{}:{}: not valid TOML: {}{}{}", source, error.source().begin.line,
+                        one_line(std::string(error.description())),
+                        invisible_in_line(text, error.source().begin.line), hint(manual)));
 } catch (const std::exception& error) {
   return fail(Code::invalid, std::string(source) + ": " + one_line(error.what()) + hint(manual));
 }

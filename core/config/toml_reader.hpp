@@ -31,6 +31,8 @@ namespace caisson::engine {
 #define TOML_ASSERT(expr) ((expr) ? void() : ::caisson::engine::refuse_broken_toml())
 #include <toml++/toml.h>
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 // The value of a node, for a message.
@@ -109,8 +111,8 @@ class Table {
     if (node == nullptr) return false;
     const auto value = node->value_exact<int64_t>();
     if (!value || *value < 0 || static_cast<uint64_t>(*value) > std::numeric_limits<T>::max()) {
-      findings_.refuse(key(name), found_text(*node) + " is not allowed: use a whole number from " +
-                                      std::to_string(least) + " to " + std::to_string(most));
+      findings_.refuse(key(name), formatted("{} is not allowed: use a whole number from {} to {}",
+                                            found_text(*node), least, most));
       return false;
     }
     out = static_cast<T>(*value);
@@ -126,9 +128,8 @@ class Table {
       out = value;
       return;
     }
-    findings_.refuse(key(name), std::to_string(value) +
-                                    " is not allowed: use a whole number from " +
-                                    std::to_string(least) + " to " + std::to_string(most));
+    findings_.refuse(key(name), formatted("{} is not allowed: use a whole number from {} to {}",
+                                          value, least, most));
   }
 
   bool replica(std::string_view name, ReplicaId& out) {
@@ -227,13 +228,13 @@ void for_each_table(Table& parent, std::string_view name, size_t most, Read read
     return;
   }
   if (array->size() > most) {
-    parent.findings().refuse(parent.key(name), "is listed " + std::to_string(array->size()) +
-                                                   " times: at most " + std::to_string(most) +
-                                                   " are allowed");
+    parent.findings().refuse(
+        parent.key(name),
+        formatted("is listed {} times: at most {} are allowed", array->size(), most));
     return;
   }
   for (size_t i = 0; i < array->size(); ++i) {
-    Table table(*array->get(i)->as_table(), parent.key(name) + '[' + std::to_string(i) + ']',
+    Table table(*array->get(i)->as_table(), formatted("{}[{}]", parent.key(name), i),
                 parent.findings());
     read(table);
     table.finish();

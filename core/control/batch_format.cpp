@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "base/text.hpp"
+
 namespace caisson::control {
 
 namespace {
@@ -46,10 +48,11 @@ Result<std::vector<std::span<const std::byte>>> decode_batch(std::span<const std
   std::memcpy(&header, frame.data(), sizeof header);
   if (header.magic != kBatchMagic) return refuse_batch("it begins with a wrong number");
   if (header.version > kBatchVersion) {
-    return fail(Code::wrong_version, "batch of control messages of format " +
-                                         std::to_string(header.version) +
-                                         ", this node reads up to " +
-                                         std::to_string(kBatchVersion) + ": upgrade this node");
+    return fail(
+        Code::wrong_version,
+        formatted(
+            "batch of control messages of format {}, this node reads up to {}: upgrade this node",
+            header.version, kBatchVersion));
   }
   if (header.version == 0) return refuse_batch("it names no format");
   if (header.messages == 0 || header.messages > kBatchMessagesMax) {

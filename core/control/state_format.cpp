@@ -3,6 +3,7 @@
 
 #include <cstring>
 
+#include "base/text.hpp"
 #include "core/control/wire_code.hpp"
 #include "core/log/crc32c.hpp"
 
@@ -86,9 +87,10 @@ Result<StateFrame> decode_state(std::span<const std::byte> bytes) {
   std::memcpy(&header, bytes.data(), sizeof header);
   if (header.magic != kStateMagic) return refuse_state("not such a frame");
   if (header.version > kStateVersion) {
-    return fail(Code::wrong_version, "state transfer: version " + std::to_string(header.version) +
-                                         ", this program knows up to " +
-                                         std::to_string(kStateVersion) + "; use a newer caisson");
+    return fail(
+        Code::wrong_version,
+        formatted("state transfer: version {}, this program knows up to {}; use a newer caisson",
+                  header.version, kStateVersion));
   }
   StateFrame frame;
   frame.bytes = bytes.subspan(sizeof header);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/control/control.pb.h"
 #include "core/control/wire_code.hpp"
 
@@ -339,10 +340,11 @@ Result<Message> message_of(const pb::Envelope& in) {
 
 Result<Envelope> envelope_of(const pb::Envelope& in) {
   if (in.version() > kProtocolVersion) {
-    return fail(Code::wrong_version, "control message of protocol version " +
-                                         std::to_string(in.version()) +
-                                         ", this node speaks up to " +
-                                         std::to_string(kProtocolVersion) + ": upgrade this node");
+    return fail(
+        Code::wrong_version,
+        formatted(
+            "control message of protocol version {}, this node speaks up to {}: upgrade this node",
+            in.version(), kProtocolVersion));
   }
   if (in.version() == 0) return refuse("it names no protocol version");
   if (in.cluster().size() != kClusterBytes) return refuse("cluster is not 16 bytes");

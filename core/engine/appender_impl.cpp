@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/text.hpp"
 #include "core/engine/log_impl_await.hpp"
 
 namespace caisson::engine {
@@ -15,10 +16,9 @@ std::string cannot_open(const LogImpl& log, Code code, const AppenderOptions& op
   switch (code) {
     case Code::not_leader: {
       const Leadership known = log.leadership();
-      return why +
-             (known.leader.value == 0
-                  ? std::string("no leader is known; wait for one (Engine::wait_ready)")
-                  : "replica " + std::to_string(known.leader.value) + " leads; open it there");
+      return why + (known.leader.value == 0
+                        ? std::string("no leader is known; wait for one (Engine::wait_ready)")
+                        : formatted("replica {} leads; open it there", known.leader));
     }
     case Code::closed: return why + "the engine is closed";
     case Code::aged_out:
@@ -63,9 +63,9 @@ Result<std::unique_ptr<AppenderImpl>> AppenderImpl::open(LogImpl& log,
                                                          const AppenderOptions& options,
                                                          PendingAppends& pending) {
   if (options.outstanding_max == 0 || options.outstanding_max > kStreamWindow) {
-    return fail(Code::invalid, "AppenderOptions::outstanding_max is " +
-                                   std::to_string(options.outstanding_max) + "; allowed are 1 to " +
-                                   std::to_string(kStreamWindow));
+    return fail(Code::invalid,
+                formatted("AppenderOptions::outstanding_max is {}; allowed are 1 to {}",
+                          options.outstanding_max, kStreamWindow));
   }
   const uint64_t client = options.client != 0 ? options.client : random_client();
   std::unique_ptr<AppenderImpl> impl(new AppenderImpl(log, client, options.outstanding_max));
@@ -467,9 +467,8 @@ Code AppenderImpl::make_durable(uint64_t deadline_ns) {
 
 Result<replication::Claim> AppenderImpl::claim(uint32_t payload_bytes) {
   if (payload_bytes > log_.entry_bytes_max()) {
-    return fail(Code::too_large, "a claim of " + std::to_string(payload_bytes) + " bytes: log '" +
-                                     log_.name() + "' takes at most " +
-                                     std::to_string(log_.entry_bytes_max()));
+    return fail(Code::too_large, formatted("a claim of {} bytes: log '{}' takes at most {}",
+                                           payload_bytes, log_.name(), log_.entry_bytes_max()));
   }
   if (claim_.number != 0)
     return fail(Code::again, "a claim of this appender is open: submit or abandon it");

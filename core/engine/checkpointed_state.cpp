@@ -5,6 +5,7 @@
 
 #include <new>
 
+#include "base/text.hpp"
 #include "core/threads/process_mark.hpp"
 #include "pmem/backing_file.hpp"
 #include "pmem/region_format.hpp"
@@ -109,10 +110,9 @@ Opened reopen(pmem::BackingFile file, uint64_t bytes_max, PersistenceMode mode) 
   if (const auto mapped = opened->map(); !mapped) return tl::unexpected(mapped.error());
   if (const auto found = opened->found(); !found) return tl::unexpected(found.error());
   if (opened->bytes_max() < bytes_max) {
-    return fail(Code::too_large, path + " was made for states of at most " +
-                                     std::to_string(opened->bytes_max()) + " bytes, not " +
-                                     std::to_string(bytes_max) +
-                                     ": commit its state to a new, larger file");
+    return fail(Code::too_large, formatted("{} was made for states of at most {} bytes, not {}: "
+                                           "commit its state to a new, larger file",
+                                           path, opened->bytes_max(), bytes_max));
   }
   return opened;
 }
@@ -122,8 +122,8 @@ Opened open_file(const std::string& path, uint64_t bytes_max, PersistenceMode mo
     return fail(Code::invalid, path + ": say which persistence is meant, emulated or real");
   }
   if (bytes_max > CheckpointedState::kBytesLimit) {
-    return fail(Code::too_large, path + ": a state of " + std::to_string(bytes_max) +
-                                     " bytes exceeds the limit of 1 GiB");
+    return fail(Code::too_large,
+                formatted("{}: a state of {} bytes exceeds the limit of 1 GiB", path, bytes_max));
   }
   auto file = pmem::BackingFile::open(path, pmem::BackingFile::Access::owner);
   if (file) return reopen(std::move(*file), bytes_max, mode);

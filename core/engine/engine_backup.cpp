@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
@@ -211,9 +212,8 @@ Result<void> BackupDraft::fill(const log::Ring& from, const log::Superblock& sup
                                Position committed) {
   const Run run = walk(from, superblock.trim, committed);
   if (run.end.position < superblock.committed) {
-    return fail(Code::again, ": the entries end at position " +
-                                 std::to_string(run.end.position.value) + ", and " +
-                                 std::to_string(superblock.committed.value) + " is committed");
+    return fail(Code::again, formatted(": the entries end at position {}, and {} is committed",
+                                       run.end.position, superblock.committed));
   }
   const Code code = copy_ring(from, superblock.trim.end, run.tail.end, *region_);
   if (code != Code::ok) return fail(code, ": its copy cannot be persisted");
@@ -278,10 +278,10 @@ Result<OpenBackup> open_backup(const std::string& file) {
   const log::Ring ring((*region)->ring_data(), superblock->ring_bytes);
   Run run = walk(ring, superblock->trim, superblock->committed);
   if (run.end != superblock->validated) {
-    return fail(Code::damaged, file + ": the entries end at position " +
-                                   std::to_string(run.end.position.value) + " of " +
-                                   std::to_string(superblock->validated.position.value) +
-                                   ": this copy is damaged, use another one");
+    return fail(
+        Code::damaged,
+        formatted("{}: the entries end at position {} of {}: this copy is damaged, use another one",
+                  file, run.end.position, superblock->validated.position));
   }
   run.tail = run.end;
   CopiedLog log = copied_log(*superblock, **region, run);

@@ -4,12 +4,13 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "pmem/region_place.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -19,7 +20,7 @@ namespace fs = std::filesystem;
 
 // Nothing may be there yet, except the regions of an interrupted creation.
 Result<void> expect_blank(const EngineOptions& options) {
-  const std::string who = "replica " + std::to_string(options.replica.value);
+  const std::string who = formatted("replica {}", options.replica);
   const bool cut_short = file_exists(creation_mark_path(options.directory));
   const bool ran = may_exist(heartbeat_path(options.directory));
   for (const LogOptions& log : options.logs) {
@@ -57,9 +58,9 @@ Result<void> create_to_join(const EngineOptions& options) {
     if (const auto made = create_log_backend(options, log, *birth); !made) return made;
   }
   if (!all) return {};
-  return fail(Code::exists, "replica " + std::to_string(options.replica.value) +
-                                " has all of its regions in " + options.directory +
-                                ": start it; if they are damaged for good, move them away first");
+  return fail(Code::exists, formatted("replica {} has all of its regions in {}: start it; if they "
+                                      "are damaged for good, move them away first",
+                                      options.replica, options.directory));
 }
 
 }  // namespace

@@ -16,11 +16,12 @@
 #include <thread>
 #include <utility>
 
-#include "pmem/backing_file.hpp"
-#include "base/file_identity.hpp"
-#include "pmem/process_identity.hpp"
-#include "base/shell_word.hpp"
 #include "base/errors.hpp"
+#include "base/file_identity.hpp"
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
+#include "pmem/backing_file.hpp"
+#include "pmem/process_identity.hpp"
 
 namespace caisson::engine {
 
@@ -37,9 +38,9 @@ constexpr std::chrono::milliseconds kLook{2};
 // overwrites it with newlines. A container may have a boot id of its own, which says nothing about
 // a restart of the machine. So the digits of the machine's boot id are capitals.
 std::string words_of(const pmem::ProcessIdentity& process) {
-  if (!process.known()) return std::to_string(getpid()) + '\n';
-  std::string words = std::to_string(process.pid) + ' ' + std::to_string(process.start_ticks) +
-                      ' ' + std::to_string(process.pid_namespace) + ' ';
+  if (!process.known()) return formatted("{}\n", getpid());
+  std::string words =
+      formatted("{} {} {} ", process.pid, process.start_ticks, process.pid_namespace);
   const char* const digits =
       pmem::boot_id_is_the_machines() ? "0123456789ABCDEF" : "0123456789abcdef";
   for (const uint8_t byte : process.boot) {

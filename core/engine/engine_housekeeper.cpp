@@ -10,11 +10,12 @@
 #include <chrono>
 #include <filesystem>
 
+#include "base/own_thread.hpp"
+#include "base/text.hpp"
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/patient_sink.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/lost_memory.hpp"
-#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 
@@ -71,8 +72,8 @@ Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& opt
     } else {
       sink = keeper->file_ = std::make_shared<LogFile>(options.log_file);
     }
-    keeper->logger_ = std::make_shared<spdlog::logger>(
-        "replica " + std::to_string(options.replica.value), std::move(sink));
+    keeper->logger_ =
+        std::make_shared<spdlog::logger>(formatted("replica {}", options.replica), std::move(sink));
   } catch (const spdlog::spdlog_ex& error) {
     return fail(Code::denied,
                 std::string(error.what()) + "; correct logging.file, or its directory's rights");
@@ -117,8 +118,10 @@ void Housekeeper::say(bool warning, const std::string& text) {
 }
 
 std::string stray_message(ReplicaId from) {
-  return "a control message of replica " + std::to_string(from.value) +
-         " names another sender, receiver or log; compare the configurations";
+  return formatted(
+      "a control message of replica {} names another sender, receiver or log; compare the "
+      "configurations",
+      from);
 }
 
 void Housekeeper::problem(const Error& error) {

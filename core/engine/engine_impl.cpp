@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/node_settings.hpp"
@@ -80,10 +81,9 @@ Result<void> EngineImpl::start() {
     if (const auto started = poller->start(); !started) return started;
   }
   if (const OpenFiles files = open_files(); files.left < kFilesForClients) {
-    housekeeper_->say(true, "this process may have " + std::to_string(files.limit) +
-                                " open files, but only " + std::to_string(files.left) +
-                                " more can be opened, so clients may be refused; " +
-                                kOpenFilesCure);
+    housekeeper_->say(true, formatted("this process may have {} open files, but only {} more can "
+                                      "be opened, so clients may be refused; {}",
+                                      files.limit, files.left, kOpenFilesCure));
   }
   return {};
 }
@@ -102,9 +102,8 @@ Result<void> EngineImpl::make_pollers() {
   // The node's heartbeat waits for every poller, so a poller without a log would only delay it.
   placement_.seats.resize(std::clamp<size_t>(options_.logs.size(), 1, placement_.seats.size()));
   if (placement_.seats.size() > kPollersMax) {
-    return fail(Code::invalid, std::to_string(placement_.seats.size()) +
-                                   " pollers are named; at most " + std::to_string(kPollersMax) +
-                                   " are possible");
+    return fail(Code::invalid, formatted("{} pollers are named; at most {} are possible",
+                                         placement_.seats.size(), kPollersMax));
   }
   auto fabric =
       Fabric::open({options_, lock_, adapter_site_, placement_, [this] { return logs_.names(); },

@@ -4,13 +4,14 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "base/chance.hpp"
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/replication/context.hpp"
-#include "base/shell_word.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -106,9 +107,9 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   for (const UnseenRegion& peer : unseen) {
     if (peer.reason.code == Code::amnesia) continue;  // not created yet
     // The disk of one peer must not keep the others from serving.
-    housekeeper_->say(true, "log " + log.name + ": this node cannot see whether replica " +
-                                std::to_string(peer.id.value) +
-                                " went on without it: " + peer.reason.message);
+    housekeeper_->say(
+        true, formatted("log {}: this node cannot see whether replica {} went on without it: {}",
+                        log.name, peer.id, peer.reason.message));
   }
   if (const auto alike = expect_quorum_as_created(options_, log, status.membership, peers);
       !alike) {
@@ -131,10 +132,9 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
 Result<void> EngineImpl::expect_near(const LogOptions& log, int ring_node, const Poller& poller) {
   const PollerSeat& seat = placement_.seats[poller.options().index];
   if (seat.numa_node < 0 || ring_node < 0 || seat.numa_node == ring_node) return {};
-  const std::string where = "log " + log.name + ": its ring lies on NUMA node " +
-                            std::to_string(ring_node) + ", its poller's core " +
-                            std::to_string(seat.core) + " is on node " +
-                            std::to_string(seat.numa_node);
+  const std::string where =
+      formatted("log {}: its ring lies on NUMA node {}, its poller's core {} is on node {}",
+                log.name, ring_node, seat.core, seat.numa_node);
   // If the operator has named the cores, this is an error in the configuration.
   if (!options_.poller_cores.empty() && !options_.cross_numa) {
     return fail(Code::invalid, where +

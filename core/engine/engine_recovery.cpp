@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/engine_recovery.hpp"
 
-
 #include <algorithm>
 #include <ctime>
 #include <filesystem>
 #include <string>
 #include <system_error>
 
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/replication/recovery.hpp"
 #include "core/replication/term_jump.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -73,7 +73,7 @@ Result<ReplicaSet> still_there(const EngineOptions& options, const LogOptions& l
                                      " is not there, and nor is any other file of its "
                                      "node: is its disk mounted?"
                                : unseen.reason.message);
-    flags += " --lost " + std::to_string(unseen.id.value);
+    flags += formatted(" --lost {}", unseen.id);
   }
   const ReplicaSet self = just(options.replica);
   if (view.suffices(there | self) || !view.suffices(there | unsure | self)) return there;
@@ -109,8 +109,8 @@ Result<Stopped> open_stopped(const EngineOptions& wanted, const LogOptions& name
   for (const LogOptions& each : options.logs) {
     if (each.name == named.name) stopped.log = each;
   }
-  stopped.where = "log '" + named.name + "' of replica " + std::to_string(options.replica.value) +
-                  " in " + options.directory;
+  stopped.where =
+      formatted("log '{}' of replica {} in {}", named.name, options.replica, options.directory);
   auto lock = NodeLock::take(options.directory);
   if (!lock) return tl::unexpected(lock.error());
   stopped.lock = std::move(*lock);
@@ -172,16 +172,16 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
     if (peer.id == options.replica || !view.electors().has(peer.id)) continue;
     const auto taken = NodeLock::taken(peer.directory);
     if (!taken) {
-      return fail(taken.error().code, where + ": cannot see whether replica " +
-                                          std::to_string(peer.id.value) +
-                                          " of the primary runs: " + taken.error().message);
+      return fail(taken.error().code,
+                  formatted("{}: cannot see whether replica {} of the primary runs: {}", where,
+                            peer.id, taken.error().message));
     }
     if (!*taken) continue;
     return fail(Code::busy,
-                where + ": replica " + std::to_string(peer.id.value) + " of the primary runs, in " +
-                    peer.directory +
-                    ". Two of them must never go on at once: stop what is left of the primary, or "
-                    "change over without loss, by caisson member add and caisson leader transfer");
+                formatted("{}: replica {} of the primary runs, in {}. Two of them must never go on "
+                          "at once: stop what is left of the primary, or change over without loss, "
+                          "by caisson member add and caisson leader transfer",
+                          where, peer.id, peer.directory));
   }
   const auto birth = random_id();
   const auto nonce = random_id();
@@ -202,9 +202,9 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
   const PeerRegions peers = peer_regions(options, log);
   for (const UnseenRegion& peer : peers.unseen) {
     if (peer.reason.code == Code::amnesia) continue;
-    return fail(peer.reason.code, where + ": cannot see whether replica " +
-                                      std::to_string(peer.id.value) +
-                                      " went on without it: " + peer.reason.message);
+    return fail(peer.reason.code,
+                formatted("{}: cannot see whether replica {} went on without it: {}", where,
+                          peer.id, peer.reason.message));
   }
   for (const PeerRegion& peer : peers.seen) {
     if (peer.superblock.recovered.view <= view.view) continue;
@@ -258,12 +258,11 @@ Result<void> expect_not_left_behind(const EngineOptions& options, const LogOptio
     if (peer.superblock.recovered.view <= own.view) continue;
     return fail(
         Code::wrong_view,
-        "log '" + log.name + "': a quorum was given up since, and replica " +
-            std::to_string(options.replica.value) + " with it. " + peer.path +
-            " says that replica " + std::to_string(peer.id.value) + " went on alone, in view " +
-            std::to_string(peer.superblock.recovered.view.value) +
-            ". Entries that only this one holds are kept: caisson member readmit saves them "
-            "for caisson salvage, and caisson member add admits this replica again");
+        formatted("log '{}': a quorum was given up since, and replica {} with it. {} says that "
+                  "replica {} went on alone, in view {}. Entries that only this one holds are "
+                  "kept: caisson member readmit saves them for caisson salvage, and caisson member "
+                  "add admits this replica again",
+                  log.name, options.replica, peer.path, peer.id, peer.superblock.recovered.view));
   }
   return {};
 }
@@ -275,12 +274,13 @@ Result<void> expect_first_region(const EngineOptions& options, const LogOptions&
   for (const PeerRegion& peer : peers) {
     const uint64_t holder = peer.superblock.membership.births[options.replica.value];
     if (holder == 0 || holder == status.region_id) continue;
-    return fail(Code::amnesia,
-                "log '" + log.name + "': " + peer.path + " knows another region of replica " +
-                    std::to_string(options.replica.value) + ". The one in " + options.directory +
-                    " was made anew, and would vote without knowing what the first "
-                    "one acknowledged. Move " +
-                    options.directory + " away, " + std::string(kComeBackEmpty));
+    return fail(
+        Code::amnesia,
+        formatted(
+            "log '{}': {} knows another region of replica {}. The one in {} was made anew, and "
+            "would vote without knowing what the first one acknowledged. Move {} away, {}",
+            log.name, peer.path, options.replica, options.directory, options.directory,
+            kComeBackEmpty));
   }
   return {};
 }

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/replication/replica.hpp"
@@ -107,7 +108,7 @@ std::string quorum_text(log::QuorumSystem quorum) {
   switch (quorum.commit) {
     case log::QuorumSystem::kMajority: return "quorum = \"majority\"";
     case log::QuorumSystem::kAll: return "quorum = \"all\"";
-    default: return "quorum = \"flexible\", commit_quorum = " + std::to_string(quorum.commit);
+    default: return formatted("quorum = \"flexible\", commit_quorum = {}", quorum.commit);
   }
 }
 
@@ -195,13 +196,12 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
   if (!region) return tl::unexpected(region.error());
   const pmem::Geometry& geometry = (*region)->geometry();
   if (geometry.ring_bytes != log.ring_bytes || geometry.segment_bytes != log.segment_bytes) {
-    return fail(Code::invalid,
-                "log '" + log.name +
-                    "': the configuration says ring_bytes = " + std::to_string(log.ring_bytes) +
-                    " and segment_bytes = " + std::to_string(log.segment_bytes) +
-                    ", its region was created with " + std::to_string(geometry.ring_bytes) +
-                    " and " + std::to_string(geometry.segment_bytes) +
-                    "; correct the configuration, they never change");
+    return fail(
+        Code::invalid,
+        formatted("log '{}': the configuration says ring_bytes = {} and segment_bytes = {}, its "
+                  "region was created with {} and {}; correct the configuration, they never change",
+                  log.name, log.ring_bytes, log.segment_bytes, geometry.ring_bytes,
+                  geometry.segment_bytes));
   }
   auto access = fabric != nullptr ? fabric->connect(log, **region, poller)
                                   : Result<RegionAccess>(connect_by_memory(options, log, **region));

@@ -2,6 +2,7 @@
 // The part of a log that other threads call: reads, waits, marks, and requests to the poller.
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/client/handles.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/log_impl_await.hpp"
@@ -136,11 +137,11 @@ std::vector<StandbyLag> LogImpl::standbys() const {
 std::string LogImpl::standby_text() const {
   for (const StandbyLag& lag : standbys()) {
     if (!lag.at_bound) continue;
-    return "standby " + std::to_string(lag.replica.value) + " lacks " +
-           std::to_string(lag.entries) + " entries (" + bytes_text(lag.bytes) +
-           (lag.ms == UINT64_MAX ? "" : ", " + std::to_string(lag.ms) + " ms") +
-           "), and may not be farther behind; find out what delays it, or remove it: "
-           "caisson member remove";
+    return formatted(
+        "standby {} lacks {} entries ({}{}), and may not be farther behind; find out what delays "
+        "it, or remove it: caisson member remove",
+        lag.replica, lag.entries, bytes_text(lag.bytes),
+        lag.ms == UINT64_MAX ? "" : formatted(", {} ms", lag.ms));
   }
   return "a standby is as far behind as it may be; see caisson member list";
 }

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/log_backend.hpp"
 #include "transport/fabric_traits.hpp"
@@ -19,8 +20,7 @@ std::string list_of(ReplicaSet set) {
 }
 
 std::string quorum_setting(const LogOptions& log) {
-  if (log.quorum == Quorums::flexible)
-    return "\"flexible\" with " + std::to_string(log.commit_quorum);
+  if (log.quorum == Quorums::flexible) return formatted("\"flexible\" with {}", log.commit_quorum);
   return log.quorum == Quorums::all ? "\"all\"" : "\"majority\"";
 }
 
@@ -37,10 +37,9 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
   if (!view) return false;
   // The chain also covers the history and the trim point of the backup.
   settings[prefix + std::string(kBackupKeyEnd)] = {
-      founded_at == Position{1}
-          ? "none"
-          : "the one through position " + std::to_string(founded_at.value - 1) + " (checksum " +
-                std::to_string(first.header.chain) + ")"};
+      founded_at == Position{1} ? "none"
+                                : formatted("the one through position {} (checksum {})",
+                                            founded_at.value - 1, first.header.chain)};
   return founding;
 }
 
@@ -54,7 +53,7 @@ Settings settings_of(const EngineOptions& options, const LogTable& logs) {
   for (const HostedLog* const each : logs.all()) {
     const LogOptions& of = each->log.options();
     const std::string prefix = "log[" + of.name + "]";
-    settings["log[id = " + std::to_string(of.id) + "].name"] = {in_quotes(of.name)};
+    settings[formatted("log[id = {}].name", of.id)] = {in_quotes(of.name)};
     settings[prefix + ".id"] = {std::to_string(of.id)};
     settings[prefix + ".ring_bytes"] = {bytes_text(of.ring_bytes)};
     settings[prefix + ".quorum"] = {quorum_setting(of)};

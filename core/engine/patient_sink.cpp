@@ -9,6 +9,8 @@
 #include <climits>
 #include <string>
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 namespace {
@@ -36,7 +38,7 @@ void PatientSink::sink_it_(const spdlog::details::log_msg& message) {
   spdlog::memory_buf_t text;
   if (dropped_ != 0) {
     const std::string note =
-        std::to_string(dropped_) + " lines of the log were dropped, because they were not read\n";
+        formatted("{} lines of the log were dropped, because they were not read\n", dropped_);
     text.append(note.data(), note.data() + note.size());
   }
   formatter_->format(message, text);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/engine/log_backend.hpp"
 #include "pmem/backing_file.hpp"
 #include "transport/shm/cells.hpp"
@@ -135,12 +136,12 @@ Result<void> expect_quorum_as_created(const EngineOptions& options, const LogOpt
 
 Result<void> expect_never_ran(const EngineOptions& options, const LogOptions& log) {
   for (const auto& [peer, path] : peer_paths(options, log)) {
-    const std::string who = "replica " + std::to_string(options.replica.value);
+    const std::string who = formatted("replica {}", options.replica);
     const Result<std::string> trace = trace_of(options, log, path);
     if (!trace) {
-      return fail(trace.error().code,
-                  who + " may have run before, and replica " + std::to_string(peer.value) +
-                      ", whose region would show it, cannot be asked: " + trace.error().message);
+      return fail(trace.error().code, formatted("{} may have run before, and replica {}, whose "
+                                                "region would show it, cannot be asked: {}",
+                                                who, peer, trace.error().message));
     }
     if (trace->empty()) continue;
     return fail(Code::amnesia,

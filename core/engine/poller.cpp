@@ -9,8 +9,9 @@
 #include <string>
 #include <system_error>
 
-#include "core/threads/scheduling.hpp"
 #include "base/own_thread.hpp"
+#include "base/text.hpp"
+#include "core/threads/scheduling.hpp"
 
 namespace caisson::engine {
 
@@ -65,7 +66,7 @@ Poller::~Poller() { stop(); }
 Result<void> Poller::start() {
   if (options_.runs_inline) return {};
   try {
-    thread_ = own_thread("caisson-poll-" + std::to_string(options_.index), [this] { run(); });
+    thread_ = own_thread(formatted("caisson-poll-{}", options_.index), [this] { run(); });
   } catch (const std::system_error& error) {
     return fail(Code::io, std::string("cannot start a poller thread: ") + error.what() +
                               "; raise the limit on threads (ulimit -u)");
@@ -74,12 +75,10 @@ Result<void> Poller::start() {
   if (options_.priority != 0) {
     if (const int error = set_priority(thread_.native_handle(), options_.priority); error != 0) {
       stop();
-      return fail(Code::denied, "poller " + std::to_string(options_.index) +
-                                    " cannot have the real-time priority " +
-                                    std::to_string(options_.priority) + ": " +
-                                    std::strerror(error) +
-                                    "; raise the limit (ulimit -r, or LimitRTPRIO= of the unit), "
-                                    "or set poller.priority = 0");
+      return fail(Code::denied,
+                  formatted("poller {} cannot have the real-time priority {}: {}; raise the limit "
+                            "(ulimit -r, or LimitRTPRIO= of the unit), or set poller.priority = 0",
+                            options_.index, options_.priority, std::strerror(error)));
     }
   }
   if (options_.core < 0) return {};
@@ -89,9 +88,11 @@ Result<void> Poller::start() {
   if (const int error = pthread_setaffinity_np(thread_.native_handle(), sizeof set, &set);
       error != 0) {
     stop();
-    return fail(Code::invalid, "cannot pin poller " + std::to_string(options_.index) + " to core " +
-                                   std::to_string(options_.core) + ": " + std::strerror(error) +
-                                   "; choose a core this process may run on, or -1");
+    return fail(
+        Code::invalid,
+        formatted(
+            "cannot pin poller {} to core {}: {}; choose a core this process may run on, or -1",
+            options_.index, options_.core, std::strerror(error)));
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/reader_hold_impl.hpp"
 
+#include "base/text.hpp"
 #include "core/engine/log_impl_await.hpp"
 
 namespace caisson::engine {
@@ -11,8 +12,9 @@ Result<ReaderHolds::Seat*> take_seat(LogImpl& log, Position& from, std::string_v
   const Position nothing_above{from.value == 0 ? 0 : from.value - 1};
   ReaderHolds::Seat* const seat = log.holds().take(nothing_above, name, expires_ns);
   if (seat == nullptr) {
-    return fail(Code::too_large, "log '" + log.name() + "' has " + std::to_string(kReadersMax) +
-                                     " readers, the most there can be: end one first");
+    return fail(Code::too_large,
+                formatted("log '{}' has {} readers, the most there can be: end one first",
+                          log.name(), kReadersMax));
   }
   // The hold is in force from here on. The next lines notice an earlier trim.
   if (log.push_holds_and_wait() != Code::ok) {
@@ -23,9 +25,9 @@ Result<ReaderHolds::Seat*> take_seat(LogImpl& log, Position& from, std::string_v
   if (from.value == 0) from = trimmed + 1;
   if (from > trimmed) return seat;
   log.holds().give_back(*seat);
-  return fail(Code::trimmed, "log '" + log.name() + "' is trimmed through position " +
-                                 std::to_string(trimmed.value) + ": begin at " +
-                                 std::to_string(trimmed.value + 1) + " or above");
+  return fail(Code::trimmed,
+              formatted("log '{}' is trimmed through position {}: begin at {} or above", log.name(),
+                        trimmed, trimmed.value + 1));
 }
 
 Result<std::unique_ptr<ReaderHoldImpl>> ReaderHoldImpl::open(LogImpl& log, Position from,

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/state_courier.hpp"
 
-
 #include <algorithm>
 #include <chrono>
 #include <optional>
 #include <system_error>
 
+#include "base/chance.hpp"
+#include "base/own_thread.hpp"
+#include "base/text.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/state_source.hpp"
 #include "core/engine/state_target.hpp"
 #include "core/replication/context.hpp"
 #include "core/threads/clock.hpp"
-#include "base/own_thread.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::engine {
 
@@ -214,10 +214,10 @@ void StateCourier::take(const Arrival& arrival, uint64_t now_ns) {
     return post->state_log.identity() == frame->log;
   });
   if (frame->from != arrival.from || frame->to != options_.replica || found == posts_.end()) {
-    return problem_({Code::wrong_cluster, "a piece of a state that replica " +
-                                              std::to_string(arrival.from.value) +
-                                              " sent names another sender, receiver or log; "
-                                              "compare the configurations"});
+    return problem_(
+        {Code::wrong_cluster, formatted("a piece of a state that replica {} sent names another "
+                                        "sender, receiver or log; compare the configurations",
+                                        arrival.from)});
   }
   if (frame->kind == control::StateKind::ask) {
     if (asked_.size() < kArrivalsMax) asked_.push_back(arrival);

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 std::string_view name(StatePhase phase) {
@@ -53,8 +55,9 @@ void StateTarget::turn(uint64_t now_ns) {
   if (!asked_) {
     if (pace_.due(now_ns)) ask(now_ns);
   } else if (now_ns - asked_ns_ >= options_.answer_within_ns) {
-    ask_again(now_ns, {Code::timed_out, "replica " + std::to_string(report_.peer.value) +
-                                            " does not answer when asked for the state"});
+    ask_again(now_ns,
+              {Code::timed_out,
+               formatted("replica {} does not answer when asked for the state", report_.peer)});
   }
 }
 
@@ -126,9 +129,8 @@ void StateTarget::take_damaged(uint64_t now_ns) {
 void StateTarget::take(const control::StateFrame& give, uint64_t now_ns) {
   if (!engaged() || !asked_ || give.from != report_.peer || give.nonce != nonce_) return;
   if (give.code != Code::ok) {
-    return next_source(now_ns, {give.code, "replica " + std::to_string(give.from.value) +
-                                               " does not give the state (" +
-                                               std::string(caisson::name(give.code)) + ")"});
+    return next_source(now_ns, {give.code, formatted("replica {} does not give the state ({})",
+                                                     give.from, caisson::name(give.code))});
   }
   if (!adopt(give, now_ns)) return;
   write(give, now_ns);
@@ -143,8 +145,9 @@ bool StateTarget::adopt(const control::StateFrame& give, uint64_t now_ns) {
                     theirs.bytes == ours.bytes;
   if (give.offset != report_.done_bytes || theirs.position < report_.wanted ||
       give.bytes.size() > options_.piece_bytes || (!begins && !same)) {
-    next_source(now_ns, {Code::invalid, "replica " + std::to_string(give.from.value) +
-                                            " gives another state than it was asked for"});
+    next_source(now_ns,
+                {Code::invalid,
+                 formatted("replica {} gives another state than it was asked for", give.from)});
     return false;
   }
   if (report_.phase != StatePhase::copying) {

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/links/utc.hpp"
 
 namespace caisson::engine {
@@ -24,7 +25,7 @@ std::string ending_text(Time end, Time now) {
   const int64_t days = days_until(end, now);
   const std::string when = days == 0   ? "today or tomorrow"
                            : days == 1 ? "in 1 day"
-                                       : "in " + std::to_string(days) + " days";
+                                       : formatted("in {} days", days);
   return "ends " + when + ", on " + utc_text(end);
 }
 

@@ -22,10 +22,10 @@
 #include <system_error>
 #include <utility>
 
-#include "core/links/pass_phrase.hpp"
-#include "core/links/utc.hpp"
 #include "base/errors.hpp"
 #include "base/files.hpp"
+#include "core/links/pass_phrase.hpp"
+#include "core/links/utc.hpp"
 
 namespace caisson::engine {
 namespace {

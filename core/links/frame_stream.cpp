@@ -14,6 +14,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/links/private_sockets.hpp"
 
 namespace caisson::engine {
@@ -178,10 +179,10 @@ void FrameStream::deliver() {
     const size_t length = load_length(input_.data() + begin_);
     if (length > frame_bytes_max_) {
       delivering_ = false;
-      return fail_with(Error{Code::too_large, who_ + " sends a frame of " + std::to_string(length) +
-                                                  " bytes, at most " +
-                                                  std::to_string(frame_bytes_max_) +
-                                                  " are allowed: is it caisson?"});
+      return fail_with(
+          Error{Code::too_large,
+                formatted("{} sends a frame of {} bytes, at most {} are allowed: is it caisson?",
+                          who_, length, frame_bytes_max_)});
     }
     if (end_ - begin_ < kFrameHeaderBytes + length) break;
     std::string frame(input_.data() + begin_ + kFrameHeaderBytes, length);

@@ -5,6 +5,7 @@
 #include <exception>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/control/wire_code.hpp"
 #include "core/links/greeting.pb.h"
 
@@ -38,7 +39,7 @@ std::string plain_text(const std::string& text, size_t bytes_max = kMessageTextB
 }
 
 std::string versions(uint32_t min, uint32_t max) {
-  return min == max ? std::to_string(max) : std::to_string(min) + " to " + std::to_string(max);
+  return min == max ? std::to_string(max) : formatted("{} to {}", min, max);
 }
 
 }  // namespace
@@ -154,9 +155,8 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
                                      ": give it its own, made by `caisson cert make`");
   }
   if (greeting.expected_node.value != 0 && greeting.expected_node != self.node) {
-    return refused(Code::wrong_cluster, "this is " + describe(self) + ", not node " +
-                                            std::to_string(greeting.expected_node.value) +
-                                            ": check the address");
+    return refused(Code::wrong_cluster, formatted("this is {}, not node {}: check the address",
+                                                  describe(self), greeting.expected_node));
   }
   if (greeting.self.role == PeerRole::node &&
       (greeting.self.node == self.node || !peers.has(greeting.self.node))) {

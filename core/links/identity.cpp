@@ -5,6 +5,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 namespace {
 constexpr std::string_view kScheme = "caisson://";
@@ -20,13 +22,12 @@ Identity Identity::of_client(const ClusterUuid& cluster, std::string name) {
 }
 
 Identity Identity::of_command_at(const Identity& node) {
-  return of_client(node.cluster, "node-" + std::to_string(node.node.value));
+  return of_client(node.cluster, formatted("node-{}", node.node));
 }
 
 std::string to_uri(const Identity& identity) {
   const std::string start = std::string(kScheme) + to_hex(identity.cluster);
-  if (identity.role == PeerRole::node)
-    return start + "/node/" + std::to_string(identity.node.value);
+  if (identity.role == PeerRole::node) return formatted("{}/node/{}", start, identity.node);
   return start + "/client/" + identity.client;
 }
 
@@ -55,7 +56,7 @@ std::optional<Identity> parse_identity(std::string_view uri) {
 }
 
 std::string describe(const Identity& identity) {
-  if (identity.role == PeerRole::node) return "node " + std::to_string(identity.node.value);
+  if (identity.role == PeerRole::node) return formatted("node {}", identity.node);
   return "client " + identity.client;
 }
 

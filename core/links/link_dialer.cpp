@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/links/private_sockets.hpp"
 
 namespace caisson::engine {
@@ -85,9 +86,9 @@ Result<void> Dial::check_certificate() {
                                   ": a node needs a node's certificate");
   }
   if (options_.expected_node.value != 0 && identity->node != options_.expected_node) {
-    return fail(Code::denied, who_ + " is " + describe(*identity) + ", not node " +
-                                  std::to_string(options_.expected_node.value) +
-                                  ": check the address and the certificate there");
+    return fail(Code::denied,
+                formatted("{} is {}, not node {}: check the address and the certificate there",
+                          who_, describe(*identity), options_.expected_node));
   }
   return {};
 }
@@ -120,9 +121,11 @@ void Dial::on_stream_frame(std::string frame) {
                                                 to_hex(node.cluster) + ": check the address"));
   }
   if (welcome->version < kLinkVersionMin || welcome->version > kLinkVersion) {
-    return finish(fail(Code::wrong_version,
-                       who_ + " chooses protocol version " + std::to_string(welcome->version) +
-                           ", which this side did not offer: upgrade the older node"));
+    return finish(fail(
+        Code::wrong_version,
+        formatted(
+            "{} chooses protocol version {}, which this side did not offer: upgrade the older node",
+            who_, welcome->version)));
   }
   finish(Dialled{stream_, node.node, welcome->version});
 }

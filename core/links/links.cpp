@@ -10,11 +10,11 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/own_thread.hpp"
 #include "core/links/links_impl.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/private_sockets.hpp"
 #include "core/threads/scheduling.hpp"
-#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 namespace {

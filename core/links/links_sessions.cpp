@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/links/links_impl.hpp"
 
 namespace caisson::engine {
@@ -93,7 +94,7 @@ void PeerLink::on_stream_closed(const Error& why) { lost(why); }
 void PeerLink::lost(const Error& why) {
   const bool was_up = up_.exchange(false, std::memory_order_acq_rel);
   stream_.reset();
-  const std::string problem = "link to node " + std::to_string(peer_.id.value) + ": " + why.message;
+  const std::string problem = formatted("link to node {}: {}", peer_.id, why.message);
   if (problem != last_problem_) {
     last_problem_ = problem;
     links_.handler.on_problem(Error{why.code, problem});

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <string>
 
+#include "base/text.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
@@ -27,10 +28,9 @@ Result<void> expect_open_files(const EngineOptions& options) {
   const uint64_t limit = open_files().limit;
   if (limit >= needed) return {};
   return fail(Code::too_large,
-              "this process may have " + std::to_string(limit) +
-                  " open files, and the node needs at least " + std::to_string(needed) +
-                  " (logs: " + std::to_string(options.logs.size()) +
-                  ", replicas: " + std::to_string(options.peers.size()) + "): " + kOpenFilesCure);
+              formatted("this process may have {} open files, and the node needs at least {} "
+                        "(logs: {}, replicas: {}): {}",
+                        limit, needed, options.logs.size(), options.peers.size(), kOpenFilesCure));
 }
 
 void raise_open_files() {

@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "caisson/types.hpp"
 #include "base/shell_word.hpp"
+#include "caisson/types.hpp"
 
 namespace caisson::engine {
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/links/refusals.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 namespace {
@@ -16,7 +18,7 @@ std::string without_port(std::string text, const std::string& who) {
 }
 
 std::string more(uint64_t times) {
-  return std::to_string(times) + (times == 1 ? " more time" : " more times") + " in a minute";
+  return formatted("{}{} in a minute", times, times == 1 ? " more time" : " more times");
 }
 
 }  // namespace

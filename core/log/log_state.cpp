@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/text.hpp"
+
 namespace caisson::log {
 
 namespace {
@@ -238,7 +240,7 @@ Result<Cursor> LogState::cursor_at(Position p) const {
   if (p == batch_tail_.position) return batch_tail_;
   Cursor cursor;
   if (const Code code = find(p, cursor); code != Code::ok) {
-    return fail(code, "no sound entry leads to position " + std::to_string(p.value));
+    return fail(code, formatted("no sound entry leads to position {}", p));
   }
   return cursor;
 }

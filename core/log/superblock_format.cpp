@@ -5,6 +5,8 @@
 #include <bit>
 #include <cstring>
 
+#include "base/text.hpp"
+
 namespace caisson::log {
 
 namespace {
@@ -120,10 +122,10 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
   std::memcpy(&layout, bytes.data(), std::min(bytes.size(), sizeof layout));
   if (layout.magic != kSuperblockMagic) return fail(Code::invalid, "superblock: not that of a log");
   if (layout.version > kSuperblockVersion) {
-    return fail(Code::wrong_version, "superblock: log format " + std::to_string(layout.version) +
-                                         ", this program knows up to " +
-                                         std::to_string(kSuperblockVersion) +
-                                         "; use a newer caisson");
+    return fail(
+        Code::wrong_version,
+        formatted("superblock: log format {}, this program knows up to {}; use a newer caisson",
+                  layout.version, kSuperblockVersion));
   }
   if (layout.version >= 2 && bytes.size() < kSuperblockBytesV2) {
     return fail(Code::invalid, "superblock: too short");

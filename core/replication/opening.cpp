@@ -4,6 +4,7 @@
 #include <bit>
 #include <string>
 
+#include "base/text.hpp"
 #include "core/log/entry_format.hpp"
 #include "core/log/remembered.hpp"
 
@@ -41,10 +42,9 @@ Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pme
   if (superblock->identity != options.identity || superblock->replica != options.self) {
     return fail(
         Code::wrong_cluster,
-        "the region holds replica " + std::to_string(superblock->replica.value) + " of log " +
-            std::to_string(superblock->identity.log) +
-            ", which is not the configured replica of this cluster. Point the configuration "
-            "at the replica's own data directory");
+        formatted("the region holds replica {} of log {}, which is not the configured replica of "
+                  "this cluster. Point the configuration at the replica's own data directory",
+                  superblock->replica, superblock->identity.log));
   }
   if (superblock->ring_bytes != region.geometry().ring_bytes) {
     return fail(Code::damaged, "superblock and region disagree on the size of the ring");
@@ -56,9 +56,8 @@ Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pme
   }
   if (log::went_back(options.remembered, *superblock)) {  // an older copy has no vote (P27)
     const auto say = [](const log::Remembered& of) {
-      return "incarnation " + std::to_string(of.incarnation.value) + ", promised term " +
-             std::to_string(of.promised.value) + ", committed through position " +
-             std::to_string(of.committed.value);
+      return formatted("incarnation {}, promised term {}, committed through position {}",
+                       of.incarnation, of.promised, of.committed);
     };
     return fail(Code::amnesia,
                 "its region went back in time: it says " + say(log::remembered_of(*superblock)) +

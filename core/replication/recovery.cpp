@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.hpp"
 #include "core/log/log_state.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/replication/context.hpp"
@@ -87,10 +88,9 @@ Result<Held> look_through(const pmem::Region& region) {
 
 Result<void> expect_sound(const Held& held, Position evidence) {
   if (evidence <= held.tail.position) return {};
-  return fail(Code::damaged, "the log ends at position " +
-                                 std::to_string(held.tail.position.value) +
-                                 ", but was good up to " + std::to_string(evidence.value) +
-                                 ", so this replica is damaged. Recover another survivor");
+  return fail(Code::damaged, formatted("the log ends at position {}, but was good up to {}, so "
+                                       "this replica is damaged. Recover another survivor",
+                                       held.tail.position, evidence));
 }
 
 Result<void> expect_own(const Held& held, const LogIdentity& identity, ReplicaId self) {
@@ -206,9 +206,9 @@ Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& id
   // view names. It may be repeated.
   if (birth == 0 || !last.electors().has(self) ||
       (!has_place(last, held->superblock) && !by_decree(last, self))) {
-    return fail(Code::denied, "replica " + std::to_string(self.value) +
-                                  " has no vote in the last view that it knows, so it may lack "
-                                  "any entry. Recover another survivor");
+    return fail(Code::denied, formatted("replica {} has no vote in the last view that it knows, so "
+                                        "it may lack any entry. Recover another survivor",
+                                        self));
   }
   return go_on_alone(region, *held, birth, nonce, trial, known);
 }
@@ -231,10 +231,12 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
   const bool again = by_decree(held->view.membership, self);
   if (birth == 0 || !before.standbys.has(self) ||
       (!has_place(before, held->superblock) && !again)) {
-    return fail(Code::denied, "replica " + std::to_string(self.value) +
-                                  " is no standby in the last view that it knows, so there is no "
-                                  "limit to what it lacks. Promote a standby, or recover a voter "
-                                  "(caisson member recover)");
+    return fail(
+        Code::denied,
+        formatted(
+            "replica {} is no standby in the last view that it knows, so there is no limit to what "
+            "it lacks. Promote a standby, or recover a voter (caisson member recover)",
+            self));
   }
   const log::Granted granted = held->superblock.granted;
   if (!again && granted.term > held->tail.term) {
@@ -264,8 +266,9 @@ Result<Position> leave_behind(pmem::Region& region, const LogIdentity& identity,
   log::Superblock next = held->superblock;
   if (birth == 0) return fail(Code::invalid, "the new region id is 0");
   if (next.trim.position > through) {
-    return fail(Code::trimmed, "it has trimmed beyond position " + std::to_string(through.value) +
-                                   ", where the log went on without it");
+    return fail(
+        Code::trimmed,
+        formatted("it has trimmed beyond position {}, where the log went on without it", through));
   }
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
   const log::Cursor keep = batch_end_at(ring, *held, through);
@@ -277,11 +280,10 @@ Result<Position> leave_behind(pmem::Region& region, const LogIdentity& identity,
   });
   if (!again && held->evidence > held->tail.position) {
     return fail(Code::damaged,
-                "its log cannot be read beyond position " +
-                    std::to_string(held->tail.position.value) + ", but was good up to " +
-                    std::to_string(held->evidence.value) +
-                    ". Keep its directory, because it may hold the only copy of an entry, and "
-                    "start the replica with an empty region");
+                formatted("its log cannot be read beyond position {}, but was good up to {}. Keep "
+                          "its directory, because it may hold the only copy of an entry, and start "
+                          "the replica with an empty region",
+                          held->tail.position, held->evidence));
   }
   if (trial == Trial::yes) return keep.position;
   if (auto aside = put_aside(region, next, keep, held->chained.end, sealed_by); !aside) {

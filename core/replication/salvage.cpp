@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/log/entry_format.hpp"
 
 namespace caisson::replication {
@@ -143,8 +144,8 @@ Result<uint64_t> SalvageArea::keep(const log::Ring& ring, const log::Cursor& kee
                                    [&](const Extent& each) { return each.bytes >= bytes; });
     full_ |= fits == extents.end();
     if (full_) {
-      return fail(Code::no_space, "salvage area: " + std::to_string(bytes) +
-                                      " bytes of orphans do not fit: " + kFullAreaCure);
+      return fail(Code::no_space, formatted("salvage area: {} bytes of orphans do not fit: {}",
+                                            bytes, kFullAreaCure));
     }
     run.at = fits->at;
     fits->at += bytes;

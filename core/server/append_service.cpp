@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/server/append_service.hpp"
 
+#include "base/text.hpp"
 #include "core/client/handles.hpp"
 
 namespace caisson::engine {
@@ -35,16 +36,15 @@ uint64_t lane_bytes_of(const client::Append& request) {
 // Empty: the request is within the limits.
 std::string excess_of(const client::Append& request, const LogImpl& log) {
   if (const uint32_t longest = std::ranges::max(request.lengths); longest > log.entry_bytes_max()) {
-    return "an entry of " + std::to_string(longest) + " bytes: log '" + log.name() +
-           "' takes at most " + std::to_string(log.entry_bytes_max());
+    return formatted("an entry of {} bytes: log '{}' takes at most {}", longest, log.name(),
+                     log.entry_bytes_max());
   }
   if (!request.atomic || (request.lengths.size() <= kBatchEntriesMax &&
                           lane_bytes_of(request) <= batch_bytes_max(log)))
     return {};
-  return "an atomic append of " + std::to_string(request.lengths.size()) + " entries and " +
-         std::to_string(lane_bytes_of(request)) + " bytes: at most " +
-         std::to_string(kBatchEntriesMax) + " entries, and " +
-         std::to_string(batch_bytes_max(log)) + " bytes";
+  return formatted("an atomic append of {} entries and {} bytes: at most {} entries, and {} bytes",
+                   request.lengths.size(), lane_bytes_of(request), kBatchEntriesMax,
+                   batch_bytes_max(log));
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/server/caller.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::engine {
 
 bool Caller::may(const LogImpl& log, Right right) const {
@@ -29,9 +31,8 @@ LogImpl* Caller::find_log(uint64_t request, uint64_t log_id, Right right) const 
              "': add it to " + kKeys.at(index) + " of that [[log]] on every node");
     return nullptr;
   }
-  fail(
-      request, Code::not_found,
-      "this node has no log with the number " + std::to_string(log_id) + ": open it by name first");
+  fail(request, Code::not_found,
+       formatted("this node has no log with the number {}: open it by name first", log_id));
   return nullptr;
 }
 

@@ -6,11 +6,11 @@
 #include <chrono>
 #include <system_error>
 
+#include "base/own_thread.hpp"
 #include "core/server/node_server_session.hpp"
 #include "core/threads/clock.hpp"
 #include "core/threads/scheduling.hpp"
 #include "core/threads/waiting.hpp"
-#include "base/own_thread.hpp"
 
 namespace caisson::engine {
 

@@ -2,6 +2,7 @@
 // A client's reads. They copy committed entries straight from the ring, without asking the poller.
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/server/node_server_session.hpp"
 
@@ -109,12 +110,11 @@ bool ServerSession::advance(Reading& reading) {
   entries.passed_term = reading.source.passed_term();
   entries.committed = reading.log->state().committed();
   if (code != Code::ok && code != Code::not_yet && entries.entries.empty()) {
-    std::string message = "log '" + reading.log->name() + "', position " +
-                          std::to_string(reading.next().value) + ": " +
-                          std::string(caisson::name(code));
+    std::string message = formatted("log '{}', position {}: {}", reading.log->name(),
+                                    reading.next(), caisson::name(code));
     if (code == Code::trimmed) {
       message +=
-          "; the oldest entry held is " + std::to_string(reading.log->state().trimmed().value + 1);
+          formatted("; the oldest entry held is {}", reading.log->state().trimmed().value + 1);
     }
     if (code == Code::set_back) message += "; " + why_set_back(reading.asked.seen);
     if (code == Code::damaged) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "core/client/status_json.hpp"
 
 namespace caisson::engine {
@@ -114,8 +115,8 @@ bool ServerSession::crowded(uint64_t request) {
     return false;
   }
   caller_->fail(request, Code::again,
-                "too many reads and waits are under way on this connection; at most " +
-                    std::to_string(kRequestsMax));
+                formatted("too many reads and waits are under way on this connection; at most {}",
+                          kRequestsMax));
   return true;
 }
 
@@ -285,9 +286,11 @@ void ServerSession::handle(uint64_t id, const client::OrphansOf& request) {
   replication::OrphanPage page;
   const Code code = log->orphan_page(request.record, request.from, limits, page);
   if (code != Code::ok) {
-    return caller_->fail(id, code,
-                         "record " + std::to_string(request.record) + " of log '" + log->name() +
-                             "' is not here: it was resubmitted or discarded, or never was");
+    return caller_->fail(
+        id, code,
+        formatted(
+            "record {} of log '{}' is not here: it was resubmitted or discarded, or never was",
+            request.record, log->name()));
   }
   caller_->reply(id, client::OrphanEntries{request.log, request.record, std::move(page.entries),
                                            page.next, page.last, page.damaged});

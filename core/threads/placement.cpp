@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/threads/scheduling.hpp"
 #include "transport/fabric_traits.hpp"
 
@@ -102,17 +103,16 @@ Result<Placement> Topology::place_named(const EngineOptions& options, const Adap
     hwloc_obj_t pu = hwloc_get_pu_obj_by_os_index(handle_->topology, static_cast<unsigned>(core));
     if (pu == nullptr || !core_allowed(core)) {
       return fail(Code::invalid,
-                  "poller core " + std::to_string(core) +
-                      " is not available to this process; it may use: " + list(cores(-1)));
+                  formatted("poller core {} is not available to this process; it may use: {}", core,
+                            list(cores(-1))));
     }
     const int node = node_of_pu(handle_->topology, pu);
     if (node >= 0 && adapter.numa_node >= 0 && node != adapter.numa_node && !options.cross_numa) {
-      return fail(Code::invalid,
-                  "poller core " + std::to_string(core) + " is on NUMA node " +
-                      std::to_string(node) + ", the adapter " + adapter.name + " on node " +
-                      std::to_string(adapter.numa_node) +
-                      ": name cores of that node (poller.cores), leave them out, or say "
-                      "poller.cross_numa = true");
+      return fail(
+          Code::invalid,
+          formatted("poller core {} is on NUMA node {}, the adapter {} on node {}: name cores of "
+                    "that node (poller.cores), leave them out, or say poller.cross_numa = true",
+                    core, node, adapter.name, adapter.numa_node));
     }
     placement.seats.push_back({core, node});
   }
@@ -142,10 +142,10 @@ Result<Placement> Topology::place(const EngineOptions& options, const AdapterSit
       std::clamp<size_t>(free.size() / replicas, 1, std::max<size_t>(1, options.logs.size()));
   if (replicas * pollers > free.size()) {
     placement.seats.resize(1);
-    placement.warning =
-        std::to_string(replicas) + " replicas share " + std::to_string(free.size()) +
-        " cores of this machine: pollers are not pinned, and take turns; latency will "
-        "suffer. Give each replica a core of its own, or name cores (poller.cores)";
+    placement.warning = formatted(
+        "{} replicas share {} cores of this machine: pollers are not pinned, and take turns; "
+        "latency will suffer. Give each replica a core of its own, or name cores (poller.cores)",
+        replicas, free.size());
     return placement;
   }
   const auto self =
@@ -157,10 +157,10 @@ Result<Placement> Topology::place(const EngineOptions& options, const AdapterSit
   for (const PollerSeat& seat : placement.seats) {
     if (adapter.numa_node < 0 || seat.numa_node < 0 || seat.numa_node == adapter.numa_node)
       continue;
-    placement.warning = "no core of NUMA node " + std::to_string(adapter.numa_node) +
-                        ", on which the adapter " + adapter.name + " is, is free for poller core " +
-                        std::to_string(seat.core) +
-                        "; latency will suffer. Let this process use cores of that node";
+    placement.warning = formatted(
+        "no core of NUMA node {}, on which the adapter {} is, is free for poller core {}; latency "
+        "will suffer. Let this process use cores of that node",
+        adapter.numa_node, adapter.name, seat.core);
   }
   return placement;
 }

@@ -7,6 +7,8 @@
 #include <bit>
 #include <chrono>
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -35,25 +37,22 @@ constexpr uint64_t kHandOverNs = 1'000'000'000;
 }  // namespace
 
 tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log& log) {
-  return fail(Code::amnesia,
-              "log '" + log.name() + "' is trimmed through position " +
-                  std::to_string(log.marks().trimmed.value) + ", but the checkpoint in " +
-                  store.directory() + " ends at " +
-                  std::to_string(store.checkpoint()->position.value) +
-                  ". Either the path is wrong, or the directory was lost. If it was lost: " +
-                  kRejoinAdvice);
+  return fail(
+      Code::amnesia,
+      formatted("log '{}' is trimmed through position {}, but the checkpoint in {} ends at {}. "
+                "Either the path is wrong, or the directory was lost. If it was lost: {}",
+                log.name(), log.marks().trimmed, store.directory(), store.checkpoint()->position,
+                kRejoinAdvice));
 }
 
 tl::unexpected<Error> checkpoint_of_another_history(const CheckpointStore& store, const Log& log) {
-  return fail(Code::set_back,
-              "the checkpoint in " + store.directory() + " ends at position " +
-                  std::to_string(store.checkpoint()->position.value) +
-                  " of another history than log '" + log.name() +
-                  "' has: the log was set back, or its regions were made anew. If other replicas "
-                  "have the database: " +
-                  kRejoinAdvice +
-                  ". Otherwise save it with `caisson rocksdb export`, and import it into a new "
-                  "cluster (RocksOpenOptions::import_from)");
+  return fail(
+      Code::set_back,
+      formatted("the checkpoint in {} ends at position {} of another history than log '{}' has: "
+                "the log was set back, or its regions were made anew. If other replicas have the "
+                "database: {}. Otherwise save it with `caisson rocksdb export`, and import it into "
+                "a new cluster (RocksOpenOptions::import_from)",
+                store.directory(), store.checkpoint()->position, log.name(), kRejoinAdvice));
 }
 
 void give_up_the_lead(Log& log) {
@@ -121,9 +120,10 @@ void Applier::run() {
 Error Applier::explain(Code code, Position passed) const {
   if (code == Code::trimmed) return checkpoint_too_old(store_, log_).value();
   if (code == Code::set_back) return checkpoint_of_another_history(store_, log_).value();
-  return {code, "log '" + log_.name() + "' cannot be read after position " +
-                    std::to_string(passed.value) + " (" + std::string(name(code)) +
-                    "). See the status of this replica"};
+  return {
+      code,
+      formatted("log '{}' cannot be read after position {} ({}). See the status of this replica",
+                log_.name(), passed, name(code))};
 }
 
 // A checkpoint of version 1 has no term to compare. The log must at least have created its files,

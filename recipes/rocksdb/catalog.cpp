@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/rocksdb/catalog.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 Result<Effect> Catalog::apply(const Entry& entry) {
@@ -16,11 +18,11 @@ Result<Effect> Catalog::apply(const Entry& entry) {
   }
   if (!effect) {
     const Error& why = effect.error();
-    return fail(why.code, "entry " + std::to_string(entry.position.value) + " " + why.message +
-                              (why.code == Code::wrong_version
-                                   ? ". Use a newer caisson"
-                                   : ". The files cannot be brought beyond it. Check that the "
-                                     "directory was made from this log"));
+    return fail(why.code, formatted("entry {} {}{}", entry.position, why.message,
+                                    why.code == Code::wrong_version
+                                        ? ". Use a newer caisson"
+                                        : ". The files cannot be brought beyond it. Check that the "
+                                          "directory was made from this log"));
   }
   pass(entry.token());
   return effect;
@@ -44,9 +46,9 @@ Result<Effect> Catalog::perform(const Record& record, Position position) {
       const auto file = files.find(record.file);
       if (file == files.end()) break;  // as in POSIX, a deleted file may still be written
       if (record.offset_bytes != file->second.bytes) {
-        return fail(Code::damaged, "continues " + file->second.name + " at byte " +
-                                       std::to_string(record.offset_bytes) +
-                                       ", but that file has " + std::to_string(file->second.bytes));
+        return fail(Code::damaged,
+                    formatted("continues {} at byte {}, but that file has {}", file->second.name,
+                              record.offset_bytes, file->second.bytes));
       }
       file->second.bytes += record.data.size();
       file->second.checksum = extend_checksum(file->second.checksum, record.data);

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -14,7 +16,7 @@ constexpr size_t kReadPieceBytes = 1 << 20;
 }  // namespace
 
 std::string stored_path(const std::string& directory, Position id) {
-  return directory + "/" + kFilesName + "/" + std::to_string(id.value);
+  return formatted("{}/{}/{}", directory, kFilesName, id);
 }
 
 Result<Listing> read_listing(const std::string& directory) {

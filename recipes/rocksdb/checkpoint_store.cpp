@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -102,7 +104,7 @@ void CheckpointStore::doubt_all_files() {
 std::string CheckpointStore::path_of(Position id) const { return stored_path(directory_, id); }
 
 std::string CheckpointStore::incoming_path_of(Position id) const {
-  return incoming_directory() + "/" + std::to_string(id.value);
+  return formatted("{}/{}", incoming_directory(), id);
 }
 
 std::shared_ptr<const Listing> CheckpointStore::checkpoint() const {

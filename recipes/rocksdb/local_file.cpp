@@ -67,9 +67,7 @@ Result<uint64_t> LocalFile::bytes() const {
   return static_cast<uint64_t>(status.st_size);
 }
 
-Result<void> LocalFile::sync() {
-  return outcome("persist", path_, file_.sync());
-}
+Result<void> LocalFile::sync() { return outcome("persist", path_, file_.sync()); }
 
 Result<void> LocalFile::lock() {
   if (flock(file_.fd(), LOCK_EX | LOCK_NB) == 0) return {};
@@ -109,14 +107,17 @@ Result<uint64_t> file_bytes(const std::string& path) {
 
 Result<std::string> read_whole(const std::string& path) {
   std::string content;
-  if (const int error = read_file(path, content); error != 0) return file_error("read", path, error);
+  if (const int error = read_file(path, content); error != 0)
+    return file_error("read", path, error);
   return content;
 }
 
 Result<void> replace_file(const std::string& directory, const std::string& name,
                           std::string_view content) {
   const std::string path = directory + "/" + name;
-  return outcome("write", path + ".new", replace_content(path, content)).and_then([&] { return sync_directory(directory); });
+  return outcome("write", path + ".new", replace_content(path, content)).and_then([&] {
+    return sync_directory(directory);
+  });
 }
 
 Result<std::vector<std::string>> names_in(const std::string& directory) {

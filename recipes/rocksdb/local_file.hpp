@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "caisson/types.hpp"
 #include "base/files.hpp"
+#include "caisson/types.hpp"
 
 namespace caisson::recipes::rocks {
 

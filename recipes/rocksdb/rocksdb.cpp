@@ -5,6 +5,7 @@
 #include <atomic>
 #include <filesystem>
 
+#include "base/text.hpp"
 #include "recipes/rocksdb/applier.hpp"
 #include "recipes/rocksdb/database.hpp"
 #include "recipes/rocksdb/file_scrubber.hpp"
@@ -86,9 +87,9 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
                 "EngineOptions::inline_poller to false");
   }
   if (log->entry_bytes_max != 0 && log->entry_bytes_max < rocks::kEntryBytesMin) {
-    return fail(Code::invalid, "entry_bytes_max of log '" + log->name +
-                                   "' is too small for the records of RocksDB. Set it to " +
-                                   std::to_string(rocks::kEntryBytesMin) + " or more");
+    return fail(Code::invalid, formatted("entry_bytes_max of log '{}' is too small for the records "
+                                         "of RocksDB. Set it to {} or more",
+                                         log->name, rocks::kEntryBytesMin));
   }
   auto store = absolute_directory(options.directory).and_then([&](const std::string& directory) {
     return rocks::take_restored(engine, log->name, directory).and_then([&] {

@@ -5,6 +5,8 @@
 #include <cstring>
 #include <set>
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -23,9 +25,9 @@ bool take(std::string_view& bytes, T& value) {
 }
 
 tl::unexpected<Error> other_version(uint8_t version, uint8_t newest) {
-  return fail(Code::wrong_version, "has format " + std::to_string(version) +
-                                       ", and the newest that this program reads is " +
-                                       std::to_string(newest));
+  return fail(
+      Code::wrong_version,
+      formatted("has format {}, and the newest that this program reads is {}", version, newest));
 }
 
 bool fits_its_kind(const Record& record) {

@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "base/text.hpp"
+
 namespace caisson::recipes::rocks {
 
 namespace {
@@ -22,7 +24,7 @@ ReplicaSet suspected_replicas(Log& log) {
 
 // Only a replica that does not answer is worth removing.
 std::string cause_and_remedy(const TrimHolder& holder, ReplicaSet suspected) {
-  const std::string replica = "replica " + std::to_string(holder.replica.value);
+  const std::string replica = formatted("replica {}", holder.replica);
   if (suspected.has(holder.replica)) {
     return replica +
            " does not answer. Start it. If it is gone for good, remove it from the members with "
@@ -37,8 +39,8 @@ std::string cause_and_remedy(const TrimHolder& holder, ReplicaSet suspected) {
   }
   const std::string reader = "the reader '" + holder.reader + "' of this replica holds entries. ";
   if (holder.expires_in_ns == UINT64_MAX) return reader + "Let that reader go on, or end it";
-  return reader + "Wait for its hold, which ends in " +
-         std::to_string(holder.expires_in_ns / kSecondNs + 1) + " s unless it is renewed";
+  return formatted("{}Wait for its hold, which ends in {} s unless it is renewed", reader,
+                   holder.expires_in_ns / kSecondNs + 1);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/text.hpp"
 #include "recipes/rocksdb/stall.hpp"
 
 namespace caisson::recipes::rocks {
@@ -151,7 +152,7 @@ Error Writer::not_leading(const Leadership& lead) const {
           "this replica does not lead log '" + log_.name() + "'. " +
               (lead.leader.value == 0
                    ? std::string("No leader is known. Start a quorum of the replicas")
-                   : "Open the database at replica " + std::to_string(lead.leader.value))};
+                   : formatted("Open the database at replica {}", lead.leader))};
 }
 
 Error Writer::lead_lost() const {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "recipes/rules/messages.hpp"
 
 namespace caisson::recipes {
@@ -18,8 +19,8 @@ auto place_in(std::vector<Holder>& queue, Session session, std::string_view owne
 }  // namespace
 
 tl::unexpected<Error> session_ended(Session session) {
-  return fail(Code::fenced, "session " + std::to_string(session.value) +
-                                " has ended, and holds nothing: open a new one");
+  return fail(Code::fenced,
+              formatted("session {} has ended, and holds nothing: open a new one", session));
 }
 
 Result<std::string> CoordinationRules::apply(std::string_view bytes, Context& context) {

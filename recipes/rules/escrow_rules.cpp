@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/rules/escrow_rules.hpp"
 
+#include "base/text.hpp"
 #include "recipes/rules/messages.hpp"
 
 namespace caisson::recipes {
@@ -17,8 +18,11 @@ Result<void> EscrowRules::hold(Lease lease, std::string_view name, int64_t chang
   int64_t& worst = change < 0 ? counter->lowest : counter->highest;
   if (__builtin_add_overflow(worst, change, &worst) || worst < counter->low ||
       worst > counter->high) {
-    return fail(Code::held, "a change of " + quote(name) + " by " + std::to_string(change) +
-                                " might cross its bound: ask for less, or wait for other holds");
+    return fail(
+        Code::held,
+        formatted(
+            "a change of {} by {} might cross its bound: ask for less, or wait for other holds",
+            quote(name), change));
   }
   counters_.find(name)->second = *counter;
   holds_[lease] = {std::string(name), change};
@@ -68,8 +72,9 @@ Result<std::string> EscrowRules::apply(std::string_view bytes, Context& context)
     case Op::cancel:
       context.end_lease(command.hold);
       if (end(command.hold, command.op == Op::confirm)) return std::string();
-      return fail(Code::fenced, "hold " + std::to_string(command.hold.value) +
-                                    " has expired, or was ended before: make a new one");
+      return fail(
+          Code::fenced,
+          formatted("hold {} has expired, or was ended before: make a new one", command.hold));
   }
   return malformed("an escrow");
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/rules/replay.hpp"
 
+#include "base/text.hpp"
+
 namespace caisson::recipes {
 
 namespace {
@@ -12,8 +14,8 @@ tl::unexpected<Error> holds_other_data() {
 }
 
 tl::unexpected<Error> newer_record(Position position) {
-  return fail(Code::wrong_version, "a newer caisson has written position " +
-                                       std::to_string(position.value) + ": upgrade this program");
+  return fail(Code::wrong_version,
+              formatted("a newer caisson has written position {}: upgrade this program", position));
 }
 
 }  // namespace
@@ -174,9 +176,9 @@ Result<void> Replay::load(std::string_view saved) {
     if (auto matched = declare(state.kind); !matched) return matched;
   }
   if (!decoded || !machine_.load(decoder.rest())) {
-    return fail(Code::damaged, "this program cannot load the snapshot of position " +
-                                   std::to_string(token.position.value) +
-                                   ": use the version of the rules that has saved it");
+    return fail(Code::damaged, formatted("this program cannot load the snapshot of position {}: "
+                                         "use the version of the rules that has saved it",
+                                         token.position));
   }
   // A repeated `snapshot` record may have outlived the first one, and the entries between them.
   if (kept_.front().token.position > token.position) {

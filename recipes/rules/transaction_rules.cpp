@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/rules/transaction_rules.hpp"
 
+#include "base/text.hpp"
 #include "recipes/rules/messages.hpp"
 
 namespace caisson::recipes {
@@ -8,8 +9,9 @@ namespace caisson::recipes {
 Result<Verdict> DecisionRules::verdict(Position transaction) const {
   const auto found = transactions_.find(transaction);
   if (found != transactions_.end()) return found->second.verdict;
-  return fail(Code::aged_out, "transaction " + std::to_string(transaction.value) +
-                                  " has ended long ago: look at the state of its participants");
+  return fail(Code::aged_out,
+              formatted("transaction {} has ended long ago: look at the state of its participants",
+                        transaction));
 }
 
 void DecisionRules::end(Position transaction) {

@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <fstream>
 
-#include "core/config/config.hpp"
 #include "base/shell_word.hpp"
+#include "core/config/config.hpp"
 #include "tests/client/served_cluster.hpp"
 
 namespace caisson::engine_test {

@@ -5,13 +5,14 @@
 #include <utility>
 
 #include "base/shell_word.hpp"
+#include "base/text.hpp"
 
 namespace caisson::tools {
 
 namespace {
 
 std::string elsewhere(ReplicaId id, const std::string& what) {
-  return "# where replica " + std::to_string(id.value) + " runs: " + what;
+  return formatted("# where replica {} runs: {}", id, what);
 }
 
 }  // namespace
@@ -21,7 +22,7 @@ std::string command_on(const Cluster& cluster, const std::string& verb) {
 }
 
 std::string command_on(const Cluster& cluster, const std::string& verb, ReplicaId id) {
-  return command_on(cluster, verb) + " --replica " + std::to_string(id.value);
+  return formatted("{} --replica {}", command_on(cluster, verb), id);
 }
 
 std::string files_command(const Cluster& cluster, const std::string& verb, ReplicaId id) {
@@ -33,7 +34,7 @@ std::string files_command(const Cluster& cluster, const std::string& verb, Repli
 std::string stop_command(const Cluster& cluster, ReplicaId id) {
   if (!cluster.node) return command_on(cluster, "cluster kill", id) + " --signal TERM";
   const auto process = running(cluster, id);
-  return process ? "kill " + std::to_string(process->pid) : elsewhere(id, "end its process");
+  return process ? formatted("kill {}", process->pid) : elsewhere(id, "end its process");
 }
 
 std::string start_command(const Cluster& cluster, ReplicaId id, Memory memory) {
@@ -81,8 +82,8 @@ std::vector<std::string> admit_commands(const Cluster& cluster,
       commands.push_back(add + " --learner");
       if (part == "standby") commands.push_back(add + " --standby");
     } else if (!part.empty()) {  // empty: a spare, which stays one
-      commands.push_back(command_on(cluster, "member replace", id) + " --by " +
-                         std::to_string(id.value) + only);
+      commands.push_back(
+          formatted("{} --by {}{}", command_on(cluster, "member replace", id), id, only));
     }
   }
   return commands;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/shared/append_session.hpp"
 
-
 #include <algorithm>
 
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "core/log/anonymous_client.hpp"
 #include "tools/shared/waiting.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::tools {
 
@@ -183,14 +183,15 @@ AppendSession::Pending* AppendSession::find(uint64_t sequence) {
 
 Error AppendSession::refused(const Pending& pending, Code code) const {
   if (held(pending) && code == Code::identity_reused) {
-    return Error{code, "line " + std::to_string(pending.sequence) +
-                           " is not the line that the log holds under this number: the input was "
-                           "changed or replaced, or this line was not complete when it was "
-                           "appended. Nothing was appended. Append the missing lines under another "
-                           "--stream; or leave out --resume, and the stream begins again, with "
-                           "every line"};
+    return Error{
+        code,
+        formatted("line {} is not the line that the log holds under this number: the input was "
+                  "changed or replaced, or this line was not complete when it was appended. "
+                  "Nothing was appended. Append the missing lines under another --stream; or leave "
+                  "out --resume, and the stream begins again, with every line",
+                  pending.sequence)};
   }
-  std::string why = "line " + std::to_string(pending.sequence) + " is refused: ";
+  std::string why = formatted("line {} is refused: ", pending.sequence);
   switch (code) {
     case Code::stale_stream:
       why += "another client has opened this stream since; only one may append to it at a time";
@@ -329,9 +330,9 @@ Result<void> AppendSession::check_time() {
   if (pending_.empty()) return {};
   const auto now = Clock::now();
   if (now - pending_.front().since >= options_.timeout) {
-    return fail(Code::timed_out, "line " + std::to_string(pending_.front().sequence) +
-                                     " was not acknowledged within " +
-                                     std::to_string(options_.timeout.count() / 1000) + " s");
+    return fail(Code::timed_out,
+                formatted("line {} was not acknowledged within {} s", pending_.front().sequence,
+                          options_.timeout.count() / 1000));
   }
   if (leader_ != nullptr && now - heard_ >= kSilence) {
     heard_ = now;
@@ -375,12 +376,11 @@ Result<void> AppendSession::hear_apologies() {
   for (Pending& pending : pending_) {
     if (pending.sequence > opened->last_sequence) pending.open = 0;
   }
-  refusal_ =
-      Error{Code::broken_stream,
-            "lines " + std::to_string(opened->last_sequence + 1) + " to " + std::to_string(told_) +
-                " were acknowledged at '" + std::string(name(options_.durability)) +
-                "' and are lost with their leader; the log holds the lines before. To append them "
-                "again, run the command with the same --stream and --resume"};
+  refusal_ = Error{Code::broken_stream,
+                   formatted("lines {} to {} were acknowledged at '{}' and are lost with their "
+                             "leader; the log holds the lines before. To append them again, run "
+                             "the command with the same --stream and --resume",
+                             opened->last_sequence + 1, told_, name(options_.durability))};
   return {};
 }
 

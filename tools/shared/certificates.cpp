@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/links/certificate_keeper.hpp"
 #include "core/links/certs.hpp"
@@ -41,7 +42,7 @@ std::vector<EndingCertificate> ending_certificates(const Cluster& cluster,
   for (const ReplicaReport& report : reports) {
     if (!report.node.certificates) continue;
     const std::string& text = report.node.certificates->warning;
-    if (!text.empty()) ending.push_back({"replica " + std::to_string(report.id.value), text});
+    if (!text.empty()) ending.push_back({formatted("replica {}", report.id), text});
   }
   const TlsOptions own = cluster.client_tls();
   const auto shown = engine::inspect_certificate(own.certificate_file);

@@ -2,6 +2,7 @@
 // The configuration file of a client, as commands read and write it.
 #include <nlohmann/json.hpp>
 
+#include "base/text.hpp"
 #include "core/client/remote_log.hpp"
 #include "core/config/address.hpp"
 #include "tools/shared/cluster.hpp"
@@ -17,9 +18,10 @@ Result<void> ask_for_shape(engine::ClientContext& context, Cluster& cluster) {
   const auto status = engine::RemoteLog(context, {}).node_status();
   if (!status) return tl::unexpected(status.error());
   if (status->peers.empty()) {
-    return fail(Code::wrong_version, "replica " + std::to_string(status->replica.value) +
-                                         " is of an older release, which does not name the other "
-                                         "nodes: upgrade it, or use the file of a node");
+    return fail(Code::wrong_version,
+                formatted("replica {} is of an older release, which does not name the other nodes: "
+                          "upgrade it, or use the file of a node",
+                          status->replica));
   }
   for (const transport::FabricTraits& fabric : transport::kFabrics) {
     if (status->fabric == fabric.name) cluster.fabric = fabric.kind;

@@ -12,9 +12,10 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "core/config/client_config.hpp"
 #include "core/control/wire_code.hpp"
-#include "base/shell_word.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
 #include "tools/shared/lost_regions.hpp"
@@ -107,7 +108,7 @@ std::string Cluster::option() const {
 }
 
 std::filesystem::path Cluster::home(ReplicaId id) const {
-  return directory / ("replica-" + std::to_string(id.value));
+  return directory / (formatted("replica-{}", id));
 }
 
 std::filesystem::path Cluster::configuration(ReplicaId id) const {
@@ -128,11 +129,11 @@ Result<const ClusterReplica*> Cluster::replica(ReplicaId id) const {
   for (const ClusterReplica& candidate : replicas) {
     if (candidate.id == id) return &candidate;
   }
-  return fail(Code::not_found, "there is no replica " + std::to_string(id.value) + " in '" +
-                                   directory.string() + "'; there are " +
-                                   listed(replicas, [](const ClusterReplica& one) {
-                                     return std::to_string(one.id.value);
-                                   }));
+  return fail(Code::not_found,
+              formatted("there is no replica {} in '{}'; there are {}", id, directory.string(),
+                        listed(replicas, [](const ClusterReplica& one) {
+                          return std::to_string(one.id.value);
+                        })));
 }
 
 Result<const ClusterLog*> Cluster::log(const std::string& wanted) const {
@@ -241,9 +242,9 @@ Result<void> await_ended(const Cluster& cluster, ReplicaId id, uint64_t timeout_
   const auto process = running(cluster, id);
   if (!process || !ending(*process) || wait_gone(*process, timeout_ms)) return {};
   const std::string pid = std::to_string(process->pid);
-  return fail(Code::busy, "replica " + std::to_string(id.value) +
-                              " was asked to end, but process " + pid +
-                              " still runs; if it does not end, kill it: kill -9 " + pid);
+  return fail(Code::busy, formatted("replica {} was asked to end, but process {} still runs; if it "
+                                    "does not end, kill it: kill -9 {}",
+                                    id, pid, pid));
 }
 
 bool process_visible(const Cluster& cluster, ReplicaId id) {
@@ -258,16 +259,15 @@ std::optional<ProcessId> foreign_owner(const Cluster& cluster, ReplicaId id) {
 
 Error not_ours(ReplicaId id, const ProcessId& owner) {
   const std::string pid = std::to_string(owner.pid);
-  return {Code::busy, "replica " + std::to_string(id.value) + " is run by process " + pid +
-                          ", which `cluster start` did not start: end it where it was started, or "
-                          "with kill " +
-                          pid};
+  return {Code::busy, formatted("replica {} is run by process {}, which `cluster start` did not "
+                                "start: end it where it was started, or with kill {}",
+                                id, pid, pid)};
 }
 
 Result<ProcessId> start_replica(const Cluster& cluster, ReplicaId id, const StartWith& with) {
-  const std::string who = "replica " + std::to_string(id.value);
+  const std::string who = formatted("replica {}", id);
   if (const auto process = running(cluster, id)) {
-    return fail(Code::busy, who + " runs already, as process " + std::to_string(process->pid));
+    return fail(Code::busy, formatted("{} runs already, as process {}", who, process->pid));
   }
   const Result<std::string> program = with.program.empty() ? own_program() : with.program;
   if (!program) return tl::unexpected(program.error());
@@ -320,8 +320,8 @@ Result<void> stop_replica(const Cluster& cluster, ReplicaId id, uint64_t timeout
     if (!wait_gone(*process, timeout_ms)) {
       (void)send_signal(*process, SIGKILL);
       if (!wait_gone(*process, kKillTimeoutMs)) {
-        return fail(Code::timed_out, "process " + std::to_string(process->pid) + " of replica " +
-                                         std::to_string(id.value) + " does not end");
+        return fail(Code::timed_out,
+                    formatted("process {} of replica {} does not end", process->pid, id));
       }
     }
   }

@@ -9,6 +9,8 @@
 #include <optional>
 #include <sstream>
 
+#include "base/chance.hpp"
+#include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
@@ -17,7 +19,6 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::tools {
 
@@ -41,7 +42,7 @@ std::vector<std::string> parts_of(const ClusterShape& shape) {
   std::vector<std::string> names{"authority.crt", "authority.key", "client.crt", "client.key",
                                  "client.toml"};
   for (uint32_t i = 1; i <= shape.replicas + shape.spares; ++i) {
-    names.push_back("replica-" + std::to_string(i));
+    names.push_back(formatted("replica-{}", i));
   }
   return names;
 }
@@ -158,7 +159,8 @@ Result<std::vector<uint16_t>> free_ports(size_t count) {
   std::vector<uint16_t> ports;
   std::vector<HeldPort> held;
   for (int attempt = 0; attempt < kPortAttempts && ports.size() < count; ++attempt) {
-    const auto port = static_cast<uint16_t>(kPortFirst + random_word() % (kPortLast - kPortFirst + 1));
+    const auto port =
+        static_cast<uint16_t>(kPortFirst + random_word() % (kPortLast - kPortFirst + 1));
     HeldPort candidate(port);
     if (!candidate.held()) continue;
     ports.push_back(port);
@@ -172,14 +174,13 @@ Result<std::vector<uint16_t>> free_ports(size_t count) {
 
 Result<void> check_shape(const ClusterShape& shape) {
   if (shape.replicas == 0 || shape.replicas > engine::kVotersMax) {
-    return fail(Code::invalid, "--replicas " + std::to_string(shape.replicas) +
-                                   " is not possible: use 1 to " +
-                                   std::to_string(engine::kVotersMax));
+    return fail(Code::invalid, formatted("--replicas {} is not possible: use 1 to {}",
+                                         shape.replicas, engine::kVotersMax));
   }
   if (shape.replicas + shape.spares > engine::kPeersMax) {
-    return fail(Code::invalid, "--spares " + std::to_string(shape.spares) +
-                                   " is not possible: a cluster has at most " +
-                                   std::to_string(engine::kPeersMax) + " nodes");
+    return fail(Code::invalid,
+                formatted("--spares {} is not possible: a cluster has at most {} nodes",
+                          shape.spares, engine::kPeersMax));
   }
   for (const std::string& part : parts_of(shape)) {
     std::error_code error;

@@ -10,10 +10,10 @@
 #include <cerrno>
 #include <cstring>
 
-#include "base/file_identity.hpp"
-#include "tools/shared/kept_file.hpp"
 #include "base/errors.hpp"
+#include "base/file_identity.hpp"
 #include "base/files.hpp"
+#include "tools/shared/kept_file.hpp"
 
 namespace caisson::tools {
 

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/text.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/standard_streams.hpp"
 
@@ -41,11 +42,12 @@ FrameReader::FrameReader(int fd, Framing framing, uint32_t payload_bytes_max)
     : fd_(fd), framing_(framing), payload_bytes_max_(payload_bytes_max) {}
 
 Error FrameReader::oversized(uint64_t bytes) const {
-  return Error{Code::too_large, std::string(framing_ == Framing::lines ? "line " : "frame ") +
-                                    std::to_string(taken_ + 1) + " holds " +
-                                    (bytes == 0 ? "more" : std::to_string(bytes) + " bytes, more") +
-                                    " than an entry may: " + std::to_string(payload_bytes_max_) +
-                                    " bytes. Split it, or use a log with a larger entry_bytes_max"};
+  return Error{
+      Code::too_large,
+      formatted("{}{} holds {} than an entry may: {} bytes. Split it, or use a log with a larger "
+                "entry_bytes_max",
+                framing_ == Framing::lines ? "line " : "frame ", taken_ + 1,
+                bytes == 0 ? "more" : formatted("{} bytes, more", bytes), payload_bytes_max_)};
 }
 
 // The rest of the input has no newline at its end. Takes as much of it as fits into an entry
@@ -140,9 +142,10 @@ Result<bool> FrameReader::next_frame(std::span<const std::byte>& payload) {
     }
     if (ended_) {
       if (buffered() == 0) return false;
-      return fail(Code::invalid, "standard input ends within frame " + std::to_string(taken_ + 1) +
-                                     ": --frame length32 expects four bytes of length, little "
-                                     "endian, then that many bytes, for each entry");
+      return fail(Code::invalid,
+                  formatted("standard input ends within frame {}: --frame length32 expects four "
+                            "bytes of length, little endian, then that many bytes, for each entry",
+                            taken_ + 1));
     }
     if (const auto filled = fill(-1); !filled) return tl::unexpected(filled.error());
   }

@@ -10,9 +10,10 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "tools/shared/files.hpp"
 #include "base/chance.hpp"
 #include "base/clock.hpp"
+#include "base/text.hpp"
+#include "tools/shared/files.hpp"
 
 namespace caisson::tools {
 
@@ -27,21 +28,21 @@ uint64_t digest_of(std::string_view bytes) {
 }
 
 std::string stream_of(uint64_t client, uint32_t incarnation) {
-  return std::to_string(client) + "." + std::to_string(incarnation);
+  return formatted("{}.{}", client, incarnation);
 }
 
 std::string value_of(const EntryIdentity& identity, std::string_view payload) {
   std::array<char, 17> digest{};
   std::snprintf(digest.data(), digest.size(), "%016" PRIx64, digest_of(payload));
-  return stream_of(identity.client, identity.incarnation) + "." +
-         std::to_string(identity.sequence) + ":" + digest.data();
+  return formatted("{}.{}:{}", stream_of(identity.client, identity.incarnation), identity.sequence,
+                   digest.data());
 }
 
 // The name of this process in the history. It has a random number, because process ids are reused,
 // and are the same on other machines.
 std::string new_reader() {
   const auto number = static_cast<uint32_t>(random_word());
-  return "reader-" + std::to_string(number) + ".1";
+  return formatted("reader-{}.1", number);
 }
 
 }  // namespace
@@ -74,9 +75,7 @@ Result<std::unique_ptr<HistoryFile>> HistoryFile::open(const std::string& path) 
   return std::unique_ptr<HistoryFile>(new HistoryFile(path, fd));
 }
 
-uint64_t HistoryFile::now_ns() {
-  return monotonic_ns();
-}
+uint64_t HistoryFile::now_ns() { return monotonic_ns(); }
 
 // ---- Appends ------------------------------------------------------------------------------------
 
@@ -121,7 +120,7 @@ void HistoryFile::attached(uint64_t client, uint32_t incarnation,
     of_client(
         client, incarnation,
         {.op = "apology",
-         .value = stream_of(client, each.incarnation) + "." + std::to_string(each.first_sequence),
+         .value = formatted("{}.{}", stream_of(client, each.incarnation), each.first_sequence),
          .position = each.noted,
          .count = each.last_sequence - each.first_sequence + 1});
   }
@@ -180,8 +179,8 @@ void HistoryFile::write(const Line& line) {
              ",\"invoke_ns\":" + number(true, line.invoke_ns) +
              ",\"return_ns\":" + number(line.return_ns != 0, line.return_ns) +
              ",\"result\":" + text(line.result);
-  if (line.term.value != 0) buffer_ += ",\"term\":" + std::to_string(line.term.value);
-  if (line.count != 0) buffer_ += ",\"count\":" + std::to_string(line.count);
+  if (line.term.value != 0) buffer_ += formatted(",\"term\":{}", line.term);
+  if (line.count != 0) buffer_ += formatted(",\"count\":{}", line.count);
   buffer_ += "}\n";
   if (buffer_.size() >= kBufferBytesMax) (void)flush();
 }

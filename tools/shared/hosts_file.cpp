@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/config/toml_reader.hpp"
 #include "tools/shared/files.hpp"
@@ -114,8 +115,8 @@ void read_hosts(Table& root, HostsFile& hosts) {
     hosts.hosts.push_back(std::move(host));
   });
   if (hosts.hosts.empty()) {
-    refuse("host", "is missing: write a [[host]] for each of one to " + std::to_string(kHostsMax) +
-                       " machines");
+    refuse("host",
+           formatted("is missing: write a [[host]] for each of one to {} machines", kHostsMax));
   }
   root.finish();
 }
@@ -181,8 +182,8 @@ Result<std::string> RemoteCommand::wait(milliseconds timeout) {
     const int ready = ::poll(&waiting, 1, left > 0 ? static_cast<int>(left) : 0);
     if (ready < 0 && errno == EINTR) continue;
     if (ready <= 0) {
-      return fail(Code::timed_out, host_ + " has not ended a command within " +
-                                       std::to_string(timeout.count() / 1000) + " s");
+      return fail(Code::timed_out, formatted("{} has not ended a command within {} s", host_,
+                                             timeout.count() / 1000));
     }
     const ssize_t n = ::read(spawned_.output_fd, piece.data(), piece.size());
     if (n <= 0) break;
@@ -203,7 +204,7 @@ Result<std::string> RemoteCommand::wait(milliseconds timeout) {
       '?');
   return fail(Code::io, "a command on " + host_ + " failed" +
                             (ended > 0 && WIFEXITED(status)
-                                 ? " with exit code " + std::to_string(WEXITSTATUS(status))
+                                 ? formatted(" with exit code {}", WEXITSTATUS(status))
                                  : std::string()) +
                             (words.empty() ? "" : ": " + words));
 }

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/shell_word.hpp"
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
-#include "base/shell_word.hpp"
 #include "tools/shared/process.hpp"
 
 namespace caisson::tools {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/lost_regions.hpp"
 
@@ -95,9 +96,10 @@ void print_memory(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     const LogStatus* const status = report.log(log);
     if (status == nullptr || !poisoned(*status)) continue;
     const bool deleted = status->poison.deleted;
-    const std::string what = deleted ? "'s region was deleted while it runs"
-                                     : " is poisoned: its region lost the page at byte " +
-                                           std::to_string(status->poison.at_byte);
+    const std::string what = deleted
+                                 ? "'s region was deleted while it runs"
+                                 : formatted(" is poisoned: its region lost the page at byte {}",
+                                             status->poison.at_byte);
     std::printf("  replica %u%s, and takes part in nothing\n", unsigned{report.id.value},
                 what.c_str());
     if (others_go_on) {
@@ -127,8 +129,8 @@ void print_damage(const Cluster& cluster, const std::vector<ReplicaReport>& repo
   }
   if (!any) return;
   if (const ReplicaId next = next_leader(reports, log); next.value != 0) {
-    const std::string transfer = command_on(cluster, "leader transfer") + " --to " +
-                                 std::to_string(next.value) + " --log " + log;
+    const std::string transfer =
+        formatted("{} --to {} --log {}", command_on(cluster, "leader transfer"), next, log);
     std::printf("  if that takes more than a few seconds, let another replica lead:\n%s",
                 command_lines({transfer}).c_str());
     return;

@@ -9,10 +9,11 @@
 #include <set>
 #include <utility>
 
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "pmem/backing_file.hpp"
-#include "base/shell_word.hpp"
 #include "tools/shared/cluster.hpp"
 
 namespace caisson::tools {
@@ -53,7 +54,7 @@ bool runs_replica(const std::string& through, pid_t pid) {
 void look_into(pid_t pid, const std::string& directory, std::vector<OpenRegion>& found) {
   std::set<std::pair<dev_t, ino_t>> seen;
   std::error_code error;
-  const fs::path descriptors = "/proc/" + std::to_string(pid) + "/fd";
+  const fs::path descriptors = formatted("/proc/{}/fd", pid);
   for (fs::directory_iterator it(descriptors, error), end; !error && it != end;
        it.increment(error)) {
     std::error_code closed;
@@ -110,7 +111,7 @@ std::string place_for(const std::string& directory) {
   const std::string name = "/var/tmp/" + fs::path(canonical(directory)).filename().string();
   std::string place = name + "-saved";
   for (int n = 2; fs::exists(fs::symlink_status(place)); ++n) {
-    place = name + "-saved-" + std::to_string(n);
+    place = formatted("{}-saved-{}", name, n);
   }
   return place;
 }

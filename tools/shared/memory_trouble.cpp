@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/lost_memory.hpp"
 
@@ -33,7 +34,7 @@ bool in_memory_trouble(const ReplicaReport& report) {
 std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
                                             const std::vector<ReplicaReport>& all,
                                             const ReplicaReport& report) {
-  const std::string who = "replica " + std::to_string(report.id.value);
+  const std::string who = formatted("replica {}", report.id);
   for (const LogStatus& log : report.logs) {
     if (log.forgot) {
       return MemoryTrouble{

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/text.hpp"
 #include "core/links/link_tls.hpp"
 #include "tools/shared/waiting.hpp"
 
@@ -151,9 +152,8 @@ NodeLink* NodeLinks::try_leader(Slot& place, milliseconds patience) {
   }
   if (opened->leader == place.id) return *link;
   place.problem = opened->leader.value == 0
-                      ? "replica " + std::to_string(place.id.value) + " knows no leader"
-                      : "replica " + std::to_string(place.id.value) + " follows replica " +
-                            std::to_string(opened->leader.value);
+                      ? formatted("replica {} knows no leader", place.id)
+                      : formatted("replica {} follows replica {}", place.id, opened->leader);
   if (opened->leader.value != 0) suggested_ = opened->leader;
   return nullptr;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.hpp"
 #include "core/client/client_connection.hpp"
 #include "core/client/client_protocol.hpp"
 #include "tools/shared/cluster.hpp"
@@ -49,7 +50,7 @@ class NodeLink {
   Result<protocol::LogOpened> open_log(const std::string& name, std::chrono::milliseconds timeout);
   // The log that was opened last; 0: none yet.
   uint64_t log() const { return log_; }
-  std::string who() const { return "replica " + std::to_string(id_.value); }
+  std::string who() const { return formatted("replica {}", id_); }
   // The leader that the last `Failed` named.
   const protocol::LeaderHint& hint() const { return hint_; }
 

@@ -3,8 +3,9 @@
 
 #include <charconv>
 
-#include "core/replication/term_jump.hpp"
 #include "base/shell_word.hpp"
+#include "base/text.hpp"
+#include "core/replication/term_jump.hpp"
 
 namespace caisson::tools {
 
@@ -96,8 +97,8 @@ CLI::Option* add_token(CLI::App* command, const std::string& name, Token& token,
 void add_highest_token(CLI::App* command, Token& token) {
   const auto leaves_room = [](const std::string& text) -> std::string {
     if (parse_token(text).value_or(Token{}).term <= replication::kNamedTermMax) return "";
-    return "'" + text + "' leaves no room for later terms: check it; a term is at most " +
-           std::to_string(replication::kNamedTermMax.value);
+    return formatted("'{}' leaves no room for later terms: check it; a term is at most {}", text,
+                     replication::kNamedTermMax);
   };
   add_token(command, "--highest-token", token,
             "the highest fencing token that any resource has seen; all new ones are greater")

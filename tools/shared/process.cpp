@@ -20,10 +20,11 @@
 #include <sstream>
 #include <thread>
 
+#include "base/clock.hpp"
+#include "base/text.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
 #include "tools/shared/spawn_in.hpp"
-#include "base/clock.hpp"
 
 namespace caisson::tools {
 
@@ -50,7 +51,7 @@ struct Stat {
 
 // The fields of /proc/<pid>/stat after the command's name, which may contain any character.
 std::optional<Stat> read_stat(pid_t pid) {
-  const auto text = read_text("/proc/" + std::to_string(pid) + "/stat");
+  const auto text = read_text(formatted("/proc/{}/stat", pid));
   if (!text) return std::nullopt;
   const size_t behind = text->rfind(')');
   if (behind == std::string::npos) return std::nullopt;
@@ -166,7 +167,7 @@ bool alive(const ProcessId& process) {
   // much longer.
   std::error_code error;
   const auto tasks =
-      std::filesystem::directory_iterator("/proc/" + std::to_string(process.pid) + "/task", error);
+      std::filesystem::directory_iterator(formatted("/proc/{}/task", process.pid), error);
   return !error && std::distance(begin(tasks), end(tasks)) > 1;
 }
 
@@ -198,7 +199,7 @@ bool ending(const ProcessId& process) {
   const auto stat = stat_of(process);
   if (!stat || stat->state == 'T' || stat->state == 't') return false;
   if ((stat->flags & kExiting) != 0) return true;
-  const auto status = read_text("/proc/" + std::to_string(process.pid) + "/status");
+  const auto status = read_text(formatted("/proc/{}/status", process.pid));
   if (!status) return false;
   for (const std::string_view field : {"\nShdPnd:", "\nSigPnd:"}) {
     const size_t at = status->find(field);
@@ -215,7 +216,7 @@ char process_state(const ProcessId& process) {
 }
 
 Result<void> send_signal(const ProcessId& process, int signal, uint64_t* sent_ns) {
-  const std::string who = "process " + std::to_string(process.pid);
+  const std::string who = formatted("process {}", process.pid);
   const int fd = static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0));
   // Checked after the open: from here on the descriptor can mean only this process.
   const bool same = fd >= 0 && stat_of(process).has_value();
@@ -261,8 +262,8 @@ std::optional<ProcessId> identify(pid_t pid) {
 }
 
 Result<void> write_pid_file(const std::filesystem::path& path, const ProcessId& process) {
-  const std::string text = std::to_string(process.pid) + " " + std::to_string(process.start_ticks) +
-                           " " + process.boot_id + "\n";
+  const std::string text =
+      formatted("{} {} {}\n", process.pid, process.start_ticks, process.boot_id);
   const auto written = write_text(path, text);
   if (written || written.error().code != Code::no_space) return written;
   return overwrite_text(path, text) ? Result<void>() : written;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/text.hpp"
+
 namespace caisson::tools {
 
 namespace {
@@ -38,10 +40,9 @@ Result<void> ReadSession::begin(NodeLink& link) {
         options_.timeout + kCallTimeout);
     if (!waited) return tl::unexpected(waited.error());
     if (waited->code != Code::ok) {
-      return fail(waited->code, "position " + std::to_string(options_.wait_for.value) +
-                                    " is not committed there: " + link.who() +
-                                    " knows positions up to " +
-                                    std::to_string(waited->committed.value));
+      return fail(waited->code,
+                  formatted("position {} is not committed there: {} knows positions up to {}",
+                            options_.wait_for, link.who(), waited->committed));
     }
   }
   protocol::Tail ask{link.log()};
@@ -58,9 +59,9 @@ Result<void> ReadSession::begin(NodeLink& link) {
   if (!log) return tl::unexpected(log.error());
   next_ = options_.from.value != 0 ? options_.from : log->trimmed + 1;
   if (next_ <= log->trimmed) {
-    return fail(Code::trimmed, "position " + std::to_string(next_.value) +
-                                   " is trimmed; the first one that the log holds is " +
-                                   std::to_string(log->trimmed.value + 1));
+    return fail(Code::trimmed,
+                formatted("position {} is trimmed; the first one that the log holds is {}", next_,
+                          log->trimmed.value + 1));
   }
   // A node of an older version ignores `path`, and its answer lacks `linearizable`.
   if (options_.linearizable.has_value() && !tail->linearizable) {
@@ -109,9 +110,10 @@ Result<void> ReadSession::confirm_seen(NodeLink& link) {
   // The node compares the entry first, also if it is the last trimmed one.
   if (!found && found.error().code != Code::trimmed) return tl::unexpected(found.error());
   if (!found || found->next > seen_.position) return {};
-  return fail(Code::not_yet, link.who() + " has not committed position " +
-                                 std::to_string(seen_.position.value) +
-                                 " yet: ask the leader, or repeat the command");
+  return fail(
+      Code::not_yet,
+      formatted("{} has not committed position {} yet: ask the leader, or repeat the command",
+                link.who(), seen_.position));
 }
 
 Result<bool> ReadSession::read_from(NodeLink& link, const TakeEntry& take, const Pause& pause) {
@@ -170,9 +172,9 @@ Result<void> ReadSession::run(const TakeEntry& take, const Pause& pause) {
       if (!elsewhere) return tl::unexpected(more.error());
     }
     if (Clock::now() - stuck_since > options_.timeout && !options_.follow) {
-      return fail(Code::timed_out, "no further entry arrived for " +
-                                       std::to_string(options_.timeout.count() / 1000) +
-                                       " s; the next position is " + std::to_string(next_.value));
+      return fail(Code::timed_out,
+                  formatted("no further entry arrived for {} s; the next position is {}",
+                            options_.timeout.count() / 1000, next_));
     }
   }
 }

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
@@ -77,11 +78,11 @@ void print_scrub(const ReplicaReport& report, const LogStatus& status) {
   const uint64_t findings = status.scrub.findings;
   if (findings == 0) return;
   const uint64_t corrupt = status.scrub.rotten.value;
-  std::printf(
-      "  replica %u: %" PRIu64 " %s found corrupt since it started, %" PRIu64 " repaired%s\n",
-      unsigned{report.id.value}, findings, findings == 1 ? "entry was" : "entries were",
-      status.scrub.repaired,
-      corrupt == 0 ? "" : (", not yet the one at position " + std::to_string(corrupt)).c_str());
+  std::printf("  replica %u: %" PRIu64 " %s found corrupt since it started, %" PRIu64
+              " repaired%s\n",
+              unsigned{report.id.value}, findings, findings == 1 ? "entry was" : "entries were",
+              status.scrub.repaired,
+              corrupt == 0 ? "" : (formatted(", not yet the one at position {}", corrupt)).c_str());
 }
 
 const LogStatus* leading(const std::vector<ReplicaReport>& reports, const std::string& log) {
@@ -112,7 +113,7 @@ Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::st
   const auto report = ask_replica(cluster, id, timeout_ms);
   if (!report) return tl::unexpected(report.error());
   if (const LogStatus* status = report->log(log)) return *status;
-  return fail(Code::not_found, "replica " + std::to_string(id.value) + " has no log '" + log + "'");
+  return fail(Code::not_found, formatted("replica {} has no log '{}'", id, log));
 }
 
 std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_ms) {
@@ -215,7 +216,7 @@ Holder holder_of(const std::vector<ReplicaReport>& reports, const std::string& l
     for (const ReplicaReport& report : reports) {
       const LogStatus* const status = report.log(log);
       if (status == nullptr || report.id != member.replica || member.part == "learner") continue;
-      const std::string id = "replica " + std::to_string(report.id.value);
+      const std::string id = formatted("replica {}", report.id);
       holder.add(status->marks.applied, id);
       for (const monitoring::ReaderStatus& reader : status->readers) {
         holder.add(Position{std::max<uint64_t>(reader.from.value, 1) - 1},
@@ -239,17 +240,16 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   const Holder holder = holder_of(reports, log, *status);
   const bool held = holder.free <= status->marks.trimmed;
   const Position through = held ? status->marks.committed : holder.free;
-  const std::string forget = "trim the log with " + command_on(cluster, "trim") + " --log " + log +
-                             " --through " + std::to_string(through.value);
+  const std::string forget = formatted("trim the log with {} --log {} --through {}",
+                                       command_on(cluster, "trim"), log, through);
   const std::string full = "the ring of log '" + log + "' is full";
   // It is unknown how much a silent member has applied, and entries that it has not applied cannot
   // be trimmed.
   if (const ReplicaId silent = silent_voter(reports, log); silent.value != 0) {
-    return full + ", and replica " + std::to_string(silent.value) +
-           ", which does not answer, may still need its entries. Start that replica again, or go "
-           "on "
-           "without it (" +
-           command_on(cluster, "member remove", silent) + " --log " + log + "); then " + forget;
+    return formatted(
+        "{}, and replica {}, which does not answer, may still need its entries. Start that replica "
+        "again, or go on without it ({} --log {}); then {}",
+        full, silent, command_on(cluster, "member remove", silent), log, forget);
   }
   if (held) {
     return full + ", and " + holder.who +
@@ -268,7 +268,7 @@ std::string why_full(const Cluster& cluster, const std::string& log, uint64_t pa
 std::string lag_text(const ViewStatus& view, const monitoring::LagStatus& lag) {
   using Number = std::optional<uint64_t>;
   const auto of = [](Number is, Number bound, const std::string& unit) {
-    return (is ? std::to_string(*is) : "?") + (bound ? " of " + std::to_string(*bound) : "") + unit;
+    return (is ? std::to_string(*is) : "?") + (bound ? formatted(" of {}", *bound) : "") + unit;
   };
   const auto bounds = view.standby_bounds.value_or(monitoring::StandbyBoundsStatus{});
   return "lacks " + of(lag.entries, bounds.entries, " entries") + ", " +
@@ -288,11 +288,11 @@ std::string lagging_standby(const Cluster& cluster, const std::string& log) {
       any = any || member.lag.has_value();
       if (!member.lag || !member.lag->at_bound) continue;
       const std::string id = std::to_string(member.replica.value);
-      text = "standby " + id + " lacks " + std::to_string(member.lag->entries) + " entries (" +
-             human_bytes(static_cast<double>(member.lag->bytes)) + ") of log '" + log +
-             "', and may not be farther behind. Find out what delays it (" +
-             command_on(cluster, "member list") +
-             "), or go on without it: " + command_on(cluster, "member remove") + " --replica " + id;
+      text = formatted(
+          "standby {} lacks {} entries ({}) of log '{}', and may not be farther behind. Find out "
+          "what delays it ({}), or go on without it: {} --replica {}",
+          id, member.lag->entries, human_bytes(static_cast<double>(member.lag->bytes)), log,
+          command_on(cluster, "member list"), command_on(cluster, "member remove"), id);
     }
   }
   return text;
@@ -363,8 +363,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
   for (const ClusterLog& log : cluster.logs) {
     const ReplicaId leader = leader_of(reports, log.name);
     std::printf("log %s: %s\n", log.name.c_str(),
-                leader.value == 0 ? "no leader"
-                                  : ("led by replica " + std::to_string(leader.value)).c_str());
+                leader.value == 0 ? "no leader" : (formatted("led by replica {}", leader)).c_str());
     std::printf("  %-8s %-10s %10s %12s %12s %12s %12s  %s\n", "replica", "role", "term",
                 "committed", "delivered", "applied", "trimmed", "ring used");
     for (const ReplicaReport& report : reports) {

@@ -2,6 +2,7 @@
 // As target: grants and revokes, stores and persists writes, and answers questions.
 #include <string>
 
+#include "base/text.hpp"
 #include "transport/message/message_endpoint.hpp"
 
 namespace caisson::transport::message {
@@ -27,8 +28,7 @@ Result<Grant> MessageEndpoint::grant(ReplicaId writer, Term term) {
   GrantBlob blob{.target_instance = peer->connection.own_instance(),
                  .writer_instance = peer->connection.peer_instance()};
   if (blob.writer_instance == 0) {
-    return fail(Code::not_yet,
-                "replica " + std::to_string(writer.value) + " has not introduced itself yet");
+    return fail(Code::not_yet, formatted("replica {} has not introduced itself yet", writer));
   }
   if (!dispatcher_.platform().draw(blob.key) || !grant_key_.set_key(blob.key)) {
     return fail(Code::io, "cannot make the key of a grant");

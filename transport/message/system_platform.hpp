@@ -4,10 +4,9 @@
 
 #include <sched.h>
 
-
-#include "transport/message/carrier.hpp"
 #include "base/chance.hpp"
 #include "base/clock.hpp"
+#include "transport/message/carrier.hpp"
 
 namespace caisson::transport::message {
 

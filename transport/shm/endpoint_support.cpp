@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/shm/endpoint_support.hpp"
 
-
 #include <cstring>
 
+#include "base/chance.hpp"
 #include "transport/shm/asymmetric_fence.hpp"
 #include "transport/shm/cells.hpp"
-#include "base/chance.hpp"
 
 namespace caisson::transport::shm {
 namespace {

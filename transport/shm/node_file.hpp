@@ -15,9 +15,9 @@
 #include <string>
 #include <vector>
 
+#include "base/file_identity.hpp"
 #include "caisson/types.hpp"
 #include "pmem/backing_file.hpp"
-#include "base/file_identity.hpp"
 #include "pmem/poison_guard.hpp"
 
 namespace caisson::transport::shm {

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/text.hpp"
 #include "pmem/presence.hpp"
 #include "transport/shm/asymmetric_fence.hpp"
 #include "transport/shm/cells.hpp"
@@ -272,8 +273,8 @@ Code BasicShmEndpoint<Probe>::follow(ReplicaId target) {
 template <class Probe>
 Result<void> BasicShmEndpoint<Probe>::warm(ReplicaId target) {
   if (target.value > kReplicaIdMax || peers_[target.value].path.empty()) {
-    return fail(Code::not_found, "replica " + std::to_string(target.value) +
-                                     " has no region path: add it to the configuration");
+    return fail(Code::not_found,
+                formatted("replica {} has no region path: add it to the configuration", target));
   }
   Peer& peer = peers_[target.value];
   // If the peer's file was replaced while this replica still writes to the old one, attach() maps
@@ -287,8 +288,10 @@ Result<void> BasicShmEndpoint<Probe>::warm(ReplicaId target) {
   if (code == Code::ok) code = peer.mapping->warm();
   (void)standing_of(target);  // looks at the file of a new process now, and not in an election
   if (code == Code::ok || code == Code::again) return {};
-  return fail(code, "cannot follow the region " + peer.path + " of replica " +
-                        std::to_string(target.value) + ": free memory, or raise vm.max_map_count");
+  return fail(
+      code,
+      formatted("cannot follow the region {} of replica {}: free memory, or raise vm.max_map_count",
+                peer.path, target));
 }
 
 template <class Probe>

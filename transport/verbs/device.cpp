@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/text.hpp"
 #include "transport/verbs/queue_pair.hpp"
 
 namespace caisson::transport::verbs {
@@ -165,7 +166,7 @@ Result<void> Device::look_at(const DeviceOptions& options) {
   if (::ibv_query_device_ex(context_.get(), nullptr, &device) != 0) {
     return tl::unexpected(system_error("cannot ask the RDMA device " + name_));
   }
-  const std::string where = name_ + " port " + std::to_string(port_);
+  const std::string where = formatted("{} port {}", name_, port_);
   if (::ibv_query_port(context_.get(), port_, &port) != 0) {
     return fail(Code::not_found, where + " does not exist");
   }
@@ -219,10 +220,10 @@ Result<void> Device::choose_gid(int wanted, const ibv_gid* of_address) {
   }
   if (best == nullptr) {
     return fail(Code::unsupported,
-                name_ + " port " + std::to_string(port_) +
-                    (wanted >= 0 ? " has no GID with the index " + std::to_string(wanted)
-                                 : std::string(" has no GID: give its network interface an IP "
-                                               "address, or start a subnet manager")));
+                formatted("{} port {}{}", name_, port_,
+                          wanted >= 0 ? formatted(" has no GID with the index {}", wanted)
+                                      : std::string(" has no GID: give its network interface an IP "
+                                                    "address, or start a subnet manager")));
   }
   gid_index_ = static_cast<uint8_t>(best->gid_index);
   address_.gid = best->gid;
@@ -303,8 +304,8 @@ Result<Owned<ibv_mr>> Device::register_memory(ibv_pd* domain, void* at, size_t b
   Owned<ibv_mr> memory(::ibv_reg_mr(domain, at, bytes, access));
   if (memory) return memory;
   const int error = errno;
-  std::string message = name_ + " cannot register " + std::to_string(bytes) + " bytes of " + what +
-                        ": " + std::strerror(error);
+  std::string message =
+      formatted("{} cannot register {} bytes of {}: {}", name_, bytes, what, std::strerror(error));
   if (error == ENOMEM || error == EAGAIN) {
     return fail(Code::no_space, message +
                                     "; raise the limit of locked memory (ulimit -l unlimited, "

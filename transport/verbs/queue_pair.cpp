@@ -6,6 +6,8 @@
 #include <cstring>
 #include <string>
 
+#include "base/text.hpp"
+
 namespace caisson::transport::verbs {
 
 namespace {
@@ -54,9 +56,9 @@ Result<QueuePair> QueuePair::create(const Device& device, ibv_pd* domain, ibv_cq
   }
   if (!made.pair_) {
     const Code code = errno == EINVAL ? Code::invalid : Code::no_space;
-    return fail(code, device.name() + " gives no queue pair of " + std::to_string(options.depth) +
-                          " work requests with " + std::to_string(options.inline_bytes) +
-                          " bytes inline: " + std::strerror(errno));
+    return fail(
+        code, formatted("{} gives no queue pair of {} work requests with {} bytes inline: {}",
+                        device.name(), options.depth, options.inline_bytes, std::strerror(errno)));
   }
   made.port_ = device.port();
   made.gid_index_ = device.gid_index();

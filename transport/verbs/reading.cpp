@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/verbs/reading.hpp"
 
-
 namespace caisson::transport::verbs {
 
 namespace {

@@ -8,8 +8,8 @@
 #include <array>
 #include <utility>
 
-#include "transport/verbs/verbs_endpoint_impl.hpp"
 #include "base/clock.hpp"
+#include "transport/verbs/verbs_endpoint_impl.hpp"
 
 namespace caisson::transport::verbs {
 

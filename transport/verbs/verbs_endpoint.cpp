@@ -7,10 +7,11 @@
 #include <cstring>
 #include <utility>
 
-#include "transport/verbs/reading.hpp"
-#include "transport/verbs/verbs_endpoint_impl.hpp"
 #include "base/chance.hpp"
 #include "base/clock.hpp"
+#include "base/text.hpp"
+#include "transport/verbs/reading.hpp"
+#include "transport/verbs/verbs_endpoint_impl.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -80,9 +81,11 @@ Result<void> VerbsEndpoint::open() {
   const Limits& limits = device_->limits();
   if (limits.queue_depth < options_.queue_depth ||
       limits.message_bytes < options_.batch_bytes_max) {
-    return fail(Code::invalid, device_->name() + " takes " + std::to_string(limits.queue_depth) +
-                                   " work requests of " + std::to_string(limits.message_bytes) +
-                                   " bytes: lower verbs.queue_depth or verbs.batch_bytes");
+    return fail(
+        Code::invalid,
+        formatted(
+            "{} takes {} work requests of {} bytes: lower verbs.queue_depth or verbs.batch_bytes",
+            device_->name(), limits.queue_depth, limits.message_bytes));
   }
   const PersistenceSupport support{limits.flush, region_.persistence(), options_.past_caches};
   const auto method = choose_method(support, options_.method, device_->name(), region_.path());
@@ -370,12 +373,13 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
     return fail(Code::internal, "a grant is open; it has to be revoked first (P4)");
   }
   if (!peer->handshake.is_connected()) {
-    return fail(Code::not_yet, "replica " + std::to_string(writer.value) +
-                                   " and this one have not connected to each other yet");
+    return fail(Code::not_yet,
+                formatted("replica {} and this one have not connected to each other yet", writer));
   }
   if (device_->paths().find(peer->theirs.address) != Code::ok) {
-    return fail(Code::not_yet, "the adapter of replica " + std::to_string(writer.value) +
-                                   " has not been found on the network yet");
+    return fail(
+        Code::not_yet,
+        formatted("the adapter of replica {} has not been found on the network yet", writer));
   }
   ++generation_;
   // Each grant has a half of its own, so packets that are still on the wire for an earlier grant
@@ -394,8 +398,7 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   }
   if (code == Code::ok) code = in->speak(0);  // refuse() works only in this state
   if (code != Code::ok) {
-    return fail(code,
-                device_->name() + " cannot listen to replica " + std::to_string(writer.value));
+    return fail(code, formatted("{} cannot listen to replica {}", device_->name(), writer));
   }
   peer->in = std::move(*in);
   // The window is empty until the writer announces one.

@@ -4,9 +4,9 @@
 #include <cerrno>
 #include <cstring>
 
-#include "transport/cells.hpp"
-#include "base/clock.hpp"
 #include "base/chance.hpp"
+#include "base/clock.hpp"
+#include "transport/cells.hpp"
 
 namespace caisson::transport::verbs {
 

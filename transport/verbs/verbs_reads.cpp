@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "transport/verbs/verbs_endpoint_impl.hpp"
 #include "base/clock.hpp"
+#include "transport/verbs/verbs_endpoint_impl.hpp"
 
 namespace caisson::transport::verbs {
 

@@ -3,6 +3,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/engine/fabrics/message_fabric.hpp"
 #include "transport/dpdk/device.hpp"
 
@@ -25,9 +26,10 @@ class DpdkCarriers final : public Carriers {
         return "the DPDK port " + port.name + " has no link: check its cable, and the other end";
     }
     if (unheard.empty()) return "";
-    return "replica " + std::to_string(std::countr_zero(unheard.bits)) +
-           " has answered over its control link, but not over DPDK: check dpdk.address on both "
-           "nodes, and that the network carries UDP packets of dpdk.mtu bytes";
+    return formatted(
+        "replica {} has answered over its control link, but not over DPDK: check dpdk.address on "
+        "both nodes, and that the network carries UDP packets of dpdk.mtu bytes",
+        std::countr_zero(unheard.bits));
   }
 
  private:
