@@ -42,6 +42,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   }
   work += intake_.serve(now_ns);
   work += replica_->poll(now_ns);
+  publish_lead(now_ns);
   work += intake_.resolve();
   if (!reading_.empty()) work += answer_reads();
   if (reporter_.due(now_ns, work)) publish_now(now_ns);
@@ -52,7 +53,16 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
 }
 
 void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {
-  if (!closed()) replica().on_message(from, message, now_ns);
+  if (closed()) return;
+  replica().on_message(from, message, now_ns);
+  publish_lead(now_ns);
+}
+
+// Comes before appends are refused or resolved, so that a thread that learns of such an outcome
+// also finds that the lead has ended.
+void LogImpl::publish_lead(uint64_t now_ns) {
+  if (replica_->leading() != leading()) [[unlikely]]
+    publish_now(now_ns);
 }
 
 bool LogImpl::calm() {

@@ -201,6 +201,7 @@ class LogImpl {
   uint32_t answer_reads();
   Position push_holds(uint64_t now_ns);  // the lowest of them
   void look_after(uint64_t now_ns, uint32_t work);
+  void publish_lead(uint64_t now_ns);
   void publish_now(uint64_t now_ns);
   Followers followers() const;
 

@@ -39,8 +39,7 @@ class Reporter {
   // Called after each turn. True: it is time to publish.
   bool due(uint64_t now_ns, uint32_t work) {
     busy_turns_ += work != 0 ? 1 : 0;
-    return replica_.leading() != led_ ||
-           (busy_turns_ != 0 && (work == 0 || busy_turns_ >= kTurnsPerPublication)) ||
+    return (busy_turns_ != 0 && (work == 0 || busy_turns_ >= kTurnsPerPublication)) ||
            now_ns - published_ns_ >= kPublicationNs;
   }
   struct Changes {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <string>
 
+#include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/mark_format.hpp"
 #include "core/links/greeting.hpp"
@@ -50,6 +51,13 @@ void mark_seeds(const AddSeed& add) {
   ++mark.generation;
   mark.ended = true;
   add(file + text_of(engine::encode(mark)));
+}
+
+void status_seeds(const AddSeed& add) {
+  monitoring::NodeStatus status;
+  add(engine::json_of(status));
+  status.logs.emplace_back().name = "main";
+  add(engine::json_of(status));
 }
 
 void hosts_seeds(const AddSeed& add) {

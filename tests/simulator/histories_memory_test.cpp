@@ -147,6 +147,37 @@ TEST(Outcome_H10, AnAmbiguousAppendIsNotReportedAsFailed) {
   EXPECT_GT(sum.constructed, 10u) << "hardly any append of a deposed leader was adopted";
 }
 
+// H12: a replica leads again, and has given out a new claim, when the claim of its earlier term is
+// submitted.
+Outcome claim_of_an_earlier_term(uint64_t seed) {
+  World world(quiet_world(seed));
+  Script script(world);
+  const uint8_t id = script.await_service();
+  Machine& m = world.machine(id);
+  const auto claim = [&] {
+    return m.replica->claim(100, world.local_now(m)).value_or(replication::Claim{});
+  };
+  const replication::Claim old = claim();
+  world.hand_over(script.others(id)[0]);
+  if (script.await_successor(id) == 0) return conclude(world, false);
+  world.run_for(2 * kMs);
+  world.hand_over(id);
+  if (!world.run_until([&] { return world.leader() == id; }, 20 * kMs)) {
+    return conclude(world, false);
+  }
+  const replication::Claim fresh = claim();
+  const replication::Payload payload{old.payload, 100};
+  if (m.replica->submit_claim(old, {{}, {&payload, 1}}) != Code::fenced) {
+    world.breach("H12", "the claim of an earlier term was taken for the open one");
+  }
+  m.replica->abandon_claim(fresh);
+  return conclude(world, old.payload != nullptr && fresh.payload != nullptr);
+}
+
+TEST(Claims_H12, ClaimOfAnEarlierTermStaysFenced) {
+  EXPECT_GT(over_seeds(1, 10, claim_of_an_earlier_term).constructed, 5U);
+}
+
 // H12: an application holds a claim in the ring of the old leader. A new leader seals that replica
 // and fills the same bytes. Then the application finishes its copy.
 Outcome late_local_store(uint64_t seed) {

@@ -22,6 +22,14 @@ constexpr std::chrono::seconds kHandshakePatience{2};
 // The interrupt thread runs at least this often, because other drivers need it, too.
 constexpr std::chrono::seconds kInterruptsEvery{1};
 
+// Closes a knock that has ended, and returns its events. 0: it is still open.
+int close_if_ended(int knock_fd) {
+  pollfd answer{knock_fd, POLLIN, 0};
+  if (::poll(&answer, 1, 0) <= 0) return 0;
+  ::close(knock_fd);
+  return answer.revents;
+}
+
 }  // namespace
 
 void MemifKeeper::hold(void* self) {
@@ -63,10 +71,7 @@ void MemifKeeper::remove(Port& port) {
   const auto kept = std::ranges::find(ports_, &port, &Kept::port);
   if (kept == ports_.end()) return;
   if (kept->knock_fd >= 0) left_knocks_.push_back(kept->knock_fd);
-  std::erase_if(left_knocks_, [](int fd) {
-    pollfd answer{fd, POLLIN, 0};
-    return ::poll(&answer, 1, 0) > 0 && ::close(fd) == 0;
-  });
+  std::erase_if(left_knocks_, [](int fd) { return close_if_ended(fd) != 0; });
   ports_.erase(kept);
   just_stopped_ = true;
   if (!ports_.empty()) return;
@@ -87,10 +92,9 @@ bool MemifKeeper::server_answers(Kept& kept) {
                     static_cast<socklen_t>(bytes));
     (void)::shutdown(kept.knock_fd, SHUT_WR);
   }
-  pollfd answer{kept.knock_fd, POLLIN, 0};
-  if (::poll(&answer, 1, 0) <= 0) return false;
-  ::close(std::exchange(kept.knock_fd, -1));
-  return (answer.revents & POLLIN) != 0;
+  const int events = close_if_ended(kept.knock_fd);
+  if (events != 0) kept.knock_fd = -1;
+  return (events & POLLIN) != 0;
 }
 
 void MemifKeeper::connect(Kept& kept, Clock::time_point now) {

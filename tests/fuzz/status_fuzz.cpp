@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Arbitrary bytes as the status of a node: an error, or a status that is read again as it was
+// written.
+#include <string_view>
+
+#include "core/client/status_json.hpp"
+#include "tests/fuzz/fuzz.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  using namespace caisson;
+  using caisson::fuzz::require;
+  const std::string_view text(reinterpret_cast<const char*>(data), size);
+  require(engine::log_part_of(text, "main").starts_with('{'), "the part of a log is an object");
+  const auto status = engine::decode_status(text);
+  if (!status) return 0;
+  const std::string written = engine::json_of(*status);
+  const auto again = engine::decode_status(written);
+  require(again && engine::json_of(*again) == written, "a status can be written and read again");
+  return 0;
+}
