@@ -322,11 +322,7 @@ Code AppenderImpl::take_batch_inline(std::span<const std::span<const std::byte>>
 // ---- Completions ----
 
 size_t AppenderImpl::completions(std::span<Completion> out) {
-  if (inline_) {
-    poller_.turn();
-  } else if (lane_->waits_for_a_turn()) {
-    poller_.borrow_turn(log_);
-  }
+  if (inline_) poller_.turn();
   size_t count = 0;
   while (count < out.size() && kept_read_ != kept_written_) {
     tell(kept_[kept_read_++ & kept_mask_], out[count++]);
@@ -342,7 +338,10 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
 
 size_t AppenderImpl::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
   size_t count = 0;
-  const auto taken = [&] { return out.empty() || (count = completions(out)) != 0; };
+  const auto taken = [&] {
+    if (!inline_ && lane_->waits_for_a_turn()) poller_.borrow_turn(log_);
+    return out.empty() || (count = completions(out)) != 0;
+  };
   (void)log_.await(taken, clock_.deadline_ns(timeout_ns));
   return count;
 }

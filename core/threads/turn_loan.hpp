@@ -4,9 +4,10 @@
 #pragma once
 
 #include <atomic>
-#include <mutex>
+#include <cstdint>
 
 #include "caisson/types.hpp"
+#include "core/threads/waiting.hpp"
 #include "pmem/persist.hpp"
 
 namespace caisson::engine {
@@ -18,12 +19,22 @@ class alignas(kCacheLineBytes) TurnLoan {
   // The poller touches none of its data from now until reclaim().
   void offer() {
     pmem::store_fence();
-    offered_.store(true, std::memory_order_release);
+    recalled_.store(false, std::memory_order_relaxed);
+    free_.store(true, std::memory_order_release);
   }
-  // Waits for the present borrower, if there is one. No other borrower can overtake the poller.
+  // Waits for the present borrower, if there is one. It looks again and again, so that the borrower
+  // needs no system call to wake it (R35).
   void reclaim() {
-    offered_.store(false, std::memory_order_relaxed);
-    const std::lock_guard wait(borrower_);
+    recalled_.store(true, std::memory_order_relaxed);  // or borrowers could overtake it for ever
+    for (uint32_t looks = 0; !take(); ++looks) {
+      if (looks < kSpins) {
+        _mm_pause();
+      } else if (looks < kSpins + kYields) {
+        give_way();  // the borrower may need this very core
+      } else {
+        nap();
+      }
+    }
   }
   // True if a thread has called borrow() since the last call.
   bool take_demand() {
@@ -42,20 +53,26 @@ class alignas(kCacheLineBytes) TurnLoan {
   }
 
  private:
+  static constexpr uint32_t kSpins = 64;  // as long as a short append takes
+  static constexpr uint32_t kYields = 64;
+
+  bool take() {
+    return free_.load(std::memory_order_relaxed) &&
+           free_.exchange(false, std::memory_order_acquire);
+  }
   template <class Work>
   bool run_if_offered(Work& work) {
-    if (!offered_.load(std::memory_order_relaxed)) return false;
-    const std::unique_lock lock(borrower_, std::try_to_lock);
-    if (!lock || !offered_.load(std::memory_order_acquire)) return false;
+    if (recalled_.load(std::memory_order_relaxed) || !take()) return false;
     work();
     // A fence covers only the stores of its own processor, so the next thread cannot make up for
     // it.
     pmem::store_fence();
+    free_.store(true, std::memory_order_release);
     return true;
   }
 
-  std::mutex borrower_;
-  std::atomic<bool> offered_{false};
+  std::atomic<bool> free_{false};  // neither the poller nor a borrower has the turn
+  std::atomic<bool> recalled_{false};
   std::atomic<bool> demand_{false};
 };
 
