@@ -257,8 +257,8 @@ Code AppenderImpl::append_outside_run(std::span<const std::byte> payload, uint64
   return code;
 }
 
-LaneRecord AppenderImpl::record(uint64_t tag, const How& how, uint64_t sequence,
-                                size_t payload_bytes) const {
+inline LaneRecord AppenderImpl::record(uint64_t tag, const How& how, uint64_t sequence,
+                                       size_t payload_bytes) const {
   LaneRecord record;
   record.tag = tag;
   record.deadline_ns = how.deadline_ns;

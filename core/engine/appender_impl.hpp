@@ -104,7 +104,8 @@ class AppenderImpl final : public AnyAppender {
     next_sequence_ += entries;
     fresh_ = false;
   }
-  LaneRecord record(uint64_t tag, const How& how, uint64_t sequence, size_t payload_bytes) const;
+  [[gnu::always_inline]] LaneRecord record(uint64_t tag, const How& how, uint64_t sequence,
+                                           size_t payload_bytes) const;
   const LaneCompletion* pop() {
     const LaneCompletion* const next = lane_->pop();
     if (next != nullptr) heed(*next);

@@ -10,14 +10,6 @@ namespace {
 
 bool has(const LaneRecord& record, uint8_t flag) { return (record.flags & flag) != 0; }
 
-// True if `next` can be submitted together with the `count` singles from `first` on.
-bool goes_with(const LaneRecord& first, uint32_t count, const LaneRecord& next) {
-  const EntryIdentity expected{first.identity.client, first.identity.incarnation,
-                               first.identity.sequence + count};
-  return next.flags == first.flags && next.batch_count == 0 && next.identity == expected &&
-         next.level == first.level && next.view == first.view;
-}
-
 }  // namespace
 
 uint32_t Intake::serve(uint64_t now_ns) {
@@ -49,7 +41,7 @@ uint32_t Intake::drain(Lane& lane) {
   return handled;
 }
 
-// The first record of a lane, and those that go with it. A lane gets a batch as a whole.
+// The first record of a lane, and those that go with it.
 replication::Submission Intake::gather(Lane& lane, const LaneRecord& first) {
   replication::Submission submission{
       first.identity, {}, lane.tag_of(lane.front_ticket()), first.level};
@@ -57,19 +49,13 @@ replication::Submission Intake::gather(Lane& lane, const LaneRecord& first) {
   submission.view = first.view;
   payloads_[0] = Lane::payload(first);
   uint32_t count = 1;
-  const bool batch = first.batch_count != 0;
-  if (batch) submission.grouping = replication::Grouping::batch;
+  if (first.batch_count != 0) submission.grouping = replication::Grouping::batch;
   if (has(first, LaneRecord::kNamed)) [[unlikely]] {
     const auto name = payloads_[0].last(first.name_bytes);
     submission.name = {reinterpret_cast<const char*>(name.data()), name.size()};
     payloads_[0] = payloads_[0].first(first.payload_bytes - name.size());
   } else if (!has(first, LaneRecord::kOffer)) {
-    const uint32_t most = batch ? first.batch_count : kSinglesAtOnce;
-    for (const LaneRecord* last = &first; count < most; ++count) {
-      last = lane.after(*last, count);
-      if (last == nullptr || (!batch && !goes_with(first, count, *last))) break;
-      payloads_[count] = Lane::payload(*last);
-    }
+    count = lane.gather(payloads_);
   }
   submission.payloads = std::span(payloads_).first(count);
   return submission;
@@ -92,7 +78,7 @@ uint32_t Intake::submit_front(Lane& lane, const LaneRecord& record) {
   const replication::Submission submission = gather(lane, record);
   const replication::Taken taken = replica_.submit(submission);
   if (offer && taken.count != 0) lane.accept_front();
-  for (uint32_t i = 0; i < taken.count; ++i) lane.drop_front();
+  lane.drop_front(taken.count);
   const bool batch = submission.grouping != replication::Grouping::singles;
   const bool waits = taken.code == Code::again;
   if (taken.code == Code::ok || (waits && (!batch || taken.count == 0))) return taken.count;

@@ -3,7 +3,6 @@
 // back. Thread: the log's poller.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -37,8 +36,6 @@ class Intake {
 
  private:
   static constexpr size_t kResolutionsPerTurn = 256;
-  // Their records and payloads stay in the first-level cache until they are written.
-  static constexpr uint32_t kSinglesAtOnce = 64;
 
   uint32_t drain(Lane& lane);
   replication::Submission gather(Lane& lane, const LaneRecord& first);
@@ -53,7 +50,7 @@ class Intake {
   std::vector<Lane*> active_;
   bool held_back_ = false;
   std::array<replication::Resolution, kResolutionsPerTurn> resolutions_{};
-  std::array<replication::Payload, std::max(kBatchEntriesMax, kSinglesAtOnce)> payloads_{};
+  std::array<replication::Payload, kBatchEntriesMax> payloads_{};
 };
 
 }  // namespace caisson::engine

@@ -20,6 +20,17 @@ uint64_t submission_ring_bytes(uint64_t payload_bytes_max) {
   return std::bit_ceil(std::max(kRingBytesMin, 3 * Lane::ring_bytes_of(payload_bytes_max)));
 }
 
+// So many records and their payloads stay in the first-level cache until they are written.
+constexpr size_t kSinglesAtOnce = 64;
+
+// True if `next` can be submitted together with the `count` singles from `first` on.
+bool goes_with(const LaneRecord& first, uint32_t count, const LaneRecord& next) {
+  const EntryIdentity expected{first.identity.client, first.identity.incarnation,
+                               first.identity.sequence + count};
+  return next.flags == first.flags && next.batch_count == 0 && next.identity == expected &&
+         next.level == first.level && next.view == first.view;
+}
+
 }  // namespace
 
 Lane::Lane(uint32_t outstanding_max, uint64_t payload_bytes_max)
@@ -65,22 +76,6 @@ void Lane::return_to_start(uint64_t ring_bytes) {
   if (consumed_seen_ == write_at_) wrap();
 }
 
-LaneRecord& Lane::draft(const LaneRecord& record, std::span<const std::byte> payload,
-                        std::string_view name) {
-  const uint64_t bytes = ring_bytes_of(payload.size() + name.size());
-  if (next_lap(write_at_) - write_at_ < bytes) wrap();
-  LaneRecord* const at = record_at(write_at_);
-  *at = record;
-  if (!payload.empty()) std::memcpy(at + 1, payload.data(), payload.size());
-  name.copy(reinterpret_cast<char*>(at + 1) + payload.size(), name.size());
-  write_at_ += bytes;
-  if ((record.flags & LaneRecord::kReports) != 0) ++unfinished_;
-  ++next_ticket_;
-  if ((record.flags & LaneRecord::kOffer) == 0)
-    pending_end_.store(next_ticket_, std::memory_order_relaxed);
-  return *at;
-}
-
 bool Lane::refill() {
   completed_seen_ = completed_.load(std::memory_order_acquire);
   if (popped_ != completed_seen_) return true;
@@ -93,7 +88,7 @@ bool Lane::refill() {
 
 // ---- Poller ----
 
-bool Lane::register_next() {
+inline bool Lane::register_next() {
   if (registered_at_ == submitted_seen_) {
     submitted_seen_ = submitted_.load(std::memory_order_acquire);
     if (registered_at_ == submitted_seen_) return false;
@@ -117,17 +112,32 @@ const LaneRecord* Lane::front() {
   return record_at(read_at_);
 }
 
-const LaneRecord* Lane::after(const LaneRecord& record, uint32_t nth) {
-  if (front_ticket_ + nth == registered_ticket_ && !register_next()) return nullptr;
-  const auto at = static_cast<uint64_t>(reinterpret_cast<const std::byte*>(&record) - ring_.get());
-  const LaneRecord* const next = record_at(at + ring_bytes_of(record.payload_bytes));
-  return next->flags == LaneRecord::kPad ? record_at(0) : next;
+uint32_t Lane::gather(std::span<replication::Payload> out) {
+  const LaneRecord& first = *record_at(read_at_);
+  const bool batch = first.batch_count != 0;  // a lane gets a batch as a whole
+  const size_t most = batch ? first.batch_count : std::min(out.size(), kSinglesAtOnce);
+  uint64_t at = read_at_;
+  uint32_t count = 0;
+  do {
+    if (record_at(at)->flags == LaneRecord::kPad) at = next_lap(at);
+    const LaneRecord& record = *record_at(at);
+    if (!batch && !goes_with(first, count, record)) break;
+    out[count++] = payload(record);
+    at += ring_bytes_of(record.payload_bytes);
+  } while (count < most && (front_ticket_ + count != registered_ticket_ || register_next()));
+  return count;
 }
 
-void Lane::drop_front() {
-  if (record_at(read_at_)->flags == LaneRecord::kPad) read_at_ = next_lap(read_at_);
-  read_at_ += ring_bytes_of(record_at(read_at_)->payload_bytes);
-  ++front_ticket_;
+void Lane::drop_front(uint32_t count) {
+  front_ticket_ += count;
+  if (front_ticket_ == registered_ticket_) {
+    read_at_ = registered_at_;
+    return;
+  }
+  for (uint32_t i = 0; i < count; ++i) {
+    if (record_at(read_at_)->flags == LaneRecord::kPad) read_at_ = next_lap(read_at_);
+    read_at_ += ring_bytes_of(record_at(read_at_)->payload_bytes);
+  }
 }
 
 void Lane::register_all() {

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <span>
 #include <utility>
@@ -49,15 +50,25 @@ class Lane {
   }
   // The most ring bytes that one batch may take, so that it fits at every position of the ring.
   uint64_t batch_ring_bytes_max() const { return ring_bytes_ / 2; }
-  // Precondition: fits. Visible to the poller with the next publish(). Returns the ticket.
-  uint32_t push(const LaneRecord& record, std::span<const std::byte> payload,
-                std::string_view name = {}) {
-    draft(record, payload, name);
-    return static_cast<uint32_t>(next_ticket_ - 1);
+  // Precondition: fits. Until the next publish(), which shows it to the poller, the caller may
+  // change the record in the ring, except for kReports. Inlined, so that `record` is built in
+  // place.
+  [[gnu::always_inline]] LaneRecord& push(const LaneRecord& record,
+                                          std::span<const std::byte> payload,
+                                          std::string_view name = {}) {
+    const uint64_t bytes = ring_bytes_of(payload.size() + name.size());
+    if (next_lap(write_at_) - write_at_ < bytes) wrap();
+    LaneRecord* const at = record_at(write_at_);
+    *at = record;
+    write_at_ += bytes;
+    ++next_ticket_;
+    if ((record.flags & LaneRecord::kReports) != 0) ++unfinished_;
+    if ((record.flags & LaneRecord::kOffer) == 0)
+      pending_end_.store(next_ticket_, std::memory_order_relaxed);
+    if (!payload.empty()) std::memcpy(at + 1, payload.data(), payload.size());
+    if (!name.empty()) name.copy(reinterpret_cast<char*>(at + 1) + payload.size(), name.size());
+    return *at;
   }
-  // As push(). Until publish(), the caller may change the record in the ring, except for kReports.
-  LaneRecord& draft(const LaneRecord& record, std::span<const std::byte> payload,
-                    std::string_view name = {});
   // Goes on at the ring's start if the ring is empty, because those bytes are still in the cache.
   // Precondition: fits(…, ring_bytes), and these bytes are pushed next.
   void return_to_start(uint64_t ring_bytes);
@@ -153,13 +164,13 @@ class Lane {
   // ---- Poller ----
   // The record to submit next, registered as outstanding; nullptr if there is none.
   const LaneRecord* front();
-  // The record after `record`, which is the `nth` one from the front on; as front().
-  const LaneRecord* after(const LaneRecord& record, uint32_t nth);
+  // The payloads of the front and of the records that can be submitted with it. Returns how many.
+  uint32_t gather(std::span<replication::Payload> out);
   static std::span<const std::byte> payload(const LaneRecord& record) {
     return {reinterpret_cast<const std::byte*>(&record + 1), record.payload_bytes};
   }
   uint32_t front_ticket() const { return static_cast<uint32_t>(front_ticket_); }
-  void drop_front();  // after it was submitted, refused or taken back
+  void drop_front(uint32_t count = 1);  // after they were submitted, refused or taken back
   // For a front with kOffer. front_taken_back(): its deadline passed before the log took it.
   // accept_front() notes that the log has taken it.
   bool front_taken_back() const {
@@ -242,7 +253,7 @@ class Lane {
   void wrap();
   bool refill();
   bool ring_fits(uint64_t ring_bytes);
-  bool register_next();
+  [[gnu::always_inline]] bool register_next();
   uint32_t resolve_successes(const replication::Resolution& outcome, uint32_t from);
   void resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position position, Term term);
   void note_failure(Code code);

@@ -144,7 +144,7 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
     const uint32_t length = request.lengths[i];
     if (!request.atomic && !lane.fits(1, Lane::ring_bytes_of(length))) break;
     LaneRecord& record =
-        lane.draft(common, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
+        lane.push(common, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
     record.tag = arriving.serial << kIndexBits | i;
     record.identity.sequence = request.first_sequence + i;
     record.payload_bytes = length;
