@@ -14,7 +14,7 @@ struct TwoOfThree {
   TwoOfThree(uint64_t seed, bool frames) : world(options(seed, frames)), script(world) {
     leader = script.await_service();
     const auto others = script.others(leader);
-    world.kill(others[1]);
+    world.kill(others[1], Death::power);
     away = others[1];
     needed = seed % 2 == 1 ? others[0] : leader;
     ready = script.append_acknowledged(leader);
