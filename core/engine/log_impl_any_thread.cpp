@@ -80,15 +80,20 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
   const uint64_t deadline_ns = poller_.clock().deadline_ns(patience_ns);
   do {
     code = Code::closed;
-    const bool ran = poller_.call([&](uint64_t now_ns) {
+    const auto job = [&](uint64_t now_ns) {
       if (closed_.load(std::memory_order_relaxed)) return;
       const Position reader = push_holds(now_ns);
       code = replica().trim(position, &held_by);
       // The replica counts the holds of its readers as its own. The caller gets the name of the
       // reader.
       held_here = held_by == self_ && reader < position;
+    };
+    // A thread that appends trims often, and would wake the poller each time.
+    const bool borrowed = poller_.borrow_turn(*this, [&] {
+      job(poller_.now_ns());
+      return false;
     });
-    if (!ran) return Code::closed;
+    if (!borrowed && !poller_.call(job)) return Code::closed;
     if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
