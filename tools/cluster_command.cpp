@@ -294,7 +294,7 @@ Result<Cluster> open_or_make(const StartOptions& options, Progress& progress) {
     auto cluster = load_cluster(options.directory);
     if (!cluster) return cluster;
     if (const auto same = check_same(options, *cluster); !same) return tl::unexpected(same.error());
-    // Release 460d687 wrote none. The nodes do not need it, so a failure must not stop them.
+    // Release 0.1.0 wrote none. The nodes do not need it, so a failure must not stop them.
     if (!read_text(cluster->client_file())) (void)write_client_file(*cluster);
     return cluster;
   }

@@ -329,7 +329,7 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
     view = reach(cluster, log, goal, deadline, progress);
     progress.clear();
     if (!view && view.error().code == Code::invalid && !goal.anew().empty()) {
-      // A leader of release 460d687 cannot remove and add the same replica in one change, so ask
+      // A leader of release 0.1.0 cannot remove and add the same replica in one change, so ask
       // for two changes.
       Goal out, in;
       out.change.remove = in.change.add = goal.anew();

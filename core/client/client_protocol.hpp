@@ -178,7 +178,7 @@ struct Request {
 // ---- Replies -----------------------------------------------------------------------------------
 
 struct LogDetails {
-  // False: the node is of release 460d687. It sends no details, and ignores OpenLog::watch, the
+  // False: the node is of release 0.1.0. It sends no details, and ignores OpenLog::watch, the
   // fields of a Read from `views` on, and the last four of an Append.
   bool known = false;
   uint64_t batch_bytes_max = 0;  // ring bytes of an atomic Append

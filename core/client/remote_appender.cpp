@@ -10,7 +10,7 @@ namespace {
 
 constexpr uint64_t kReopenPauseNs = 50'000'000;
 
-// A node of release 460d687 takes each payload as a field of its own.
+// A node of release 0.1.0 takes each payload as a field of its own.
 void unpack(client::Append& message) {
   size_t at = 0;
   for (const uint32_t length : message.lengths)

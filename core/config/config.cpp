@@ -299,7 +299,7 @@ std::string to_toml(const EngineOptions& options) {
   write_node(out, options);
   write_logs(out, options);
   write_poller(out, options);
-  // Release 460d687 does not know this table.
+  // Release 0.1.0 does not know this table.
   if (options.server.enabled || options.server.clients_max != ServerOptions{}.clients_max) {
     out << "\n[server]\nenabled = " << (options.server.enabled ? "true" : "false")
         << "\nclients_max = " << options.server.clients_max << "\n";

@@ -256,13 +256,6 @@ Result<BackupReport> BackupDraft::finish(Position through) {
   return log_.report;
 }
 
-Result<BackupReport> backup_log(const EngineOptions& options, const LogOptions& log,
-                                const std::string& file) {
-  return BackupDraft::copy(options, log, file).and_then([](const auto& draft) {
-    return draft->finish(draft->log().report.through);
-  });
-}
-
 Result<OpenBackup> open_backup(const std::string& file) {
   auto region = pmem::FileRegion::open_read_only(file);
   if (!region) return tl::unexpected(region.error());
@@ -331,12 +324,6 @@ Draft rescue_log(const std::vector<std::string>& sources, const std::string& fil
     if (!superblock) return fail(Code::damaged, best + " cannot be read any more");
     return copy_region(best, *superblock, kWholeLog, file);
   });
-}
-
-Result<BackupReport> verify_backup(const std::string& file) {
-  const auto backup = open_backup(file);
-  if (!backup) return tl::unexpected(backup.error());
-  return backup->log.report;
 }
 
 }  // namespace caisson::engine

@@ -90,17 +90,11 @@ class BackupDraft {
   bool finished_ = false;
 };
 
-// A backup of everything that this node's region knows to be committed. Codes as
-// BackupDraft::copy().
-Result<BackupReport> backup_log(const EngineOptions& options, const LogOptions& log,
-                                const std::string& file);
-
 struct OpenBackup {
   std::unique_ptr<const pmem::Region> region;
   CopiedLog log;
 };
 // Reads a whole backup. damaged: it has changed since it was written · invalid: it is no backup.
 Result<OpenBackup> open_backup(const std::string& file);
-Result<BackupReport> verify_backup(const std::string& file);
 
 }  // namespace caisson::engine

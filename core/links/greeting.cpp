@@ -16,8 +16,9 @@ constexpr uint32_t kGreetingMagic = 0x53494143;  // "CAIS"
 constexpr size_t kMessageTextBytesMax = 1000;
 // The settings of 256 logs with the longest names take about a quarter of this.
 constexpr size_t kSettingsBytesMax = size_t{1} << 20;
-// Release 460d687 says only by this text that a node serves no clients.
-constexpr std::string_view kNoClients460d687 = "this node takes no clients: try another node";
+// Release 0.1.0 says only by this text that a node serves no clients.
+constexpr std::string_view kNoClientsOfFirstRelease =
+    "this node takes no clients: try another node";
 
 tl::unexpected<Error> refuse(std::string_view what) {
   return fail(Code::invalid, "the other side does not greet like caisson: " + std::string(what));
@@ -109,7 +110,7 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   const auto identity = parse_identity(in.identity());
   if (!code || !identity || identity->role != PeerRole::node) return refuse("bad welcome");
   const bool no_clients =
-      *code != Code::ok && (in.no_clients() || in.message() == kNoClients460d687);
+      *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
   return Welcome{*code, in.version(), *identity, plain_text(in.message()), no_clients};
 } catch (const std::exception&) {
   return refuse("out of memory");

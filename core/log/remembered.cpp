@@ -17,7 +17,7 @@ void Remembered::learn(const Remembered& seen) {
 }
 
 Remembered remembered_of(const Superblock& superblock) {
-  // Release 460d687 knows a region by its birth alone.
+  // Release 0.1.0 knows a region by its birth alone.
   const uint64_t id = superblock.region_id != 0 ? superblock.region_id : superblock.birth;
   return {id, superblock.incarnation, superblock.promised, superblock.committed};
 }

@@ -303,7 +303,7 @@ void StreamTable::take_over(std::span<const std::byte> part) {
   if (!take(part, header)) return;
   if (header.part == 0) carried_.clear();
   carried_floor_ = header.floor;
-  // Release 460d687 writes 0 here, so it may have forgotten named streams.
+  // Release 0.1.0 writes 0 here, so it may have forgotten named streams.
   carried_forgot_named_ = header.floor != 0 && header.anonymous_only != 1;
   for (uint32_t i = 0; i < header.streams; ++i) {
     CarriedStream stream;

@@ -55,7 +55,7 @@ struct Layout {
   StandbyBounds standby_bounds;
   uint64_t granted_term;
   uint64_t granted_behind;
-  // Not written by release 460d687.
+  // Not written by release 0.1.0.
   uint64_t region_id;
   uint64_t founded_at;
 };

@@ -16,6 +16,20 @@
 namespace caisson::engine_test {
 namespace {
 
+// A backup of everything that this node's region knows to be committed.
+Result<engine::BackupReport> backup_log(const EngineOptions& options, const LogOptions& log,
+                                        const std::string& file) {
+  return engine::BackupDraft::copy(options, log, file).and_then([](const auto& draft) {
+    return draft->finish(draft->log().report.through);
+  });
+}
+
+Result<engine::BackupReport> verify_backup(const std::string& file) {
+  const auto backup = engine::open_backup(file);
+  if (!backup) return tl::unexpected(backup.error());
+  return backup->log.report;
+}
+
 // The position that the region of a node's first log knows to be committed; 0: there is no region.
 Position committed_in_file(const EngineOptions& options) {
   const LogOptions& log = options.logs[0];
@@ -73,7 +87,7 @@ class BackupOf : public testing::TestWithParam<System> {
     for (int id = 1; id <= 3; ++id) original_.close(id);
     file_ = original_.directory() + "/copy";
     const EngineOptions options = original_.options(leader);
-    const auto made = engine::backup_log(options, options.logs[0], file_);
+    const auto made = backup_log(options, options.logs[0], file_);
     ASSERT_TRUE(made) << made.error().message;
     EXPECT_EQ(made->quorum.commit, GetParam().agreed);
   }
@@ -88,7 +102,7 @@ class BackupOf : public testing::TestWithParam<System> {
 };
 
 TEST_P(BackupOf, KeepsItsQuorumSystemAndServes) {
-  const auto known = engine::verify_backup(file_);
+  const auto known = verify_backup(file_);
   ASSERT_TRUE(known) << known.error().message;
   EXPECT_EQ(known->quorum.commit, GetParam().agreed);
   std::vector<std::unique_ptr<Engine>> engines;
@@ -160,7 +174,7 @@ TEST(Backup, OfALearnersCopyHasTheQuorumSystemOfTheLog) {
   BackupReport copied;
   ASSERT_TRUE(led.cluster.until([&] {
     std::filesystem::remove(file);
-    const auto made = engine::backup_log(options, options.logs[0], file);
+    const auto made = backup_log(options, options.logs[0], file);
     if (made) copied = *made;
     return copied.entries > 0;
   }));
@@ -199,7 +213,7 @@ class BackupFiles : public testing::Test {
   }
   auto backup() {
     const EngineOptions options = original_.options(leader_);
-    return engine::backup_log(options, options.logs[0], file_);
+    return backup_log(options, options.logs[0], file_);
   }
   auto restore(const EngineOptions& options) {
     return engine::restore_log(options, options.logs[0], file_);
@@ -250,7 +264,7 @@ TEST_F(BackupFiles, TwoAtOnceMakeOne) {
     second.join();
     ASSERT_NE(mine.has_value(), other.has_value()) << round;
     EXPECT_EQ((mine ? other : mine).error().code, Code::exists);
-    ASSERT_TRUE(engine::verify_backup(file_)) << "round " << round;
+    ASSERT_TRUE(verify_backup(file_)) << "round " << round;
   }
 }
 
@@ -267,7 +281,7 @@ TEST_F(BackupFiles, TakesNoMoreThanTheRightToRead) {
     if (child == 0) {
       if (setgid(65534) != 0 || setuid(65534) != 0) _exit(255);
       const EngineOptions options = original_.options(leader_);
-      const auto made = engine::backup_log(options, options.logs[0], to + "/copy");
+      const auto made = backup_log(options, options.logs[0], to + "/copy");
       if (!made && made.error().message.find(region) == std::string::npos) _exit(254);
       _exit(made ? 0 : static_cast<int>(made.error().code));
     }
@@ -279,7 +293,7 @@ TEST_F(BackupFiles, TakesNoMoreThanTheRightToRead) {
   EXPECT_EQ(as_another(), static_cast<int>(Code::denied)) << "it is there, and cannot be read";
   std::filesystem::permissions(region, std::filesystem::perms{0444});
   EXPECT_EQ(as_another(), 0);
-  EXPECT_TRUE(engine::verify_backup(to + "/copy"));
+  EXPECT_TRUE(verify_backup(to + "/copy"));
 }
 
 TEST_F(BackupFiles, OfWhatIsMissingOrDamagedIsNotMade) {
@@ -303,7 +317,7 @@ TEST_F(BackupFiles, ADamagedCopyIsFoundAndRestoresNothing) {
   ASSERT_TRUE(backup());
   const EngineOptions clone = clone_options(clone_, 1, kMajority);
   spoil(file_, "entry number 7.");
-  const auto verified = engine::verify_backup(file_);
+  const auto verified = verify_backup(file_);
   ASSERT_FALSE(verified);
   EXPECT_EQ(verified.error().code, Code::damaged);
   EXPECT_THAT(verified.error().message, HasSubstr("use another one"));
@@ -313,13 +327,13 @@ TEST_F(BackupFiles, ADamagedCopyIsFoundAndRestoresNothing) {
 TEST_F(BackupFiles, FileThatIsNoBackupIsRefused) {
   stop();
   const std::string region = original_.home(leader_) + "/logs/main/region";
-  const auto replica = engine::verify_backup(region);
+  const auto replica = verify_backup(region);
   ASSERT_FALSE(replica);
   EXPECT_EQ(replica.error().code, Code::invalid);
   EXPECT_THAT(replica.error().message, HasSubstr("no backup"));
-  EXPECT_EQ(engine::verify_backup(original_.directory() + "/none").error().code, Code::amnesia);
+  EXPECT_EQ(verify_backup(original_.directory() + "/none").error().code, Code::amnesia);
   std::ofstream(file_) << "nothing of the kind";
-  EXPECT_FALSE(engine::verify_backup(file_));
+  EXPECT_FALSE(verify_backup(file_));
 }
 
 TEST_F(BackupFiles, IsRestoredIntoNothingOnceIntoAClusterOfItsOwn) {
