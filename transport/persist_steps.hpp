@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Persists a replica's own ring in steps, one at a time. What is stored while a step runs joins the
+// Persists a replica's own ring in steps, one at a time. Bytes stored while a step runs join the
 // next one, so a slow medium persists in groups, without a timer.
 #pragma once
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the leader of one term knows of its followers.
+// The followers, as the leader of one term knows them.
 #pragma once
 
 #include <array>

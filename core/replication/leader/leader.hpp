@@ -14,7 +14,7 @@
 
 namespace caisson::replication {
 
-// What a replica keeps for all its leaders: outcomes that are still due, and memory that is
+// A replica keeps this for all its leaders: outcomes that are still due, and memory that is
 // allocated early, because page faults would delay a failover.
 struct LeaderMemory {
   explicit LeaderMemory(uint32_t outstanding_max)

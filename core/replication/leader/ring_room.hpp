@@ -23,7 +23,7 @@ class RingRoom {
   // All rings have room up to `end`, and `spare_bytes` more.
   bool fits(Offset end, uint64_t spare_bytes);
 
-  // What appends of clients leave free: room for checkpoints, and for the term-start entries of
+  // Appends of clients leave this room free for checkpoints, and for the term-start entries of
   // later leaders in a ring that is not trimmed. A log with names needs larger checkpoints.
   uint64_t headroom_bytes() const { return headroom_bytes(c_.state.names().used()); }
   uint64_t headroom_bytes(bool with_names) const;
