@@ -88,8 +88,8 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
       // reader.
       held_here = held_by == self_ && reader < position;
     };
-    // A thread that appends trims often, and would wake the poller each time.
-    const bool borrowed = poller_.borrow_turn(*this, [&] {
+    // Mail would make the poller take the appends back from their borrowers.
+    const bool borrowed = poller_.lends() && poller_.borrow_turn(*this, [&] {
       job(poller_.now_ns());
       return false;
     });

@@ -145,6 +145,8 @@ class Poller {
   bool borrow_turn(LogImpl& log) {
     return borrow_turn(log, [] { return false; });
   }
+  // A thread has asked for the turn lately, and the poller relies on such threads.
+  bool lends() const { return clock_.now_ns() < lends_until_ns_.load(std::memory_order_relaxed); }
   // For a thread that waits at a follower, before each look: makes the poller look often.
   void await_entries() {
     if (!thrifty_) return;
@@ -235,6 +237,7 @@ class Poller {
   uint64_t introduce_at_ns_ = 0;
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
+  std::atomic<uint64_t> lends_until_ns_{0};
   TurnLoan loan_;
   Mailbox mailbox_;
   WaitingRoom waiting_room_;

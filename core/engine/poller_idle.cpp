@@ -82,8 +82,7 @@ class Poller::Idler {
   uint64_t worked_ns_ = 0;
   bool lent_ = false;
   uint64_t awaited_until_ns_ = 0;
-  uint64_t lends_until_ns_ = 0;  // borrowers are expected to serve the appends so long
-  uint64_t lend_from_ns_ = 0;    // no loans before this time
+  uint64_t lend_from_ns_ = 0;  // no loans before this time
   uint64_t housekeeper_at_ns_ = kNever;
 };
 
@@ -117,13 +116,13 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
 void Poller::Idler::note(bool worked, uint64_t now_ns) {
   const bool demand = poller_.thrifty_ && poller_.loan_.take_demand();
   const bool lends = demand && now_ns >= lend_from_ns_;
-  if (lends) lends_until_ns_ = now_ns + kSleepAfterNs;
+  if (lends) poller_.lends_until_ns_.store(now_ns + kSleepAfterNs, std::memory_order_relaxed);
   if (poller_.thrifty_) {
     const bool alerted = std::exchange(poller_.alerted_, false);
     const bool watched = poller_.awaited_.load(std::memory_order_relaxed) &&
                          poller_.awaited_.exchange(false, std::memory_order_relaxed);
     const bool woken = announced_ && announced_->woken_by == WokenBy::urgent_news && !undisturbed();
-    const bool appends = worked && now_ns >= lends_until_ns_ && poller_.leads();
+    const bool appends = worked && now_ns >= poller_.lends_until_ns_ && poller_.leads();
     if (alerted || watched || woken || appends) awaited_until_ns_ = now_ns + kSleepAfterNs;
   }
   if (!worked && !demand) return;
