@@ -7,7 +7,6 @@
 
 #include <concepts>
 #include <string>
-#include <type_traits>
 #include <utility>
 
 namespace caisson {
@@ -17,7 +16,6 @@ namespace text_detail {
 // A Position, a Term, a ReplicaId and their like are shown as their number.
 template <class T>
 const auto& shown(const T& argument) {
-  static_assert(!std::is_floating_point_v<T> && !std::is_same_v<T, bool>);
   if constexpr (requires { requires std::integral<decltype(T::value)>; }) {
     return argument.value;
   } else {

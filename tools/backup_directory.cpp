@@ -3,6 +3,7 @@
 
 #include <cinttypes>
 #include <cstdio>
+#include <set>
 
 #include "core/config/config.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
@@ -42,9 +43,11 @@ Result<Json> read_list(const std::filesystem::path& backup) {
   const auto text = read_text(list);
   if (!text) return tl::unexpected(text.error());
   Json whole = Json::parse(*text, nullptr, false);
-  const auto names_a_log = [](const Json& row) {
+  std::set<std::string> names;
+  const auto names_a_log = [&](const Json& row) {
     return row.is_object() && row.contains("log") && row["log"].is_string() &&
-           engine::log_name_allowed(row["log"].get<std::string>());
+           engine::log_name_allowed(row["log"].get<std::string>()) &&
+           names.insert(row["log"]).second;
   };
   if (whole.is_object() && whole["format"].is_number() && whole["format"] > kBackupFormat) {
     return fail(Code::wrong_version, list.string() + " has a newer format: use a newer caisson");

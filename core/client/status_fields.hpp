@@ -30,8 +30,9 @@ void fields(Of<Marks> /*type*/, Visit&& field) {
         "the last one in the memory of a quorum. A follower repeats `committed`");
   field("persisted", &S::persisted, kAlways, "repeats `committed`");
   field("committed", &S::committed, kAlways, "the last one that a quorum has persisted");
-  field("delivered", &S::delivered, kAlways,
-        "repeats `committed`, and says nothing of readers: see `readers_through`");
+  field(
+      "delivered", &S::delivered, kAlways,
+      "repeats `committed` up to 10 ms later, and says nothing of readers: see `readers_through`");
   field("applied", &S::applied, kAlways, "the last one that the application has applied");
   field("trimmed", &S::trimmed, kAlways, "the last one that was dropped");
 }
@@ -201,7 +202,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
         "the elections that this replica has begun since its start");
   field("elections", &S::elections, kAlways, "those that it has won");
   field("detected_by", &S::detected_by, kAlways,
-        "why it began the last one: the leader's `silence`, a `death_notice` of the kernel, "
+        "why it last suspected a leader: its `silence`, a `death_notice` of the kernel, "
         "`link_dropped`, or `none`");
   field("repairs", &S::repairs, kAlways,
         "how often it moved entries that a new leader's log lacks to its salvage area");

@@ -258,6 +258,9 @@ Result<BackupReport> BackupDraft::finish(Position through) {
 
 Result<OpenBackup> open_backup(const std::string& file) {
   auto region = pmem::FileRegion::open_read_only(file);
+  if (!region && region.error().code == Code::damaged) {  // its remedy is that for a replica
+    return fail(Code::damaged, file + " is cut short or damaged: use another one");
+  }
   if (!region) return tl::unexpected(region.error());
   const auto bytes = (*region)->read_superblock();
   if (!bytes) return tl::unexpected(bytes.error());

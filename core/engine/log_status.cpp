@@ -134,7 +134,10 @@ Result<monitoring::LogStatus> LogImpl::status() const {
   status.term = leads.term;
   status.marks = marks();
   describe_readers(holds_, poller_.clock().now_ns(), status);
-  status.members = status_of(members(), followers(), now.tail_end, options_.standby_policy);
+  Followers known = followers();  // published less often than the role
+  if (now.role != replication::Role::leader && now.role != replication::Role::attaching)
+    known.count = 0;
+  status.members = status_of(members(), known, now.tail_end, options_.standby_policy);
   status.used_bytes = closed() ? 0 : used_bytes(state_, now.tail_end);
   status.ring_bytes = options_.ring_bytes;
   status.entry_bytes_max = options_.entry_bytes_max;

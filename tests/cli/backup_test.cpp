@@ -232,6 +232,10 @@ TEST_F(Backup, DamageIsFoundAndNotRestored) {
   fs::rename(replicas.scratch() / "aside", copy());
   EXPECT_EQ(lacking.exit, code(Exit::damaged));
   EXPECT_THAT(lacking.output, HasSubstr("this backup lacks log 'main'"));
+  fs::resize_file(copy(), fs::file_size(copy()) / 4);
+  const Outcome shortened = verify();
+  EXPECT_EQ(shortened.exit, code(Exit::damaged));
+  EXPECT_THAT(shortened.output, HasSubstr("use another one"));
   fs::remove(backup() / "backup.json");
   EXPECT_EQ(verify().exit, code(Exit::not_found)) << "cut short: it is no backup";
   EXPECT_EQ(run({"backup", "make", "--dir", replicas.directory(), "--to", backup()}).exit,

@@ -95,6 +95,18 @@ TEST(StatusFields, ReadersThroughFollowsTheSlowestReader) {
   EXPECT_EQ(led.log().status()->readers_through, second);
 }
 
+TEST(StatusFields, FormerLeaderSaysNothingOfTheStateOfMembers) {
+  Led led;
+  const auto knows_states = [&] {
+    const auto members = led.log().status()->members.members;
+    return std::ranges::any_of(members, [](const auto& member) { return !member.state.empty(); });
+  };
+  ASSERT_TRUE(led.cluster.until(knows_states));
+  const ReplicaId next{static_cast<uint8_t>(led.leader % 3 + 1)};
+  ASSERT_EQ(led.log().hand_over(next, 5'000'000'000), Code::ok);
+  EXPECT_FALSE(knows_states());
+}
+
 TEST(StatusFields, ElectionThatFailsIsBegunAndNotWon) {
   engine_test::Cluster cluster;
   cluster.create_all();

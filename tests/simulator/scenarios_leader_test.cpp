@@ -263,6 +263,27 @@ Outcome lying_clocks(uint64_t seed) {
   return conclude(world);
 }
 
+// The leader's clock jumps while both followers hold an entry that they have not validated yet.
+Outcome jump_before_validation(uint64_t seed) {
+  World world(quiet_world(seed));
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  world.run_for(2 * kMs);
+  Machine& m = world.machine(leader);
+  const Term term = m.replica->leading();
+  for (const uint8_t id : script.others(leader)) world.pause(id);
+  script.append(leader);
+  world.run_for(200 * kUs);
+  m.clock_offset_ns += 60'000'000'000;
+  world.run_for(100 * kUs);
+  if (m.replica->leading() != term) world.breach("R29", "a jump of its clock has ended a term");
+  return conclude(world);
+}
+
+TEST(Clocks_S16, JumpOfTheLeadersClockIsNotBlamedOnItsFollowers) {
+  over_seeds(1, 10, jump_before_validation);
+}
+
 TEST(Clocks_S16, LyingClocksChangeNeitherOrderNorSafety) { over_seeds(1, 30, lying_clocks); }
 
 }  // namespace
