@@ -4,8 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <utility>
 
 namespace caisson::transport {
 
@@ -15,31 +13,39 @@ template <class Mark>
 class PersistSteps {
  public:
   // `mark` describes all that was stored so far.
-  void want(const Mark& mark) { wanted_ = mark; }
+  void want(const Mark& mark) {
+    wanted_ = mark;
+    wants_ = true;
+  }
 
   // Begins the wanted step, unless one runs.
   template <class Region>
   void begin(Region& region) {
-    if (running_ || !wanted_) return;
-    running_ = std::exchange(wanted_, std::nullopt);
+    if (runs_ || !wants_) return;
+    running_ = wanted_;
+    runs_ = true;
+    wants_ = false;
     step_ = region.begin_persist();
   }
 
-  // The newest mark that has become persistent since the last call.
+  // The newest mark that has become persistent since the last call, or null. Valid until the next
+  // call.
   template <class Region>
-  std::optional<Mark> poll(Region& region) {
-    std::optional<Mark> done;
-    for (begin(region); running_ && region.persisted(step_); begin(region)) {
-      done = std::exchange(running_, std::nullopt);
+  const Mark* poll(Region& region) {
+    bool completed = false;
+    for (begin(region); runs_ && region.persisted(step_); begin(region)) {
+      persisted_ = running_;
+      runs_ = false;
+      completed = true;
     }
     // The bytes may lie in a page that stands in for a lost one (R44).
-    if (done && region.poisoned()) return std::nullopt;
-    return done;
+    return completed && !region.poisoned() ? &persisted_ : nullptr;
   }
 
  private:
-  std::optional<Mark> wanted_;
-  std::optional<Mark> running_;
+  // No std::optional: it is stored in pieces and copied whole, which waits for the store buffer.
+  bool wants_ = false, runs_ = false;
+  Mark wanted_{}, running_{}, persisted_{};
   uint64_t step_ = 0;
 };
 

@@ -29,7 +29,12 @@ class InlineRun {
   void add(replication::Payload payload) {
     --entries_left_;
     std::byte* const at = bytes_.data() + used_;
-    if (!payload.empty()) std::memcpy(at, payload.data(), payload.size());
+    size_t copied = 0;  // a call of memcpy costs more than the copy of a few whole pieces
+    for (; copied + kPieceBytes <= payload.size(); copied += kPieceBytes) {
+      std::memcpy(at + copied, payload.data() + copied, kPieceBytes);
+    }
+    if (copied != payload.size())
+      std::memcpy(at + copied, payload.data() + copied, payload.size() - copied);
     payloads_[count_++] = {at, payload.size()};
     used_ += log::padded(payload.size());
     if (count_ == payloads_.size() || used_ >= kFullBytes) submit();
@@ -43,6 +48,7 @@ class InlineRun {
 
  private:
   static constexpr size_t kFullBytes = 2048;
+  static constexpr size_t kPieceBytes = 32;
 
   void submit();
 

@@ -138,8 +138,8 @@ class Lane {
     return static_cast<uint32_t>(outstanding_max_ - (next_ticket_ - settled_ticket_));
   }
   // Registers `count` entries, from `sequence` on, under one ticket.
-  void admit(uint64_t tag, uint64_t deadline_ns, uint64_t sequence, bool reports,
-             uint32_t count = 1) {
+  [[gnu::always_inline]] void admit(uint64_t tag, uint64_t deadline_ns, uint64_t sequence,
+                                    bool reports, uint32_t count = 1) {
     occupy(next_ticket_, tag, deadline_ns, sequence, reports, count);
     registered_ticket_ = front_ticket_ = ++next_ticket_;
     pending_end_.store(next_ticket_, std::memory_order_relaxed);

@@ -72,8 +72,8 @@ void MessageEndpoint::end_burst() {
 }
 
 bool MessageEndpoint::answer_persisted() {
-  const std::optional<Arrived> persisted = in_.steps.poll(region_);
-  if (!persisted) return false;
+  const Arrived* const persisted = in_.steps.poll(region_);
+  if (persisted == nullptr) return false;
   in_.writer->connection.send(grant_key_,
                               {.kind = Kind::persisted,
                                .generation = generation_,

@@ -143,7 +143,8 @@ size_t MessageEndpoint::poll(std::span<Completion> out) {
     out[n++] = {id, Code::ok, to.reported, to.reported};
   });
   if (n == out.size()) return n;
-  if (const auto end = own_steps_.poll(region_)) out[n++] = {options_.self, Code::ok, *end, *end};
+  if (const Offset* end = own_steps_.poll(region_))
+    out[n++] = {options_.self, Code::ok, *end, *end};
   return n;
 }
 

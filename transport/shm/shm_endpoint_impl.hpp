@@ -200,7 +200,7 @@ size_t BasicShmEndpoint<Probe>::poll(std::span<Completion> out) {
     out[n++] = {id, Code::ok, Offset{target.reported}, Offset{target.reported}};
   }
   if (n == out.size()) return n;
-  if (const auto end = own_steps_.poll(region_)) out[n++] = {self_, Code::ok, *end, *end};
+  if (const Offset* end = own_steps_.poll(region_)) out[n++] = {self_, Code::ok, *end, *end};
   return n;
 }
 

@@ -59,7 +59,7 @@ uint32_t VerbsEndpoint::attend() {
       sound = sound && flush_through(be32toh(wc.imm_data)) && await_batch(in);
     }
   } while (n == static_cast<int>(done.size()));
-  if (const auto persisted = service_.steps.poll(region_)) service_.owed = persisted;
+  if (const Offset* persisted = service_.steps.poll(region_)) service_.owed = *persisted;
   if (sound && service_.owed && service_.answers < kBatchesMax) sound = answer(in, *service_.owed);
   if (!sound) {  // the writer notices, and attaches again
     service_.needed = false;

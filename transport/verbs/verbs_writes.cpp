@@ -372,7 +372,8 @@ size_t VerbsEndpoint::poll(std::span<Completion> out) {
     out[n++] = {id, Code::ok, Offset{to.reported}, Offset{persisted}};
   });
   if (n == out.size()) return n;
-  if (const auto end = own_steps_.poll(region_)) out[n++] = {options_.self, Code::ok, *end, *end};
+  if (const Offset* end = own_steps_.poll(region_))
+    out[n++] = {options_.self, Code::ok, *end, *end};
   return n;
 }
 
