@@ -242,9 +242,10 @@ void add_bench_idle(Commands& commands, CLI::App& group) {
   CLI::App* command = commands.add(group, "idle", "processor time of nodes that have nothing to do",
                                    "  caisson bench idle --seconds 10\n", run, run_bench_idle);
   add_replicas(command, run->replicas, 1);
-  command->add_option("--seconds", run->seconds, "how long they are watched")
+  command->add_option("--seconds", run->seconds, "how long they are measured")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
+  command->add_flag("--watched", run->watched, "a client keeps a subscription and Events open");
   add_place(command, run->directory);
 }
 

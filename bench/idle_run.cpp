@@ -14,6 +14,7 @@
 #include "bench/loaded_cluster.hpp"
 #include "bench/product_node.hpp"
 #include "bench/ticks.hpp"
+#include "caisson/caisson.hpp"
 #include "core/threads/idle_policy.hpp"
 #include "core/threads/waiting.hpp"
 
@@ -26,12 +27,6 @@ constexpr std::chrono::seconds kLeaderTimeout{30};
 constexpr std::chrono::seconds kSettle{3};
 
 constexpr double kFloorSecondsMax = 3;
-
-uint64_t time_ns(clockid_t clock) {
-  timespec time{};
-  (void)clock_gettime(clock, &time);
-  return static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(time.tv_nsec);
-}
 
 // The share of a processor that `count` threads take if they only sleep as an idle leader's
 // poller does.
@@ -46,7 +41,7 @@ double bare_wake_ups(uint32_t count, double span_s) {
     engine::ParkingPlace place;
     place.announce_sleep(transport::WokenBy::any_news);
     std::this_thread::sleep_for(std::chrono::nanoseconds(sleep_ns * index / count));
-    const uint64_t used = time_ns(CLOCK_THREAD_CPUTIME_ID);
+    const uint64_t used = monotonic_ns(CLOCK_THREAD_CPUTIME_ID);
     const uint64_t begun = monotonic_ns();
     double elapsed = 0;
     while (elapsed < span_s * 1e9) {
@@ -55,7 +50,7 @@ double bare_wake_ups(uint32_t count, double span_s) {
       }
       elapsed = static_cast<double>(monotonic_ns() - begun);
     }
-    return static_cast<double>(time_ns(CLOCK_THREAD_CPUTIME_ID) - used) / elapsed;
+    return static_cast<double>(monotonic_ns(CLOCK_THREAD_CPUTIME_ID) - used) / elapsed;
   };
   std::vector<std::future<double>> shares;
   shares.reserve(count);
@@ -64,6 +59,26 @@ double bare_wake_ups(uint32_t count, double span_s) {
   for (auto& share : shares) sum += share.get();
   return sum;
 }
+
+struct Watcher {
+  Result<void> watch(const tools::Cluster& cluster) {
+    auto connected = Client::connect(cluster.client_file());
+    if (!connected) return tl::unexpected(connected.error());
+    client = std::move(*connected);
+    const auto log = client->open_log(cluster.logs.front().name);
+    if (!log) return tl::unexpected(log.error());
+    return (*log)
+        ->subscribe(Position{})
+        .and_then([&](std::unique_ptr<Subscription> made) {
+          subscription = std::move(made);
+          return (*log)->events();
+        })
+        .map([&](std::unique_ptr<Events> made) { events = std::move(made); });
+  }
+  std::unique_ptr<Client> client;
+  std::unique_ptr<Subscription> subscription;
+  std::unique_ptr<Events> events;
+};
 
 class IdleCluster {
  public:
@@ -93,7 +108,7 @@ class IdleCluster {
   std::vector<uint64_t> processor_ns() const {
     std::vector<uint64_t> used;
     used.reserve(clocks_.size());
-    for (const clockid_t clock : clocks_) used.push_back(time_ns(clock));
+    for (const clockid_t clock : clocks_) used.push_back(monotonic_ns(clock));
     return used;
   }
 
@@ -118,6 +133,11 @@ Result<IdleRunResult> run_idle(const IdleRunOptions& options,
   const double floor = bare_wake_ups(options.replicas, std::min(options.seconds, kFloorSecondsMax));
   progress("starting " + std::to_string(options.replicas) + " replicas");
   if (const auto started = cluster.start(); !started) return tl::unexpected(started.error());
+  Watcher watcher;
+  if (options.watched) {
+    if (const auto watching = watcher.watch(*made); !watching)
+      return tl::unexpected(watching.error());
+  }
   std::this_thread::sleep_for(kSettle);
   progress("nothing happens");
   const std::vector<uint64_t> before = cluster.processor_ns();
@@ -137,6 +157,7 @@ nlohmann::ordered_json to_json(const IdleRunResult& result) {
           {"benchmark", "idle"},
           {"replicas", result.options.replicas},
           {"seconds", result.options.seconds},
+          {"watched", result.options.watched},
           {"fabric", "shm"},
           {"cpu", processor_name()},
           {"processor_share", result.sum()},

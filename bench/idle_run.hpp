@@ -17,6 +17,7 @@ struct IdleRunOptions {
   std::filesystem::path directory;
   uint32_t replicas = 3;
   double seconds = 10;
+  bool watched = false;  // by a client with a subscription and with Events
 };
 
 struct IdleRunResult {

@@ -62,6 +62,7 @@ class EngineImpl {
   void on_links_thread(uint64_t after_ns, std::function<void()> job) {
     links_->later(after_ns, std::move(job));
   }
+  const std::vector<std::unique_ptr<Poller>>& pollers() const { return pollers_; }
   Poller& first_poller() const { return *pollers_.front(); }
   ReplicaSet suspected() const { return first_poller().suspected_by_node(); }
   void report(const Error& error) {

@@ -3,7 +3,7 @@
 
 #include <sys/prctl.h>
 
-#include <chrono>
+#include <algorithm>
 #include <system_error>
 
 #include "base/own_thread.hpp"
@@ -17,10 +17,13 @@ namespace caisson::engine {
 namespace {
 
 // While answers are outstanding, the thread yields its processor until it has been without work for
-// kGiveWayNs. It then naps until kNapsNs, and after that rests for kLongRest at a time.
+// kGiveWayNs. It then naps until kNapsNs, and after that rests for kRestNs at a time. While all
+// pollers sleep, it sleeps, too. It looks after kSleepNs for changes that wake no poller, such as a
+// lost page.
 constexpr uint64_t kGiveWayNs = 100'000;
 constexpr uint64_t kNapsNs = 50'000'000;
-constexpr std::chrono::nanoseconds kLongRest = std::chrono::microseconds(500);
+constexpr uint64_t kRestNs = 500'000;
+constexpr uint64_t kSleepNs = 250'000'000;
 
 }  // namespace
 
@@ -36,6 +39,12 @@ Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
     if (impl.options().inline_poller) {
       impl.first_poller().host([raw = server.get()] { raw->turn_inline(); });
     } else {
+      const auto ring = [bell = server->bell_] {
+        if (bell->for_pollers.load()) bell->ring();
+      };
+      for (const auto& poller : impl.pollers()) {
+        poller->call([&](uint64_t) { poller->waiting_room().on_end_of_silence(ring); });
+      }
       server->thread_ = own_thread("caisson-server", [raw = server.get()] { raw->run(); });
     }
   } catch (const std::system_error& error) {
@@ -96,18 +105,34 @@ void NodeServer::run() {
   prefer_short_turns();
   uint64_t idle_since_ns = Clock::instance().now_ns();
   while (!stop_.load(std::memory_order_acquire)) {
+    // Read before the turn, so that all later news rings the bell.
+    const bool silent = bell_->for_pollers.load() && pollers_silent();
     const bool worked = turn();
     const uint64_t now_ns = Clock::instance().now_ns();
     if (worked) idle_since_ns = now_ns;
-    if (!worked) rest(now_ns - idle_since_ns);
+    const uint64_t idle_ns = now_ns - idle_since_ns;
+    bell_->for_pollers.store(waiting_ && idle_ns >= kNapsNs);
+    if (!worked) rest(idle_ns, silent ? sleep_ns(now_ns) : kRestNs);
   }
 }
 
-// Pollers wake no other thread, so this one looks for their answers. Everything else wakes it.
-void NodeServer::rest(uint64_t idle_ns) {
-  if (waiting_ && idle_ns < kGiveWayNs) return give_way();
-  if (waiting_ && idle_ns < kNapsNs) return nap();
-  bell_->wait(waiting_ ? kLongRest : std::chrono::nanoseconds(0));
+bool NodeServer::pollers_silent() const {
+  return std::ranges::all_of(engine_.pollers(),
+                             [](const auto& poller) { return poller->waiting_room().silent(); });
+}
+
+uint64_t NodeServer::sleep_ns(uint64_t now_ns) const {
+  uint64_t due_ns = now_ns + kSleepNs;
+  for (const auto& session : sessions_) due_ns = std::min(due_ns, session->due_ns(now_ns));
+  return std::max(due_ns, now_ns + kRestNs) - now_ns;
+}
+
+// Busy pollers wake no other thread, so this one looks for their answers. Everything else wakes it.
+void NodeServer::rest(uint64_t idle_ns, uint64_t longest_ns) {
+  if (!waiting_) return bell_->wait(kNever);
+  if (idle_ns < kGiveWayNs) return give_way();
+  if (idle_ns < kNapsNs) return nap();
+  bell_->wait(longest_ns);
 }
 
 }  // namespace caisson::engine

@@ -38,7 +38,9 @@ class NodeServer final : public ClientAcceptor {
   void run();
   bool turn();  // true: there was work
   void turn_inline();
-  void rest(uint64_t idle_ns);
+  bool pollers_silent() const;
+  uint64_t sleep_ns(uint64_t now_ns) const;
+  void rest(uint64_t idle_ns, uint64_t longest_ns);
 
   EngineImpl& engine_;
   const std::shared_ptr<ServerBell> bell_;

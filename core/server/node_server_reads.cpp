@@ -85,11 +85,15 @@ Code ServerSession::gather(Reading& reading, client::Entries& entries) {
   return Code::ok;
 }
 
+uint64_t ServerSession::hold_ns(const Reading& reading) {
+  const uint64_t asked_ns = std::min(reading.asked.hold_ttl_us, kReaderTtlMaxNs / 1000) * 1000;
+  return asked_ns != 0 ? asked_ns : kReaderTtlNs;
+}
+
 // Keeps the entries that the reading has yet to send. A log has a limited number of seats for that.
 // A reader without a seat gets an error if its entries are trimmed.
 void ServerSession::hold(Reading& reading) {
-  const uint64_t asked_ns = std::min(reading.asked.hold_ttl_us, kReaderTtlMaxNs / 1000) * 1000;
-  const uint64_t end_ns = Clock::instance().now_ns() + (asked_ns != 0 ? asked_ns : kReaderTtlNs);
+  const uint64_t end_ns = Clock::instance().now_ns() + hold_ns(reading);
   const Position before = reading.source.passed();
   if (reading.seat != nullptr) {
     reading.seat->move(before);

@@ -67,7 +67,8 @@ bool ServerSession::turn() {
   }
   bool worked = false;
   // Answers come first, because each one makes room for new requests.
-  if (!caller_->congested()) {
+  congested_ = caller_->congested();
+  if (!congested_) {
     worked |= check_watches();
     worked |= check_openings();
     worked |= check_waits();
@@ -83,6 +84,18 @@ bool ServerSession::waiting() const {
   const std::lock_guard lock(mutex_);
   return !over_ && (!inbox_.empty() || !watches_.empty() || !openings_.empty() ||
                     !readings_.empty() || !waits_.empty() || !trims_.empty() || !tails_.empty());
+}
+
+uint64_t ServerSession::due_ns(uint64_t now_ns) const {
+  // Nothing rings when a congestion ends, or when a poller that stays asleep gives an answer.
+  if (congested_ || !openings_.empty() || !trims_.empty() || !tails_.empty()) return 0;
+  uint64_t due_ns = kNever;
+  for (const Wait& wait : waits_) due_ns = std::min(due_ns, wait.deadline_ns);
+  for (const Reading& reading : readings_) {
+    if (!reading.asked.follow) due_ns = std::min(due_ns, reading.deadline_ns);
+    if (reading.seat != nullptr) due_ns = std::min(due_ns, now_ns + hold_ns(reading) / 2);
+  }
+  return due_ns;
 }
 
 void ServerSession::end() {

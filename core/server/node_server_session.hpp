@@ -4,8 +4,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -19,6 +17,7 @@
 #include "core/engine/engine_impl.hpp"
 #include "core/links/links.hpp"
 #include "core/server/append_service.hpp"
+#include "core/threads/waiting.hpp"
 
 namespace caisson::engine {
 
@@ -26,28 +25,23 @@ namespace caisson::engine {
 class ServerBell {
  public:
   void ring() {
-    const std::lock_guard lock(mutex_);
-    rung_ = true;
-    condition_.notify_one();
+    rung_.store(true);
+    place_.wake();
   }
   // True if it was rung since the last look.
   bool take() { return rung_.load() && rung_.exchange(false); }
-  // Waits until it is rung, or the time is up (0: for ever).
-  void wait(std::chrono::nanoseconds at_most) {
-    std::unique_lock lock(mutex_);
-    const auto rung = [this] { return rung_.load(); };
-    if (at_most.count() == 0) {
-      condition_.wait(lock, rung);
-    } else {
-      condition_.wait_for(lock, at_most, rung);
-    }
-    rung_ = false;
+  // Waits until it is rung, or the time is up.
+  void wait(uint64_t ns) {
+    place_.sleep(ns, [this] { return !rung_.load(); });
+    (void)take();
   }
 
+  // A poller that wakes has to ring.
+  std::atomic<bool> for_pollers{false};
+
  private:
-  std::mutex mutex_;
-  std::condition_variable condition_;
-  std::atomic<bool> rung_{false};  // set under mutex_
+  ParkingPlace place_;
+  std::atomic<bool> rung_{false};
 };
 
 class ServerSession final : public ClientHandler {
@@ -62,6 +56,8 @@ class ServerSession final : public ClientHandler {
   // ---- Server thread ----
   bool turn();           // true: there was work
   bool waiting() const;  // true: the thread has to look for answers, which do not wake it
+  // While no poller has news, no turn is needed before this time.
+  uint64_t due_ns(uint64_t now_ns) const;
   bool over() const { return over_; }
   void end();  // hangs up
 
@@ -155,6 +151,7 @@ class ServerSession final : public ClientHandler {
   // node_server_reads.cpp
   void make_sure(uint64_t id, const client::Tail& request, LogImpl& log);
   bool check_tails();
+  static uint64_t hold_ns(const Reading& reading);
   void hold(Reading& reading);
   bool advance(Reading& reading);
   Code gather(Reading& reading, client::Entries& entries);
@@ -173,6 +170,7 @@ class ServerSession final : public ClientHandler {
 
   // The server thread's.
   bool over_ = false;
+  bool congested_ = false;  // at the start of the last turn
   std::vector<Watch> watches_;
   std::vector<Opening> openings_;
   std::vector<Reading> readings_;

@@ -57,7 +57,9 @@ void nap() {
 // Both sides store before they load, sequentially consistent. So either the poller sees the
 // sleeper, or the kernel sees the new state and lets no sleep begin.
 void WaitingRoom::wake_all() {
-  state_.store((state_.load(std::memory_order_relaxed) | kSilent) + 1);
+  const uint32_t before = state_.load(std::memory_order_relaxed);
+  state_.store((before | kSilent) + 1);
+  if ((before & kSilent) != 0 && listener_) listener_();
   if (sleepers_.load() == 0) return;
   syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
 }

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <span>
 
 #include "caisson/types.hpp"
@@ -83,11 +84,14 @@ class WaitingRoom {
   // There is no news from now until the next wake_all().
   void fall_silent() { state_.fetch_or(kSilent, std::memory_order_relaxed); }
   void wake_all();
+  // For a thread that waits for several pollers: `listener` is called whenever a silence ends.
+  void on_end_of_silence(std::function<void()> listener) { listener_ = std::move(listener); }
 
   // ---- [any thread] ----
   // A thread reads this *before* it looks for news, and passes it to sleep() if there is none. The
   // sleep does not begin if wake_all() was called in between.
   uint32_t state() const { return state_.load(std::memory_order_acquire); }
+  bool silent() const { return (state_.load() & kSilent) != 0; }
   // Sleeps for `ns` at most.
   void sleep(uint32_t state, uint64_t ns);
 
@@ -95,6 +99,7 @@ class WaitingRoom {
   static constexpr uint32_t kSilent = 1;  // the other bits count the calls of wake_all()
   alignas(kCacheLineBytes) std::atomic<uint32_t> state_{0};
   std::atomic<uint32_t> sleepers_{0};
+  std::function<void()> listener_;
 };
 
 class Waiter {
