@@ -111,7 +111,8 @@ bool ServerSession::advance(Reading& reading) {
   const Position from = reading.next();
   const Code code = reading.log->closed() ? Code::closed : gather(reading, entries);
   entries.next = reading.next();
-  entries.passed_term = reading.source.passed_term();
+  // The reader would take this term for that of the entry that it has seen.
+  if (reading.continuity.decided()) entries.passed_term = reading.source.passed_term();
   entries.committed = reading.log->state().committed();
   if (code != Code::ok && code != Code::not_yet && entries.entries.empty()) {
     std::string message = formatted("log '{}', position {}: {}", reading.log->name(),

@@ -58,8 +58,10 @@ TEST_F(Restore, TokensGrowOverEveryRestoreOfOneBackup) {
   ASSERT_EQ(replicas({"cluster", "kill", "--replica", "leader"}).exit, 0);
   uint64_t highest = next_term(replicas);
   replicas.stop();
+  // The first restore jumps far ahead of the clock, which would else suffice for the second one.
+  Arguments options{"--highest-token", std::to_string(replication::kNamedTermMax.value / 2) + ":1"};
   for (const char* const name : {"first", "second"}) {
-    const Restored clone(at("backup"), at(name));
+    const Restored clone(at("backup"), at(name), std::exchange(options, {}));
     EXPECT_GT(clone.made.json()["term"].get<uint64_t>(), highest) << name;
     EXPECT_GT(next_term(clone), clone.made.json()["term"].get<uint64_t>());
     ASSERT_EQ(clone({"cluster", "kill", "--replica", "leader"}).exit, 0);

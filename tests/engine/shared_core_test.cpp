@@ -71,6 +71,9 @@ TEST_F(SharedCore, ThreadThatWaitsForItsAppendRunsTheTurn) {
 }
 
 TEST_F(SharedCore, RealTimePollerLendsNoTurn) {
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "with this sanitizer, three real-time pollers leave two cores too little time";
+#endif
   if (!engine::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   Led led(unpinned(Idle::adaptive, 1));
   ASSERT_NE(led.appender, nullptr);

@@ -162,8 +162,10 @@ TEST_F(SlowStateCluster, ASourceThatStopsHalfWayIsReplacedByAnother) {
   const int id = not_leading();
   wipe(id);
   readmit(id);
-  ASSERT_TRUE(cluster.until([&] { return half_way(id); })) << cluster.log(id).status_json();
-  const int source = transfer(id)["replica"];
+  int source = 0;  // stays 0 while the replica is between two sources
+  ASSERT_TRUE(cluster.until([&] {
+    return half_way(id) && (source = transfer(id)["replica"]) != 0;
+  })) << cluster.log(id).status_json();
   EXPECT_NE(source, cluster.leader({}, {id})) << "the leader has enough to do";
   cluster.close(source);
   ASSERT_TRUE(cluster.until([&] { return disks[static_cast<size_t>(id - 1)]->finished == 1; }))

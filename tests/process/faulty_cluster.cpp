@@ -132,8 +132,19 @@ bool FaultyCluster::signal(int replica, const std::string& name) {
 // Does not wait long: whoever has just been started may have died again.
 Outcome FaultyCluster::start() const { return replicas_({"cluster", "start", "--timeout", "3"}); }
 
+// Two faults that kill may strike one after the other, and leave no quorum.
+int FaultyCluster::await_leader() const {
+  int leader = 0;
+  EXPECT_TRUE(eventually([&] {
+    leader = replicas_.leader();
+    if (leader == 0) (void)start();
+    return leader != 0;
+  })) << replicas_.status().dump(2);
+  return leader;
+}
+
 int FaultyCluster::a_follower() {
-  const int leader = replicas_.await_leader();
+  const int leader = await_leader();
   return (leader + static_cast<int>(random_() % 2)) % 3 + 1;
 }
 
@@ -162,11 +173,11 @@ void FaultyCluster::heal() {
 // ---- Scripts that make the cluster pass points ----
 
 void FaultyCluster::failover() {
-  if (signal(replicas_.await_leader(), "KILL")) (void)start();
+  if (signal(await_leader(), "KILL")) (void)start();
 }
 
 void FaultyCluster::deposed() {
-  const int old = replicas_.await_leader();
+  const int old = await_leader();
   if (!signal(old, "STOP")) return;
   eventually([&] { return news(); }, kStoppedMs);
   signal(old, "CONT");

@@ -81,6 +81,7 @@ class FaultyCluster {
   void admit(int replica);
   bool signal(int replica, const std::string& name);
   Outcome start() const;
+  int await_leader() const;
   int a_follower();
   uint64_t committed() const;
   // Each application has applied each line once.

@@ -2,6 +2,7 @@
 // Sessions, locks, elections, claims and the registry.
 #include "caisson/recipes/coordination.hpp"
 
+#include "base/clock.hpp"
 #include "tests/recipes/site.hpp"
 
 namespace caisson::recipes {
@@ -102,7 +103,9 @@ TEST(Sessions, LeaseEndsThroughAHandleThatLoadsASnapshotInEveryPoll) {
   must(reaper.set_ephemeral(dead, "dead", ""));
   Coordinator observer =
       must(Coordinator::open(site.at_leader(), {.timeout_ns = kPatienceNs, .read_only = true}));
-  for (int round = 0; round < 12 && !must(observer.ephemerals("dead")).empty(); ++round) {
+  // The lease may be spared, and each handle waits a part of it longer.
+  const uint64_t until_ns = monotonic_ns() + 15 * kSecondNs;
+  while (monotonic_ns() < until_ns && !must(observer.ephemerals("dead")).empty()) {
     // Each job ends before it could propose the end of the lease itself.
     while (site.at_leader().marks().trimmed <= reaper.applied()) {
       Coordinator job = must(Coordinator::open(site.at_leader(), kPatient));

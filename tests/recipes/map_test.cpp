@@ -81,6 +81,7 @@ TEST(Map, HandleAndWatchThatHaveAppliedLostCommandsFail) {
   Watch watch = must(watcher.watch(""));
   ASSERT_NO_FATAL_FAILURE(engine_test::set_back(site, [&] {
     must(ahead.put("key", "lost"));
+    must(ahead.get("key"));  // a put need not wait until its own handle has applied it
     EXPECT_EQ(must(watcher.next_change(watch, kPatienceNs)).value, "lost");
   }));
   Map fresh = must(Map::open(site.log(3), kPatient));

@@ -284,6 +284,30 @@ TEST(Clocks_S16, JumpOfTheLeadersClockIsNotBlamedOnItsFollowers) {
   over_seeds(1, 10, jump_before_validation);
 }
 
+// The clocks of both followers jump between two heartbeats of their leader.
+Outcome jump_between_heartbeats(uint64_t seed) {
+  World world(quiet_world(seed));
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  world.run_for(2 * kMs);
+  const Term term = world.machine(leader).replica->leading();
+  world.pause(leader);
+  world.run_for(100 * kUs);
+  for (const uint8_t id : script.others(leader))
+    world.machine(id).clock_offset_ns += 60'000'000'000;
+  world.run_for(600 * kUs);
+  world.resume(leader);
+  world.run_for(2 * kMs);
+  if (world.machine(leader).replica->leading() != term) {
+    world.breach("R29", "a jump of their clocks has made followers depose their leader");
+  }
+  return conclude(world);
+}
+
+TEST(Clocks_S16, JumpOfTheFollowersClocksIsNotBlamedOnTheirLeader) {
+  over_seeds(1, 10, jump_between_heartbeats);
+}
+
 TEST(Clocks_S16, LyingClocksChangeNeitherOrderNorSafety) { over_seeds(1, 30, lying_clocks); }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/text.hpp"
 #include "core/engine/engine_directory.hpp"
 
 namespace caisson::engine {
@@ -49,10 +50,12 @@ Error Neighbours::trouble_with(Peer& peer) const {
     const int error = errno;
     if (error != EACCES && error != EPERM && error != EROFS)
       continue;  // the file may be made later
-    return {Code::denied,
-            "replica " + id + " cannot be reached: " + file + ": " + std::strerror(error) +
-                ": give this user the right to read and write there, for example by a group that "
-                "the users of all replicas are in, and umask 007"};
+    return {
+        Code::denied,
+        formatted(
+            "replica {} cannot be reached: {}: {}: give this user the right to read and write "
+            "there, for example by a group that the users of all replicas are in, and umask 007",
+            id, file, std::strerror(error))};
   }
   if (!answers_from_elsewhere(peer)) return {Code::ok, ""};
   return {Code::wrong_cluster,
