@@ -18,10 +18,14 @@ constexpr Code code_of_errno(int number) {
     case EPERM:
     case EROFS: return Code::denied;
     case ENOSPC:
-    case EDQUOT:
-    case EFBIG: return Code::no_space;
+    case EDQUOT: return Code::no_space;
     default: return Code::io;
   }
+}
+
+// For a file whose size the user has chosen, and which may exceed the limit on one file.
+constexpr Code code_of_large_file(int number) {
+  return number == EFBIG ? Code::no_space : code_of_errno(number);
 }
 
 }  // namespace caisson

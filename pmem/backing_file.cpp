@@ -109,7 +109,7 @@ Result<void> fill_holes(int fd, const std::string& path, uint64_t bytes) {
 
 Error os_error(const std::string& what, const std::string& path, int error) {
   const std::string text = what + " " + path + ": " + std::strerror(error);
-  switch (const Code code = code_of_errno(error)) {
+  switch (const Code code = code_of_large_file(error)) {
     case Code::not_found: return {code, text + ": create the directory first"};
     case Code::denied: return {code, text + ": give this user the right to read and write there"};
     case Code::no_space: return {code, text + ": free some space, or choose a smaller ring"};

@@ -28,7 +28,9 @@ namespace caisson::engine {
 namespace {
 
 tl::unexpected<Error> os_failure(const std::string& what, int error, const std::string& cure) {
-  return fail(code_of_errno(error), what + ": " + std::strerror(error) + cure);
+  // `exists` would say that a log is there already.
+  return fail(error == EEXIST ? Code::io : code_of_errno(error),
+              what + ": " + std::strerror(error) + cure);
 }
 
 constexpr std::chrono::milliseconds kLook{2};

@@ -45,7 +45,7 @@ Error file_error(const std::filesystem::path& path, const char* what, Right want
 }  // namespace
 
 Error system_error(const std::string& what, int error_number) {
-  const Code code = error_number == EADDRINUSE ? Code::busy : code_of_errno(error_number);
+  const Code code = error_number == EADDRINUSE ? Code::busy : code_of_large_file(error_number);
   const char* const cure =
       code == Code::no_space ? "; free some space there, or name another place" : "";
   return Error{code, what + ": " + std::strerror(error_number) + cure};
