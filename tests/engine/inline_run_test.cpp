@@ -139,6 +139,19 @@ TEST_F(InlineRuns, SynchronousAppendOfARunNeedsItsQuorum) {
   EXPECT_NE(late.code, Code::ok);
 }
 
+TEST_F(InlineRuns, LeadHasEndedOnceAnAppendReportsItsLoss) {
+  cluster.sleep(leader);
+  ASSERT_NE(cluster.leader({}, {leader}), 0);
+  for (int id = 1; id <= cluster.shape().replicas; ++id) {
+    if (id != leader) cluster.close(id);
+  }
+  ASSERT_EQ(send(*appender, 8), Code::ok);
+  Completion lost;
+  ASSERT_EQ(appender->completions_wait({&lost, 1}, kPatienceNs), 1u);
+  EXPECT_NE(lost.code, Code::ok);
+  EXPECT_FALSE(log().leadership().is_self);
+}
+
 struct InlineRunsOfANarrowStream : InlineRuns {
   InlineRunsOfANarrowStream() : InlineRuns({.runs_inline = true}, {.outstanding_max = 21}) {}
 };
