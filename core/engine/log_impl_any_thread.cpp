@@ -28,15 +28,11 @@ std::string LogImpl::why_refused(Code code) const {
 }
 
 Marks LogImpl::marks() const {
-  const replication::Marks known = replica_status().marks;
-  Marks marks;
+  Marks marks = replica_status().marks;
   marks.committed = state_.committed();
   marks.trimmed = state_.trimmed();
-  marks.submitted = std::max(known.submitted, marks.committed);
-  marks.replicated = std::max(known.replicated, marks.committed);
-  marks.persisted = std::max(known.persisted, marks.committed);
-  marks.delivered = known.delivered;
-  marks.applied = known.applied;
+  for (Position* const mark : {&marks.submitted, &marks.replicated, &marks.persisted})
+    *mark = std::max(*mark, marks.committed);
   return marks;
 }
 

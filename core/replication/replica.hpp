@@ -12,6 +12,7 @@
 
 #include "caisson/members.hpp"
 #include "caisson/reads.hpp"
+#include "caisson/status.hpp"
 #include "caisson/types.hpp"
 #include "core/control/failure_detector.hpp"
 #include "core/control/messages.hpp"
@@ -60,16 +61,6 @@ struct OpenedStream {
 };
 
 // The stages of the log (R11). Followers show `committed` as submitted and replicated, too.
-struct Marks {
-  Position submitted;
-  Position replicated;
-  Position persisted;
-  Position committed;
-  Position delivered;
-  Position applied;
-  Position trimmed;
-};
-
 // Progress and findings of the scrubber, which verifies committed entries at rest (R44).
 struct ScrubStatus {
   Position through;       // verified up to here in this round

@@ -44,8 +44,6 @@ const Clock& Clock::instance() {
   return clock;
 }
 
-uint64_t Clock::kernel_now_ns() { return monotonic_ns(); }
-
 Clock::Clock() : invariant_(counter_is_invariant()) {
   if (!invariant_) return;
   const Sample first = sample();

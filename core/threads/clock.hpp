@@ -8,6 +8,8 @@
 
 #include <cstdint>
 
+#include "base/clock.hpp"
+
 namespace caisson::engine {
 
 class Clock {
@@ -16,7 +18,7 @@ class Clock {
   static const Clock& instance();
 
   uint64_t now_ns() const {
-    if (!invariant_) return kernel_now_ns();
+    if (!invariant_) return monotonic_ns();
     const uint64_t ticks = __rdtsc() - base_ticks_;
     return base_ns_ + static_cast<uint64_t>((static_cast<unsigned __int128>(ticks) * ratio_) >> 32);
   }
@@ -32,7 +34,6 @@ class Clock {
 
  private:
   Clock();
-  static uint64_t kernel_now_ns();
 
   bool invariant_ = false;
   uint64_t base_ticks_ = 0;

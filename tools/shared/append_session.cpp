@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/chance.hpp"
+#include "base/clock.hpp"
 #include "base/text.hpp"
 #include "core/log/anonymous_client.hpp"
 #include "tools/shared/waiting.hpp"
@@ -171,7 +172,7 @@ Asked AppendSession::asked(const Pending& pending) const {
 }
 
 void AppendSession::note_sending(Pending& pending) {
-  pending.asked_ns = HistoryFile::now_ns();
+  pending.asked_ns = monotonic_ns();
   options_.history->asked(asked(pending));
 }
 
@@ -399,7 +400,7 @@ void AppendSession::end_history() const {
   for (const Pending& pending : pending_) {
     if (pending.resolved || pending.open > 0 || held(pending)) continue;
     Asked last = asked(pending);
-    if (last.since_ns == 0) last.since_ns = HistoryFile::now_ns();  // never sent
+    if (last.since_ns == 0) last.since_ns = monotonic_ns();  // never sent
     options_.history->not_appended(last);
   }
 }

@@ -75,8 +75,6 @@ Result<std::unique_ptr<HistoryFile>> HistoryFile::open(const std::string& path) 
   return std::unique_ptr<HistoryFile>(new HistoryFile(path, fd));
 }
 
-uint64_t HistoryFile::now_ns() { return monotonic_ns(); }
-
 // ---- Appends ------------------------------------------------------------------------------------
 
 void HistoryFile::append(const Asked& append, Line line) {
@@ -94,22 +92,23 @@ void HistoryFile::appended(const Asked& append, Position position, Durability le
   this->append(append, {.op = "append",
                         .position = position,
                         .durability = name(level),
-                        .return_ns = now_ns(),
+                        .return_ns = monotonic_ns(),
                         .term = term});
 }
 
 void HistoryFile::attempt_refused(const Asked& append, Term term) {
-  this->append(append,
-               {.op = "attempt", .return_ns = now_ns(), .result = "not_appended", .term = term});
+  this->append(
+      append,
+      {.op = "attempt", .return_ns = monotonic_ns(), .result = "not_appended", .term = term});
 }
 
 void HistoryFile::not_appended(const Asked& append) {
-  this->append(append, {.op = "append", .return_ns = now_ns(), .result = "not_appended"});
+  this->append(append, {.op = "append", .return_ns = monotonic_ns(), .result = "not_appended"});
 }
 
 void HistoryFile::of_client(uint64_t client, uint32_t incarnation, Line line) {
   line.process = "client-" + stream_of(client, incarnation);
-  line.invoke_ns = line.return_ns = now_ns();
+  line.invoke_ns = line.return_ns = monotonic_ns();
   write(line);
 }
 
@@ -138,12 +137,12 @@ void HistoryFile::read(Position through, uint64_t since_ns) {
          .op = "read",
          .position = through,
          .invoke_ns = since_ns,
-         .return_ns = now_ns()});
+         .return_ns = monotonic_ns()});
 }
 
 void HistoryFile::delivered(Position position, Term term, const EntryIdentity& identity,
                             std::string_view payload) {
-  const uint64_t now = now_ns();
+  const uint64_t now = monotonic_ns();
   write({.process = reader_,
          .op = "deliver",
          .value = value_of(identity, payload),
@@ -154,7 +153,7 @@ void HistoryFile::delivered(Position position, Term term, const EntryIdentity& i
 }
 
 void HistoryFile::hidden(Position position) {
-  const uint64_t now = now_ns();
+  const uint64_t now = monotonic_ns();
   write({.process = reader_,
          .op = "deliver",
          .position = position,

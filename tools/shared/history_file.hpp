@@ -29,9 +29,6 @@ class HistoryFile {
   HistoryFile(const HistoryFile&) = delete;
   HistoryFile& operator=(const HistoryFile&) = delete;
 
-  // The time by CLOCK_MONOTONIC, as the history has it.
-  static uint64_t now_ns();
-
   void asked(const Asked& append);
   void appended(const Asked& append, Position position, Durability level, Term term);
   void attempt_refused(const Asked& append, Term term);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/clock.hpp"
 #include "base/text.hpp"
 
 namespace caisson::tools {
@@ -52,7 +53,7 @@ Result<void> ReadSession::begin(NodeLink& link) {
     ask.timeout_us = microseconds_of(options_.timeout);
     patience += options_.timeout;
   }
-  const uint64_t since_ns = HistoryFile::now_ns();
+  const uint64_t since_ns = monotonic_ns();
   const auto tail = link.call<protocol::TailIs>(ask, patience);
   if (!tail) return tl::unexpected(tail.error());
   const auto log = link.open_log(options_.log, kCallTimeout);
