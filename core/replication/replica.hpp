@@ -60,7 +60,6 @@ struct OpenedStream {
   std::vector<Apology> apologies;  // not yet taken, oldest first
 };
 
-// The stages of the log (R11). Followers show `committed` as submitted and replicated, too.
 // Progress and findings of the scrubber, which verifies committed entries at rest (R44).
 struct ScrubStatus {
   Position through;       // verified up to here in this round
@@ -77,7 +76,7 @@ struct ReplicaStatus {
   ReplicaId leader;            // 0: unknown
   log::Membership membership;  // in force; its entry may not be committed yet
   Position view_position;      // of that entry
-  Marks marks;
+  Marks marks;                 // followers show `committed` as submitted and replicated, too
   Offset tail_end;
   Incarnation incarnation;
   uint64_t birth = 0;  // of this replica's region; see log::Membership
