@@ -11,6 +11,7 @@ namespace caisson::engine_test {
 namespace {
 
 constexpr uint64_t kSlowTurnNs = 50'000'000;
+constexpr uint64_t kEntriesPerSlowTurn = 1024;  // twice as many as a follower validates in a turn
 
 uint64_t now_ns() {
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
@@ -51,9 +52,13 @@ class Slow : public testing::TestWithParam<SlowPolicy> {
     }
     if (last.value > 1000) (void)log().trim(Position{last.value - 1000});
   }
+  // On a slow machine it waits longer, until the leader has outrun it or stands still.
   void turn_the_slow_one() {
     if (now_ns() < slow_turn_ns) return;
     slow_turn_ns = now_ns() + kSlowTurnNs;
+    const bool moves = std::exchange(last_at_look, last) != last;
+    if (moves && last < last_at_turn + kEntriesPerSlowTurn) return;
+    last_at_turn = last;
     cluster->engine(slow).poll();
   }
   bool called_slow() {
@@ -69,7 +74,7 @@ class Slow : public testing::TestWithParam<SlowPolicy> {
   int leader = 0;
   int slow = 0;
   uint64_t slow_turn_ns = 0;
-  Position last;
+  Position last, last_at_look, last_at_turn;
 };
 
 TEST_P(Slow, IsReportedAndTreatedByPolicy) {
