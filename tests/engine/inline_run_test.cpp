@@ -139,16 +139,16 @@ TEST_F(InlineRuns, SynchronousAppendOfARunNeedsItsQuorum) {
   EXPECT_NE(late.code, Code::ok);
 }
 
+// A hand-over is so quick that no periodic publication comes in between.
 TEST_F(InlineRuns, LeadHasEndedOnceAnAppendReportsItsLoss) {
-  cluster.sleep(leader);
-  ASSERT_NE(cluster.leader({}, {leader}), 0);
-  for (int id = 1; id <= cluster.shape().replicas; ++id) {
-    if (id != leader) cluster.close(id);
-  }
-  ASSERT_EQ(send(*appender, 8), Code::ok);
-  Completion lost;
-  ASSERT_EQ(appender->completions_wait({&lost, 1}, kPatienceNs), 1u);
-  EXPECT_NE(lost.code, Code::ok);
+  const ReplicaId next{static_cast<uint8_t>(leader % 3 + 1)};
+  ASSERT_TRUE(cluster.until([&] { return log().hand_over(next, 1) != Code::no_quorum; }));
+  ASSERT_TRUE(cluster.until([&] {
+    const Code code = send(*appender, 8);
+    take(*appender);
+    return (code != Code::ok && code != Code::again) ||
+           (!completed_.empty() && completed_.back().code != Code::ok);
+  }));
   EXPECT_FALSE(log().leadership().is_self);
 }
 

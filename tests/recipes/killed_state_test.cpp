@@ -346,7 +346,7 @@ TEST(Killed, LedgersAgreeAfterAMergeAndCountEachOperationOnce) {
   });
   Ledger east = must(Ledger::open(arena.log("east"), kPatient));
   Ledger west = must(Ledger::open(arena.log("west"), kPatient));
-  must(east.record({std::to_string(*recorded), "ada", 1}));
+  for (int time = 0; time < 2; ++time) must(east.record({std::to_string(*recorded), "ada", 1}));
   must(east.merge(west));
   must(west.merge(east));
   EXPECT_EQ(must(east.balance("ada")), static_cast<int64_t>(*recorded + 1));
