@@ -3,6 +3,7 @@
 // not be able to tell.
 #include <random>
 
+#include "core/engine/engine_impl.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {
@@ -139,17 +140,22 @@ TEST_F(InlineRuns, SynchronousAppendOfARunNeedsItsQuorum) {
   EXPECT_NE(late.code, Code::ok);
 }
 
-// A hand-over is so quick that no periodic publication comes in between.
-TEST_F(InlineRuns, LeadHasEndedOnceAnAppendReportsItsLoss) {
-  const ReplicaId next{static_cast<uint8_t>(leader % 3 + 1)};
-  ASSERT_TRUE(cluster.until([&] { return log().hand_over(next, 1) != Code::no_quorum; }));
-  ASSERT_TRUE(cluster.until([&] {
-    const Code code = send(*appender, 8);
-    take(*appender);
-    return (code != Code::ok && code != Code::again) ||
-           (!completed_.empty() && completed_.back().code != Code::ok);
-  }));
-  EXPECT_FALSE(log().leadership().is_self);
+// Other threads see only the published lead. The leader gets idle turns in between, so
+// that no publication after work comes by chance.
+TEST_F(InlineRuns, LeadHasEndedForOtherThreadsInTheTurnThatLosesIt) {
+  for (int round = 0; round < 5; ++round) {
+    leader = cluster.leader();
+    const ReplicaId next{static_cast<uint8_t>(leader % 3 + 1)};
+    engine::LogImpl& old =
+        engine::EngineAccess::of(cluster.engine(leader)).logs().find("main")->log;
+    ASSERT_TRUE(cluster.until([&] {
+      (void)old.hand_over(next);
+      for (int turn = 0; turn < 3 && old.leadership().is_self; ++turn)
+        cluster.engine(leader).poll();
+      return !old.leadership().is_self;
+    }));
+    EXPECT_EQ(old.leading(), Term{});
+  }
 }
 
 struct InlineRunsOfANarrowStream : InlineRuns {
