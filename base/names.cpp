@@ -59,6 +59,7 @@ std::string_view name(Persistence persistence) {
     case Persistence::emulated: return "emulated";
     case Persistence::adr: return "adr";
     case Persistence::eadr: return "eadr";
+    case Persistence::disk: return "disk";
   }
   return "unknown";
 }

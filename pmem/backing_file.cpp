@@ -24,6 +24,7 @@
 #include "pmem/checksum.hpp"
 #include "pmem/lost_memory.hpp"
 #include "pmem/region_format.hpp"
+#include "pmem/region_place.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -306,6 +307,14 @@ Result<Persistence> established_persistence(const BackingFile& file) {
   return known;
 }
 
+Result<Persistence> persistence_of_disk(const BackingFile& file) {
+  if (file.device()) {
+    return fail(Code::unsupported,
+                file.path() + " is persistent memory: use persistence = \"real\"");
+  }
+  return expect_local_disk(file.path(), file.fd()).map([] { return Persistence::disk; });
+}
+
 int map_flags_for(Persistence persistence) {
   const bool real = persistence == Persistence::adr || persistence == Persistence::eadr;
   return real ? MAP_SHARED_VALIDATE | MAP_SYNC : MAP_SHARED;
@@ -346,6 +355,7 @@ Result<void> HeaderMapping::map(const BackingFile& file, uint64_t n, int protect
                   file.path(), kGuardedRangesMax));
   }
   kernels_ = choose_kernels(persistence);
+  if (persistence == Persistence::disk) flush_failed_ = mark != nullptr ? mark : &own_mark_;
   return {};
 }
 
@@ -369,6 +379,9 @@ void HeaderMapping::store(uint64_t at, const void* source, size_t n) {
 void HeaderMapping::persist(uint64_t at, uint64_t n) {
   kernels_.flush_lines(data_ + at, n);
   store_fence();
+  const uint64_t page = at / kPageBytes * kPageBytes;
+  if (flush_failed_ != nullptr && ::msync(data_ + page, at + n - page, MS_SYNC) != 0)
+    flush_failed_->set(nullptr);
 }
 
 }  // namespace caisson::pmem

@@ -75,6 +75,10 @@ class BackingFile {
 // configured, and is never guessed (P22).
 Result<Persistence> established_persistence(const BackingFile& file);
 
+// Persistence::disk, if a flush of this file reaches a disk of this machine. Else
+// Code::unsupported.
+Result<Persistence> persistence_of_disk(const BackingFile& file);
+
 // mmap flags under which a store to a mapping of this file is as durable as `persistence` says.
 int map_flags_for(Persistence persistence);
 
@@ -112,6 +116,7 @@ class HeaderMapping final : public SlotMedium {
   std::byte* data_ = nullptr;
   uint64_t bytes_ = 0;
   Kernels kernels_{};
+  PoisonMark* flush_failed_ = nullptr;  // null: the file needs no flush
 };
 
 }  // namespace caisson::pmem

@@ -3,6 +3,7 @@
 
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cassert>
@@ -24,7 +25,8 @@ void FileRegion::adopt_ring(Offset at, uint64_t n) {
 
 Code FileRegion::persist_stores() {
   begin_persist();
-  return Code::ok;
+  if (persistence_ == Persistence::disk && ::fdatasync(file_.fd()) != 0) mark_.set(nullptr);
+  return flushed();
 }
 
 Code FileRegion::persist_ring(Offset at, uint64_t n) {
@@ -43,7 +45,7 @@ Code FileRegion::write_superblock(std::span<const std::byte> payload, Slots slot
   if (!writable_) return Code::denied;
   if (payload.size() > kSuperblockPayloadBytesMax) return Code::too_large;
   const auto written = kSuperblock.write(header_, payload, slots);
-  return written ? Code::ok : written.error().code;
+  return written ? flushed() : written.error().code;
 }
 
 std::span<const std::byte> FileRegion::salvage() const {
@@ -57,7 +59,7 @@ void FileRegion::store_salvage(uint64_t at, const void* source, size_t n) {
 
 Code FileRegion::persist_salvage(uint64_t at, uint64_t n) {
   header_.persist(layout_->salvage_at + at, n);
-  return Code::ok;
+  return flushed();
 }
 
 uint64_t FileRegion::slots_in_file() const {

@@ -30,6 +30,9 @@ namespace caisson::pmem {
 enum class PersistenceChoice : uint8_t {
   emulated,  // any file: survives the death of every process, not the loss of power
   real,      // fsdax with MAP_SYNC or devdax; anything else is refused
+  // A file on a local disk. Only the calls that wait flush it, so a running replica has a
+  // DiskRegion instead.
+  disk,
 };
 
 // Free slots that a region keeps ready, so that a revocation can move segments there at once.
@@ -68,7 +71,7 @@ using MayGo = std::function<bool(std::span<const std::byte>)>;
 Result<bool> erasable(const SlotMedium& front, const std::string& device, const MayGo& may_go);
 
 // Thread: as Region. Additionally rehome() and maintain() belong to the owner thread.
-class FileRegion final : public Region {
+class FileRegion final : public MappableRegion {
  public:
   // Creates, locks and opens a region. Either the whole region exists afterwards, or nothing of it
   // does. Codes: exists · invalid (geometry) · no_space · denied · not_found (directory) ·
@@ -95,6 +98,9 @@ class FileRegion final : public Region {
   // For offline inspection. Writes nothing. Code::busy while a process runs the replica. As long as
   // the result exists, no process can open the region to run the replica.
   static Result<std::unique_ptr<const FileRegion>> open_read_only(const std::string& path);
+
+  // As open(), for an owner that reads and writes the file by other means. Writes nothing.
+  static Result<std::unique_ptr<FileRegion>> open_to_describe(const std::string& path);
 
   const Geometry& geometry() const override { return geometry_; }
   Persistence persistence() const override { return persistence_; }
@@ -125,6 +131,7 @@ class FileRegion final : public Region {
   // stored through this object afterwards.
   void release_lock() { (void)::flock(file_.fd(), LOCK_UN); }
 
+  int fd() const { return file_.fd(); }
   const std::string& path() const { return file_.path(); }
   const std::array<uint8_t, 16>& uuid() const { return uuid_; }
   const Kernels& kernels() const { return kernels_; }
@@ -160,9 +167,8 @@ class FileRegion final : public Region {
 
   size_t spare_slots_ready() const { return prepared_ ? prepared_->size() : 0; }
 
-  // Maps the ring, with the slots that it has now, a second time at another address. An application
-  // writes to this mapping under a claim (P1).
-  [[nodiscard]] Code map_again(RingMapping& mapping) const;
+  // With the slots that the ring has now.
+  Code map_again(RingMapping& mapping) const override;
 
  private:
   FileRegion(BackingFile file, Persistence persistence, uint32_t spare_slots);
@@ -173,6 +179,9 @@ class FileRegion final : public Region {
   Result<void> compare_shutdowns(const OpenOptions& options);
   Result<void> load_manifest();
   void take_ownership();
+  Code flushed() const {
+    return persistence_ == Persistence::disk && poisoned() ? Code::io : Code::ok;
+  }
   void forget_the_gone(const ProcessIdentity& before, const ProcessIdentity& now);
   [[nodiscard]] Code write_manifest();
   [[nodiscard]] Code prepare_first_spares();

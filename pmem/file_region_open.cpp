@@ -33,7 +33,8 @@ Error named(const Error& error, const std::string& path, const char* part) {
 
 Result<Persistence> persistence_of(const BackingFile& file, PersistenceChoice choice) {
   if (choice == PersistenceChoice::emulated) return Persistence::emulated;
-  return established_persistence(file);
+  return choice == PersistenceChoice::disk ? persistence_of_disk(file)
+                                           : established_persistence(file);
 }
 
 Result<RegionIdentity> new_identity(const Geometry& geometry) {
@@ -219,6 +220,18 @@ Result<std::unique_ptr<const FileRegion>> FileRegion::open_read_only(const std::
   auto region = attach(std::move(*file), Persistence::none, {}, false);
   if (!region) return tl::unexpected(region.error());
   return std::unique_ptr<const FileRegion>(std::move(*region));
+}
+
+Result<std::unique_ptr<FileRegion>> FileRegion::open_to_describe(const std::string& path) {
+  auto file = BackingFile::open(path, BackingFile::Access::owner);
+  if (!file) return tl::unexpected(file.error());
+  if (const auto kept = persistence_of_disk(*file); !kept) return tl::unexpected(kept.error());
+  auto region = attach(std::move(*file), Persistence::none, {}, false);
+  if (!region && !region.error().message.ends_with(kLostMemoryCure) &&
+      region.error().code == Code::amnesia) {
+    return tl::unexpected(named(region.error(), path, "identity"));
+  }
+  return region;
 }
 
 FileRegion::FileRegion(BackingFile file, Persistence persistence, uint32_t spare_slots)

@@ -4,7 +4,7 @@
 //
 // A region holds, besides its ring, two superblock slots and a salvage area. A region does not know
 // the log: its superblock is an opaque payload, and its ring is bytes. Implementations: FileRegion
-// (plain files, fsdax, devdax) and ShadowRegion (the power-cut model of tests).
+// (plain files, fsdax, devdax), DiskRegion, and ShadowRegion (the power-cut model of tests).
 #pragma once
 
 #include <cstddef>
@@ -72,6 +72,24 @@ class Region {
   enum class Slots : uint8_t { one, both };
   [[nodiscard]] virtual Code write_superblock(std::span<const std::byte> payload, Slots slots) = 0;
 
+  // Persists [at, at + n) of the ring, and after that `payload` in both slots. Does not wait for a
+  // disk. again: it is under way, and the next two calls tell its end. One at a time.
+  [[nodiscard]] virtual Code begin_superblock(std::span<const std::byte> payload, Offset at,
+                                              uint64_t n) {
+    const Code code = n != 0 ? persist_ring(at, n) : Code::ok;
+    return code == Code::ok ? write_superblock(payload, Slots::both) : code;
+  }
+  [[nodiscard]] virtual Code superblock_state() { return Code::ok; }
+  [[nodiscard]] virtual Code await_superblock() { return Code::ok; }
+
+  // Makes sure that the media hold these bytes of the ring as they were found at the opening. A
+  // disk may show bytes that an earlier process has failed to flush.
+  [[nodiscard]] virtual Code write_again(Offset /*at*/, uint64_t /*n*/) { return Code::ok; }
+  // A flush has been under way for so long that no caller should begin to wait for another one.
+  virtual bool hangs() const { return false; }
+  // The errno with which a disk has failed; 0: none has. The bytes on it are as after a power cut.
+  virtual int disk_error() const { return 0; }
+
   // The salvage area: salvage_bytes plain bytes, persisted by persist_salvage.
   virtual std::span<const std::byte> salvage() const = 0;
   virtual void store_salvage(uint64_t at, const void* source, size_t n) = 0;
@@ -84,6 +102,15 @@ class Region {
   virtual bool poisoned() const = 0;
   // The lost pages that were found. Thread: the owner's.
   virtual Poison poison() const = 0;
+};
+
+class RingMapping;
+
+// A region whose ring can appear at a second address. An application writes to that mapping under
+// a claim (P1).
+class MappableRegion : public Region {
+ public:
+  [[nodiscard]] virtual Code map_again(RingMapping& mapping) const = 0;
 };
 
 }  // namespace caisson::pmem

@@ -13,4 +13,8 @@ namespace caisson::pmem {
 // here, because the functions that create files in `directory` report them.
 Result<void> expect_place_for_regions(const std::string& directory);
 
+// Checks that a flush of a file reaches a disk of this machine. `fd` is that file or its directory,
+// which `path` names; -1: open `path`. unsupported: it lies in memory, or on another machine.
+Result<void> expect_local_disk(const std::string& path, int fd = -1);
+
 }  // namespace caisson::pmem

@@ -180,7 +180,10 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
     job.start = start && job.lost_sources.empty() ? std::optional(*start) : std::nullopt;
   }
   if (auto copied = copy_rocksdb(jobs); !copied) return copied;
-  std::this_thread::sleep_for(kCommitMarksArrive);
+  const bool on_disk = std::ranges::any_of(
+      jobs, [](const CopyJob& job) { return job.node.persistence == PersistenceMode::disk; });
+  std::this_thread::sleep_for(kCommitMarksArrive +
+                              std::chrono::nanoseconds(on_disk ? 3 * engine::kDiskCursorNs : 0));
   for (CopyJob& job : jobs) {
     const std::string file = backup_file(to, job.name);
     auto draft =

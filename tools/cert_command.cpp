@@ -52,7 +52,8 @@ Exit done(const engine::KeyPairFiles& files, bool json, Json object) {
 }
 
 Exit make_new_authority(const CertMakeOptions& options, bool json) {
-  const auto cluster = engine::parse_cluster_uuid(options.cluster);
+  const auto cluster =
+      options.cluster.empty() ? random_uuid() : engine::parse_cluster_uuid(options.cluster);
   if (!cluster) return report(cluster.error(), json);
   if (const auto made = make_directories(options.authority); !made)
     return report(made.error(), json);
@@ -60,6 +61,8 @@ Exit make_new_authority(const CertMakeOptions& options, bool json) {
   if (const auto made = engine::make_authority(*cluster, files); !made) {
     return report(made.error(), json);
   }
+  if (!json && options.cluster.empty())
+    std::fprintf(stderr, "cluster.uuid = \"%s\"\n", engine::to_hex(*cluster).c_str());
   return done(files, json, {{"ok", true}, {"cluster", engine::to_hex(*cluster)}});
 }
 
@@ -131,7 +134,7 @@ void add_cert(Commands& commands) {
   CLI::App* command = commands.add(
       *group, "make", "make an authority, or a certificate for a node or a client",
       "  caisson cert make --authority D --client alice --out alice\n"
-      "  caisson cert make --authority ca --new-authority --cluster 4f1c…32 digits\n"
+      "  caisson cert make --authority ca --new-authority\n"
       "  caisson cert make --authority ca --node 2 --out node-2\n\n"
       "Files: authority.crt and authority.key in the --authority directory; OUT.crt and OUT.key.\n"
       "Nothing is ever overwritten. A cluster's directory is its authority's directory.\n",
@@ -139,7 +142,8 @@ void add_cert(Commands& commands) {
   command->add_option("--authority", make->authority, "directory of the authority")->required();
   CLI::Option* fresh =
       command->add_flag("--new-authority", make->new_authority, "make the authority itself");
-  command->add_option("--cluster", make->cluster, "32 hexadecimal digits")->needs(fresh);
+  command->add_option("--cluster", make->cluster, "32 hexadecimal digits; else random ones")
+      ->needs(fresh);
   command->add_option("--node", make->node, "replica number")->check(CLI::Range(1, 63));
   command->add_option("--client", make->client, "name: 1 to 64 of A-Z a-z 0-9 - _ . @");
   command->add_option("--out", make->out, "path of the files, without .crt and .key");

@@ -159,8 +159,7 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   shape.logs = options.logs;
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
-  shape.persistence =
-      options.persistence == "real" ? PersistenceMode::real : PersistenceMode::emulated;
+  shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
   shape.idle = options.idle == "busy"    ? Idle::busy
                : options.idle == "yield" ? Idle::yield
                                          : Idle::adaptive;
@@ -495,10 +494,10 @@ void add_start(Commands& commands, CLI::App& group) {
           ->capture_default_str();
   options->persistence_given =
       command
-          ->add_option(
-              "--persistence", options->persistence,
-              "real: entries survive a loss of power; emulated: only the death of processes")
-          ->check(CLI::IsMember({"emulated", "real"}))
+          ->add_option("--persistence", options->persistence,
+                       "disk (over TCP) and real (persistent memory): entries survive a loss of "
+                       "power; emulated: only the death of processes")
+          ->check(CLI::IsMember({"emulated", "real", "disk"}))
           ->capture_default_str();
   options->idle_given = command->add_option("--idle", options->idle, "how pollers wait")
                             ->check(CLI::IsMember({"busy", "yield", "adaptive"}))
@@ -536,8 +535,9 @@ void add_kill(Commands& commands, CLI::App& group) {
 
 void add_cluster(Commands& commands) {
   CLI::App* group =
-      commands.app.add_subcommand("cluster", "node processes of a cluster on this machine");
+      commands.app.add_subcommand("cluster", "make a cluster, and run its nodes on this machine");
   group->require_subcommand(1);
+  add_cluster_init(commands, *group);
   add_start(commands, *group);
 
   auto stop = std::make_shared<DirectoryOptions>();

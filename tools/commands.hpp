@@ -8,6 +8,7 @@ namespace caisson::tools {
 
 void add_node(Commands& commands);
 void add_cluster(Commands& commands);
+void add_cluster_init(Commands& commands, CLI::App& group);
 void add_append(Commands& commands);
 void add_read(Commands& commands);
 void add_log_position(Commands& commands);  // tail, trim

@@ -50,6 +50,9 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
                   json);
   }
   std::vector<Finding> findings = examine(directory);
+  if (cluster && cluster->persistence == PersistenceMode::disk) {
+    std::erase_if(findings, [](const Finding& one) { return one.subject == "persistence domain"; });
+  }
   const bool on_dpdk = by_hand && cluster->node->fabric == FabricKind::dpdk;
   examine_dpdk(findings, on_dpdk ? &cluster->node->dpdk : nullptr);
   if (cluster) {

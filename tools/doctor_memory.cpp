@@ -184,8 +184,8 @@ void examine_domain(std::vector<Finding>& findings) {
   if (regions.empty()) {
     findings.push_back(
         {"persistence domain", Level::warn, "no persistent memory (no /sys/bus/nd regions)",
-         "regions here survive the death of every process, but no loss of power: "
-         "configure persistence = \"emulated\", or add an NVDIMM and see hw-setup.md"});
+         "only persistence = \"disk\" survives a loss of power here, and \"emulated\" does not; "
+         "or add an NVDIMM and see hw-setup.md"});
     return;
   }
   std::vector<std::string> domains;

@@ -281,6 +281,7 @@ void print_view(const std::string& log, const SeenView& view) {
                   engine::bytes_text(member.caught_up_bytes.value_or(0)).c_str(),
                   engine::bytes_text(*member.to_go_bytes).c_str());
     }
+    if (member.away) std::printf("; away: votes again once it is back and in step");
     if (member.lag) std::printf("; %s", lag_text(view, *member.lag).c_str());
     if (const auto own = view.waiting.find(member.replica); own != view.waiting.end())
       std::printf("%s", transfer_text(own->second).c_str());

@@ -24,6 +24,7 @@ std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const 
         first.replica, first.key, command_on(cluster, "status"));
   }
   if (status == nullptr) return "does not have this log";
+  if (!status->disk_fault.empty()) return status->disk_fault;
   if (status->poison.poisoned) {
     return "its region is damaged or deleted, and it takes part in nothing";
   }

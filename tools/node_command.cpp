@@ -80,6 +80,15 @@ Exit check_node(const EngineOptions& options, bool json) {
   return Exit::ok;
 }
 
+void refresh(engine::EngineImpl& node, const std::string& file) {
+  node.refresh();
+  if (const auto now = engine::load_config(file)) {
+    node.move_peers(now->peers);
+  } else {
+    std::fprintf(stderr, "the peers keep their addresses: %s\n", now.error().message.c_str());
+  }
+}
+
 Exit run_node(const NodeOptions& options, bool json) {
   engine::raise_open_files();
   const sigset_t signals = hold_back_signals();
@@ -103,10 +112,12 @@ Exit run_node(const NodeOptions& options, bool json) {
     }
   }
   auto engine = Engine::open(*engine_options);
+  if (!engine && options.create)
+    engine.error().message += ". The regions are made: start the node again without --create";
   if (!engine) return report(with_missing_right(engine.error(), data, Right::write), json);
   say_ready(*engine_options, json);
   await_end(signals, options.with_parent,
-            [&engine] { engine::EngineAccess::of(**engine).refresh(); });
+            [&] { refresh(engine::EngineAccess::of(**engine), options.configuration); });
   (*engine)->close();
   return Exit::ok;
 }
@@ -125,7 +136,7 @@ void add_node(Commands& commands) {
       "regions: make empty ones\n\n"
       "Prints one line once the replica takes part; with --json an object.\n"
       "SIGTERM and SIGINT close the replica cleanly. After SIGHUP it reopens its log "
-      "file, and takes new certificates at once.\n"
+      "file, and takes new certificates and new addresses of its peers at once.\n"
       "After --join, admit the replica with caisson member replace, or without a vote with "
       "caisson member add.\n",
       options, run_node);

@@ -25,8 +25,8 @@ Exit run_version(const NoOptions&, bool json) {
     print_json({{"ok", true},
                 {"version", version()},
                 {"compiler", __VERSION__},
-                {"fabrics", {"shm", "verbs", "dpdk"}},
-                {"persistence", {"emulated", "real"}}});
+                {"fabrics", {"shm", "verbs", "dpdk", "tcp"}},
+                {"persistence", {"emulated", "real", "disk"}}});
   } else {
     std::printf("caisson %s\n", std::string(version()).c_str());
   }

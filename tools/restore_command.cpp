@@ -29,6 +29,7 @@ struct RestoreOptions {
   std::string configuration;
   unsigned replicas = 0;    // 0: three, or as many as a commit needs
   uint64_t ring_bytes = 0;  // 0: the least that holds every log, and is as large as its original
+  std::string persistence = "emulated";
   Token highest;
   std::vector<std::string> rocksdb;
 };
@@ -164,6 +165,7 @@ Result<void> Restorer::restore(const EngineOptions& node) {
 Result<ClusterShape> shape_for(const RestoreOptions& options, const Backup& backup) {
   ClusterShape shape;
   shape.directory = options.directory;
+  shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
   shape.logs.clear();
   if (options.replicas != 0) shape.replicas = options.replicas;
   for (const BackedUpLog& log : backup.logs) {
@@ -248,6 +250,10 @@ void add_restore(Commands& commands) {
       ->check(CLI::Range(1, 7));
   add_bytes(command, "--ring-bytes", options->ring_bytes,
             "with --dir: of each log, a power of two; else one that fits")
+      ->excludes(configuration);
+  command->add_option("--persistence", options->persistence, "with --dir: as for cluster start")
+      ->check(CLI::IsMember({"emulated", "real", "disk"}))
+      ->capture_default_str()
       ->excludes(configuration);
   add_highest_token(command, options->highest);
   command

@@ -11,9 +11,9 @@ if(CAISSON_HAVE_RDMA_FLUSH)
   target_compile_definitions(caisson_verbs PUBLIC CAISSON_HAVE_RDMA_FLUSH)
 endif()
 
-# The message fabric, and the loader of its DPDK carrier.
+# The message fabric, its TCP carrier, and the loader of its DPDK carrier.
 include(GNUInstallDirs)
-file(GLOB message_sources CONFIGURE_DEPENDS message/*.cpp dpdk/*.cpp)
+file(GLOB message_sources CONFIGURE_DEPENDS message/*.cpp tcp/*.cpp dpdk/*.cpp)
 caisson_add_library(caisson_message_fabric SOURCES ${message_sources} openssl_use.cpp
   PUBLIC caisson_transport PRIVATE OpenSSL::Crypto)
 set(library_directory CAISSON_LIBRARY_DIRECTORY="${CMAKE_INSTALL_LIBDIR}")

@@ -3,7 +3,7 @@
 // store of the application then cannot change bytes that a new leader has written (P1).
 #pragma once
 
-#include "pmem/file_region.hpp"
+#include "pmem/region.hpp"
 #include "pmem/ring_mapping.hpp"
 
 namespace caisson::transport {
@@ -11,7 +11,7 @@ namespace caisson::transport {
 // Thread: the region's owner. The first lend() after a revoke() maps the ring again.
 class Claims {
  public:
-  explicit Claims(pmem::FileRegion& region)
+  explicit Claims(pmem::MappableRegion& region)
       : region_(region), mask_(region.geometry().ring_bytes - 1) {}
 
   // Returns the address of ring offset `at` for the application. Null: the ring cannot be mapped
@@ -34,7 +34,7 @@ class Claims {
   bool stuck() const { return stuck_; }
 
  private:
-  pmem::FileRegion& region_;
+  pmem::MappableRegion& region_;
   const uint64_t mask_;
   pmem::RingMapping mapping_;
   bool lent_ = false;

@@ -71,6 +71,8 @@ struct Beat {
   uint64_t counter = 0;
   bool dead = false;
   bool known = false;  // false: the peer's cell cannot be reached
+  // An open connection carries the beats, so the end of a control link is no hint of a death.
+  bool connected = false;
 };
 
 struct Completion {
@@ -171,6 +173,11 @@ class Endpoint : public Introducible {
   // Reads the promise and the cursors in the target's memory. The read happens after this call
   // began, after every earlier read() of that target, and in the same region as those.
   virtual Standing standing_of(ReplicaId target) const = 0;
+  // For a fabric on which standing_of() would wait too long. Asks all `targets` at once, and
+  // returns the number of this round of questions. 0: call standing_of() instead.
+  virtual uint64_t ask_standings(ReplicaSet /*targets*/) { return 0; }
+  // The target's answer to that round or a later one. A default value while there is none.
+  virtual Standing standing_since(ReplicaId /*target*/, uint64_t /*round*/) const { return {}; }
   virtual void write_commit_cell(ReplicaSet targets, const CommitCell& cell) = 0;
 
   // ---- Claims: our own ring, lent to the application ----

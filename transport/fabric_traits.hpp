@@ -19,6 +19,10 @@ struct FabricTraits {
   bool needs_peers_poller = false;
   // Each node has a machine to itself, whatever its peers' addresses say.
   bool one_node_per_machine = false;
+  // Bytes travel through the kernel's sockets. Pollers wait for these, and never spin unless told.
+  bool sockets = false;
+  // Regions may lie on disks.
+  bool disks = false;
 };
 
 // In the order of FabricKind.
@@ -26,6 +30,11 @@ inline constexpr std::array kFabrics{
     FabricTraits{.kind = FabricKind::shm, .name = "shm", .shared_memory = true},
     FabricTraits{.kind = FabricKind::verbs, .name = "verbs", .one_node_per_machine = true},
     FabricTraits{.kind = FabricKind::dpdk, .name = "dpdk", .needs_peers_poller = true},
+    FabricTraits{.kind = FabricKind::tcp,
+                 .name = "tcp",
+                 .needs_peers_poller = true,
+                 .sockets = true,
+                 .disks = true},
 };
 
 constexpr bool is_fabric(FabricKind kind) { return static_cast<size_t>(kind) < kFabrics.size(); }

@@ -23,6 +23,7 @@ void put_details(const LogDetails& details, pb::LogDetails& out) {
   view.set_commit_quorum(members.commit_quorum);
   view.set_election_quorum(members.election_quorum);
   view.set_standbys(members.standbys.bits);
+  view.set_away(members.away.bits);
   view.set_bound_bytes(members.standby_bounds.bytes);
   view.set_bound_entries(members.standby_bounds.entries);
   view.set_bound_ms(members.standby_bounds.ms);
@@ -63,7 +64,8 @@ Result<LogDetails> details_of(const pb::LogDetails& in) {
                  {view.outgoing()},    {view.learners()},
                  {view.joining()},     {view.leaving()},
                  view.commit_quorum(), view.election_quorum(),
-                 {view.standbys()},    {view.bound_bytes(), view.bound_entries(), view.bound_ms()}};
+                 {view.standbys()},    {view.bound_bytes(), view.bound_entries(), view.bound_ms()},
+                 {view.away()}};
   for (const pb::StandbyLag& lag : in.standbys()) {
     const auto replica = replica_or_none(lag.replica());
     if (!replica) return refuse("StandbyLag.replica is no replica id");

@@ -62,6 +62,7 @@ void fields(Of<MemberStatus> /*type*/, Visit&& field) {
   field("part", &S::part, kAlways,
         "`voter`, `learner` or `standby`; during a change `joining`, `leaving` or `outgoing`");
   field("replaced", &S::replaced, kIfSet, "true: its region has replaced a lost one");
+  field("away", &S::away, kIfSet, "true: it was absent, and gets its vote back by itself");
   field("state", &S::state, kIfSet, "at the leader: `in_sync`, `catching_up` or `detached`");
   field("suspected", &S::suspected, kIfSet, "at the leader: true if its node seems dead");
   field("slow", &S::slow, kIfSet, "at the leader: true if it has long been far behind");
@@ -228,6 +229,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
       "not 0: the replica follows only once the application has a state that covers this position");
   field("state_transfer", &S::state_transfer, kAlways, "the transfer of that state");
   field("persistence", &S::persistence, kAlways, "what the region survives");
+  field("disk_fault", &S::disk_fault, kIfSet, "why its disk takes no more writes");
   field("persists_by", &S::persists_by, kAlways, "how bytes that peers write become persistent");
   field("fabric", &S::fabric, kAlways, "counts of events, under names of the fabric");
   field("poller", &S::poller, kAlways, "the index of its poller");

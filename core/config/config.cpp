@@ -128,6 +128,9 @@ void write_logs(std::ostream& out, const EngineOptions& options) {
     if (lag.bytes != 0) out << "standby_lag_bytes = " << toml_bytes(lag.bytes) << "\n";
     if (lag.entries != 0) out << "standby_lag_entries = " << lag.entries << "\n";
     if (lag.ms != 0) out << "standby_lag_ms = " << lag.ms << "\n";
+    // The releases 0.1.0 and 0.1.1 do not know this key.
+    if (log.absent != AbsentPolicy::wait)
+      out << "absent = " << toml_string(name(log.absent)) << "\n";
     if (log.voters_min != 0) out << "voters_min = " << log.voters_min << "\n";
     if (log.name_entries != 0) out << "name_entries = " << log.name_entries << "\n";
     write_words(out, "readers", log.rights.readers);
@@ -199,6 +202,30 @@ std::string_view name(PersistenceMode mode) {
     case PersistenceMode::unset: return "unset";
     case PersistenceMode::emulated: return "emulated";
     case PersistenceMode::real: return "real";
+    case PersistenceMode::disk: return "disk";
+  }
+  return "unknown";
+}
+
+std::optional<PersistenceMode> persistence_named(std::string_view text) {
+  for (const auto mode :
+       {PersistenceMode::emulated, PersistenceMode::real, PersistenceMode::disk}) {
+    if (name(mode) == text) return mode;
+  }
+  return std::nullopt;
+}
+
+std::optional<FabricKind> fabric_named(std::string_view text) {
+  for (const transport::FabricTraits& fabric : transport::kFabrics) {
+    if (fabric.name == text) return fabric.kind;
+  }
+  return std::nullopt;
+}
+
+std::string_view name(AbsentPolicy policy) {
+  switch (policy) {
+    case AbsentPolicy::wait: return "wait";
+    case AbsentPolicy::demote: return "demote";
   }
   return "unknown";
 }

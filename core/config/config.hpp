@@ -72,8 +72,13 @@ std::string_view name(PersistenceMode mode);
 std::string_view name(FabricKind fabric);
 std::string_view name(RemotePersistence way);
 std::string_view name(SlowPolicy policy);
+std::string_view name(AbsentPolicy policy);
 std::string_view name(Quorums quorum);
 std::string_view name(StandbyPolicy policy);
+
+// The values with these names; empty: there is none.
+std::optional<PersistenceMode> persistence_named(std::string_view text);
+std::optional<FabricKind> fabric_named(std::string_view text);
 
 // 1 to 64 of a-z 0-9 - _, of which the first is a letter or digit.
 bool log_name_allowed(std::string_view text);

@@ -41,8 +41,10 @@ void read_node(Table& table, EngineOptions& options) {
                             "for the port of this node's [[peer]]");
   }
   table.choice("persistence", options.persistence,
-               {PersistenceMode::emulated, PersistenceMode::real});
-  table.choice("fabric", options.fabric, {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk});
+               {PersistenceMode::emulated, PersistenceMode::real, PersistenceMode::disk});
+  table.choice("fabric", options.fabric,
+               {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk, FabricKind::tcp});
+  options.choose_fabric(options.fabric);
 }
 
 void read_verbs(Table& table, VerbsOptions& verbs) {
@@ -91,6 +93,7 @@ void read_log(Table& table, EngineOptions& options) {
   table.number("commit_quorum", log.commit_quorum, 2, kVotersMax);
   table.choice("slow", log.slow, {SlowPolicy::back_pressure, SlowPolicy::demote});
   table.number("slow_patience_ms", log.slow_patience_ms, 1, kSlowPatienceMsMax);
+  table.choice("absent", log.absent, {AbsentPolicy::wait, AbsentPolicy::demote});
   table.number("voters_min", log.voters_min, 1, kVotersMax);
   table.bytes("catch_up_bytes_per_s", log.catch_up_bytes_per_s);
   table.bytes("scrub_bytes_per_s", log.scrub_bytes_per_s);

@@ -118,8 +118,14 @@ Found check_node(const EngineOptions& options) {
   if (options.persistence == PersistenceMode::unset) {
     return violation("node.persistence",
                      "is missing, and never guessed: write \"real\" where node.directory lies on "
-                     "persistent memory, or \"emulated\" (entries then survive the death of every "
-                     "process, but not a loss of power)");
+                     "persistent memory, \"disk\" where it lies on a local disk, or \"emulated\" "
+                     "(entries then survive the death of every process, but not a loss of power)");
+  }
+  if (options.persistence == PersistenceMode::disk && !transport::traits_of(options.fabric).disks) {
+    return violation(
+        "node.persistence",
+        formatted("\"disk\" does not work with node.fabric = \"{}\": use \"tcp\" there",
+                  name(options.fabric)));
   }
   return std::nullopt;
 }
@@ -128,10 +134,11 @@ Found check_node(const EngineOptions& options) {
 // already checked.
 Found check_kinds(const EngineOptions& options) {
   if (!transport::is_fabric(options.fabric)) {
-    return violation("node.fabric", "is no fabric: use \"shm\", \"verbs\" or \"dpdk\"");
+    return violation("node.fabric", "is no fabric: use \"shm\", \"verbs\", \"dpdk\" or \"tcp\"");
   }
-  if (options.persistence > PersistenceMode::real) {
-    return violation("node.persistence", "is no persistence: use \"real\" or \"emulated\"");
+  if (options.persistence > PersistenceMode::disk) {
+    return violation("node.persistence",
+                     "is no persistence: use \"real\", \"disk\" or \"emulated\"");
   }
   if (options.verbs.persists_by > RemotePersistence::target_flush) {
     return violation("verbs.persists_by", "is no way to persist: leave it out");
@@ -213,6 +220,11 @@ Found check_verbs(const EngineOptions& options) {
 Found check_log_device(const EngineOptions& options, const LogOptions& log,
                        const std::string& key) {
   if (log.device.empty()) return std::nullopt;
+  if (options.persistence == PersistenceMode::disk) {
+    return violation(key + "device",
+                     "is for persistent memory: with node.persistence = \"disk\" the region is a "
+                     "file in node.directory; leave it out");
+  }
   if (transport::traits_of(options.fabric).shared_memory) {
     return violation(
         key + "device",
@@ -296,6 +308,9 @@ Found check_standby_lag(const LogOptions& log, const std::string& key) {
 Found check_log_pace(const LogOptions& log, const std::string& key) {
   if (log.slow != SlowPolicy::back_pressure && log.slow != SlowPolicy::demote) {
     return violation(key + "slow", "is no policy: use \"back_pressure\" or \"demote\"");
+  }
+  if (log.absent > AbsentPolicy::demote) {
+    return violation(key + "absent", "is no policy: use \"wait\" or \"demote\"");
   }
   if (log.slow_patience_ms < 1 || log.slow_patience_ms > kSlowPatienceMsMax) {
     return violation(key + "slow_patience_ms", formatted("{} is not allowed: use 1 to {}",

@@ -30,6 +30,8 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
     const transport::Beat beat = heartbeats_.read(id);
     if (slept) peer.heard_ns = now_ns;
     if (peer.link_down && (slept || peer.dropped_ns == 0)) peer.dropped_ns = now_ns;
+    if (peer.link_down && now_ns - peer.dropped_ns >= options_.unreachable_after_ns)
+      unreachable_.add(id);
     Evidence evidence = Evidence::none;
     if (beat.known && beat.counter != peer.counter && !beat.dead) {
       peer.counter = beat.counter;
@@ -43,7 +45,8 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
       const uint64_t hint_from_ns = std::max(peer.heard_ns, peer.dropped_ns);
       if (silence_ns >= options_.suspect_after_ns) {
         evidence = Evidence::silence;
-      } else if (peer.link_down && now_ns - hint_from_ns >= options_.link_hint_ns) {
+      } else if (peer.link_down && !beat.connected &&
+                 now_ns - hint_from_ns >= options_.link_hint_ns) {
         evidence = Evidence::link_dropped;
       }
     }
@@ -61,6 +64,7 @@ void FailureDetector::on_link(ReplicaId peer, bool up) {
   if (peer.value > kReplicaIdMax) return;
   peers_[peer.value].link_down = !up;
   peers_[peer.value].dropped_ns = 0;
+  if (up) unreachable_.remove(peer);
 }
 
 }  // namespace caisson::control

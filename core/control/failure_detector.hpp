@@ -19,6 +19,8 @@ std::string_view name(Evidence evidence);
 struct FailureDetectorOptions {
   uint64_t suspect_after_ns = 20'000'000;  // a poller that was silent for so long is suspected
   uint64_t link_hint_ns = 2'000'000;       // the same, once the control link to it has dropped
+  // A peer is unreachable once its control link has been down for so long, whatever its heartbeat.
+  uint64_t unreachable_after_ns = UINT64_MAX;
 };
 
 // Thread: one poller.
@@ -35,6 +37,8 @@ class FailureDetector {
   void on_link(ReplicaId peer, bool up);
 
   bool suspected(ReplicaId peer) const { return peers_[peer.value].suspected; }
+  // The peers that take no control messages, and therefore most likely no clients either (R63).
+  transport::ReplicaSet unreachable() const { return unreachable_; }
   Evidence evidence(ReplicaId peer) const { return peers_[peer.value].evidence; }
   // When the peer's counter was last seen to move.
   uint64_t heard_ns(ReplicaId peer) const { return peers_[peer.value].heard_ns; }
@@ -52,6 +56,7 @@ class FailureDetector {
   FailureDetectorOptions options_;
   transport::Heartbeats& heartbeats_;
   transport::ReplicaSet members_;
+  transport::ReplicaSet unreachable_;
   uint64_t polled_ns_ = 0;
   std::array<Peer, kReplicaIdMax + 1> peers_{};
 };

@@ -80,7 +80,10 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_code(code_to_wire(message.code));
   out.set_promised(message.promised.value);
   out.set_incarnation(message.incarnation.value);
-  out.set_persistence(static_cast<uint32_t>(message.persistence));
+  // The releases 0.1.0 and 0.1.1 drop a reply with a value that they do not know.
+  out.set_on_disk(message.persistence == Persistence::disk);
+  out.set_persistence(
+      static_cast<uint32_t>(out.on_disk() ? Persistence::adr : message.persistence));
   put(message.tail, *out.mutable_tail());
   put(message.trim, *out.mutable_trim());
   out.set_answer(message.answer);
@@ -243,7 +246,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.promised = Term{in.promised()};
   out.answer = in.answer();
   out.incarnation = Incarnation{in.incarnation()};
-  out.persistence = static_cast<Persistence>(in.persistence());
+  out.persistence = in.on_disk() ? Persistence::disk : static_cast<Persistence>(in.persistence());
   out.tail = cursor_of(in.tail());
   out.trim = cursor_of(in.trim());
   out.committed = Position{in.committed()};

@@ -80,6 +80,7 @@ using Opened = Result<std::unique_ptr<CheckpointedFile>>;
 
 Result<Persistence> persistence_of(const pmem::BackingFile& file, PersistenceMode mode) {
   if (mode == PersistenceMode::emulated) return Persistence::emulated;
+  if (mode == PersistenceMode::disk) return pmem::persistence_of_disk(file);
   return pmem::established_persistence(file);
 }
 
@@ -119,7 +120,7 @@ Opened reopen(pmem::BackingFile file, uint64_t bytes_max, PersistenceMode mode) 
 
 Opened open_file(const std::string& path, uint64_t bytes_max, PersistenceMode mode) {
   if (mode == PersistenceMode::unset) {
-    return fail(Code::invalid, path + ": say which persistence is meant, emulated or real");
+    return fail(Code::invalid, path + ": say which persistence is meant, emulated, real or disk");
   }
   if (bytes_max > CheckpointedState::kBytesLimit) {
     return fail(Code::too_large,

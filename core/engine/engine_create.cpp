@@ -69,6 +69,9 @@ Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) 
   if (const auto checked = check(wanted); !checked) return checked;
   const EngineOptions options = completed(wanted);
   if (const auto made = make_directory(options.directory); !made) return made;
+  if (options.persistence == PersistenceMode::disk) {
+    if (auto local = pmem::expect_local_disk(options.directory); !local) return local;
+  }
   // If all regions lie on devices, no file of the directory is ever mapped.
   if (std::ranges::any_of(options.logs, [](const LogOptions& log) { return log.device.empty(); })) {
     if (auto place = pmem::expect_place_for_regions(options.directory); !place) return place;

@@ -15,9 +15,11 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "base/errors.hpp"
 #include "base/file_identity.hpp"
+#include "base/files.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "pmem/backing_file.hpp"
@@ -132,7 +134,17 @@ Result<void> make_mark(const std::string& path) {
 
 Result<void> make_directory(const std::string& path) {
   std::error_code error;
+  std::vector<std::filesystem::path> missing;
+  for (auto at = std::filesystem::absolute(path, error); at.has_relative_path() && !may_exist(at);
+       at = at.parent_path())
+    missing.push_back(at);
   std::filesystem::create_directories(path, error);
+  // A power cut could take a new directory, with the region in it. A parent that this user may not
+  // read cannot be flushed.
+  for (const std::filesystem::path& made : missing) {
+    const int unflushed = error ? 0 : sync_names(made.parent_path());
+    if (unflushed != 0 && unflushed != EACCES) error.assign(unflushed, std::generic_category());
+  }
   if (!error) return {};
   return os_failure("cannot make the directory " + path, error.value(),
                     error.value() == ENOSPC ? "; free some space there"

@@ -29,6 +29,10 @@ struct Event {
     slow,
     keeps_pace,
     demoted,
+    away,
+    returned,
+    stalled,
+    disk_failed,
     poison,
     deleted,
     corrupt,
@@ -50,8 +54,9 @@ struct Event {
   const LogOptions* log = nullptr;  // outlives the housekeeper; null: it concerns the node
   Term term;
   Position committed;
-  // poison: byte of the region · corrupt, repaired: how many so far · parted, written_to: ns
-  // without our writes · contradicts, contradicted_by: the last position; `committed` is the first
+  // disk_failed: the errno · poison: byte of the region · corrupt, repaired: how many so far ·
+  // parted, written_to: ns without our writes · contradicts, contradicted_by: the last position;
+  // `committed` is the first
   uint64_t at = 0;
 };
 

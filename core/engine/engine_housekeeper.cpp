@@ -326,6 +326,21 @@ void Housekeeper::tell(const Event& event) {
           "log {}: replica {} was slow, and is a learner without a vote now; caisson member add "
           "makes it a voter again",
           log, event.replica.value);
+    case Event::Kind::away:
+      return logger_->warn(
+          "log {}: replica {} is away, and has no vote until it has caught up. Until then the log "
+          "survives one failure less",
+          log, event.replica.value);
+    case Event::Kind::returned:
+      return logger_->info("log {}: replica {} is back, and votes again", log, event.replica.value);
+    case Event::Kind::stalled:
+      return logger_->error(
+          "log {}: this replica gives up the lead, because no follower takes its entries. Check "
+          "its "
+          "network for large packets (MTU), and the disks of the others",
+          log);
+    case Event::Kind::disk_failed:
+      return logger_->error("log {}: {}", log, pmem::disk_fault_text(static_cast<int>(event.at)));
     case Event::Kind::stranger: return tell_stranger(event);
     case Event::Kind::stray: return problem({Code::wrong_cluster, stray_message(event.replica)});
   }

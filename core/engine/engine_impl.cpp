@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/config/address.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/node_settings.hpp"
@@ -19,11 +20,15 @@ constexpr uint64_t kFilesForClients = 64;
 // New certificate files are in force within five seconds, because a look may come a second late.
 constexpr auto kCertificatesPeriod = std::chrono::seconds(4);
 
+// A control link that is down for so long has not just been dialled again (R63).
+constexpr uint64_t kUnreachableAfterNs = 2'000'000'000;
+
 }  // namespace
 
 // ---- Opening ----
 
-EngineImpl::EngineImpl(const EngineOptions& options) : options_(completed(options)) {}
+EngineImpl::EngineImpl(const EngineOptions& options)
+    : options_(completed(options)), peers_(options_.peers) {}
 
 Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& options) {
   if (const auto checked = check(options); !checked) return tl::unexpected(checked.error());
@@ -111,7 +116,11 @@ Result<void> EngineImpl::make_pollers() {
                       const Links* const links = router_->links();
                       return links != nullptr && links->up(peer);
                     },
-                    [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); }});
+                    [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); },
+                    [this](ReplicaId peer, SocketEnds ends) {
+                      if (Links* const links = router_->links()) links->dial_socket(peer, ends);
+                    },
+                    [this](uint32_t poller) { pollers_[poller]->hint(); }});
   if (!fabric) return tl::unexpected(fabric.error());
   fabric_ = std::move(*fabric);
   const auto count = static_cast<uint32_t>(placement_.seats.size());
@@ -124,7 +133,8 @@ Result<void> EngineImpl::make_pollers() {
     poller.idle = options_.idle;
     poller.spin_ns = options_.spin_us * 1000;
     poller.priority = options_.poller_priority;
-    poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000};
+    poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000,
+                        std::max(kUnreachableAfterNs, 2 * options_.suspect_after_us * 1000)};
     poller.self = options_.replica;
     poller.peers = others_of(options_);
     pollers_.push_back(std::make_unique<Poller>(
@@ -133,6 +143,9 @@ Result<void> EngineImpl::make_pollers() {
     pollers_.back()->report_suspicions_of(first_poller());
     housekeeper_->watch(pollers_.back()->events());
   }
+  first_poller().on_silence([this](ReplicaId peer) {
+    if (Links* const links = router_->links()) links->hang_up(peer);
+  });
   return {};
 }
 
@@ -181,6 +194,25 @@ void EngineImpl::refresh() {
   refresh_.store(true);
   const std::lock_guard lock(changing_);
   if (housekeeper_ != nullptr) housekeeper_->reopen_log();
+}
+
+std::vector<PeerOptions> EngineImpl::peers() const {
+  const std::lock_guard lock(peers_mutex_);
+  return peers_;
+}
+
+void EngineImpl::move_peers(const std::vector<PeerOptions>& now) {
+  const std::scoped_lock lock(changing_, peers_mutex_);
+  for (PeerOptions& peer : peers_) {
+    const auto found = std::ranges::find(now, peer.id, &PeerOptions::id);
+    if (closed() || found == now.end() || (found->host == peer.host && found->port == peer.port))
+      continue;
+    peer.host = found->host;
+    peer.port = found->port;
+    links_->set_peer({peer.id, peer.host, peer.port});
+    housekeeper_->say(
+        false, formatted("replica {} is at {} now", peer.id, address_text(peer.host, peer.port)));
+  }
 }
 
 // ---- Closing ----

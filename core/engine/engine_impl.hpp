@@ -40,6 +40,9 @@ class EngineImpl {
   // Takes new certificate files at once, and reopens the log file, which may have been moved away.
   // Any thread.
   void refresh();
+  // Takes the new addresses of known peers from `now`. Any thread.
+  void move_peers(const std::vector<PeerOptions>& now);
+  std::vector<PeerOptions> peers() const;  // with those addresses
   void close();
 
   // Opens a log whose region exists, and serves it from now on. Its poller sends no heartbeat while
@@ -50,7 +53,7 @@ class EngineImpl {
   // would wait for it as long as this node lives, so hand the lead over first.
   Result<void> remove_log(std::string_view name);
 
-  // Its `logs` are those of the start.
+  // Its `logs` and `peers` are those of the start.
   const EngineOptions& options() const { return options_; }
   const LogTable& logs() const { return logs_; }
   ClientContext& forwarding() const { return *forwarding_; }
@@ -109,6 +112,8 @@ class EngineImpl {
   std::unique_ptr<CertificateKeeper> certificates_;
   std::chrono::steady_clock::time_point look_again_{};
 
+  mutable std::mutex peers_mutex_;
+  std::vector<PeerOptions> peers_;  // guarded by peers_mutex_
   std::atomic<bool> refresh_{false};
   std::mutex marks_mutex_;        // held while the mark of a log is written
   std::mutex changing_;           // held while a log comes or goes, or the engine closes

@@ -21,6 +21,8 @@ namespace {
 // the ring was created without regard to nodes.
 constexpr uint64_t kNodeSampleBytes = 1 << 20;
 
+constexpr uint64_t kStallPatienceMinNs = 2'000'000'000;
+
 // The remedy for a region that went back in time. It loses nothing.
 std::string how_to_come_back(const EngineOptions& options, const LogOptions& log) {
   const std::string home =
@@ -43,6 +45,16 @@ void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
   }
 }
 
+void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOptions& options) {
+  if (transport::traits_of(options.fabric).sockets) {
+    replica.proves_reads = false;  // that takes a round trip for each entry
+    replica.reseal_ns = replica.retry_ns;
+    replica.commit_idle_ns = 0;  // the fabric holds a commit cell back itself
+  }
+  // A cursor takes two flushes there.
+  if (options.persistence == PersistenceMode::disk) replica.cursor_persist_idle_ns = kDiskCursorNs;
+}
+
 replication::ReplicaOptions replica_options(const EngineOptions& options, const LogOptions& log,
                                             const Poller& poller) {
   replication::ReplicaOptions replica;
@@ -51,6 +63,9 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.peers = others_of(options);
   replica.seed = random_word();
   set_pace(replica, options.round_trip_us);
+  replica.stall_patience_ns = std::max(kStallPatienceMinNs, 5 * replica.quorum_patience_ns);
+  replica.own_copy_patience_ns = std::max(replica.own_copy_patience_ns, replica.quorum_patience_ns);
+  suit_fabric_and_medium(replica, options);
   // After a borrowed turn, the next one may be a millisecond away.
   if (poller.thrifty()) replica.commit_idle_ns = 0;
   replica.auto_apply = log.auto_apply;
@@ -61,6 +76,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.scrub_bytes_per_s = log.scrub_bytes_per_s;
   replica.demotes_slow = log.slow == SlowPolicy::demote;
   replica.demote_after_ns = log.slow_patience_ms * 1'000'000;
+  replica.demotes_absent = log.absent == AbsentPolicy::demote;
   replica.voters_min = voters_min_of(options, log);
   replica.standby_bounds = log.standby_lag;
   replica.standby_refuses = log.standby_policy == StandbyPolicy::error;
@@ -70,7 +86,15 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
 }  // namespace
 
 Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
-  auto backend = open_log_backend(options_, log, fabric_.get(), poller.options().index);
+  const uint32_t index = poller.options().index;
+  // A poller that waits for a hung disk falls silent in the end, so that the others go on.
+  const auto while_waiting = [this, index](uint64_t waited_ns) {
+    if (waited_ns < options_.suspect_after_us * 1000) fabric_->beat_only(index);
+  };
+  auto backend = options_.persistence == PersistenceMode::disk
+                     ? open_disk_backend(options_, log, *fabric_, index,
+                                         {[&poller] { poller.hint(); }, while_waiting})
+                     : open_log_backend(options_, log, fabric_.get(), index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);

@@ -60,7 +60,7 @@ monitoring::NodeStatus EngineImpl::status() const {
   status.warning = placement_.warning;
   for (size_t i = 0; i < pollers_.size(); ++i)
     status.pollers.push_back(poller_status(*pollers_[i], placement_.seats[i]));
-  for (const PeerOptions& peer : options_.peers) {
+  for (const PeerOptions& peer : peers()) {
     status.peers.push_back({peer.id, peer.host, peer.port, peer.spare});
     if (peer.id == options_.replica) continue;
     status.links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";

@@ -18,6 +18,7 @@ namespace caisson::engine {
 namespace {
 
 pmem::PersistenceChoice choice_of(const EngineOptions& options) {
+  if (options.persistence == PersistenceMode::disk) return pmem::PersistenceChoice::disk;
   return options.persistence == PersistenceMode::real ? pmem::PersistenceChoice::real
                                                       : pmem::PersistenceChoice::emulated;
 }
@@ -77,12 +78,33 @@ Result<void> expect_device_as_created(const EngineOptions& options, const LogOpt
                                  "changed point " + path + " to it");
 }
 
+Result<void> expect_geometry_as_created(const LogOptions& log, const pmem::Geometry& geometry) {
+  if (geometry.ring_bytes == log.ring_bytes && geometry.segment_bytes == log.segment_bytes)
+    return {};
+  return fail(
+      Code::invalid,
+      formatted("log '{}': the configuration says ring_bytes = {} and segment_bytes = {}, its "
+                "region was created with {} and {}; correct the configuration, they never change",
+                log.name, log.ring_bytes, log.segment_bytes, geometry.ring_bytes,
+                geometry.segment_bytes));
+}
+
 Result<void> name_for_good(const std::string& from, const std::string& to) {
   if (std::rename(from.c_str(), to.c_str()) != 0) {
     return fail(Code::io, "cannot rename " + from + " to " + to);
   }
   // The name must survive a power cut before anything relies on it.
   return pmem::sync_directory(std::filesystem::path(to).parent_path().string());
+}
+
+LogBackend backend_of(std::unique_ptr<pmem::Region> region, const pmem::FileRegion& file,
+                      RegionAccess access) {
+  LogBackend backend;
+  backend.region_file = file.uuid();
+  backend.region = fault_hooks().region(std::move(region), RegionUse::replica);
+  backend.endpoint = fault_hooks().endpoint(std::move(access.endpoint), *backend.region);
+  backend.upkeep = std::move(access.upkeep);
+  return backend;
 }
 
 }  // namespace
@@ -144,7 +166,8 @@ Result<void> create_log_backend_with(const EngineOptions& options, const LogOpti
   pmem::CreateOptions create;
   create.geometry = {log.ring_bytes, log.segment_bytes, log.salvage_bytes};
   create.persistence = choice_of(options);
-  if (!log.device.empty()) create.spare_slots = 0;  // no segment is re-homed on a device
+  // No segment is re-homed on a device or a disk.
+  if (!log.device.empty() || options.persistence == PersistenceMode::disk) create.spare_slots = 0;
   auto made = pmem::FileRegion::create(unfinished, create);
   if (!made) {
     (void)forget(options, log, unfinished);  // if this fails, the next creation does it
@@ -194,24 +217,28 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
   auto region = pmem::FileRegion::open(region_path(options.directory, log.name),
                                        {choice_of(options), spares, unsafe, {}});
   if (!region) return tl::unexpected(region.error());
-  const pmem::Geometry& geometry = (*region)->geometry();
-  if (geometry.ring_bytes != log.ring_bytes || geometry.segment_bytes != log.segment_bytes) {
-    return fail(
-        Code::invalid,
-        formatted("log '{}': the configuration says ring_bytes = {} and segment_bytes = {}, its "
-                  "region was created with {} and {}; correct the configuration, they never change",
-                  log.name, log.ring_bytes, log.segment_bytes, geometry.ring_bytes,
-                  geometry.segment_bytes));
-  }
+  if (const auto alike = expect_geometry_as_created(log, (*region)->geometry()); !alike)
+    return tl::unexpected(alike.error());
   auto access = fabric != nullptr ? fabric->connect(log, **region, poller)
                                   : Result<RegionAccess>(connect_by_memory(options, log, **region));
   if (!access) return tl::unexpected(access.error());
-  LogBackend backend;
-  backend.region_file = (*region)->uuid();
-  backend.region = fault_hooks().region(std::move(*region), RegionUse::replica);
-  backend.endpoint = fault_hooks().endpoint(std::move(access->endpoint), *backend.region);
-  backend.upkeep = std::move(access->upkeep);
-  return backend;
+  const pmem::FileRegion& file = **region;
+  return backend_of(std::move(*region), file, std::move(*access));
+}
+
+Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOptions& log,
+                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks) {
+  const std::string path = region_path(options.directory, log.name);
+  auto opened = pmem::DiskFile::open(path, std::move(hooks), {});
+  if (!opened) return tl::unexpected(opened.error());
+  pmem::DiskFile& disk = **opened;
+  if (const auto alike = expect_geometry_as_created(log, disk.file().geometry()); !alike)
+    return tl::unexpected(alike.error());
+  auto region = pmem::DiskRegion::open(std::move(*opened), disk.layout(), path);
+  if (!region) return tl::unexpected(region.error());
+  auto access = fabric.connect_disk(**region, disk, poller);
+  if (!access) return tl::unexpected(access.error());
+  return backend_of(std::move(*region), disk.file(), std::move(*access));
 }
 
 Result<void> forgive_unsafe_shutdown(const EngineOptions& options, const LogOptions& log) {

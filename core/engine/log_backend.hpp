@@ -14,6 +14,9 @@
 
 namespace caisson::engine {
 
+// A replica on a disk saves its cursor and its commit mark within this time.
+inline constexpr uint64_t kDiskCursorNs = 100'000'000;
+
 // The region of one log, and the objects by which peers reach it. The last one is destroyed first.
 struct LogBackend {
   std::unique_ptr<pmem::Region> region;
@@ -36,6 +39,9 @@ Result<void> create_log_backend_with(const EngineOptions& options, const LogOpti
 Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptions& log,
                                     Fabric* fabric = nullptr, uint32_t poller = 0,
                                     pmem::UnsafeShutdown unsafe = pmem::UnsafeShutdown::refused);
+// The same for a replica that is to run on a disk.
+Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOptions& log,
+                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks);
 // Lets the region be opened again after an unsafe shutdown of the memory modules. The operator has
 // accepted the losses that it may have caused.
 Result<void> forgive_unsafe_shutdown(const EngineOptions& options, const LogOptions& log);

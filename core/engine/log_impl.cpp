@@ -43,8 +43,10 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   work += intake_.serve(now_ns);
   work += replica_->poll(now_ns);
   publish_lead(now_ns);
-  work += intake_.resolve();
-  if (!reading_.empty()) work += answer_reads();
+  uint32_t answers = intake_.resolve();
+  if (!reading_.empty()) answers += answer_reads();
+  answered_ |= answers != 0;
+  work += answers;
   if (reporter_.due(now_ns, work)) publish_now(now_ns);
   note_held();
   if (now_ns >= upkeep_due_ns_) [[unlikely]]
@@ -63,6 +65,14 @@ void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64
 void LogImpl::publish_lead(uint64_t now_ns) {
   if (replica_->leading() != leading()) [[unlikely]]
     publish_now(now_ns);
+}
+
+// The entries that a leader holds are no news, because their appenders wait for the commit.
+bool LogImpl::take_news() {
+  const uint64_t marks = state_.committed().value + state_.trimmed().value +
+                         (leading() == Term{} ? held_.position.value : 0);
+  const bool moved = std::exchange(news_seen_, marks) != marks;
+  return std::exchange(answered_, false) || moved;
 }
 
 bool LogImpl::calm() {

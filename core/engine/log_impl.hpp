@@ -162,6 +162,8 @@ class LogImpl {
     held_ = state_.batch_tail();
     held_turn_.store(held_turn_.load(std::memory_order_relaxed) + 1, std::memory_order_release);
   }
+  // True if waiting threads may find something new since the last call.
+  bool take_news();
   // See Replica::calm().
   bool calm();
   // False if appends wait for room. Also false on a follower whose entries have come so fast since
@@ -227,6 +229,8 @@ class LogImpl {
   Offset filled_to_;  // at the last call of can_pause()
   uint64_t filled_ns_ = 0;
   log::Cursor held_;
+  bool answered_ = false;   // a request, since the last take_news()
+  uint64_t news_seen_ = 0;  // the sum of the marks at that call
 
   // Written by the poller, read by all.
   Reporter reporter_;

@@ -6,6 +6,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/poller.hpp"
+#include "pmem/disk_file.hpp"
 
 namespace caisson::engine {
 
@@ -64,6 +65,7 @@ monitoring::ViewStatus status_of(const Members& view, const Followers& followers
     monitoring::MemberStatus& member = status.members.emplace_back();
     member.replica = id;
     member.part = part_of(view, id);
+    member.away = view.away.has(id);
     member.replaced = followers.replaced.has(id);
     for (const auto& peer : std::span(followers.all).first(followers.count)) {
       if (peer.id == id) describe_follower(peer, tail_end, member);
@@ -109,6 +111,7 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.scrub = {now.scrub.through, now.scrub.rounds, now.scrub.findings, now.scrub.repaired,
                   now.scrub.corrupt};
   status.base_wanted = now.base_wanted;
+  if (now.disk_error != 0) status.disk_fault = pmem::disk_fault_text(now.disk_error);
 }
 
 // The used part of the ring: from the first entry held to the tail.

@@ -3,6 +3,8 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstring>
@@ -54,17 +56,27 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric,
       fabric_(fabric),
       thrifty_(fabric.traits().shared_memory && !options.runs_inline && options.core < 0 &&
                options.idle == Idle::adaptive && options.priority == 0),
+      sockets_(fabric.traits().sockets),
+      bell_(sockets_ && !options.runs_inline ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1),
       clock_(Clock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
       detection_interval_ns_(detection_interval_ns(options.detection)) {
   fabric.keep_alive(options.index, [this] { heartbeats_->beat(); });
+  if (bell_ < 0) return;
+  mailbox_.parking_place().ring_instead(bell_);
+  waiting_room_.promise_calls();
 }
 
-Poller::~Poller() { stop(); }
+Poller::~Poller() {
+  stop();
+  if (bell_ >= 0) ::close(bell_);
+}
 
 Result<void> Poller::start() {
   if (options_.runs_inline) return {};
+  if (sockets_ && bell_ < 0)
+    return fail(Code::io, "a poller gets no descriptor: raise the limit on open files (ulimit -n)");
   try {
     thread_ = own_thread(formatted("caisson-poll-{}", options_.index), [this] { run(); });
   } catch (const std::system_error& error) {
@@ -127,6 +139,11 @@ uint32_t Poller::turn() {
   if (gather) outgoing_.end();
   unannounced_writes_ |= work != 0;
   alerted_ |= mail || direct;
+  if (waiting_room_.calls()) {
+    bool news = mail;
+    for (LogImpl* const log : logs_) news |= log->take_news();
+    if (news) waiting_room_.wake_all();
+  }
   if (guest_) [[unlikely]]
     guest_();
   return work;
@@ -183,6 +200,11 @@ void Poller::report_suspicions() {
       alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
     }
+    if (sockets_ && detector_.evidence(peer) == control::Evidence::silence &&
+        heartbeats_->read(peer).connected) {
+      fabric_.hang_up(options_.index, peer);
+      tell_silence_(peer);
+    }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;
     event.replica = peer;
@@ -202,7 +224,7 @@ void Poller::close_logs() {
 void Poller::stop() {
   if (!options_.runs_inline && thread_.joinable()) {
     stop_.store(true, std::memory_order_seq_cst);
-    mailbox_.hint();
+    hint();
     thread_.join();
     closed_ = true;  // the thread has closed the logs before it ended
     return;

@@ -101,6 +101,8 @@ class Poller {
   void host(std::function<void()> guest) { guest_ = std::move(guest); }
   // Messages of its logs to other nodes. They are sent on the poller's thread.
   MessageBatcher& outgoing() { return outgoing_; }
+  // Called with each peer whose heartbeats have stopped, if the fabric has sockets.
+  void on_silence(std::function<void(ReplicaId)> tell) { tell_silence_ = std::move(tell); }
   Result<void> start();
 
   // ---- [any thread] ----
@@ -118,10 +120,16 @@ class Poller {
   ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
   void on_link(ReplicaId peer, bool up);
   // Ends a sleep of the poller, because there is work in memory that it reads in every turn.
-  void hint() { mailbox_.hint(); }
+  void hint() {
+    fence_for_bell();
+    mailbox_.hint();
+  }
   // Does the same after each append, and has to be cheap. It leaves short naps alone, which end
   // before a system call would end them.
-  void wake_sleeper() { mailbox_.parking_place().wake_sleeper(); }
+  void wake_sleeper() {
+    fence_for_bell();
+    mailbox_.parking_place().wake_sleeper();
+  }
 
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
@@ -204,6 +212,10 @@ class Poller {
  private:
   static constexpr uint64_t kTurnEveryNs = 20'000;
   class Idler;
+  // A poller with sockets sleeps too often to make other processors fence their stores.
+  void fence_for_bell() const {
+    if (sockets_) full_fence();
+  }
   void run();
   void run_borrowed(LogImpl& log, bool settled) noexcept;
   bool may_lend_soon(uint64_t& until_ns);
@@ -219,6 +231,8 @@ class Poller {
   const PollerOptions options_;
   Fabric& fabric_;
   const bool thrifty_;
+  const bool sockets_;
+  const int bell_;  // an eventfd that ends a wait for sockets; else -1
   const Clock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;
@@ -227,6 +241,7 @@ class Poller {
   uint64_t turned_ns_ = 0;
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
+  std::function<void(ReplicaId)> tell_silence_ = [](ReplicaId) {};
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
   std::vector<LogImpl*> logs_;
   DirectMessages* direct_messages_ = nullptr;

@@ -5,6 +5,7 @@
 // A thrifty poller therefore lends its turn to threads that wait for their appends, and looks often
 // only while a thread or a peer waits for it.
 #include <sched.h>
+#include <sys/eventfd.h>
 #include <sys/prctl.h>
 
 #include <algorithm>
@@ -30,6 +31,9 @@ constexpr int kBorrowedTurnsMax = 16;  // in a row
 // A borrower waits so long for a poller that only takes a look between two sleeps.
 constexpr uint64_t kLookBetweenSleepsNs = 20'000;
 
+// After a sleep, the scrubber makes up for so many turns at most, because news may be waiting.
+constexpr uint32_t kScrubTurnsMax = 5;
+
 constexpr uint64_t kTurnsPerReport = 4096;
 
 }  // namespace
@@ -53,6 +57,7 @@ class Poller::Idler {
     uint64_t at_ns;
   };
 
+  void after_with_sockets(uint32_t work, uint64_t now_ns);
   void note(bool worked, uint64_t now_ns);
   bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
   IdleState state(uint64_t now_ns);
@@ -77,7 +82,8 @@ class Poller::Idler {
                    .spin_ns = options_.spin_ns,
                    .pinned = options_.core >= 0,
                    .alone = options_.alone,
-                   .suspect_after_ns = options_.detection.suspect_after_ns};
+                   .suspect_after_ns = options_.detection.suspect_after_ns,
+                   .sockets = poller_.sockets_};
   std::optional<Announcement> announced_;
   uint64_t worked_ns_ = 0;
   bool lent_ = false;
@@ -87,6 +93,7 @@ class Poller::Idler {
 };
 
 void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
+  if (rules_.sockets) return after_with_sockets(work, now_ns);
   if (now_ns >= housekeeper_at_ns_) [[unlikely]] {
     housekeeper_at_ns_ = kNever;
     poller_.events_.wake_consumer();
@@ -110,6 +117,29 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
       const bool announced = undisturbed() && announced_->woken_by == pause.woken_by;
       rules_.wakeable = announced ? sleep(pause) : announce(pause.woken_by);
   }
+}
+
+// The sleep is announced before each turn, so a turn without work may be followed by it at once.
+void Poller::Idler::after_with_sockets(uint32_t work, uint64_t now_ns) {
+  if (work != 0) worked_ns_ = now_ns;
+  const Pause pause = work != 0 ? Pause{} : pause_for(rules_, state(now_ns));
+  if (pause.kind == Pause::Kind::yield) give_way();
+  if (pause.kind == Pause::Kind::sleep && own_.begin_sleep()) {
+    poller_.naps_.fetch_add(1, std::memory_order_relaxed);
+    if (pause.deep()) share_.pause();
+    eventfd_t rings = 0;
+    if (poller_.fabric_.await_news(options_.index, poller_.bell_, pause.ns))
+      (void)eventfd_read(poller_.bell_, &rings);
+    own_.end_sleep();
+    poller_.detect_at_ns_ = 0;
+    const auto turns_left_out =
+        static_cast<uint32_t>((poller_.look_at_clock() - now_ns) / kSleepMaxNs);
+    for (LogImpl* const log : poller_.logs_) {
+      if (pause.deep() && turns_left_out != 0)
+        log->replica().scrub(std::min(turns_left_out, kScrubTurnsMax), poller_.now_ns_);
+    }
+  }
+  if (!own_.sleep_announced()) own_.announce_sleep(WokenBy::any_news);
 }
 
 // Notes who has needed this poller since the last turn.
@@ -136,7 +166,8 @@ IdleState Poller::Idler::state(uint64_t now_ns) {
   IdleState state;
   state.idle_ns = now_ns - worked_ns_;
   if (state.idle_ns >= kSleepAfterNs) {
-    state.calm = may_sleep(rules_) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
+    state.calm =
+        (rules_.sockets || may_sleep(rules_)) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
   } else if (!awaited(now_ns)) {
     for (LogImpl* const log : poller_.logs_) {
       if (!log->can_pause(now_ns, kUnawaitedSleepNs)) awaited_until_ns_ = now_ns + kSleepAfterNs;

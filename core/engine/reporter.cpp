@@ -104,10 +104,19 @@ void Reporter::report_changes(const replication::ReplicaStatus& before,
   if (now.scrub.findings != before.scrub.findings) put(Event::Kind::corrupt);
   event.at = now.scrub.repaired;
   if (now.scrub.repaired != before.scrub.repaired) put(Event::Kind::repaired);
-  for_each(before.membership.voters & now.membership.learners, [&](ReplicaId id) {
-    event.replica = id;
-    put(Event::Kind::demoted);
-  });
+  event.at = static_cast<uint64_t>(now.disk_error);
+  if (now.disk_error != before.disk_error) put(Event::Kind::disk_failed);
+  if (now.stalls != before.stalls) put(Event::Kind::stalled);
+  const log::Membership &was = before.membership, &is = now.membership;
+  const auto put_for = [&](ReplicaSet whom, Event::Kind kind) {
+    for_each(whom, [&](ReplicaId id) {
+      event.replica = id;
+      put(kind);
+    });
+  };
+  put_for(((was.voters - was.learners) & is.learners) - is.away, Event::Kind::demoted);
+  put_for(is.away - was.away, Event::Kind::away);
+  put_for((was.away - is.away) & is.voters, Event::Kind::returned);
 }
 
 void Reporter::report_pace(const Followers& followers) {

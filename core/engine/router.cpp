@@ -42,6 +42,7 @@ Router::Router(const EngineOptions& options, Fabric& fabric,
                const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
                StateCourier& courier, Housekeeper& housekeeper)
     : options_(options),
+      fabric_(fabric),
       pollers_(pollers),
       logs_(logs),
       courier_(courier),

@@ -53,6 +53,10 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   void on_frame(ReplicaId from, std::string frame) override;
   void on_link(ReplicaId peer, bool up) override;
   void on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) override;
+  void on_socket(ReplicaId peer, SocketEnds ends,
+                 std::unique_ptr<transport::OpenSocket> socket) override {
+    fabric_.take_socket(peer, ends, std::move(socket));
+  }
   std::shared_ptr<ClientHandler> on_client(const std::string& name,
                                            std::shared_ptr<ClientChannel> channel) override;
   void on_problem(const Error& error) override { housekeeper_.problem(error); }
@@ -69,6 +73,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   static void mail(LogImpl& log, ReplicaId from, control::Message message);  // to the log's poller
 
   const EngineOptions& options_;
+  Fabric& fabric_;
   const std::vector<std::unique_ptr<Poller>>& pollers_;
   const LogTable& logs_;
   StateCourier& courier_;

@@ -16,6 +16,7 @@
 
 #include "base/text.hpp"
 #include "core/links/private_sockets.hpp"
+#include "core/links/tls_cipher.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -52,8 +53,9 @@ void FrameStream::configure(unsigned lost_after_ms) {
   const int fd = socket_.native_handle();
   set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
   set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 5);
-  set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, 2);
+  // The limit holds for an idle connection, too, if its probes come early enough.
+  set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, lost_after_ms != 0 ? 2 : 5);
+  set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, lost_after_ms != 0 ? 1 : 2);
   set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
   if (lost_after_ms != 0) {
     set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(lost_after_ms));
@@ -76,7 +78,7 @@ bool FrameStream::meets_other_kind() {
 
 void FrameStream::handshake(Side side, std::function<void(Result<void>)> done) {
   if (!tls()) return done({});
-  tls_.emplace(tls_context_, side, output_);
+  tls_ = std::make_unique<TlsSession>(tls_context_, side, output_);
   records_ = std::make_unique_for_overwrite<char[]>(kInputBytes);
   asio::post(io_, [self = shared_from_this(), done = std::move(done)] { self->shake(done); });
 }
@@ -298,6 +300,18 @@ void FrameStream::close() {
   write_.reset();
   owner_.reset();
   queue_.reset();
+}
+
+std::unique_ptr<transport::OpenSocket> FrameStream::release() {
+  asio::error_code error = closed_ ? asio::error::not_connected : input_error_;
+  const int fd = error ? -1 : socket_.release(error);
+  close();
+  if (error) return nullptr;
+  auto released = std::make_unique<transport::OpenSocket>(fd);
+  released->input.assign(input_.data() + begin_, end_ - begin_);
+  released->output = output_.substr(sent_);
+  if (tls_) released->cipher = std::make_unique<TlsCipher>(std::move(tls_));
+  return released;
 }
 
 void FrameStream::fail_with(const Error& why) {

@@ -14,6 +14,7 @@
 
 #include "core/links/frame_queue.hpp"
 #include "core/links/tls_session.hpp"
+#include "transport/open_socket.hpp"
 
 namespace caisson::engine {
 
@@ -74,6 +75,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Closing with unread input would reset the connection, and could destroy the last frames.
   void close_gently();
 
+  // Closes the stream, and gives its connection away with all bytes that wait in either direction.
+  // The frames of the queue have been pumped. Null: the connection has ended.
+  std::unique_ptr<transport::OpenSocket> release();
+
   bool closed() const { return closed_; }
 
  private:
@@ -116,7 +121,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   std::string frames_;  // taken from the queue, and not encrypted yet
   std::string output_;  // the kernel has taken the first sent_ bytes
   size_t sent_ = 0;
-  std::optional<TlsSession> tls_;  // from the handshake on
+  std::unique_ptr<TlsSession> tls_;  // from the handshake on
   struct Write {
     std::shared_ptr<FrameQueue> queue;
     size_t bytes = 0;        // taken from that queue

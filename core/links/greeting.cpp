@@ -52,6 +52,10 @@ std::string encode(const Greeting& greeting) {
   out.set_version_max(greeting.version_max);
   out.set_identity(to_uri(greeting.self));
   out.set_expected_node(greeting.expected_node.value);
+  if (greeting.socket) {
+    out.mutable_socket()->set_from(greeting.socket->here);
+    out.mutable_socket()->set_to(greeting.socket->there);
+  }
   return out.SerializeAsString();
 }
 
@@ -97,8 +101,13 @@ Result<Greeting> decode_greeting(std::span<const std::byte> bytes) try {
   if (in.expected_node() > kReplicaIdMax) return refuse("expected_node is no replica id");
   const auto identity = parse_identity(in.identity());
   if (!identity) return refuse("bad identity");
+  const SocketEnds ends{in.socket().from(), in.socket().to()};
+  if (in.has_socket() &&
+      (identity->role != PeerRole::node || std::max(ends.here, ends.there) > kSocketEndMax))
+    return refuse("bad ends of a socket");
   return Greeting{in.version_min(), in.version_max(), *identity,
-                  ReplicaId{static_cast<uint8_t>(in.expected_node())}};
+                  ReplicaId{static_cast<uint8_t>(in.expected_node())},
+                  in.has_socket() ? std::optional(ends) : std::nullopt};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }

@@ -14,12 +14,13 @@
 #include "caisson/types.hpp"
 #include "core/links/identity.hpp"
 #include "core/links/settings.hpp"
+#include "core/links/socket_ends.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::engine {
 
 // 2: several control messages in a frame (core/control/batch_format.hpp).
-// 3: a node sends its settings first (settings.hpp).
+// 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
 inline constexpr uint32_t kLinkVersion = 3;     // newest spoken
 inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
 inline constexpr uint32_t kLinkVersionBatches = 2;
@@ -31,6 +32,8 @@ struct Greeting {
   uint32_t version_max = kLinkVersion;
   Identity self;
   ReplicaId expected_node;  // 0: any
+  // As the caller sees them. Empty: a control link, or the connection of a client.
+  std::optional<SocketEnds> socket{};
 };
 
 struct Welcome {

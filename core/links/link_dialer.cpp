@@ -98,8 +98,8 @@ void Dial::greet() {
     return finish(tl::unexpected(std::move(checked.error())));
   }
   auto queue = std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse);
-  queue->push(
-      encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node}));
+  queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
+                              options_.socket}));
   stream_->open(shared_from_this(), std::move(queue), kGreetingBytesMax);
   stream_->pump();
 }

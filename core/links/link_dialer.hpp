@@ -24,7 +24,8 @@ struct DialOptions {
   Identity self;
   ReplicaId expected_node;  // 0: any of the cluster
   std::chrono::milliseconds timeout{5'000};
-  bool* no_clients = nullptr;  // set if the node refuses because it serves no clients
+  bool* no_clients = nullptr;          // set if the node refuses because it serves no clients
+  std::optional<SocketEnds> socket{};  // as in the Greeting
 };
 
 struct Dialled {

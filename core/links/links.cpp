@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <asio/ip/address.hpp>
+#include <asio/ip/v6_only.hpp>
 #include <asio/post.hpp>
 #include <cerrno>
 #include <chrono>
@@ -25,7 +26,8 @@ namespace {
 constexpr size_t kIncomingMax = 64;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
-tl::unexpected<Error> listen_failed(const std::string& address, const asio::error_code& error) {
+tl::unexpected<Error> listen_failed(const LinksOptions& options, const asio::error_code& error) {
+  const std::string address = address_text(options.listen_host, options.listen_port);
   if (error == asio::error::address_in_use) {
     return fail(Code::busy,
                 address +
@@ -35,6 +37,14 @@ tl::unexpected<Error> listen_failed(const std::string& address, const asio::erro
   }
   if (error == asio::error::access_denied) {
     return fail(Code::denied, address + ": no right to listen there: choose a port above 1023");
+  }
+  // The machine may get its address later. Service managers start a node again after `io`.
+  if (error.value() == EADDRNOTAVAIL && options.listen_host == options.own_host) {
+    return fail(Code::io,
+                address +
+                    " is no address of this machine, or not yet: correct the host of this "
+                    "node's [[peer]]. Behind a forwarded port, set node.listen_host = "
+                    "\"::\"");
   }
   if (error.value() == EADDRNOTAVAIL) {
     return fail(Code::invalid,
@@ -84,7 +94,6 @@ Result<void> Links::Impl::load_certificates(bool acceptable) {
 }
 
 Result<void> Links::Impl::listen() {
-  const std::string address = address_text(options.listen_host, options.listen_port);
   asio::error_code error;
   asio::ip::tcp::endpoint endpoint(asio::ip::make_address(options.listen_host, error),
                                    options.listen_port);
@@ -102,15 +111,38 @@ Result<void> Links::Impl::listen() {
                                 "node's [[peer]], or node.listen_host");
     }
     endpoint = found.begin()->endpoint();
+    warn_of_loopback(endpoint.address());
   }
   open_private(acceptor_, endpoint.protocol(), error);
+  // "::" stands for every address: those of IPv4, too, and also on a machine without IPv6.
+  if (endpoint.address() == asio::ip::address_v6::any()) {
+    if (error) {
+      endpoint.address(asio::ip::address_v4::any());
+      error.clear();
+      open_private(acceptor_, endpoint.protocol(), error);
+    } else {
+      acceptor_.set_option(asio::ip::v6_only(false), error);
+    }
+  }
   if (!error) acceptor_.set_option(asio::socket_base::reuse_address(true), error);
   if (!error) acceptor_.bind(endpoint, error);
   if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
-  if (error) return listen_failed(address, error);
+  if (error) return listen_failed(options, error);
   port = acceptor_.local_endpoint(error).port();
-  if (error) return listen_failed(address, error);
+  if (error) return listen_failed(options, error);
   return {};
+}
+
+// Debian's /etc/hosts gives a machine's own name the address 127.0.1.1.
+void Links::Impl::warn_of_loopback(const asio::ip::address& address) {
+  const bool all_here = std::ranges::all_of(options.peers, [&](const LinkPeer& peer) {
+    return peer.host == options.listen_host || peer.host.starts_with("127.");
+  });
+  if (!address.is_loopback() || all_here) return;
+  handler.on_problem({Code::invalid, "the name '" + options.listen_host + "' is " +
+                                         address.to_string() +
+                                         " here, a loopback address, so no other machine reaches "
+                                         "this node: set node.listen_host = \"::\""});
 }
 
 Result<void> Links::Impl::open() {
@@ -303,6 +335,7 @@ LinksOptions links_options(const EngineOptions& options) {
   out.clients_max = std::min<uint64_t>(options.server.clients_max,
                                        std::max<uint64_t>(out.clients_max, open_files().limit / 2));
   for (const PeerOptions& peer : options.peers) {
+    if (peer.id == options.replica) out.own_host = peer.host;
     if (peer.id != options.replica) out.peers.push_back({peer.id, peer.host, peer.port});
   }
   return out;
@@ -344,6 +377,13 @@ uint32_t Links::version(ReplicaId peer) const {
 
 std::vector<Difference> Links::differences() const { return impl_->differences(); }
 void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
+void Links::dial_socket(ReplicaId peer, SocketEnds ends) {
+  if (const auto to = impl_->link(peer))
+    asio::post(impl_->io, [to, ends] { to->sockets().want(ends); });
+}
+void Links::hang_up(ReplicaId peer) {
+  if (const auto to = impl_->link(peer)) asio::post(impl_->io, [to] { to->hang_up(); });
+}
 Result<void> Links::reload_certificates() { return impl_->load_certificates(true); }
 std::optional<CertificateEnds> Links::certificate_ends() const {
   const TlsContext context = impl_->tls();

@@ -7,9 +7,10 @@
 // sending half is gone. A restarted peer that dials this node makes it dial back at once, without
 // waiting for the back-off.
 //
-// Clients come to the same port. Only a certificate proves an identity, and reaching the port
-// proves nothing (R41). Without TLS, which has to be switched off explicitly, nodes believe the
-// name in the greeting.
+// The fabric "tcp" has its connections dialled and accepted here, and takes them over once they are
+// authorised. Clients come to the same port. Only a certificate proves an identity, and reaching
+// the port proves nothing (R41). Without TLS, which has to be switched off explicitly, nodes
+// believe the name in the greeting.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +25,8 @@
 #include "core/links/identity.hpp"
 #include "core/links/link_key.hpp"
 #include "core/links/settings.hpp"
+#include "core/links/socket_ends.hpp"
+#include "transport/open_socket.hpp"
 
 namespace caisson::engine {
 
@@ -41,6 +44,7 @@ struct LinksOptions {
   ReplicaId self;
   std::string listen_host = "127.0.0.1";
   uint16_t listen_port = 0;     // 0: any free one, see Links::port()
+  std::string own_host;         // at which the peers dial this node
   std::vector<LinkPeer> peers;  // without self
   TlsOptions tls;
   size_t peer_queue_bytes_max = size_t{8} << 20;  // then the oldest frames are dropped
@@ -93,6 +97,9 @@ class LinksHandler {
   // A half of the link to `peer` is up, with a key that both ends know; null: it is down. Only with
   // TLS.
   virtual void on_link_key(ReplicaId, LinkHalf, const LinkKey*) {}
+  // A connection of the fabric, which either side has asked for by Links::dial_socket().
+  virtual void on_socket(ReplicaId /*peer*/, SocketEnds /*ends*/,
+                         std::unique_ptr<transport::OpenSocket> /*socket*/) {}
   // Null refuses the client. The channel may be kept as long as wanted.
   virtual std::shared_ptr<ClientHandler> on_client(const std::string& name,
                                                    std::shared_ptr<ClientChannel> channel) = 0;
@@ -127,13 +134,20 @@ class Links {
   // Adds a peer, or moves it to another address: dials it at once. Any thread.
   void set_peer(const LinkPeer& peer);
 
+  // Dials until the handler has got one such connection. Any thread.
+  void dial_socket(ReplicaId peer, SocketEnds ends);
+  // Ends the link to a peer that has fallen silent, and dials it again. After a partition, TCP
+  // would wait for many seconds before it sends again. Any thread.
+  void hang_up(ReplicaId peer);
+
   // Reads the certificate files again. Links that are made from now on use them (R46). Files that
   // others would refuse are refused here, and the old ones stay in force. Any thread.
   Result<void> reload_certificates();
   // The ends of the certificates in force; nothing without TLS. Any thread.
   std::optional<CertificateEnds> certificate_ends() const;
 
-  // Runs `job` on the links thread after so long, unless the links stop first. Links thread only.
+  // Runs `job` on the links thread after so long, unless the links stop first. Links thread only,
+  // unless `after_ns` is 0.
   void later(uint64_t after_ns, std::function<void()> job);
 
   uint16_t port() const;

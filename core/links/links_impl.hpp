@@ -20,6 +20,7 @@
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
 #include "core/links/refusals.hpp"
+#include "core/links/socket_dialer.hpp"
 
 namespace caisson::engine {
 
@@ -36,9 +37,12 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   void dial();
   void move_to(const LinkPeer& peer);
   void dial_now();  // if it is waiting for its back-off to pass
+  void hang_up();
   void stop();
+  SocketDialer& sockets() { return sockets_; }
 
  private:
+  DialOptions dial_options() const;
   void on_dialled(Result<Dialled> dialled);
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
@@ -54,6 +58,7 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
   std::string last_problem_;
+  SocketDialer sockets_;
   std::atomic<bool> up_{false};
   std::atomic<uint32_t> version_{0};
 };
@@ -192,6 +197,7 @@ class Links::Impl {
 
  private:
   Result<void> listen();
+  void warn_of_loopback(const asio::ip::address& address);
   Result<void> check_own_certificate(const TlsContext& context) const;
   void accept();
   void on_accepted(asio::ip::tcp::socket socket);

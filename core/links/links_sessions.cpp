@@ -13,7 +13,7 @@ namespace {
 
 // A connection ends if the peer acknowledges no bytes for so long. The failure detector suspects
 // such a peer much earlier.
-constexpr unsigned kPeerLostAfterMs = 10'000;
+constexpr unsigned kPeerLostAfterMs = 5'000;
 
 // When a link comes up, only so many of the frames that waited for it are sent. Older ones are out
 // of date, because every exchange is retried.
@@ -29,7 +29,9 @@ PeerLink::PeerLink(Links::Impl& links, LinkPeer peer)
       backoff_(links.io),
       backoff_ms_(links.options.backoff_min_ms),
       queue_(std::make_shared<FrameQueue>(links.options.peer_queue_bytes_max,
-                                          FrameQueue::Overflow::drop_oldest)) {}
+                                          FrameQueue::Overflow::drop_oldest)),
+      sockets_(
+          links.io, links.handler, [this] { return dial_options(); }, kPeerLostAfterMs) {}
 
 void PeerLink::send(std::string frame) {
   if (queue_->push(std::move(frame)) != FrameQueue::Push::queued_wake) return;
@@ -43,9 +45,7 @@ void PeerLink::send(std::string frame) {
   }
 }
 
-void PeerLink::dial() {
-  waiting_ = false;
-  if (dial_ || stream_) return;
+DialOptions PeerLink::dial_options() const {
   DialOptions options;
   options.host = peer_.host;
   options.port = peer_.port;
@@ -53,10 +53,18 @@ void PeerLink::dial() {
   options.self = links_.self();
   options.expected_node = peer_.id;
   options.timeout = std::chrono::milliseconds(links_.options.greeting_timeout_ms);
-  dial_ = Dial::start(links_.io, std::move(options),
-                      [self = shared_from_this()](Result<Dialled> dialled) {
-                        self->on_dialled(std::move(dialled));
-                      });
+  return options;
+}
+
+void PeerLink::dial() {
+  waiting_ = false;
+  if (dial_ || stream_) return;
+  auto attempt =
+      Dial::start(links_.io, dial_options(), [self = shared_from_this()](Result<Dialled> dialled) {
+        self->on_dialled(std::move(dialled));
+      });
+  // It has failed at once if no socket could be opened.
+  if (!waiting_) dial_ = std::move(attempt);
 }
 
 void PeerLink::on_dialled(Result<Dialled> dialled) {
@@ -80,6 +88,7 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   }
   stream_->pump();
   links_.handler.on_link(peer_.id, true);
+  sockets_.set_link_up(true);
 }
 
 // A peer sends nothing on this connection. Reading it shows its end at once.
@@ -108,7 +117,14 @@ void PeerLink::lost(const Error& why) {
   if (was_up) tell_down();
 }
 
+void PeerLink::hang_up() {
+  if (!stream_) return;
+  stream_->close();
+  lost({Code::timed_out, "its heartbeats have stopped, so it is dialled again"});
+}
+
 void PeerLink::tell_down() {
+  sockets_.set_link_up(false);
   links_.handler.on_link_key(peer_.id, LinkHalf::sending, nullptr);
   links_.handler.on_link(peer_.id, false);
 }
@@ -130,6 +146,7 @@ void PeerLink::move_to(const LinkPeer& peer) {
 }
 
 void PeerLink::stop() {
+  sockets_.set_link_up(false);
   waiting_ = false;
   backoff_.cancel();
   if (dial_) std::exchange(dial_, nullptr)->cancel();
@@ -227,6 +244,11 @@ void Incoming::on_stream_frame(std::string frame) {
   stream_->configure(kPeerLostAfterMs);
   queue_->push(encode(welcome));
   stream_->pump();
+  if (const auto& ends = greeting->socket) {
+    if (auto socket = std::exchange(stream_, nullptr)->release())
+      links_.handler.on_socket(greeting->self.node, {ends->there, ends->here}, std::move(socket));
+    return;
+  }
   links_.on_peer_connected(greeting->self.node, std::move(stream_), welcome.version);
 }
 

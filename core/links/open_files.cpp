@@ -16,10 +16,12 @@ uint64_t open_files_needed(const EngineOptions& options) {
   // Standard streams, the directory's lock, heartbeat and post, the port, and descriptors that wait
   // for events.
   constexpr uint64_t kOfNode = 10;
-  constexpr uint64_t kLinksOfPeer = 2;
+  // With sockets, the heartbeats and one poller have a connection each.
+  const uint64_t links_of_peer = transport::traits_of(options.fabric).sockets ? 4 : 2;
   const uint64_t replicas = options.peers.size();
-  const uint64_t regions = transport::traits_of(options.fabric).shared_memory ? replicas : 1;
-  return kOfNode + kLinksOfPeer * (replicas - (replicas > 0 ? 1 : 0)) +
+  const uint64_t own = options.persistence == PersistenceMode::disk ? 2 : 1;  // file and memory
+  const uint64_t regions = transport::traits_of(options.fabric).shared_memory ? replicas : own;
+  return kOfNode + links_of_peer * (replicas - (replicas > 0 ? 1 : 0)) +
          options.logs.size() * regions;
 }
 

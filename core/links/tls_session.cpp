@@ -44,7 +44,7 @@ const BIO_METHOD* TlsSession::method() {
     });
     BIO_meth_set_write_ex(method, [](BIO* bio, const char* from, size_t bytes, size_t* written) {
       try {
-        static_cast<TlsSession*>(BIO_get_data(bio))->output_.append(from, bytes);
+        static_cast<TlsSession*>(BIO_get_data(bio))->output_->append(from, bytes);
       } catch (const std::exception&) {  // an exception must not pass through OpenSSL
         return 0;
       }
@@ -59,7 +59,7 @@ const BIO_METHOD* TlsSession::method() {
 }
 
 TlsSession::TlsSession(TlsContext context, Side side, std::string& output)
-    : context_(std::move(context)), output_(output), ssl_(new_session(*context_), &free_session) {
+    : context_(std::move(context)), output_(&output), ssl_(new_session(*context_), &free_session) {
   const transport::OpenSslUse use;
   BIO* const bio = use && ssl_ ? BIO_new(method()) : nullptr;
   if (bio == nullptr) return;  // handshake() reports it

@@ -22,6 +22,8 @@ class TlsSession {
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
+  // From now on, the bytes for the other end go there.
+  void redirect(std::string& output) { output_ = &output; }
   SSL* native() const { return ssl_.get(); }
 
   // Precondition: !has_input(). The bytes must stay in place until that holds again.
@@ -43,7 +45,7 @@ class TlsSession {
 
   const TlsContext context_;
   std::span<const char> input_;
-  std::string& output_;
+  std::string* output_;
   const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
 };
 

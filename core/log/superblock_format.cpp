@@ -58,6 +58,8 @@ struct Layout {
   // Not written by release 0.1.0.
   uint64_t region_id;
   uint64_t founded_at;
+  // Not written by release 0.1.1.
+  uint64_t away;
 };
 static_assert(sizeof(Layout) == kSuperblockBytes);
 static_assert(offsetof(Layout, birth) == 184);
@@ -95,6 +97,7 @@ SuperblockBytes encode(const Superblock& s) {
   layout.joining = s.membership.joining.bits;
   layout.leaving = s.membership.leaving.bits;
   layout.standbys = s.membership.standbys.bits;
+  layout.away = s.membership.away.bits;
   layout.standby_bounds = s.membership.standby_bounds;
   std::memcpy(layout.births, s.membership.births.data(), sizeof layout.births);
   layout.birth = s.birth;
@@ -148,6 +151,7 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
     s.membership.joining = {layout.joining};
     s.membership.leaving = {layout.leaving};
     s.membership.standbys = {layout.standbys};
+    s.membership.away = {layout.away};
     s.membership.standby_bounds = layout.standby_bounds;
     std::memcpy(s.membership.births.data(), layout.births, sizeof layout.births);
     s.birth = layout.birth;

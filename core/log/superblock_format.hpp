@@ -66,9 +66,9 @@ struct Superblock {
   bool operator==(const Superblock&) const = default;
 };
 
-inline constexpr size_t kSuperblockBytes = 824;
-// Older programs of version 2 write only this many bytes, or up to `region_id`. The missing fields
-// count as 0.
+inline constexpr size_t kSuperblockBytes = 832;
+// Older programs of version 2 write only this many bytes, or up to `region_id` or `away`. The
+// missing fields count as 0.
 inline constexpr size_t kSuperblockBytesV2 = 768;
 inline constexpr size_t kSuperblockBytesV1 = 256;
 using SuperblockBytes = std::array<std::byte, kSuperblockBytes>;

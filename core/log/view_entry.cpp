@@ -41,7 +41,8 @@ Members members_of(const Membership& membership, Position position, bool committ
           membership.quorum.commits(voters),
           membership.quorum.elects(voters),
           membership.standbys,
-          membership.standby_bounds};
+          membership.standby_bounds,
+          membership.away};
 }
 
 }  // namespace caisson::log

@@ -26,7 +26,8 @@ bool consistent(const Membership& m) {
          (m.learners & staying).empty() && (m.joining & (electors | m.learners)).empty() &&
          (m.leaving - m.voters).empty() && (!m.joint() || (m.joining | m.leaving).empty()) &&
          (m.standbys - m.learners).empty() && m.standbys.empty() == (m.standby_bounds.bytes == 0) &&
-         (!m.standbys.empty() || m.standby_bounds == StandbyBounds{});
+         (!m.standbys.empty() || m.standby_bounds == StandbyBounds{}) &&
+         (m.away - (m.learners - m.standbys) - m.joining).empty();
 }
 
 std::vector<std::byte> encode_view(const Membership& m) {
@@ -42,6 +43,7 @@ std::vector<std::byte> encode_view(const Membership& m) {
     for (const RoleSet& role : kRoles) {
       if ((m.*role.set).has(id)) member.roles |= role.role;
     }
+    if (m.away.has(id)) member.marks = kMarkAway;
     std::memcpy(at, &member, sizeof member);
     at += sizeof member;
   });
@@ -83,6 +85,7 @@ std::optional<Membership> decode_view(std::span<const std::byte> payload) {
       if ((member.roles & role.role) != 0) (m.*role.set).add(ReplicaId{member.replica});
     }
     if ((member.roles & ~known) != 0) return std::nullopt;
+    if ((member.marks & kMarkAway) != 0) m.away.add(ReplicaId{member.replica});
     m.births[member.replica] = member.birth;
   }
   return consistent(m) ? std::optional(m) : std::nullopt;

@@ -30,6 +30,9 @@ struct Membership {
   std::array<uint64_t, kReplicaIdMax + 1> births{};
   ReplicaSet standbys;             // learners whose lag is bounded (R14) …
   StandbyBounds standby_bounds{};  // … by these; all 0 without standbys
+  // Learners and joining replicas that have lost their vote because they were absent. Any leader
+  // gives it back (R62).
+  ReplicaSet away{};
 
   ReplicaSet electors() const { return voters | outgoing; }
   ReplicaSet members() const { return voters | outgoing | learners | joining; }
@@ -101,10 +104,13 @@ inline constexpr uint8_t kRoleJoining = 8;
 inline constexpr uint8_t kRoleLeaving = 16;
 inline constexpr uint8_t kRoleStandby = 32;
 
+// No role, because the releases 0.1.0 and 0.1.1 refuse a view with a role that they do not know.
+inline constexpr uint16_t kMarkAway = 1;
+
 struct ViewPayloadMember {
   uint8_t replica;
   uint8_t roles;
-  uint16_t reserved0;
+  uint16_t marks;  // kMarkAway; a reader ignores marks that it does not know
   uint32_t reserved1;
   uint64_t birth;
 };

@@ -16,15 +16,27 @@ Code DurableState::write(const log::Superblock& next) {
   return code;
 }
 
+// Each change builds on the finished one before it. Otherwise a late cursor could erase a promise.
+const log::Superblock& DurableState::settled() {
+  if (saving_) finish(region_.await_superblock());
+  return superblock_;
+}
+
+bool DurableState::finish(Code state) {
+  saving_ = state == Code::again;
+  if (state == Code::ok) superblock_ = next_;
+  return state == Code::ok;
+}
+
 Code DurableState::begin_incarnation(uint64_t region_id) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   ++next.incarnation.value;
   if (next.region_id == 0) next.region_id = next.birth != 0 ? next.birth : region_id;
   return write(next);
 }
 
 Code DurableState::save_places(const log::Membership& committed) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   next.birth = next.region_id;
   for_each(committed.members(), [&](ReplicaId id) {
     uint64_t& birth = next.membership.births[id.value];
@@ -34,14 +46,14 @@ Code DurableState::save_places(const log::Membership& committed) {
 }
 
 Code DurableState::promise(Term term, uint64_t nonce) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   next.promised = term;
   next.promise_nonce = nonce;
   return write(next);
 }
 
-log::Superblock DurableState::with(const Progress& progress) const {
-  log::Superblock next = superblock_;
+log::Superblock DurableState::with(const Progress& progress) {
+  log::Superblock next = settled();
   // `validated` never goes back here, because it is evidence of what was once whole (P16). A leader
   // passes its commit mark as the new value, which may be lower. `validated` goes back only when
   // entries are dropped.
@@ -51,31 +63,35 @@ log::Superblock DurableState::with(const Progress& progress) const {
   return next;
 }
 
-// Persists the ring from the saved cursor to `end`. Begins at the trim point if a trim has passed
-// that cursor, because older bytes are no longer held.
-Code DurableState::persist_through(Offset end) {
+// Persists the ring from the saved cursor to `end`, and then `next`. Begins at the trim point if a
+// trim has passed that cursor, because older bytes are no longer held.
+Code DurableState::write_behind(Offset end, const log::Superblock& next, Wait wait) {
   const Offset from = std::max(superblock_.trim.end, std::min(superblock_.validated.end, end));
-  return end > from ? region_.persist_ring(from, end - from) : Code::ok;
+  next_ = next;
+  Code code = region_.begin_superblock(log::encode(next), from, end > from ? end - from : 0);
+  if (code == Code::again && wait == Wait::until_saved) code = region_.await_superblock();
+  finish(code);
+  return code;
 }
 
-Code DurableState::save_progress(const Progress& progress) {
-  if (const Code code = persist_through(progress.validated.end); code != Code::ok) return code;
-  return write(with(progress));
+Code DurableState::save_progress(const Progress& progress, Wait wait) {
+  if (saving_ && wait == Wait::never) return Code::again;
+  return write_behind(progress.validated.end, with(progress), wait);
 }
 
 Code DurableState::save_trim(const log::Cursor& to, const log::ViewRun& view,
-                             const Progress& progress) {
-  if (const Code code = persist_through(progress.validated.end); code != Code::ok) return code;
+                             const Progress& progress, Wait wait) {
+  if (saving_ && wait == Wait::never) return Code::again;
   log::Superblock next = with(progress);
   next.trim = to;
   next.membership = view.membership;
   next.view_position = view.first;
-  return write(next);
+  return write_behind(progress.validated.end, next, wait);
 }
 
 Code DurableState::save_base(const log::Cursor& base, const log::ViewRun& view,
                              uint64_t salvage_bytes) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   next.trim = next.validated = base;
   next.committed = next.applied = base.position;
   next.membership = view.membership;
@@ -86,20 +102,20 @@ Code DurableState::save_base(const log::Cursor& base, const log::ViewRun& view,
 }
 
 Code DurableState::save_divergence(const log::Cursor& keep, uint64_t salvage_bytes) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   if (next.validated.position > keep.position) next.validated = keep;
   next.salvage_bytes = salvage_bytes;
   return write(next);
 }
 
 Code DurableState::save_grant(Term term, Position behind) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   next.granted = {term, behind};
   return write(next);
 }
 
 Code DurableState::save_damage(Position through) {
-  log::Superblock next = superblock_;
+  log::Superblock next = settled();
   next.damaged_through = through;
   return write(next);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The superblock of one replica, and the order of its changes. Each change is in both slots before
-// its call returns, so that the loss of one slot forgets no promise (H14).
+// its call returns, so that the loss of one slot forgets no promise (H14). The changes of
+// the steady state may end later instead, so that no poller waits for a disk.
 #pragma once
 
 #include "caisson/types.hpp"
@@ -14,7 +15,15 @@ class DurableState {
   DurableState(pmem::Region& region, const log::Superblock& superblock)
       : region_(region), superblock_(superblock) {}
 
+  // As it is on the media.
   const log::Superblock& superblock() const { return superblock_; }
+
+  // Whether a call waits for the media. `never`: it answers `again` if its change ends later, and
+  // also if an earlier one is still under way. It has changed nothing then.
+  enum class Wait : uint8_t { until_saved, never };
+  bool saving() const { return saving_; }
+  // True once, when the change under way has reached the media.
+  bool poll() { return saving_ && finish(region_.superblock_state()); }
 
   // A new process has opened the region. Raises the incarnation, and gives the region `region_id`
   // if it has no id yet.
@@ -35,12 +44,12 @@ class DurableState {
     Position committed;
     Position applied;
   };
-  [[nodiscard]] Code save_progress(const Progress& progress);
+  [[nodiscard]] Code save_progress(const Progress& progress, Wait wait = Wait::until_saved);
 
   // Saves a trim through `to`, where `view` is in force. The caller publishes the trim point only
   // afterwards, because the leader then reuses the space (P13).
   [[nodiscard]] Code save_trim(const log::Cursor& to, const log::ViewRun& view,
-                               const Progress& progress);
+                               const Progress& progress, Wait wait = Wait::until_saved);
 
   // The log begins anew after `base`, and drops all that it held.
   [[nodiscard]] Code save_base(const log::Cursor& base, const log::ViewRun& view,
@@ -57,12 +66,16 @@ class DurableState {
   [[nodiscard]] Code save_damage(Position through);
 
  private:
-  [[nodiscard]] Code persist_through(Offset end);
+  const log::Superblock& settled();
+  bool finish(Code state);
+  [[nodiscard]] Code write_behind(Offset end, const log::Superblock& next, Wait wait);
   [[nodiscard]] Code write(const log::Superblock& next);
-  log::Superblock with(const Progress& progress) const;
+  log::Superblock with(const Progress& progress);
 
   pmem::Region& region_;
   log::Superblock superblock_;
+  bool saving_ = false;
+  log::Superblock next_;  // while saving
 };
 
 }  // namespace caisson::replication

@@ -69,9 +69,18 @@ Code Follower::find_all() {
   const Position known = c_.state.committed();
   c_.state.reset(superblock.trim, {superblock.view_position, superblock.membership});
   const Position hinted = scan_on();
+  if (const Code code = believe_after_restart(); code != Code::ok) return code;
   if (const Code code = look_for_damage(known); code != Code::ok) return code;
   commit_hinted(std::max({hinted, superblock.committed, known}));
   return Code::ok;
+}
+
+// A disk may show bytes that an earlier process has failed to flush. So the entries after the saved
+// cursor, and the line that ends them, are written again before anything relies on them.
+Code Follower::believe_after_restart() {
+  const Offset from = std::min(c_.durable.superblock().validated.end, chained_end_);
+  const Offset end = std::min(chained_end_ + log::kHeaderBytes, c_.state.window_end());
+  return c_.region.write_again(from, end - from);
 }
 
 // Saves whether this replica is damaged, which means that its log ends before a position up to
@@ -169,6 +178,11 @@ Code Follower::discard_orphans(uint64_t id) {
 Code Follower::blank_behind(const log::Cursor& tail) {
   // In a full ring, the oldest entry that is still held begins right after the tail, and stays.
   if (tail.end + log::kHeaderBytes > c_.state.window_end()) return Code::ok;
+  // On a disk this saves a flush in each grant.
+  if (c_.region.persistence() == Persistence::disk &&
+      !log::header_sound(log::load_header(c_.state.ring().at(tail.end)))) {
+    return c_.region.persist_stores();
+  }
   constexpr std::array<std::byte, log::kHeaderBytes> kBlank{};
   c_.region.store_ring(tail.end, kBlank.data(), kBlank.size());
   return c_.region.persist_ring(tail.end, kBlank.size());
@@ -326,7 +340,7 @@ uint32_t Follower::poll(uint64_t now_ns) {
 
 uint32_t Follower::follow_trim() {
   const Position to = std::min(trim_to_, trimmable());
-  return to > c_.state.trimmed() && trim(to) == Code::ok ? 1 : 0;
+  return to > c_.state.trimmed() && trim(to, Wait::never) == Code::ok ? 1 : 0;
 }
 
 // The cursor that may be persisted now. It is never below the commit mark, because committed
@@ -342,9 +356,9 @@ DurableState::Progress Follower::progress() const {
   return {durable_tail(), c_.state.committed(), c_.applied};
 }
 
-Code Follower::save_progress() {
+Code Follower::save_progress(Wait wait) {
   unsaved_since_ns_ = 0;
-  const Code code = c_.durable.save_progress(progress());
+  const Code code = c_.durable.save_progress(progress(), wait);
   publish();
   return code;
 }
@@ -360,6 +374,10 @@ void Follower::take_place() {
 }
 
 uint32_t Follower::note_progress(uint64_t now_ns) {
+  if (c_.durable.poll()) {
+    publish();
+    return 1;
+  }
   if (c_.durable.superblock().birth == 0) [[unlikely]]
     take_place();
   if (c_.options.auto_apply) c_.applied = c_.state.committed();
@@ -373,7 +391,7 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
       tail_end > superblock.validated.end ? tail_end - superblock.validated.end : 0;
   const bool changed =
       ahead > 0 || c_.state.committed() > superblock.committed || c_.applied > superblock.applied;
-  if (!changed) return 0;
+  if (!changed || c_.durable.saving()) return 0;
   if (unsaved_since_ns_ == 0) unsaved_since_ns_ = now_ns;
   if (ahead < c_.options.cursor_persist_bytes &&
       now_ns - unsaved_since_ns_ < c_.options.cursor_persist_idle_ns) {
@@ -381,25 +399,39 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
   }
   // If this fails, the progress is saved later. A full device shows at the next seal, which has to
   // write the superblock.
-  return save_progress() == Code::ok ? 1 : 0;
+  return save_progress(Wait::never) == Code::ok ? 1 : 0;
 }
 
 Position Follower::trimmable() const {
   return std::min(c_.durable.superblock().applied, c_.reader_hold);
 }
 
-Code Follower::trim(Position p) {
+Result<log::Cursor> Follower::trim_cursor_at(Position p) const {
   auto cursor = c_.state.cursor_at(p);
-  if (!cursor.has_value()) return cursor.error().code;
-  cursor->term = c_.state.term_at(p);
-  const log::ViewRun& view = c_.state.view_at(p);
-  if (const Code code = c_.durable.save_trim(*cursor, view, progress()); code != Code::ok) {
-    return code;
+  if (cursor.has_value()) cursor->term = c_.state.term_at(p);
+  return cursor;
+}
+
+// The log gives up entries only as far as the saved trim point reaches (P13), and only in a call
+// that asks for it. A reader may have begun to hold them while that point was being saved.
+Code Follower::trim(Position p, Wait wait) {
+  const Position& saved = c_.durable.superblock().trim.position;
+  Code code = Code::ok;
+  if (p > saved && wait == Wait::never && c_.durable.saving()) {
+    code = Code::again;
+  } else if (p > saved) {
+    const auto cursor = trim_cursor_at(p);
+    if (!cursor.has_value()) return cursor.error().code;
+    code = c_.durable.save_trim(*cursor, c_.state.view_at(p), progress(), wait);
+    unsaved_since_ns_ = 0;
   }
-  c_.state.trim(*cursor);
-  unsaved_since_ns_ = 0;
-  publish();
-  return Code::ok;
+  if (const Position to = std::min(p, saved); to > c_.state.trimmed()) {
+    const auto cursor = to == saved ? c_.durable.superblock().trim : trim_cursor_at(to);
+    if (!cursor.has_value()) return cursor.error().code;
+    c_.state.trim(*cursor);
+    publish();
+  }
+  return code;
 }
 
 void Follower::publish() {
@@ -412,8 +444,8 @@ void Follower::publish() {
   cell.validated = sure.position;
   cell.validated_end = sure.end;
   cell.applied = trimmable();
-  cell.head = superblock.trim.end;
-  cell.trimmed = superblock.trim.position;
+  cell.head = c_.state.trim_cursor().end;
+  cell.trimmed = c_.state.trim_cursor().position;
   cell.fault = superblock.damaged_through.value;
   c_.endpoint.publish(cell);
 }

@@ -94,10 +94,12 @@ class Follower {
   // The part of poll() that a leader needs, too. Updates the applied mark, and persists the cursor
   // when it is due.
   uint32_t note_progress(uint64_t now_ns);
+  using Wait = DurableState::Wait;
   // Persists cursor and marks now.
-  [[nodiscard]] Code save_progress();
-  // Trims through p, a committed position that is applied here and not held by a reader.
-  [[nodiscard]] Code trim(Position p);
+  [[nodiscard]] Code save_progress(Wait wait = Wait::until_saved);
+  // Trims through p, a committed position that is applied here and not held by a reader. again: the
+  // trim point is not saved yet, and the call has to be repeated.
+  [[nodiscard]] Code trim(Position p, Wait wait = Wait::until_saved);
   // The last position that a leader may trim here: durably applied, and not held by a reader (R8).
   Position trimmable() const;
   void publish();
@@ -105,6 +107,8 @@ class Follower {
  private:
   DurableState::Progress progress() const;
   void take_place();
+  Result<log::Cursor> trim_cursor_at(Position p) const;
+  [[nodiscard]] Code believe_after_restart();
   log::Cursor durable_tail() const;
   [[nodiscard]] Code let_in(const control::GrantRequest& request);
   [[nodiscard]] Code blank_behind(const log::Cursor& tail);

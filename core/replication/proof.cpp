@@ -14,12 +14,13 @@ constexpr uint32_t kWalkedMax =
 
 using Standings = std::array<transport::Standing, kReplicaIdMax + 1>;
 
-// The published promises of all voters, and our own.
-Standings words(const Context& c) {
+// The published promises of all voters, and our own. With a `round`, as far as they have arrived.
+Standings words(const Context& c, uint64_t round = 0) {
   Standings all{};
   const log::Superblock& own = c.durable.superblock();
-  for_each(c.state.possible_voters() - just(c.options.self),
-           [&](ReplicaId id) { all[id.value] = c.endpoint.standing_of(id); });
+  for_each(c.state.possible_voters() - just(c.options.self), [&](ReplicaId id) {
+    all[id.value] = round != 0 ? c.endpoint.standing_since(id, round) : c.endpoint.standing_of(id);
+  });
   all[c.options.self.value] = {own.promised, c.birth(), own.trim.end, c.state.tail().position,
                                own.damaged_through.value};
   return all;
@@ -80,8 +81,8 @@ std::optional<Position> reach(const Context& c, ReplicaId id, Term term) {
 
 }  // namespace
 
-Proof prove_leading(const Context& c, Term term) {
-  const Code code = unsealed(c, words(c), term, {~uint64_t{0}}, Offset{UINT64_MAX}, false);
+Proof prove_leading(const Context& c, Term term, uint64_t round) {
+  const Code code = unsealed(c, words(c, round), term, {~uint64_t{0}}, Offset{UINT64_MAX}, false);
   return {code, c.state.committed()};
 }
 

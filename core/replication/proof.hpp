@@ -16,8 +16,9 @@ struct Proof {
   Position position;
 };
 
-// For the leader of `term`, whose term-start entry is committed.
-Proof prove_leading(const Context& context, Term term);
+// For the leader of `term`, whose term-start entry is committed. With a `round` of
+// Endpoint::ask_standings(), the proof began when that round did.
+Proof prove_leading(const Context& context, Term term, uint64_t round);
 
 // For a follower of the present leader. `position` may not be committed yet, here or anywhere.
 Proof prove_following(const Context& context, const Follower& follower);

@@ -2,6 +2,7 @@
 #include "core/replication/reads.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/replication/proof.hpp"
 
@@ -19,8 +20,10 @@ Reads::Reads(Context& context, std::optional<Leader>& leader, const Follower& fo
 }
 
 ReadPoint Reads::begin(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) {
+  if (path == ReadPath::proof && !c_.options.proves_reads) path = ReadPath::leader;
+  const uint64_t round = path != ReadPath::log && leader_ ? ask_voters() : 0;
   if (path != ReadPath::log && leader_) {
-    const ReadPoint point = leader_->prove();
+    const ReadPoint point = leader_->prove(round);
     if (point.code == Code::ok) return {tag, Code::ok, point.position};
     if (timeout_ns == 0) return {tag, Code::no_quorum, {}};
   }
@@ -28,6 +31,7 @@ ReadPoint Reads::begin(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_
   Waiting& waiting = waiting_.emplace_back();
   waiting.tag = tag;
   waiting.path = path;
+  waiting.round = round;
   waiting.deadline_ns = deadline(now_ns, timeout_ns);
   return {tag, Code::not_yet, {}};
 }
@@ -41,16 +45,24 @@ size_t Reads::take(std::span<ReadPoint> out) {
 
 uint32_t Reads::advance(uint64_t now_ns) {
   follow_entry();
-  uint32_t work = leader_ ? lead(*leader_) : follow(now_ns);
+  uint32_t work = leader_ ? lead(*leader_, now_ns) : follow(now_ns);
   work += answer(now_ns);
   return work;
 }
 
 // ---- Leading ----
 
+// Returns the round whose answers prove the lead. 0: a proof reads the promises itself.
+uint64_t Reads::ask_voters() {
+  return c_.endpoint.ask_standings(c_.state.possible_voters() - just(c_.options.self));
+}
+
 void Reads::on_request(ReplicaId from, const control::ReadRequest& request) {
   if (!request.through_log) {
-    const ReadPoint point = leader_ ? leader_->prove() : ReadPoint{0, Code::not_leader, {}};
+    const uint64_t round = leader_ ? ask_voters() : 0;
+    const ReadPoint point = leader_ ? leader_->prove(round) : ReadPoint{0, Code::not_leader, {}};
+    if (round != 0 && point.code == Code::no_quorum && askers_.size() < kAskersMax)
+      return askers_.push_back({from, request.nonce, 0, round});
     return c_.outbox.send(from, control::ReadReply{request.nonce, point.code, point.position});
   }
   const Code code = !(leader_ && leader_->serving()) ? Code::not_leader
@@ -88,16 +100,23 @@ uint32_t Reads::append_entry(Leader& leader) {
   return 0;
 }
 
-uint32_t Reads::lead(Leader& leader) {
-  uint32_t work = 0;
-  for (const Asker& asker : askers_) {
-    if (asker.turn > done_) continue;
-    c_.outbox.send(asker.id, control::ReadReply{asker.nonce, Code::ok, done_at_});
-    ++work;
-  }
-  if (work != 0) std::erase_if(askers_, [&](const Asker& asker) { return asker.turn <= done_; });
-  bool entry_wanted = !askers_.empty();
-  ReadPoint proof{0, Code::not_yet, {}};  // one proof serves all reads
+uint32_t Reads::answer_askers(const Leader& leader) {
+  return static_cast<uint32_t>(std::erase_if(askers_, [&](const Asker& asker) {
+    const Code by_entry = asker.turn <= done_ ? Code::ok : Code::no_quorum;
+    const ReadPoint point =
+        asker.round != 0 ? leader.prove(asker.round) : ReadPoint{0, by_entry, done_at_};
+    if (point.code == Code::no_quorum) return false;
+    c_.outbox.send(asker.id, control::ReadReply{asker.nonce, point.code, point.position});
+    return true;
+  }));
+}
+
+uint32_t Reads::lead(Leader& leader, uint64_t now_ns) {
+  const uint32_t work = answer_askers(leader);
+  bool entry_wanted = std::ranges::any_of(askers_, [](const Asker& one) { return one.round == 0; });
+  bool answers_wanted = std::ranges::any_of(askers_, &Asker::round);
+  ReadPoint proof{0, Code::not_yet, {}};  // one proof serves all reads of a round
+  uint64_t proven_round = 0;
   for (Waiting& w : waiting_) {
     if (w.position != Position{}) continue;
     if (w.path == ReadPath::log) {
@@ -106,9 +125,17 @@ uint32_t Reads::lead(Leader& leader) {
       entry_wanted = entry_wanted || w.turn > done_;
       continue;
     }
-    if (proof.code == Code::not_yet) proof = leader.prove();
+    if (w.round == 0) w.round = ask_voters();
+    if (std::exchange(proven_round, w.round) != w.round || proof.code == Code::not_yet)
+      proof = leader.prove(w.round);
     w.reason = proof.code;
     if (proof.code == Code::ok) w.position = proof.position;
+    answers_wanted = answers_wanted || (w.round != 0 && proof.code != Code::ok);
+  }
+  // A question may be lost with its connection.
+  if (answers_wanted && now_ns >= ask_voters_ns_) {
+    ask_voters_ns_ = now_ns + c_.options.retry_ns;
+    (void)ask_voters();
   }
   return entry_wanted ? work + append_entry(leader) : work;
 }

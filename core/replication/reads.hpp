@@ -47,11 +47,13 @@ class Reads {
     Position position;    // has to be committed here; 0: not known yet
     Term proven;          // the term whose proof gave the position
     Code reason = Code::no_quorum;  // the answer at the deadline
+    uint64_t round = 0;  // leading: the first round of questions to the voters after the read began
   };
   struct Asker {
     ReplicaId id;
     uint64_t nonce = 0;
-    uint64_t turn = 0;
+    uint64_t turn = 0;   // as in Waiting, if it waits for an entry
+    uint64_t round = 0;  // as in Waiting, if it waits for a proof
   };
   struct Question {
     uint64_t nonce = 0;
@@ -62,7 +64,9 @@ class Reads {
   static constexpr size_t kAskersMax = 256;
 
   uint32_t advance(uint64_t now_ns);
-  uint32_t lead(Leader& leader);
+  uint64_t ask_voters();
+  uint32_t lead(Leader& leader, uint64_t now_ns);
+  uint32_t answer_askers(const Leader& leader);
   void follow_entry();
   uint32_t append_entry(Leader& leader);
   uint32_t follow(uint64_t now_ns);
@@ -77,13 +81,14 @@ class Reads {
   std::optional<Leader>& leader_;
   const Follower& follower_;
   std::vector<Waiting> waiting_;
-  std::vector<Asker> askers_;  // leading: other replicas that wait for an entry
+  std::vector<Asker> askers_;  // leading: other replicas that wait for an entry or a proof
   std::vector<ReadPoint> ready_;
   // Counts the entries that we append for readers. Only one at a time is under way.
   uint64_t begun_ = 0, done_ = 0;
   Position done_at_;
   Position entry_at_;  // 0: none is on its way
   Term entry_term_;
+  uint64_t ask_voters_ns_ = 0;  // when the voters are asked again, if a proof is still missing
   // Counts our questions. Replies to questions of earlier processes of this replica are ignored.
   const uint64_t first_nonce_;
   uint64_t nonce_;

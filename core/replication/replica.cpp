@@ -1,228 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/replication/replica.hpp"
-
+// The turns of one replica, and its answers to messages.
 #include <algorithm>
 
-#include "core/replication/context.hpp"
-#include "core/replication/election.hpp"
-#include "core/replication/follower.hpp"
-#include "core/replication/leader/leader.hpp"
-#include "core/replication/opened_stream.hpp"
-#include "core/replication/opening.hpp"
 #include "core/replication/peer_memory.hpp"
-#include "core/replication/reads.hpp"
-#include "core/replication/scrubber.hpp"
+#include "core/replication/replica_impl.hpp"
 
 namespace caisson::replication {
-
-namespace {
-
-class ReplicaImpl final : public Replica {
- public:
-  ReplicaImpl(const ReplicaOptions& options, const log::Superblock& superblock,
-              pmem::Region& region, transport::Endpoint& endpoint,
-              control::FailureDetector& detector, control::Outbox& outbox)
-      : c_{completed(options, region.geometry().ring_bytes),
-           region,
-           endpoint,
-           detector,
-           outbox,
-           DurableState(region, superblock),
-           log::LogState(options.identity,
-                         log::Ring(region.ring_data(), region.geometry().ring_bytes),
-                         options.streams_max, options.stream_window),
-           SplitMix(options.seed),
-           superblock.applied},
-        opened_(log::remembered_of(superblock)),
-        follower_(c_),
-        mender_(c_),
-        memory_(c_.options.outstanding_max),
-        election_(c_, follower_),
-        reads_(c_, leader_, follower_),
-        scrubber_(c_, mender_) {}
-
-  Code recover(uint64_t now_ns);
-
-  uint32_t poll(uint64_t now_ns) override;
-  void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) override;
-
-  Taken submit(const Submission& s) override {
-    if (!leader_) return {0, Code::not_leader};
-    return leader_->submit(s, s.waits_since_ns != 0 ? steady(s.waits_since_ns) : 0);
-  }
-  uint32_t room(const EntryIdentity& next, uint64_t payload_bytes) const override {
-    return leader_ ? leader_->appends().room(next, payload_bytes) : 0;
-  }
-  void flush() override {
-    if (leader_) leader_->flush();
-  }
-  Code open_stream(const StreamOpening& opening, uint64_t tag) override {
-    return leader_ ? leader_->appends().open_stream(opening, tag) : Code::not_leader;
-  }
-  Code take_apologies(uint64_t client, Position through, uint64_t tag) override {
-    return leader_ ? leader_->appends().take_apologies(client, through, tag) : Code::not_leader;
-  }
-  OpenedStream opened_stream(uint64_t client, Position session) const override {
-    return stream_as_opened(c_.state, client, session);
-  }
-  Result<Claim> claim(uint32_t bytes, uint64_t now_ns) override {
-    return leader_ ? leader_->appends().claim(bytes, steady(now_ns))
-                   : refused_claim(Code::not_leader);
-  }
-  Code submit_claim(const Claim& claim, const Submission& s) override {
-    return leader_ ? leader_->appends().submit_claim(claim, s) : Code::fenced;
-  }
-  void abandon_claim(const Claim& claim) override {
-    if (leader_) leader_->abandon_claim(claim);
-  }
-  Code change_members(const MemberChange& change) override {
-    return serving() ? leader_->views().change(change) : Code::not_leader;
-  }
-  Code hand_over(ReplicaId to, uint64_t now_ns) override {
-    return serving() ? leader_->hand_over().begin(to, steady(now_ns)) : Code::not_leader;
-  }
-  size_t peers(std::span<PeerStatus> out) const override {
-    return leader_ ? leader_->peers(out) : 0;
-  }
-  size_t take_resolutions(std::span<Resolution> out) override {
-    return leader_ ? memory_.queue.take(out, leader_->counter().marks(), leader_->term())
-                   : memory_.queue.take(out, {}, {});
-  }
-  ReadPoint read_point(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) override {
-    if (closed_) return {tag, Code::closed, {}};
-    if (poisoned()) return {tag, Code::damaged, {}};
-    return reads_.begin(path, tag, timeout_ns, steady(now_ns));
-  }
-  size_t take_read_points(std::span<ReadPoint> out) override { return reads_.take(out); }
-  Code trim(Position p, ReplicaId* holder) override {
-    return serving() ? leader_->trimmer().trim(p, holder) : Code::not_leader;
-  }
-  Position trimmable() override { return serving() ? leader_->trimmer().trimmable() : Position{}; }
-
-  void mark_applied(Position p) override {
-    c_.applied = std::max(c_.applied, std::min(p, c_.state.committed()));
-  }
-  void mark_installed(Position p) override { c_.installed = std::max(c_.installed, p); }
-  void set_reader_hold(Position p) override {
-    if (p == c_.reader_hold) return;
-    c_.reader_hold = p;
-    follower_.publish();  // on an idle log, nothing else informs the leader
-  }
-  const SalvageArea& orphans() const override { return follower_.salvaged(); }
-  Code discard_orphans(uint64_t id) override {
-    return closed_ ? Code::closed : follower_.discard_orphans(id);
-  }
-  ReplicaStatus status() const override;
-  Term leading() const override { return serving() ? leader_->term() : Term{0}; }
-  bool calm() const override;
-  void scrub(uint32_t turns, uint64_t now_ns) override {
-    if (!closed_ && !poisoned()) scrubber_.make_up(steady(now_ns), turns);
-  }
-  const log::LogState& log() const override { return c_.state; }
-  void close(uint64_t now_ns) override;
-
- private:
-  void handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::PreSealReply& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::Seal& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::SealReply& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::GrantRequest& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::GrantReply& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::Hello& said, uint64_t now_ns);
-  void handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::Rebase& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::Succeed& m, uint64_t now_ns);
-  void handle(ReplicaId from, const control::ReadRequest& m, uint64_t) {
-    reads_.on_request(from, m);
-  }
-  void handle(ReplicaId, const control::ReadReply& m, uint64_t now_ns) {
-    reads_.on_reply(m, now_ns);
-  }
-  // The sender is the candidate or leader to which this replica has promised its term.
-  template <class M>
-  bool promised_to(ReplicaId from, const M& m) const {
-    return owner(m.term) == from && m.term == promised() &&
-           m.nonce == c_.durable.superblock().promise_nonce;
-  }
-  bool member(ReplicaId id, const control::Hello& m) const {
-    return c_.membership().members().has(id) && has_place(id, m);
-  }
-  bool has_place(ReplicaId id, const control::Hello& m) const {
-    return log::speaks_for(c_.membership().births[id.value], m.birth, m.region_id);
-  }
-  bool may_start(const Leader& leader) const;
-  void say_hello(uint64_t now_ns);
-
-  bool serving() const { return leader_ && leader_->serving(); }
-  Term promised() const { return c_.durable.superblock().promised; }
-  // The sum of the clock's steps forward. A clock that jumps back adds nothing.
-  uint64_t steady(uint64_t reading_ns) {
-    if (reading_ns > reading_ns_) now_ns_ += reading_ns - reading_ns_;
-    reading_ns_ = reading_ns;
-    return now_ns_;
-  }
-  void step_down(uint64_t now_ns);
-  // A page of the region was lost, and zeros replace it (R44), or the region went back in time
-  // (P27).
-  bool poisoned() const { return c_.region.poisoned() || forgot_; }
-  // A peer remembers higher values of this region than the region holds (P27).
-  bool forgot(const log::Remembered& was) const {
-    return log::forgot(was, opened_, log::remembered_of(c_.durable.superblock()));
-  }
-  void forget(uint64_t now_ns) {
-    forgot_ = true;
-    withdraw(now_ns);
-  }
-  void withdraw(uint64_t now_ns);
-  void met_higher(Term higher, uint64_t now_ns);
-  void watch(uint64_t now_ns);
-  // The replica that holds the grant has sent an entry of its term, or still has time to do so.
-  bool led(uint64_t now_ns) const {
-    return follower_.granted() && !leader_resigned_ &&
-           (!follower_.unsure() || now_ns < quiet_until_ns_);
-  }
-  void lead(uint64_t now_ns);
-  void settle(uint64_t now_ns, uint64_t wait_ns);
-  // A leader has a grant now, so its log holds all entries that are committed here.
-  void let_in(uint64_t now_ns) {
-    contradiction_ = {};
-    settle(now_ns, c_.options.leaderless_patience_ns);
-  }
-  // Counts the grant as a repair if it moves orphans to the salvage area.
-  template <class Grant>
-  void counting_repairs(Grant&& grant) {
-    const uint64_t salvaged = c_.durable.superblock().salvage_bytes;
-    grant();
-    if (c_.durable.superblock().salvage_bytes != salvaged) ++repairs_;
-  }
-  uint64_t rank_after(ReplicaId leader) const;
-
-  Context c_;
-  const log::Remembered opened_;  // what the region held when this process opened it
-  Follower follower_;
-  Mender mender_;
-  LeaderMemory memory_;
-  std::optional<Leader> leader_;
-  Election election_;
-  Reads reads_;
-  Scrubber scrubber_;
-  bool closed_ = false;
-  bool withdrawn_ = false;  // takes part in nothing any more: poisoned (R44), or forgot_
-  bool forgot_ = false;     // its region went back in time (P27)
-  control::Contradiction contradiction_;  // as the latest leader said when it sealed us
-  uint64_t now_ns_ = 0, reading_ns_ = 0;
-  bool founding_ = false;        // our term is the first of this log
-  bool replaced_ = false;        // another region has this replica's place
-  uint64_t quiet_until_ns_ = 0;  // no candidacy before this
-  uint64_t hello_ns_ = 0;
-  Offset hello_end_;              // our tail at hello_ns_
-  bool leader_resigned_ = false;  // the replica that we follow is alive, but no longer leads
-  bool suspicion_ = false;  // the leader we follow looks dead, and we wait for our turn to stand
-  uint64_t failures_ = 0;   // failed candidacies in a row
-  uint64_t elections_ = 0, repairs_ = 0;
-  Position base_wanted_;
-  control::Evidence evidence_ = control::Evidence::none;
-};
 
 Code ReplicaImpl::recover(uint64_t now_ns) {
   now_ns = steady(now_ns);
@@ -272,7 +55,14 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
     const bool starts = !leader_->started() && may_start(*leader_);
     if (starts) ++work;
     if (serving()) failures_ = 0;
-    if ((starts && leader_->start() != Code::ok) || leader_->quorum_lost(now_ns)) step_down(now_ns);
+    const bool stalled = leader_->stalled();
+    if (stalled) [[unlikely]] {
+      // Its log is the longest, so a candidate that heard of it would have to fetch from it.
+      abstains_until_ns_ = now_ns + c_.options.stall_patience_ns;
+      ++stalls_;
+    }
+    if (stalled || (starts && leader_->start() != Code::ok) || leader_->quorum_lost(now_ns))
+      step_down(now_ns);
   } else {
     const Offset tail = c_.state.tail().end;
     work += follower_.poll(now_ns);
@@ -332,13 +122,22 @@ void ReplicaImpl::say_hello(uint64_t now_ns) {
            [&](ReplicaId id) { c_.outbox.send(id, hello); });
 }
 
+// The leader takes no control messages, while enough other voters do (R63). If control links fail
+// everywhere, the leader stays (R28).
+bool ReplicaImpl::leader_unreachable() const {
+  const ReplicaSet unreachable = c_.detector.unreachable();
+  return unreachable.has(follower_.leader()) &&
+         c_.membership().suffices(c_.membership().electors() - unreachable);
+}
+
 void ReplicaImpl::watch(uint64_t now_ns) {
-  if (election_.stage() != Election::Stage::idle || follower_.damaged() || !c_.elector()) {
+  if (election_.stage() != Election::Stage::idle || follower_.damaged() || !c_.elector() ||
+      abstains(now_ns)) {
     return say_hello(now_ns);
   }
   const ReplicaId expected = follower_.granted() ? follower_.leader() : owner(promised());
   const bool silent = expected != ReplicaId{} && expected != c_.options.self &&
-                      (leader_resigned_ || c_.detector.suspected(expected));
+                      (leader_resigned_ || c_.detector.suspected(expected) || leader_unreachable());
   if (led(now_ns) && !silent) {
     suspicion_ = false;
     failures_ = 0;
@@ -437,12 +236,13 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
   const bool leads = leader_ || election_.stage() == Election::Stage::sealing ||
                      election_.stage() == Election::Stage::fetching;
-  const bool follows =
-      led(now_ns) && !c_.detector.suspected(follower_.leader()) && follower_.leader() != from;
+  const bool follows = led(now_ns) && !c_.detector.suspected(follower_.leader()) &&
+                       !leader_unreachable() && follower_.leader() != from;
   // A later view than the sender's has removed the sender, so it can never lead.
   const bool dismissed = !c_.membership().electors().has(from) && c_.membership().view > m.view;
-  c_.outbox.send(from,
-                 control::PreSealReply{m.nonce, !leads && !follows && !dismissed, promised()});
+  c_.outbox.send(
+      from, control::PreSealReply{m.nonce, !leads && !follows && !dismissed && !abstains(now_ns),
+                                  promised()});
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSealReply& m, uint64_t now_ns) {
@@ -460,6 +260,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::Seal& m, uint64_t now_ns
   if (forgot(m.remembered)) return forget(now_ns);
   // First the own leader role ends: it stops counting, and withdraws claims (P1).
   step_down(now_ns);
+  if (abstains(now_ns)) return;
   // Order: promise, publish, revoke, flush, scan, reply (P2). Without the promise, no reply.
   if (!retry && c_.durable.promise(m.term, m.nonce) != Code::ok) return;
   c_.announce();
@@ -564,71 +365,12 @@ void ReplicaImpl::handle(ReplicaId from, const control::Rebase& m, uint64_t now_
 // The leader itself hands over, so no pre-seal is needed (P21).
 void ReplicaImpl::handle(ReplicaId from, const control::Succeed& m, uint64_t now_ns) {
   if (m.term < promised()) return c_.outbox.send(from, control::Fenced{promised()});
-  if (leader_ || !c_.elector() || follower_.damaged() || owner(m.term) != from ||
-      m.term != promised() || election_.stage() != Election::Stage::idle) {
+  if (leader_ || !c_.elector() || follower_.damaged() || abstains(now_ns) ||
+      owner(m.term) != from || m.term != promised() || election_.stage() != Election::Stage::idle) {
     return;
   }
   settle(now_ns, c_.options.leaderless_patience_ns);
   if (election_.seal(m.term, now_ns) != Code::ok) election_.give_up();
-}
-
-// ---- Status ----
-
-ReplicaStatus ReplicaImpl::status() const {
-  ReplicaStatus s;
-  const bool leads = leader_.has_value();
-  if (closed_) {
-    s.role = Role::closed;
-  } else if (leads) {
-    s.role = serving() ? Role::leader : Role::attaching;
-  } else if (withdrawn_ || follower_.damaged()) {
-    s.role = Role::damaged;
-  } else if (election_.stage() == Election::Stage::asking) {
-    s.role = Role::asking;
-  } else if (election_.stage() != Election::Stage::idle) {
-    s.role = Role::sealing;
-  } else if (!c_.elector()) {
-    s.role = Role::learner;
-  }
-  s.promised = promised();
-  const bool follows = follower_.granted() && !follower_.unsure();
-  s.leader = leads ? c_.options.self : follows ? follower_.leader() : ReplicaId{};
-  s.term = leads ? leader_->term() : follows ? promised() : Term{0};
-  s.membership = c_.membership();
-  s.view_position = c_.state.view_position();
-  const Position committed = c_.state.committed();
-  s.marks = {leads ? c_.state.tail().position : committed,
-             leads ? std::max(leader_->counter().replicated(), committed) : committed,
-             committed,
-             committed,
-             committed,
-             c_.applied,
-             c_.state.trimmed()};
-  s.tail_end = c_.state.tail().end;
-  s.incarnation = c_.durable.superblock().incarnation;
-  s.birth = c_.birth();
-  s.without_names = without_names(c_);
-  s.has_names = c_.state.names().used();
-  s.region_id = c_.durable.superblock().region_id;
-  s.replaced = replaced_ && c_.birth() == 0;
-  s.base_wanted = follower_.granted() ? Position{0} : base_wanted_;
-  const SalvageArea& aside = follower_.salvaged();
-  s.orphans = {aside.records().size(), aside.kept_bytes(), aside.full()};
-  s.repairs = repairs_;
-  s.elections = elections_;
-  s.elections_begun = election_.begun();
-  s.faults = c_.durable.superblock().damaged_through.value != 0 ? 1 : 0;
-  s.detected_by = evidence_;
-  s.forgot = forgot_;
-  s.poisoned =
-      (withdrawn_ && !forgot_) || c_.durable.superblock().damaged_through == log::kDamagedForGood;
-  if (withdrawn_) s.poison = c_.region.poison();
-  s.persistent = log::remembered_of(c_.durable.superblock());
-  if (!follows && !leads) s.contradiction = contradiction_;
-  s.stuck = follower_.stuck();
-  s.stuck_by = follower_.stuck_by();
-  s.scrub = scrubber_.status();
-  return s;
 }
 
 void ReplicaImpl::close(uint64_t now_ns) {
@@ -637,11 +379,9 @@ void ReplicaImpl::close(uint64_t now_ns) {
   memory_.queue.close();
   reads_.close();
   // A failure does no harm: the cursor only shortens the scan at the next start.
-  if (!withdrawn_) (void)follower_.save_progress();
+  if (!withdrawn_ && !c_.region.hangs()) (void)follower_.save_progress();
   closed_ = true;
 }
-
-}  // namespace
 
 Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, pmem::Region& region,
                                                transport::Endpoint& endpoint,

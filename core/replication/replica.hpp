@@ -101,6 +101,9 @@ struct ReplicaStatus {
   // Its memory is or was poisoned (R44). It has to be replaced by an empty region.
   bool poisoned = false;
   pmem::Poison poison;  // as seen by this process
+  // The errno with which its disk has failed; 0: none. It takes part in nothing until a restart.
+  int disk_error = 0;
+  uint64_t stalls = 0;  // how often it has given up the lead, because its entries got nowhere (R63)
   // A peer has proven that its region went back in time, so it takes part in nothing (P27).
   bool forgot = false;
   // Persistent values of this region, which others may remember.
@@ -226,6 +229,7 @@ class Replica {
   virtual size_t peers(std::span<PeerStatus> out) const = 0;
 
   // Leader only: trims through p (R8). held: `holder` still needs entries at or below p.
+  // again: the trim is under way.
   [[nodiscard]] virtual Code trim(Position p, ReplicaId* holder) = 0;
   // The highest position that trim() would take now; 0 unless this replica leads.
   virtual Position trimmable() = 0;

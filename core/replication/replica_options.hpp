@@ -45,6 +45,19 @@ struct ReplicaOptions {
   bool demotes_slow = false;
   uint64_t demote_after_ns = 1'000'000'000;
   uint32_t voters_min = 2;
+  // If set, a voter that has stood still for `absent_after_ns` becomes a learner once the ring is
+  // nearly full. It gets its vote back once it has been in step for the same time (R62).
+  bool demotes_absent = false;
+  uint64_t absent_after_ns = 1'000'000'000;
+  // A leader steps down if its entries wait for so long, and no follower takes any of them (R63).
+  uint64_t stall_patience_ns = UINT64_MAX;
+  // A leader hands over if its own copy has stood still for so long behind the commit mark (R61).
+  uint64_t own_copy_patience_ns = 1'000'000'000;
+  // The wait before a follower whose grant has ended is sealed again. Its reply to an earlier seal
+  // may be on its way, and another seal would end the grant in that reply, too.
+  uint64_t reseal_ns = 0;
+  // A follower proves a read from its peers' rings (ReadPath::proof). False: it asks the leader.
+  bool proves_reads = true;
   uint64_t scrub_bytes_per_s = 0;  // committed entries read again and verified (R44); 0: never
   // Bounds of the standbys that this replica admits as leader. Appends beyond them are answered
   // `held` if `standby_refuses`, else `again` (R14).

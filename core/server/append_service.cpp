@@ -12,7 +12,7 @@ constexpr uint32_t kFeedEntries = 4096;
 constexpr uint32_t kIndexBits = 17;  // of a tag: the place of the entry in its request
 static_assert(client::kBatchEntriesMax < (1U << kIndexBits));
 
-// Pollers wake no thread, so the service looks for outcomes: without a pause for kEagerNs after its
+// Unless pollers call, the service looks for outcomes: without a pause for kEagerNs after its
 // last work, then with short pauses, and after kShortPausesNs with long ones.
 constexpr uint64_t kEagerNs = 100'000;
 constexpr uint64_t kShortPausesNs = 50'000'000;
@@ -274,7 +274,18 @@ void AppendService::schedule(uint64_t after_ns) {
   });
 }
 
+void AppendService::on_news() {
+  if (!awaits_news_.load() || !awaits_news_.exchange(false)) return;
+  engine_.on_links_thread(0, [self = shared_from_this()] {
+    const std::lock_guard lock(self->mutex_);
+    if (!self->stopped_) self->turn();
+  });
+}
+
 void AppendService::turn() {
+  // Before the look, so that no later outcome is missed.
+  const bool called = engine_.first_poller().waiting_room().calls();
+  if (called) awaits_news_.store(true);
   bool worked = push_waiting();
   for (Feed& feed : feeds_) {
     Poller& poller = feed.log->poller();
@@ -283,7 +294,8 @@ void AppendService::turn() {
       poller.hint();
     worked |= collect(feed);
   }
-  if (pending_.empty() && waiting_.empty()) return;
+  if (pending_.empty() && waiting_.empty()) return awaits_news_.store(false);
+  if (called) return schedule(worked && !waiting_.empty() ? 0 : kLongPauseNs);
   const uint64_t now_ns = Clock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   if (now_ns >= worked_ns_ + kEagerNs)

@@ -9,6 +9,7 @@
 // voter is down, and a lane makes room in order.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <list>
 #include <unordered_map>
@@ -29,6 +30,8 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
             size_t held_bytes);
   // The connection has ended. Appends that are in a lane go on.
   void forget(const Caller& caller);
+  // A poller may have outcomes. Any thread.
+  void on_news();
   // Any thread. After it, this object no longer touches the engine.
   void stop();
 
@@ -79,6 +82,7 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
   static void retire(const Feed& feed);
 
   EngineImpl& engine_;
+  std::atomic<bool> awaits_news_{false};
   std::mutex mutex_;  // guards the rest; only stop() takes it on another thread
   bool stopped_ = false;
   std::list<Feed> feeds_;

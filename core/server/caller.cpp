@@ -39,7 +39,7 @@ LogImpl* Caller::find_log(uint64_t request, uint64_t log_id, Right right) const 
 client::LeaderHint Caller::hint_of(const LogImpl& log) const {
   const LogCondition known = log.conditions().present();
   client::LeaderHint hint{known.leader, known.term, {}, 0};
-  for (const PeerOptions& peer : engine_.options().peers) {
+  for (const PeerOptions& peer : engine_.peers()) {
     if (peer.id != known.leader) continue;
     hint.host = peer.host;
     hint.port = peer.port;

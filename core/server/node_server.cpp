@@ -39,7 +39,8 @@ Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
     if (impl.options().inline_poller) {
       impl.first_poller().host([raw = server.get()] { raw->turn_inline(); });
     } else {
-      const auto ring = [bell = server->bell_] {
+      const auto ring = [bell = server->bell_, appends = server->appends_] {
+        appends->on_news();
         if (bell->for_pollers.load()) bell->ring();
       };
       for (const auto& poller : impl.pollers()) {
@@ -111,8 +112,15 @@ void NodeServer::run() {
     const uint64_t now_ns = Clock::instance().now_ns();
     if (worked) idle_since_ns = now_ns;
     const uint64_t idle_ns = now_ns - idle_since_ns;
-    bell_->for_pollers.store(waiting_ && idle_ns >= kNapsNs);
-    if (!worked) rest(idle_ns, silent ? sleep_ns(now_ns) : kRestNs);
+    const bool called = engine_.first_poller().waiting_room().calls();
+    bell_->for_pollers.store(waiting_ && (called || idle_ns >= kNapsNs));
+    if (worked) continue;
+    if (!called || !waiting_) {
+      rest(idle_ns, silent ? sleep_ns(now_ns) : kRestNs);
+    } else if (silent) {
+      // Pollers that call do not know of all that clients wait for.
+      bell_->wait(std::clamp(idle_ns / 8, kRestNs, sleep_ns(now_ns)));
+    }
   }
 }
 

@@ -138,7 +138,7 @@ client::LogOpened ServerSession::describe(const LogImpl& log) const {
   client::LogDetails details{
       true, batch_bytes_max(log),      log.marks(), log.members(), log.standbys(),
       {},   log.conditions().present()};
-  for (const PeerOptions& peer : engine_.options().peers)
+  for (const PeerOptions& peer : engine_.peers())
     details.nodes.push_back({peer.id, {}, peer.host, peer.port});
   return {log.options().id, log.entry_bytes_max(),   kOutstandingMax,       leadership.leader,
           leadership.term,  log.state().committed(), log.state().trimmed(), std::move(details)};

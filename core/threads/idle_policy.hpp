@@ -24,6 +24,7 @@ struct IdleRules {
   bool alone = true;     // the node has no other poller
   bool wakeable = true;  // peers can end a sleep of it
   uint64_t suspect_after_ns = 0;
+  bool sockets = false;  // all news reaches it through the kernel
 };
 
 // The poller's knowledge after the turn.

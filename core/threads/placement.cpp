@@ -140,6 +140,12 @@ Result<Placement> Topology::place(const EngineOptions& options, const AdapterSit
   const auto replicas = alone ? 1 : std::max<size_t>(1, options.peers.size());
   const size_t pollers =
       std::clamp<size_t>(free.size() / replicas, 1, std::max<size_t>(1, options.logs.size()));
+  // A poller that waits in the kernel needs no core of its own, and should be free to leave a busy
+  // one. Half of the cores stay for the kernel's work on its sockets and disks.
+  if (fabric.sockets) {
+    placement.seats.resize(std::clamp<size_t>(free.size() / replicas / 2, 1, pollers));
+    return placement;
+  }
   if (replicas * pollers > free.size()) {
     placement.seats.resize(1);
     placement.warning = formatted(

@@ -3,6 +3,7 @@
 
 #include <linux/futex.h>
 #include <sched.h>
+#include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -43,9 +44,14 @@ bool ParkingPlace::sleep_on(std::span<const transport::WakeWord> words, uint64_t
 }
 
 void ParkingPlace::rouse() {
-  if (occupied_.exchange(kEmpty, std::memory_order_seq_cst) == kEmpty) return;
+  const uint32_t before = occupied_.exchange(kEmpty, std::memory_order_seq_cst);
+  if (before == kAtBell) (void)eventfd_write(bell_, 1);
+  if (before == kEmpty || bell_ >= 0) return;
   syscall(SYS_futex, &occupied_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
 }
+
+// A locked instruction on the own stack is quicker than mfence.
+void full_fence() { asm volatile("lock orq $0, (%%rsp)" ::: "memory", "cc"); }
 
 void give_way() { sched_yield(); }
 
@@ -58,7 +64,7 @@ void nap() {
 // sleeper, or the kernel sees the new state and lets no sleep begin.
 void WaitingRoom::wake_all() {
   const uint32_t before = state_.load(std::memory_order_relaxed);
-  state_.store((before | kSilent) + 1);
+  state_.store((before | kSilent) + (calls_ ? 2 : 1));
   if ((before & kSilent) != 0 && listener_) listener_();
   if (sleepers_.load() == 0) return;
   syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
@@ -75,8 +81,12 @@ bool Waiter::rest() {
   if (now >= deadline_ns_) return false;
   if (started_ns_ == 0) started_ns_ = now;
   const uint64_t waited = now - started_ns_;
-  if (waited < kSpinNs) return true;
-  if (waited < kGiveWayNs) {
+  if (room_.calls()) {
+    room_.sleep(state_,
+                std::min(std::clamp(waited / 8, kLookAgainNs, kSleepMaxNs), deadline_ns_ - now));
+  } else if (waited < kSpinNs) {
+    return true;
+  } else if (waited < kGiveWayNs) {
     give_way();
   } else {
     room_.sleep(state_, std::min(kSleepMaxNs, deadline_ns_ - now));

@@ -16,6 +16,8 @@ namespace caisson::engine {
 
 inline constexpr uint64_t kNapNs = 50'000;
 
+// Orders this thread's earlier stores before its later loads, as a sleeper sees them.
+void full_fence();
 // Gives the processor to any other thread that wants it.
 void give_way();
 // Sleeps for kNapNs at least; with the thread's timer slack on top.
@@ -51,6 +53,14 @@ class ParkingPlace {
   // Sleeps until it is woken, one of `words` changes, or `ns` have passed. False: this kernel
   // cannot do that.
   [[nodiscard]] bool sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const;
+  // For a thread that sleeps on descriptors. From now on, a wake() makes `bell`, an eventfd,
+  // readable. The thread calls announce_sleep(), looks for work, and sleeps only if begin_sleep()
+  // is true. Each waking thread executes a fence between its store and wake().
+  void ring_instead(int bell) { bell_ = bell; }
+  bool begin_sleep() {
+    uint32_t announced = announced_;
+    return occupied_.compare_exchange_strong(announced, kAtBell);
+  }
   // [any thread] One load if no thread sleeps here.
   void wake() {
     if (occupied_.load(std::memory_order_seq_cst) != kEmpty) rouse();
@@ -68,12 +78,13 @@ class ParkingPlace {
  private:
   void nap_for(uint64_t ns);
   void rouse();
-  static constexpr uint32_t kEmpty = 0, kNaps = 1, kForUrgentNews = 2, kForAnyNews = 3;
+  static constexpr uint32_t kEmpty = 0, kNaps = 1, kForUrgentNews = 2, kForAnyNews = 3, kAtBell = 4;
   static uint32_t state_of(transport::WokenBy woken_by) {
     return woken_by == transport::WokenBy::urgent_news ? kForUrgentNews : kForAnyNews;
   }
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
   uint32_t announced_ = kForAnyNews;  // by the last announce_sleep()
+  int bell_ = -1;
 };
 
 // Where threads sleep that wait for one poller. While the poller is awake they only nap, so that it
@@ -84,6 +95,12 @@ class WaitingRoom {
   // There is no news from now until the next wake_all().
   void fall_silent() { state_.fetch_or(kSilent, std::memory_order_relaxed); }
   void wake_all();
+  // Before the first turn: this poller calls wake_all() after each turn with news, so no thread has
+  // to spin or nap. That is better where a wait takes as long as the kernel needs for a round trip.
+  void promise_calls() {
+    calls_ = true;
+    fall_silent();
+  }
   // For a thread that waits for several pollers: `listener` is called whenever a silence ends.
   void on_end_of_silence(std::function<void()> listener) { listener_ = std::move(listener); }
 
@@ -91,6 +108,7 @@ class WaitingRoom {
   // A thread reads this *before* it looks for news, and passes it to sleep() if there is none. The
   // sleep does not begin if wake_all() was called in between.
   uint32_t state() const { return state_.load(std::memory_order_acquire); }
+  bool calls() const { return calls_; }
   bool silent() const { return (state_.load() & kSilent) != 0; }
   // Sleeps for `ns` at most.
   void sleep(uint32_t state, uint64_t ns);
@@ -99,6 +117,7 @@ class WaitingRoom {
   static constexpr uint32_t kSilent = 1;  // the other bits count the calls of wake_all()
   alignas(kCacheLineBytes) std::atomic<uint32_t> state_{0};
   std::atomic<uint32_t> sleepers_{0};
+  bool calls_ = false;
   std::function<void()> listener_;
 };
 
@@ -108,7 +127,7 @@ class Waiter {
 
   // One step of waiting, between two looks for news. False: the deadline has passed.
   bool step() {
-    if (++spins_ % kSpinsPerLook != 0) {
+    if (++spins_ % kSpinsPerLook != 0 && !room_.calls()) {
       _mm_pause();
       return true;
     }
@@ -122,6 +141,9 @@ class Waiter {
   // A poller that sleeps still publishes its status with its heartbeats, and wakes no thread for
   // that. A waiting thread sees such a change after this time.
   static constexpr uint64_t kSleepMaxNs = 50'000'000;
+  // A poller that calls its waiters does not know of all that they wait for. They look again after
+  // this time, and less often the longer they have waited.
+  static constexpr uint64_t kLookAgainNs = 1'000'000;
   bool rest();
 
   WaitingRoom& room_;

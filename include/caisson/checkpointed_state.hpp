@@ -51,8 +51,8 @@ class CheckpointedState {
   //  - busy: another process has the file open.
   //  - too_large: the file was made for less than bytes_max, or bytes_max exceeds kBytesLimit.
   //  - damaged: the file has no valid state. Remove it, and replay the log.
-  //  - unsupported: the file is a device, or `persistence` is real and stores to this file do not
-  //    survive a loss of power.
+  //  - unsupported: the file is a device, or `persistence` is real or disk and stores to this file
+  //    do not survive a loss of power.
   //  - invalid: `persistence` is unset.
   //  - not_found: the directory does not exist.
   //  - wrong_version, denied, no_space, io.
@@ -68,7 +68,7 @@ class CheckpointedState {
 
   // Commits a state. On return it is persistent as far as persistence() says; until then load()
   // returns the previous one. too_large · invalid: `position` is lower than the last one · damaged:
-  // a page of the file is lost, and the file keeps no further commit (R44).
+  // a page of the file is lost, or a flush has failed, and the file keeps no further commit (R44).
   [[nodiscard]] Code commit(Position position, std::span<const std::byte> bytes);
 
   uint64_t bytes_max() const;

@@ -31,6 +31,7 @@ struct Members {
   uint32_t election_quorum = 0;    // so many votes elect a leader (R17)
   ReplicaSet standbys;             // the learners whose lag is bounded
   StandbyBounds standby_bounds{};  // the bounds of that lag
+  ReplicaSet away{};  // lost their vote because they were absent, and get it back by themselves
   bool operator==(const Members&) const = default;
   constexpr bool settled() const {
     return committed && outgoing.empty() && joining.empty() && leaving.empty();

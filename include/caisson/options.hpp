@@ -29,6 +29,7 @@ enum class FabricKind : uint8_t {
   shm,    // shared memory of one machine
   verbs,  // RDMA adapters: InfiniBand, RoCE, SoftRoCE
   dpdk,   // ordinary Ethernet, past the kernel
+  tcp,    // any network, through the kernel; see EngineOptions::choose_fabric()
 };
 
 // How bytes that other nodes write into a ring over RDMA become persistent (R12). A node does not
@@ -83,6 +84,12 @@ enum class SlowPolicy : uint8_t {
   demote,         // the voter becomes a learner; Log::change_members makes it a voter again
 };
 
+// The leader's reaction if a voter takes no entries, and the ring fills up because of it (R62).
+enum class AbsentPolicy : uint8_t {
+  wait,    // no trim passes the voter, so appends wait once the ring is full (default)
+  demote,  // the voter becomes a learner, and gets its vote back once it has caught up
+};
+
 // How many copies of voters commit an entry, and how many votes elect a leader (R17). Every set
 // that commits shares a replica with every set that elects. Fixed when the log is created.
 enum class Quorums : uint8_t {
@@ -98,10 +105,10 @@ enum class StandbyPolicy : uint8_t {
   error,  // the append is refused with Code::held
 };
 
-// The events that persisted entries survive. real: a loss of power. emulated: the death of every
-// process, but no loss of power. There is no default, because an operator has to know which of the
-// two holds (P22).
-enum class PersistenceMode : uint8_t { unset, emulated, real };
+// The events that persisted entries survive. real, on persistent memory, and disk: a loss of power.
+// emulated: the death of every process, but no loss of power. There is no default, because an
+// operator has to know which of them holds (P22).
+enum class PersistenceMode : uint8_t { unset, emulated, real, disk };
 
 struct PeerOptions {
   ReplicaId id;
@@ -176,6 +183,7 @@ struct LogOptions {
   // entries with which the table cannot fill up.
   uint64_t name_entries = 0;
   LogRights rights{};
+  AbsentPolicy absent = AbsentPolicy::wait;
 };
 
 struct EngineOptions {
@@ -225,6 +233,16 @@ struct EngineOptions {
 
   DpdkOptions dpdk{};  // with FabricKind::dpdk
   ServerOptions server{};
+
+  // Sets `fabric`, and the three times of failure detection to the defaults of that fabric. With
+  // TCP one lost packet may cost 200 ms, and a seal waits for disks.
+  void choose_fabric(FabricKind kind) {
+    const bool tcp = kind == FabricKind::tcp;
+    fabric = kind;
+    suspect_after_us = tcp ? 500'000 : 50'000;
+    link_hint_us = tcp ? 0 : 5'000;
+    round_trip_us = tcp ? 5'000 : 1'000;
+  }
 };
 
 }  // namespace caisson

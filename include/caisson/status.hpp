@@ -44,7 +44,7 @@ struct LagStatus {
   bool at_bound = false;
 };
 
-// One member of a log. Only the leader knows more than `replica`, `part` and `replaced`.
+// One member of a log. Only the leader knows more than `replica`, `part`, `replaced` and `away`.
 struct MemberStatus {
   ReplicaId replica;
   std::string part;
@@ -58,6 +58,7 @@ struct MemberStatus {
   std::optional<uint64_t> to_go_bytes;
   std::optional<ContradictionStatus> contradiction;
   std::optional<LagStatus> lag;
+  bool away = false;
 };
 
 struct StandbyBoundsStatus {
@@ -178,6 +179,7 @@ struct LogStatus {
   std::map<std::string, uint64_t> fabric;
   uint32_t poller = 0;
   int numa_node = -1;
+  std::string disk_fault;
 };
 
 struct PollerStatus {

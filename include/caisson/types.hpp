@@ -131,6 +131,7 @@ enum class Persistence : uint8_t {
   emulated = 1,  // survives the death of every process, not the loss of power
   adr = 2,       // stores flushed to the memory controller survive power loss
   eadr = 3,      // stores visible in the cache survive power loss
+  disk = 4,      // stores that are written to a disk and flushed survive power loss
 };
 
 // Result codes, each with its meaning and the remedy. docs/api.md has the same table. The first

@@ -52,6 +52,7 @@ TEST_F(FullRing, AppendSaysOnceWhatItWaitsForAndGoesOnWhenThatIsDone) {
 }
 
 TEST_F(FullRing, ReplicaThatHoldsTheLogIsNamed) {
+  replicas_.wait_for_absent_voters();
   const std::string gone = std::to_string(replicas_.follower());
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", gone}).exit, 0);
   Background append({"append", "--dir", replicas_.directory(), "--timeout", "120"},

@@ -49,6 +49,7 @@ TEST(Status, IsAFailureWithoutALeaderIfThatIsAskedFor) {
 
 TEST(Status, AFullLogNamesTheReplicaThatHoldsItAndWhatToDo) {
   const Replicas replicas({"--ring-bytes", "1MiB"});
+  replicas.wait_for_absent_voters();
   ASSERT_EQ(replicas.append("one\n").exit, 0);
   const std::string number = std::to_string(replicas.follower());
   ASSERT_EQ(replicas({"cluster", "kill", "--replica", number, "--signal", "STOP"}).exit, 0);

@@ -299,7 +299,7 @@ TEST(Config, RefusesMissingKeysAtTheirTable) {
 TEST(Config, RefusesWhatIsNotOffered) {
   expect_refused({{"persistence = \"emulated\"", "persistence = \"hopeful\""}}, 6,
                  "use one of \"emulated\", \"real\"");
-  for (const char* fabric : {"tcp", "carrier pigeon"}) {
+  for (const char* fabric : {"udp", "carrier pigeon"}) {
     expect_refused({{"persistence", "fabric = \"" + std::string(fabric) + "\"\npersistence"}}, 6,
                    "use one of \"shm\", \"verbs\"");
   }

@@ -64,10 +64,13 @@ inline std::string poller_kind(const testing::TestParamInfo<bool>& with) {
   return with.param ? "Inline" : "Threads";
 }
 
+inline bool disks_wanted() { return getenv("CAISSON_TEST_DISK") != nullptr; }
+inline bool tcp_wanted() { return disks_wanted() || getenv("CAISSON_TEST_TCP") != nullptr; }
+
 // On an adapter nodes know nothing of each other's files, as if they were on machines of their own.
 inline const char* why_not_one_machine() {
-  const bool apart =
-      getenv("CAISSON_TEST_VERBS") != nullptr || getenv("CAISSON_TEST_DPDK") != nullptr;
+  const bool apart = tcp_wanted() || getenv("CAISSON_TEST_VERBS") != nullptr ||
+                     getenv("CAISSON_TEST_DPDK") != nullptr;
   return apart ? "these nodes do not see each other's files" : nullptr;
 }
 
@@ -81,6 +84,8 @@ struct Shape {
   uint64_t suspect_after_us = 500'000;
   std::function<void(EngineOptions&)> adjust = [](EngineOptions&) {};
   bool on_dpdk = getenv("CAISSON_TEST_DPDK") != nullptr;
+  bool on_tcp = tcp_wanted();
+  bool on_disks = disks_wanted();
 };
 
 // No threads: the test turns each node, and stops one by not turning it.
@@ -96,7 +101,7 @@ class Cluster {
   explicit Cluster(Shape shape = {}) : shape_(std::move(shape)) {
     static std::atomic<int> number{0};
     number_ = number++;
-    directory_ = directory_of(getpid(), number_);
+    directory_ = directory_of(getpid(), number_, shape_.on_disks);
     std::filesystem::create_directories(directory_);
     ports_ = free_ports(shape_.replicas);
     engines_.resize(shape_.replicas);
@@ -111,7 +116,8 @@ class Cluster {
   static void clean_up_after(pid_t process) {
     std::error_code error;
     int number = 0;
-    while (std::filesystem::remove_all(directory_of(process, number), error) > 0) ++number;
+    while (std::filesystem::remove_all(directory_of(process, number, disks_wanted()), error) > 0)
+      ++number;
   }
 
   const std::string& directory() const { return directory_; }
@@ -128,7 +134,7 @@ class Cluster {
                                ports_[static_cast<size_t>(peer - 1)], home(peer)});
     }
     options.tls.enabled = false;
-    options.persistence = PersistenceMode::emulated;
+    options.persistence = shape_.on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
     for (size_t i = 0; i < shape_.logs.size(); ++i) {
       LogOptions log;
       log.name = shape_.logs[i];
@@ -147,7 +153,9 @@ class Cluster {
     options.link_hint_us = shape_.suspect_after_us;
     const char* level = getenv("CAISSON_TEST_LOG");
     options.log_level = level != nullptr ? level : "off";
-    if (shape_.on_dpdk) {
+    if (shape_.on_tcp) {
+      options.fabric = FabricKind::tcp;
+    } else if (shape_.on_dpdk) {
       options.fabric = FabricKind::dpdk;
       options.dpdk = test::dpdk_options(id, shape_.replicas, number_);
     } else if (const char* const address = getenv("CAISSON_TEST_VERBS")) {
@@ -285,8 +293,9 @@ class Cluster {
   }
 
  private:
-  static std::string directory_of(pid_t process, int number) {
-    return "/dev/shm/caisson-engine-test-" + std::to_string(process) + "-" + std::to_string(number);
+  static std::string directory_of(pid_t process, int number, bool on_disks) {
+    return std::string(on_disks ? "/var/tmp" : "/dev/shm") + "/caisson-engine-test-" +
+           std::to_string(process) + "-" + std::to_string(number);
   }
 
   const Shape shape_;

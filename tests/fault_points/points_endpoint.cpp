@@ -125,6 +125,10 @@ class PointsEndpoint final : public Endpoint {
   Standing standing_of(ReplicaId target) const override {
     return pass(at("endpoint.standing")) ? Standing{} : under_->standing_of(target);
   }
+  uint64_t ask_standings(ReplicaSet targets) override { return under_->ask_standings(targets); }
+  Standing standing_since(ReplicaId target, uint64_t round) const override {
+    return pass(at("endpoint.standing")) ? Standing{} : under_->standing_since(target, round);
+  }
   void write_commit_cell(ReplicaSet targets, const CommitCell& cell) override {
     (void)pass(at("endpoint.commit_cell"));
     under_->write_commit_cell(targets, cell);

@@ -35,6 +35,9 @@ class AnyRegion : public pmem::Region {
     under_->store_salvage(at, source, n);
   }
   Code persist_salvage(uint64_t at, uint64_t n) override { return under_->persist_salvage(at, n); }
+  Code write_again(Offset at, uint64_t n) override { return under_->write_again(at, n); }
+  bool hangs() const override { return under_->hangs(); }
+  int disk_error() const override { return under_->disk_error(); }
   bool poisoned() const override { return under_->poisoned(); }
   pmem::Poison poison() const override { return under_->poison(); }
 

@@ -10,6 +10,7 @@ allowed() {
     base/*) echo '^(caisson|base)/' ;;
     pmem/*) echo '^(caisson|base|pmem)/' ;;
     transport/dpdk/*) echo '^((caisson|base|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
+    transport/tcp/*) echo '^((caisson|base|pmem)/|transport/([^/]+$|tcp/|message/(carrier|frame_format).hpp$))' ;;
     transport/shm/* | transport/verbs/* | transport/message/*)
       local fabric=${1#transport/}
       echo "^((caisson|base|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
@@ -26,7 +27,7 @@ allowed() {
     core/client/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/* | core/engine/peer_regions.cpp)
-      echo '^(caisson|base|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
       echo '^(caisson|base|pmem|core/(log|replication|control|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;

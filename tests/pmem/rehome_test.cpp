@@ -271,23 +271,23 @@ constexpr uint64_t kPart = 256 * 1024;
 // twice in large pages, three segments are copied, and other pages take their places. The median of
 // several rounds.
 double floor_us(const std::string& path) {
-  constexpr uint64_t kRing = 64 << 20;
+  constexpr uint64_t kLargeRing = 64 << 20;
   constexpr uint64_t kSpares = 41 * 3 * kPart;
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  EXPECT_EQ(::posix_fallocate(fd, 0, kRing + kSpares), 0);
+  EXPECT_EQ(::posix_fallocate(fd, 0, kLargeRing + kSpares), 0);
   const auto map = [&](uint64_t at, uint64_t n) {
     void* const to = ::mmap(nullptr, n, PROT_READ | PROT_WRITE, MAP_SHARED, fd, off_t(at));
     EXPECT_NE(to, MAP_FAILED);
     return static_cast<char*>(to);
   };
-  char* const rings[] = {map(0, kRing), map(0, kRing)};
-  std::memset(rings[0], 3, kRing);
-  for (char* const ring : rings) (void)::madvise(ring, kRing, 25);  // MADV_COLLAPSE
+  char* const rings[] = {map(0, kLargeRing), map(0, kLargeRing)};
+  std::memset(rings[0], 3, kLargeRing);
+  for (char* const ring : rings) (void)::madvise(ring, kLargeRing, 25);  // MADV_COLLAPSE
   std::vector<double> samples_us;
   for (uint64_t round = 0; round < 41; ++round) {
     char* spares[2];
     for (char*& spare : spares) {
-      spare = map(kRing + round * 3 * kPart, 3 * kPart);
+      spare = map(kLargeRing + round * 3 * kPart, 3 * kPart);
       std::memset(spare, 0, 3 * kPart);
     }
     const uint64_t first = round * 5 % 250 * kPart;
@@ -304,7 +304,7 @@ double floor_us(const std::string& path) {
         std::chrono::duration<double, std::micro>(std::chrono::steady_clock::now() - start)
             .count());
   }
-  for (char* const ring : rings) ::munmap(ring, kRing);
+  for (char* const ring : rings) ::munmap(ring, kLargeRing);
   ::close(fd);
   ::unlink(path.c_str());
   std::sort(samples_us.begin(), samples_us.end());

@@ -100,6 +100,11 @@ Outcome conclude(World& world, bool constructed) {
 Outcome swarm_run(uint64_t seed, log::QuorumSystem quorum) {
   WorldOptions drawn = swarm_world(seed);
   drawn.quorum = quorum;
+  return swarm_run_in(drawn, seed);
+}
+
+Outcome swarm_run_in(const WorldOptions& drawn, uint64_t seed) {
+  const log::QuorumSystem quorum = drawn.quorum;
   World world(drawn);
   const uint64_t clients = world.random().between(1, 5);
   for (uint64_t id = 1; id <= clients; ++id) {

@@ -40,6 +40,8 @@ Outcome conclude(World& world, bool constructed = false);
 // One random day. Where not a majority decides, no memory is destroyed for good: some of these
 // quorum systems cannot do without any voter, not even to replace it.
 Outcome swarm_run(uint64_t seed, log::QuorumSystem quorum = {});
+// The same in a world that the caller has drawn.
+Outcome swarm_run_in(const WorldOptions& drawn, uint64_t seed);
 
 // Runs `run` for `count` seeds from `first`; with CAISSON_LONG=N, N times as many; with
 // CAISSON_SEEDS=A..B just those; with CAISSON_MINUTES=M, until the time is up. A violation fails

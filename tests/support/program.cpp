@@ -208,6 +208,13 @@ std::string Replicas::read(int replica, const Arguments& more) const {
   return outcome.output;
 }
 
+void Replicas::wait_for_absent_voters() const {
+  stop();
+  const std::string edit = R"(sed -i '/^absent = /d' "$0"/replica-*/node.toml)";
+  ASSERT_EQ(run_other({"/bin/sh", "-c", edit, directory_.string()}).exit, 0);
+  ASSERT_EQ((*this)({"cluster", "start"}).exit, 0);
+}
+
 void Replicas::stop() const {
   const Outcome stopped = (*this)({"cluster", "stop"});
   EXPECT_EQ(stopped.exit, 0) << stopped.errors;

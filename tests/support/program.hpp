@@ -104,6 +104,8 @@ class Replicas {
   Outcome append(const std::string& input, const Arguments& more = {}) const;
   std::string read(int replica, const Arguments& more = {}) const;
   void stop() const;
+  // Restarts them without the key `absent`, so that no trim passes a voter that is away.
+  void wait_for_absent_voters() const;
 
  private:
   Scratch scratch_;

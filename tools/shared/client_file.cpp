@@ -7,7 +7,6 @@
 #include "core/config/address.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
-#include "transport/fabric_traits.hpp"
 
 namespace caisson::tools {
 
@@ -23,10 +22,9 @@ Result<void> ask_for_shape(engine::ClientContext& context, Cluster& cluster) {
                           "upgrade it, or use the file of a node",
                           status->replica));
   }
-  for (const transport::FabricTraits& fabric : transport::kFabrics) {
-    if (status->fabric == fabric.name) cluster.fabric = fabric.kind;
-  }
-  if (status->persistence == "real") cluster.persistence = PersistenceMode::real;
+  cluster.fabric = engine::fabric_named(status->fabric).value_or(cluster.fabric);
+  cluster.persistence =
+      engine::persistence_named(status->persistence).value_or(cluster.persistence);
   for (const auto& peer : status->peers)
     cluster.replicas.push_back({peer.id, peer.host, peer.port, peer.spare});
   std::ranges::sort(cluster.replicas, {}, &ClusterReplica::id);

@@ -43,12 +43,9 @@ Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nloh
   const auto uuid = engine::parse_cluster_uuid(json.at("cluster").get<std::string>());
   if (!uuid) return tl::unexpected(uuid.error());
   cluster.uuid = *uuid;
-  cluster.persistence = json.at("persistence").get<std::string>() == "real"
-                            ? PersistenceMode::real
-                            : PersistenceMode::emulated;
-  for (const FabricKind fabric : {FabricKind::verbs, FabricKind::dpdk}) {
-    if (json.value("fabric", "shm") == engine::name(fabric)) cluster.fabric = fabric;
-  }
+  cluster.persistence = engine::persistence_named(json.at("persistence").get<std::string>())
+                            .value_or(PersistenceMode::emulated);
+  cluster.fabric = engine::fabric_named(json.value("fabric", "shm")).value_or(FabricKind::shm);
   for (const auto& row : json.at("replicas")) {
     cluster.replicas.push_back({ReplicaId{row.at("id").get<uint8_t>()},
                                 row.at("host").get<std::string>(), row.at("port").get<uint16_t>(),

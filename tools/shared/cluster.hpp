@@ -79,7 +79,8 @@ struct ClusterShape {
   std::string quorum = "majority";               // as ClusterLog::quorum
   std::map<std::string, std::string> quorum_of;  // of single logs, if it differs
   Idle idle = Idle::adaptive;
-  PersistenceMode persistence = PersistenceMode::emulated;
+  PersistenceMode persistence = PersistenceMode::emulated;  // disk implies TCP
+  FabricKind fabric = FabricKind::shm;
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default
   uint32_t poller_priority = 0;
@@ -96,6 +97,7 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file);
 // The same from the file of a node or of a client. For a client, a node has to answer.
 Result<Cluster> load_cluster_of_file(const std::filesystem::path& file);
 Result<void> write_client_file(const Cluster& cluster);
+Result<engine::ClusterUuid> random_uuid();
 // Makes directories, certificates, configurations and regions, and starts nothing. exists,
 // no_space, denied, invalid, io: everything made before the failure is removed again.
 Result<Cluster> create_cluster(const ClusterShape& shape);

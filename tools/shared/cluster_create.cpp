@@ -19,6 +19,7 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::tools {
 
@@ -211,6 +212,7 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.listen_host = self.host;
   options.listen_port = self.port;
   options.persistence = cluster.persistence;
+  options.choose_fabric(cluster.fabric);
   options.idle = shape.idle;
   options.poller_priority = shape.poller_priority;
   if (index < shape.cores.size()) options.poller_cores = shape.cores[index];
@@ -218,15 +220,17 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.tls = {true, (cluster.directory / "authority.crt").string(),
                  (cluster.home(self.id) / "node.crt").string(),
                  (cluster.home(self.id) / "node.key").string()};
+  const bool shared = transport::traits_of(cluster.fabric).shared_memory;
   for (const ClusterReplica& peer : cluster.replicas) {
     options.peers.push_back(
-        {peer.id, peer.host, peer.port, cluster.data(peer.id).string(), peer.spare});
+        {peer.id, peer.host, peer.port, shared ? cluster.data(peer.id).string() : "", peer.spare});
   }
   for (const ClusterLog& log : cluster.logs) {
     LogOptions log_options;
     log_options.name = log.name;
     log_options.id = log.id;
     log_options.ring_bytes = log.ring_bytes;
+    log_options.absent = AbsentPolicy::demote;
     if (log.quorum == "all") {
       log_options.quorum = Quorums::all;
     } else if (log.quorum != "majority") {
@@ -243,7 +247,7 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
 EngineOptions written_options(const Cluster& cluster, EngineOptions options) {
   const fs::path home = cluster.home(options.replica);
   const auto from_home = [&home](std::string& path) {
-    path = fs::path(path).lexically_relative(home).string();
+    if (!path.empty()) path = fs::path(path).lexically_relative(home).string();
   };
   from_home(options.directory);
   from_home(options.tls.ca_file);
@@ -302,13 +306,6 @@ Result<void> save_cluster(const Cluster& cluster) {
   return write_text(cluster.directory / "cluster.json", json.dump(2) + "\n");
 }
 
-Result<engine::ClusterUuid> random_uuid() {
-  engine::ClusterUuid uuid{};
-  const auto drawn = random_bytes(std::as_writable_bytes(std::span(uuid)));
-  if (!drawn) return tl::unexpected(drawn.error());
-  return uuid;
-}
-
 Result<Cluster> plan(const ClusterShape& shape) {
   std::error_code error;
   if (fs::exists(shape.directory, error) && !fs::is_directory(shape.directory, error)) {
@@ -325,6 +322,7 @@ Result<Cluster> plan(const ClusterShape& shape) {
   if (!ports) return tl::unexpected(ports.error());
   cluster.uuid = *uuid;
   cluster.persistence = shape.persistence;
+  cluster.fabric = shape.persistence == PersistenceMode::disk ? FabricKind::tcp : shape.fabric;
   for (size_t i = 0; i < ports->size(); ++i) {
     cluster.replicas.push_back(
         {ReplicaId{static_cast<uint8_t>(i + 1)}, kHost, (*ports)[i], i >= shape.replicas});
@@ -340,6 +338,13 @@ Result<Cluster> plan(const ClusterShape& shape) {
 }
 
 }  // namespace
+
+Result<engine::ClusterUuid> random_uuid() {
+  engine::ClusterUuid uuid{};
+  const auto drawn = random_bytes(std::as_writable_bytes(std::span(uuid)));
+  if (!drawn) return tl::unexpected(drawn.error());
+  return uuid;
+}
 
 Result<Cluster> create_cluster(const ClusterShape& shape) {
   auto cluster = plan(shape);

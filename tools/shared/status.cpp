@@ -341,9 +341,10 @@ void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& repor
 }  // namespace
 
 void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& reports) {
-  std::printf("cluster %s in %s, fabric %s, persistence %s%s\n",
-              engine::to_hex(cluster.uuid).c_str(), cluster.directory.c_str(),
-              std::string(engine::name(cluster.fabric)).c_str(),
+  const bool of_client = cluster.node && cluster.node->directory.empty();
+  const std::string place = of_client ? "" : " in " + cluster.directory.string();
+  std::printf("cluster %s%s, fabric %s, persistence %s%s\n", engine::to_hex(cluster.uuid).c_str(),
+              place.c_str(), std::string(engine::name(cluster.fabric)).c_str(),
               std::string(engine::name(cluster.persistence)).c_str(),
               cluster.persistence == PersistenceMode::emulated
                   ? " (survives the death of processes, not the loss of power)"
@@ -355,6 +356,10 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                 report.address.c_str(), report.problem.empty() ? "" : "  ", report.problem.c_str());
     const std::string& fault = report.node.adapter_fault;
     if (!fault.empty()) std::printf("    its adapter: %s\n", fault.c_str());
+    for (const LogStatus& log : report.logs) {
+      if (!log.disk_fault.empty())
+        std::printf("    log %s: %s\n", log.name.c_str(), log.disk_fault.c_str());
+    }
     for (const std::string& problem : report.node.problems)
       std::printf("    %s\n", problem.c_str());
   }
@@ -385,6 +390,10 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     print_damage(cluster, reports, log.name);
     const ViewStatus view = view_of_leader(reports, log.name);
     for (const MemberStatus& member : view.members) {
+      if (member.away) {
+        std::printf("  replica %u is away, and votes again once it is back and in step\n",
+                    unsigned{member.replica.value});
+      }
       if (!member.slow.value_or(false)) continue;
       std::printf("  replica %u is slow, as the leader sees it: see %s\n",
                   unsigned{member.replica.value}, command_on(cluster, "member list").c_str());

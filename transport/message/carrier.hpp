@@ -20,8 +20,16 @@ struct Destination {
 
 inline constexpr size_t kBurstFrames = 32;
 
-// Carries the frames of one poller. It may lose, repeat, reorder and change them, and deliver
-// frames that no peer has sent. Thread: the poller's. No call waits or allocates.
+// The connection of an ordered carrier to one destination.
+struct Stream {
+  uint64_t number = 0;       // 0: there is none. Each new connection has another number
+  uint64_t taken_bytes = 0;  // by reserve()
+  uint64_t left_bytes = 0;   // of those, the ones that wait in the carrier no more
+};
+
+// Carries the frames of one poller. Unless it is ordered, it may lose, repeat, reorder and change
+// them, and deliver frames that no peer has sent. Thread: the poller's. No call waits, and the
+// frames of appends allocate nothing.
 class Carrier {
  public:
   virtual ~Carrier() = default;
@@ -34,6 +42,13 @@ class Carrier {
   virtual void flush() = 0;
   // Fetches frames that have arrived, and returns how many. They are valid until the next call.
   virtual size_t receive(std::span<Bytes, kBurstFrames> out) = 0;
+
+  // True: a frame comes from the node that it names. The frames of one connection arrive once, in
+  // order and unchanged, until it ends. reserve() refuses a frame only if there is no connection.
+  virtual bool ordered() const { return false; }
+  // Asks an ordered carrier to keep a connection to `to`.
+  virtual void connect(Destination /*to*/) {}
+  virtual Stream stream(Destination /*to*/) const { return {}; }
 };
 
 class Platform {

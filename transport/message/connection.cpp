@@ -47,6 +47,7 @@ Code Connection::meet(Bytes introduction) {
     ++ours_.round;
     confirmed_ = false;
     introduce_at_ns_ = pause_ns_ = 0;
+    dispatcher_.carrier().connect({peer_, theirs_.address});
   }
   theirs_.round = std::max(theirs_.round, said->round);
   confirmed_ |= said->your_instance == ours_.instance && said->your_round == ours_.round;
@@ -65,8 +66,21 @@ uint64_t Connection::send(Authenticator& key, Header header, Bytes part, Bytes r
   header.number = number_;
   std::memcpy(frame, &header, sizeof header);
   std::ranges::copy(rest, std::ranges::copy(part, frame + sizeof header).out);
-  key.sign({frame, bytes});
+  if (ordered_) {
+    const OrderedTag tag{ours_.instance, theirs_.instance};
+    std::memcpy(frame + bytes - sizeof tag, &tag, sizeof tag);
+  } else {
+    key.sign({frame, bytes});
+  }
   return number_;
+}
+
+// An ordered carrier has proven the node. But the frame may be meant for an earlier process, which
+// used the same channel number for another log.
+bool Connection::genuine(Authenticator& key, const Frame& frame) const {
+  if (!ordered_) return key.genuine(frame.whole);
+  const auto tag = load<OrderedTag>(frame.whole.last(kTagBytes));
+  return tag.from_instance == theirs_.instance && tag.to_instance == ours_.instance;
 }
 
 }  // namespace caisson::transport::message

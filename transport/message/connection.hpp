@@ -23,7 +23,8 @@ class Connection {
       : dispatcher_(dispatcher),
         self_(options.self),
         peer_(peer),
-        round_trip_ns_(options.round_trip_ns) {}
+        round_trip_ns_(options.round_trip_ns),
+        ordered_(dispatcher.carrier().ordered()) {}
 
   // Comes before all other calls. io: the platform has no random bytes.
   Result<void> open(uint32_t channel, uint64_t ring_bytes);
@@ -41,6 +42,11 @@ class Connection {
   size_t piece_bytes() const { return piece_bytes_; }
   Authenticator& key() { return key_; }
 
+  bool ordered() const { return ordered_; }
+  Stream stream() const { return dispatcher_.carrier().stream({peer_, theirs_.address}); }
+  // Checks the tag of a frame that names this peer.
+  [[nodiscard]] bool genuine(Authenticator& key, const Frame& frame) const;
+
   // Completes the header, and hands the frame to the carrier. Returns its number; 0: not sent.
   uint64_t send(Authenticator& key, Header header, Bytes part = {}, Bytes rest = {});
 
@@ -49,6 +55,7 @@ class Connection {
   const ReplicaId self_;
   const ReplicaId peer_;
   const uint64_t round_trip_ns_;
+  const bool ordered_;
   Introduction ours_;
   Introduction theirs_;
   bool confirmed_ = false;

@@ -47,6 +47,13 @@ struct Header {
 };
 static_assert(sizeof(Header) == 48 && offsetof(Header, number) == 8 && offsetof(Header, at) == 40);
 
+// On an ordered carrier, this takes the place of the tag. A `persisted` frame there has in `at` the
+// offset up to which the ring is persistent.
+struct OrderedTag {
+  uint64_t from_instance, to_instance;  // as in their introductions
+};
+static_assert(sizeof(OrderedTag) == kTagBytes);
+
 inline constexpr size_t kOverheadBytes = sizeof(Header) + kTagBytes;
 inline constexpr size_t kFrameBytesMin = 512;
 inline constexpr size_t kFrameBytesMax = 65'536;

@@ -47,8 +47,8 @@ Code MessageEndpoint::meet(ReplicaId id, Bytes introduction) {
   return code;
 }
 
-bool MessageEndpoint::genuine(Authenticator& key, const Frame& frame) {
-  if (key.genuine(frame.whole)) return true;
+bool MessageEndpoint::genuine(const Peer& peer, Authenticator& key, const Frame& frame) {
+  if (peer.connection.genuine(key, frame)) return true;
   ++counts_.forged;
   return false;
 }
@@ -59,7 +59,7 @@ bool MessageEndpoint::take(const Frame& frame) {
   if (peer == nullptr || peer->connection.peer_instance() == 0) return false;
   if (header.kind == Kind::write) return take_write(*peer, frame);
   if (header.kind == Kind::persisted) return take_persisted(*peer, frame);
-  if (!genuine(peer->connection.key(), frame)) return false;
+  if (!genuine(*peer, peer->connection.key(), frame)) return false;
   switch (header.kind) {
     case Kind::revoked:
       if (peer->out == nullptr || peer->out->generation > header.generation) return false;

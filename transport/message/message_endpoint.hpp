@@ -4,7 +4,7 @@
 // revokes grants, so no store is under way during a revocation (R19).
 //
 // Thread: the poller's, which also has to call Dispatcher::serve() in every turn. Only read() and
-// standing_of() wait. Appends allocate nothing.
+// standing_of() wait for a peer. Appends allocate nothing.
 #pragma once
 
 #include <memory>
@@ -15,7 +15,7 @@
 #include "transport/message/connection.hpp"
 #include "transport/message/own_ring.hpp"
 #include "transport/message/receive_window.hpp"
-#include "transport/message/send_window.hpp"
+#include "transport/message/send_flow.hpp"
 #include "transport/persist_steps.hpp"
 
 namespace caisson::transport::message {
@@ -52,6 +52,8 @@ class MessageEndpoint : public Endpoint, private Channel {
   bool read(ReplicaId target, Offset at, void* destination, size_t n) override;
   TargetCell target_cell(ReplicaId target) const override;
   Standing standing_of(ReplicaId target) const override;
+  uint64_t ask_standings(ReplicaSet targets) override;
+  Standing standing_since(ReplicaId target, uint64_t round) const override;
   void write_commit_cell(ReplicaSet targets, const CommitCell& cell) override;
 
   std::byte* claim(Offset at, size_t n) override;
@@ -66,7 +68,7 @@ class MessageEndpoint : public Endpoint, private Channel {
     uint64_t generation;
     uint64_t attachment;
     Offset reported;
-    SendWindow window;
+    std::unique_ptr<SendFlow> flow;
     CommitPart commit{};
     bool fenced = false;
   };
@@ -77,6 +79,8 @@ class MessageEndpoint : public Endpoint, private Channel {
     uint64_t ask_at_ns = 0;
     uint64_t question_number = 0;  // of its newest question; older ones get no answer
     bool silent = false;           // it has left a question unanswered, and sent no cell since
+    StandingPart standing{};       // its answer to the question with the nonce `answered`
+    uint64_t answered = 0;
   };
   struct Peer {
     Peer(Dispatcher& dispatcher, const MessageOptions& options, ReplicaId id)
@@ -90,6 +94,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   struct Arrived {
     ReceiveWindow window;
     uint64_t newest_number = 0;
+    Offset end;  // of the newest one
   };
   // The open grant of our ring.
   struct Incoming {
@@ -118,10 +123,11 @@ class MessageEndpoint : public Endpoint, private Channel {
     return {ring_data_ + (at.value & (ring_bytes_ - 1)), n};
   }
   bool take(const Frame& frame) override;
-  bool genuine(Authenticator& key, const Frame& frame);
+  bool genuine(const Peer& peer, Authenticator& key, const Frame& frame);
 
   // message_target.cpp
   bool take_write(Peer& peer, const Frame& frame);
+  void tell_revoked(Peer& peer);
   void end_burst() override;
   bool answer_persisted();
   bool answer(Peer& peer, const Frame& question);
@@ -161,6 +167,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   Offset stored_end_;  // of our own stores and claims in this term
   PersistSteps<Offset> own_steps_;
   mutable Question question_;
+  mutable uint64_t nonce_ = 0;      // of the newest question
   mutable ReplicaSet once_silent_;  // attend() asks these peers while they are silent
 
   struct Counts {

@@ -40,6 +40,7 @@ Code MessageHeartbeats::meet(ReplicaId id, Bytes introduction) {
 }
 
 void MessageHeartbeats::beat() {
+  if (dispatcher_.carrier().ordered()) note_connections();
   if (dispatcher_.look_at_clock() < beat_at_ns_) return;
   beat_at_ns_ = dispatcher_.now_ns() + pause_ns_;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
@@ -53,12 +54,23 @@ void MessageHeartbeats::beat() {
   dispatcher_.carrier().flush();
 }
 
+// A new connection gets a beat at once, so that a suspicion ends soon.
+void MessageHeartbeats::note_connections() {
+  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    Peer& peer = *peer_of(id);
+    const bool connected = peer.connection.stream().number != 0;
+    if (connected == peer.connected.load(std::memory_order_relaxed)) return;
+    peer.connected.store(connected, std::memory_order_relaxed);
+    beat_at_ns_ = 0;
+  });
+}
+
 bool MessageHeartbeats::take(const Frame& frame) {
   const Header& header = frame.header;
   const ReplicaId id{header.from};
   Peer* const peer = peer_of(id);
   if (peer == nullptr || header.kind != Kind::beat || header.number <= peer->newest ||
-      !peer->connection.key().genuine(frame.whole)) {
+      !peer->connection.genuine(peer->connection.key(), frame)) {
     return false;
   }
   peer->newest = header.number;
@@ -72,7 +84,8 @@ bool MessageHeartbeats::take(const Frame& frame) {
 Beat MessageHeartbeats::read(ReplicaId id) const {
   const Peer* const peer = peer_of(id);
   const uint64_t echoed = peer != nullptr ? peer->echoed.load(std::memory_order_relaxed) : 0;
-  return {echoed, false, echoed != 0};
+  return {echoed, false, echoed != 0,
+          peer != nullptr && peer->connected.load(std::memory_order_relaxed)};
 }
 
 }  // namespace caisson::transport::message

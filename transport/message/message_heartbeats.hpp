@@ -35,12 +35,14 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
     Peer(Dispatcher& dispatcher, const MessageOptions& options, ReplicaId id)
         : connection(dispatcher, options, id) {}
     Connection connection;
-    uint64_t newest = 0;              // the number of its newest beat
-    std::atomic<uint64_t> echoed{0};  // the number of our newest beat that it has echoed
+    uint64_t newest = 0;                 // the number of its newest beat
+    std::atomic<uint64_t> echoed{0};     // the number of our newest beat that it has echoed
+    std::atomic<bool> connected{false};  // by an ordered carrier
   };
   Peer* peer_of(ReplicaId id) const {
     return id.value <= kReplicaIdMax ? peers_[id.value].get() : nullptr;
   }
+  void note_connections();
   bool take(const Frame& frame) override;
 
   Dispatcher& dispatcher_;

@@ -11,6 +11,13 @@ namespace {
 constexpr uint64_t kPatienceRoundTrips = 20;
 constexpr uint64_t kQuestionsPerRoundTrip = 4;
 
+Standing standing_in(const StandingPart& said) {
+  const TargetCell cell = cell_of(said.cell);
+  // If nothing is published, the ring proves nothing.
+  const Offset head = said.published != 0 ? cell.head : Offset{UINT64_MAX};
+  return {Term{said.promised}, said.region_id, head, cell.validated, cell.fault};
+}
+
 }  // namespace
 
 // Waits until the answer has filled `into`, and serves the peers meanwhile. Otherwise two pollers
@@ -21,14 +28,12 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
     return false;
   }
   const size_t frames = (into.size() - 1) / peer.connection.piece_bytes() + 1;
-  question_ = {&peer,
-               kind == Kind::read ? Kind::data : Kind::standing,
-               question_.nonce + 1,
-               static_cast<uint32_t>((uint64_t{1} << frames) - 1),
-               at,
-               into};
+  question_ = {&peer,    kind == Kind::read ? Kind::data : Kind::standing,
+               ++nonce_, static_cast<uint32_t>((uint64_t{1} << frames) - 1),
+               at,       into};
   uint64_t waited_ns = 0, pause_ns = options_.round_trip_ns / kQuestionsPerRoundTrip;
   uint32_t missing = question_.wanted;
+  uint64_t asked_in = 0;  // the number of an ordered carrier's connection
   for (uint64_t ask_at_ns = 0; question_.wanted != 0; dispatcher_.serve()) {
     if (dispatcher_.look_at_clock() < ask_at_ns) {
       dispatcher_.while_waiting();
@@ -46,7 +51,12 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
     waited_ns += pause_ns;
     ask_at_ns = dispatcher_.now_ns() + pause_ns;
     // While pieces arrive, a repetition would only make a slow link carry them twice.
-    if (std::exchange(missing, question_.wanted) != question_.wanted) continue;
+    if (std::exchange(missing, question_.wanted) != question_.wanted) {
+      if (peer.connection.ordered()) waited_ns = 0;
+      continue;
+    }
+    const uint64_t stream = peer.connection.stream().number;
+    if (peer.connection.ordered() && std::exchange(asked_in, stream) == stream) continue;
     const ReadPart part{static_cast<uint32_t>(into.size()), question_.wanted};
     peer.connection.send(peer.connection.key(),
                          {.kind = kind, .sequence = question_.nonce, .at = at.value},
@@ -77,8 +87,13 @@ bool MessageEndpoint::take_answer(Peer& peer, const Frame& frame) {
   const Header& header = frame.header;
   const bool standing = header.kind == Kind::standing;
   if (standing) take_cell(peer, load<StandingPart>(frame.part).cell, header.number);
+  const bool of_round = standing && header.sequence > peer.heard.answered;
+  if (of_round) {
+    peer.heard.standing = load<StandingPart>(frame.part);
+    peer.heard.answered = header.sequence;
+  }
   if (question_.wanted == 0 || &peer != question_.peer || header.kind != question_.answer)
-    return false;
+    return of_round && peer.connection.ordered();
   // The answer to an earlier question may show a promise that no longer stands (P19).
   if (header.sequence != question_.nonce) return false;
   const Bytes bytes = standing ? frame.part : frame.rest;
@@ -117,10 +132,25 @@ Standing MessageEndpoint::standing_of(ReplicaId target) const {
   if (peer == nullptr || peer->connection.peer_instance() == 0) return {};
   StandingPart said{};
   if (!ask(*peer, Kind::ask, Offset{0}, std::as_writable_bytes(std::span(&said, 1)))) return {};
-  const TargetCell cell = cell_of(said.cell);
-  // If nothing is published, the ring proves nothing.
-  const Offset head = said.published != 0 ? cell.head : Offset{UINT64_MAX};
-  return {Term{said.promised}, said.region_id, head, cell.validated, cell.fault};
+  return standing_in(said);
+}
+
+uint64_t MessageEndpoint::ask_standings(ReplicaSet targets) {
+  if (!dispatcher_.carrier().ordered()) return 0;
+  ++nonce_;
+  for_each(targets, [&](ReplicaId id) {
+    if (Peer* const peer = peer_of(id))
+      peer->connection.send(peer->connection.key(), {.kind = Kind::ask, .sequence = nonce_});
+  });
+  dispatcher_.carrier().flush();
+  return nonce_;
+}
+
+// The answer to an earlier question may show a promise that no longer stands (P19).
+Standing MessageEndpoint::standing_since(ReplicaId target, uint64_t round) const {
+  const Peer* const peer = peer_of(target);
+  const bool answered = peer != nullptr && peer->heard.answered >= round;
+  return answered ? standing_in(peer->heard.standing) : Standing{};
 }
 
 }  // namespace caisson::transport::message

@@ -37,19 +37,30 @@ Result<Grant> MessageEndpoint::grant(ReplicaId writer, Term term) {
   return Grant{term, ++generation_, encode(blob)};
 }
 
+// The write that it answers may be forged, so the answer says only what stays true for ever.
+void MessageEndpoint::tell_revoked(Peer& peer) {
+  const uint64_t ended = in_.writer != nullptr ? generation_ - 1 : generation_;
+  peer.connection.send(peer.connection.key(), {.kind = Kind::revoked, .generation = ended});
+}
+
 bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
   const Header& header = frame.header;
   if (&peer != in_.writer || header.generation != generation_) {
-    // The frame may be forged, so the answer says only what stays true for ever.
-    const uint64_t ended = in_.writer != nullptr ? generation_ - 1 : generation_;
-    peer.connection.send(peer.connection.key(), {.kind = Kind::revoked, .generation = ended});
+    tell_revoked(peer);
     return false;
   }
-  if (!genuine(grant_key_, frame) || frame.rest.size() > ring_bytes_) return false;
+  if (!genuine(peer, grant_key_, frame) || frame.rest.size() > ring_bytes_) return false;
   // A second attachment numbers its writes from 0 again. They would be acknowledged as repetitions,
   // and never be stored.
   if (in_.attachment == 0) in_.attachment = header.attachment;
   if (in_.attachment != header.attachment) return false;
+  // An ordered carrier repeats nothing, so a gap stays. Its answers name only the end of the bytes.
+  if (peer.connection.ordered() && header.sequence != in_.arrived.window.expected()) {
+    in_ = {};
+    tell_revoked(peer);
+    return false;
+  }
+  in_.arrived.end = Offset{header.at + frame.rest.size()};
   in_.arrived.newest_number = std::max(in_.arrived.newest_number, header.number);
   in_.owes_answer = true;
   if (!in_.arrived.window.admit(header.sequence)) return true;
@@ -74,12 +85,13 @@ void MessageEndpoint::end_burst() {
 bool MessageEndpoint::answer_persisted() {
   const Arrived* const persisted = in_.steps.poll(region_);
   if (persisted == nullptr) return false;
+  const bool ordered = in_.writer->connection.ordered();
   in_.writer->connection.send(grant_key_,
                               {.kind = Kind::persisted,
                                .generation = generation_,
                                .attachment = in_.attachment,
                                .sequence = persisted->window.expected(),
-                               .at = persisted->newest_number},
+                               .at = ordered ? persisted->end.value : persisted->newest_number},
                               view_of(standing_.cell), persisted->window.later());
   tell_at_ns_ = 0;
   return true;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // As initiator: sends pieces of our own ring to the peers that have granted.
 #include "transport/message/message_endpoint.hpp"
+#include "transport/message/send_cursor.hpp"
+#include "transport/message/send_window.hpp"
 
 namespace caisson::transport::message {
 
@@ -31,11 +33,15 @@ Code MessageEndpoint::attach(ReplicaId target, const Grant& grant, Offset from) 
   if (blob->target_instance == 0 || blob->target_instance != peer->connection.peer_instance())
     return Code::again;
   if (!peer->write_key.set_key(blob->key)) return Code::io;
-  peer->out = std::make_unique<Outgoing>(
-      Outgoing{grant.generation,
-               ++attachments_,
-               from,
-               {from, peer->connection.piece_bytes(), options_.round_trip_ns}});
+  std::unique_ptr<SendFlow> flow;
+  if (peer->connection.ordered()) {
+    flow = std::make_unique<SendCursor>(peer->connection, from);
+  } else {
+    flow =
+        std::make_unique<SendWindow>(from, peer->connection.piece_bytes(), options_.round_trip_ns);
+  }
+  peer->out =
+      std::make_unique<Outgoing>(Outgoing{grant.generation, ++attachments_, from, std::move(flow)});
   peer->heard.silent = false;
   attached_.add(target);
   return Code::ok;
@@ -68,7 +74,7 @@ std::byte* MessageEndpoint::claim(Offset at, size_t n) {
 void MessageEndpoint::complete_through(ReplicaSet targets, bool own, Offset end) {
   for_each(targets & attached_, [&](ReplicaId id) {
     Peer& peer = *peer_of(id);
-    peer.out->window.extend(end);
+    peer.out->flow->extend(end);
     send_writes(peer);
   });
   if (!own) return;
@@ -80,18 +86,19 @@ void MessageEndpoint::write_commit_cell(ReplicaSet targets, const CommitCell& ce
   for_each(targets & attached_, [&](ReplicaId id) {
     Outgoing& out = *peer_of(id)->out;
     out.commit = {cell.term.value, cell.committed.value, cell.trim_to.value, cell.chain};
-    out.window.send_commit_after(dispatcher_.now_ns() + kCommitWaitNs);
+    out.flow->send_commit_after(dispatcher_.now_ns() + kCommitWaitNs);
   });
 }
 
 void MessageEndpoint::send_writes(Peer& peer) {
   Outgoing& out = *peer.out;
-  if (out.fenced || out.window.idle()) return;
+  if (out.flow->broken()) fence(peer, counts_.broken);
+  if (out.fenced || out.flow->idle()) return;
   // Trims do not wait for a replica without a vote, so our ring may no longer hold its bytes.
-  if (stored_end_ > out.window.persisted() + ring_bytes_) return fence(peer, counts_.broken);
-  if (out.window.probes() > kProbesMax) return fence(peer, counts_.unreachable);
+  if (stored_end_ > out.flow->persisted() + ring_bytes_) return fence(peer, counts_.broken);
+  if (out.flow->probes() > kProbesMax) return fence(peer, counts_.unreachable);
   const uint64_t now_ns = dispatcher_.look_at_clock();
-  SendWindow::Write* write = out.window.next(now_ns);
+  SendFlow::Write* write = out.flow->next(now_ns);
   if (write == nullptr) return;
   // One burst at a time, so that the other targets and the answers do not wait for a whole window.
   for (size_t count = 1; write != nullptr; ++count) {
@@ -108,8 +115,9 @@ void MessageEndpoint::send_writes(Peer& peer) {
                                                  ring_at(write->at, write->bytes));
     if (number == 0) break;
     ++(write->number == 0 ? counts_.writes : counts_.repeated);
-    out.window.sent(*write, number);
-    write = count < kBurstFrames ? out.window.next(now_ns) : nullptr;
+    out.flow->sent(*write, number);
+    if (peer.connection.ordered()) dispatcher_.carrier().flush();  // the next write waits for that
+    write = count < kBurstFrames ? out.flow->next(now_ns) : nullptr;
   }
   dispatcher_.carrier().flush();
 }
@@ -119,10 +127,10 @@ bool MessageEndpoint::take_persisted(Peer& peer, const Frame& frame) {
   Outgoing* const out = peer.out.get();
   if (out == nullptr || out->fenced || header.generation != out->generation) return false;
   if (header.attachment != out->attachment) return false;
-  if (!genuine(peer.write_key, frame)) return false;
+  if (!genuine(peer, peer.write_key, frame)) return false;
   take_cell(peer, load<TargetCellWords>(frame.part), header.number);
   const Arrivals later = frame.rest.empty() ? Arrivals{} : load<Arrivals>(frame.rest);
-  out->window.on_answer(header, frame.rest.empty() ? nullptr : &later, dispatcher_.now_ns());
+  out->flow->on_answer(header, frame.rest.empty() ? nullptr : &later, dispatcher_.now_ns());
   return true;
 }
 
@@ -138,8 +146,8 @@ size_t MessageEndpoint::poll(std::span<Completion> out) {
       out[n++] = {id, Code::fenced, to.reported, to.reported};
       return detach(id);
     }
-    if (to.window.persisted() == to.reported) return;
-    to.reported = to.window.persisted();
+    if (to.flow->persisted() == to.reported) return;
+    to.reported = to.flow->persisted();
     out[n++] = {id, Code::ok, to.reported, to.reported};
   });
   if (n == out.size()) return n;

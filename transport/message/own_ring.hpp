@@ -2,7 +2,7 @@
 // A replica's own ring, as the message fabric uses it.
 #pragma once
 
-#include "pmem/file_region.hpp"
+#include "pmem/region.hpp"
 #include "transport/claims.hpp"
 
 namespace caisson::transport::message {
@@ -17,10 +17,10 @@ class OwnRing {
   virtual bool revoke_claims() = 0;
 };
 
-// The ring of a file or a device.
+// The ring of a file, a device or a disk.
 class MappedRing final : public OwnRing {
  public:
-  explicit MappedRing(pmem::FileRegion& region) : region_(region), claims_(region) {}
+  explicit MappedRing(pmem::MappableRegion& region) : region_(region), claims_(region) {}
   ~MappedRing() override { claims_.revoke(); }
 
   pmem::Region& region() override { return region_; }
@@ -31,7 +31,7 @@ class MappedRing final : public OwnRing {
   }
 
  private:
-  pmem::FileRegion& region_;
+  pmem::MappableRegion& region_;
   Claims claims_;
 };
 

@@ -1,26 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Cuts the bytes for one target into numbered writes, and decides which write to send next, or to
-// send again. It keeps only their places, because the bytes lie in the writer's ring. Pure: no
-// clock.
+// The flow over a carrier that loses frames. It paces the writes, and sends lost ones again.
 #pragma once
 
-#include "transport/message/frame_format.hpp"
 #include "transport/message/pacer.hpp"
+#include "transport/message/send_flow.hpp"
 
 namespace caisson::transport::message {
 
-class SendWindow {
+class SendWindow final : public SendFlow {
  public:
-  struct Write {
-    enum class State : uint8_t { waiting, in_flight, answered };
-    uint64_t sequence = 0;
-    Offset at;
-    uint64_t number = 0;  // of its newest frame; 0: never sent
-    uint32_t bytes = 0;
-    bool with_commit = false;
-    State state = State::waiting;
-  };
-
   SendWindow(Offset from, size_t piece_bytes, uint64_t round_trip_ns)
       : pacer_(round_trip_ns),
         piece_bytes_(piece_bytes),
@@ -28,25 +16,17 @@ class SendWindow {
         cut_(from),
         persisted_(from) {}
 
-  // The bytes below `end` are to be sent.
-  void extend(Offset end);
-  // The commit cell goes with the next write that has room for it, or alone two round trips
-  // after `at_ns`. An appender that waits for each answer has sent its next write by then.
-  void send_commit_after(uint64_t at_ns);
+  void extend(Offset end) override;
+  void send_commit_after(uint64_t at_ns) override;  // alone after two round trips
+  Write* next(uint64_t now_ns) override;
+  void sent(Write& write, uint64_t number) override;
+  void on_answer(const Header& answer, const Arrivals* later, uint64_t now_ns) override;
 
-  // The write to send now; null: none. The caller reports with sent() that it has left.
-  Write* next(uint64_t now_ns);
-  void sent(Write& write, uint64_t number);
-  // Takes a genuine `persisted` frame. `later` is null if the frame has no Arrivals.
-  void on_answer(const Header& answer, const Arrivals* later, uint64_t now_ns);
-
-  Offset persisted() const { return persisted_; }
-  bool idle() const { return first_ == next_ && cut_ == end_ && commit_at_ns_ == kNoTime; }
-  // Counts the probes since a write was last answered.
-  uint32_t probes() const { return probes_; }
+  Offset persisted() const override { return persisted_; }
+  bool idle() const override { return first_ == next_ && cut_ == end_ && commit_at_ns_ == kNoTime; }
+  uint32_t probes() const override { return probes_; }
 
  private:
-  static constexpr uint64_t kNoTime = UINT64_MAX;
   Write& at(uint64_t sequence) { return writes_[sequence % kWindowFrames]; }
   Write* cut(uint64_t now_ns);
   void move(Write& write, Write::State to);

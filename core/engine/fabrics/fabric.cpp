@@ -13,7 +13,7 @@ namespace {
 
 const FabricType& type_of(FabricKind kind) {
   // In the order of FabricKind.
-  static constexpr std::array kTypes{&kShmFabric, &kVerbsFabric, &kDpdkFabric};
+  static constexpr std::array kTypes{&kShmFabric, &kVerbsFabric, &kDpdkFabric, &kTcpFabric};
   static_assert(kTypes.size() == transport::kFabrics.size());
   return *kTypes.at(static_cast<size_t>(kind));
 }
@@ -53,6 +53,11 @@ void Fabric::adopt(std::unique_ptr<transport::Heartbeats> heartbeats,
   if (postbox == nullptr) postbox = std::make_unique<transport::NoPostbox>();
   heartbeats_ = fault_hooks().heartbeats(std::move(heartbeats));
   postbox_ = fault_hooks().postbox(std::move(postbox));
+}
+
+Result<RegionAccess> Fabric::connect_disk(pmem::DiskRegion& /*region*/, pmem::DiskFile& disk,
+                                          uint32_t /*poller*/) {
+  return fail(Code::unsupported, disk.file().path() + " lies on a disk: use the fabric \"tcp\"");
 }
 
 void Fabric::look_after() {

@@ -10,10 +10,13 @@
 
 #include "caisson/options.hpp"
 #include "core/engine/engine_directory.hpp"
+#include "core/links/socket_ends.hpp"
 #include "core/threads/placement.hpp"
+#include "pmem/disk_file.hpp"
 #include "pmem/file_region.hpp"
 #include "transport/fabric.hpp"
 #include "transport/fabric_traits.hpp"
+#include "transport/open_socket.hpp"
 
 namespace caisson::engine {
 
@@ -57,6 +60,9 @@ struct FabricSetup {
   std::function<std::vector<std::string>()> log_names;
   std::function<bool(ReplicaId)> link_up;
   std::function<void(const Error&)> tell;
+  // Any thread may call these: see Links::dial_socket(), and Poller::hint().
+  std::function<void(ReplicaId, SocketEnds)> dial;
+  std::function<void(uint32_t poller)> wake;
 };
 
 class Fabric {
@@ -79,10 +85,24 @@ class Fabric {
   // Gives peers access to `region`, and this poller access to theirs.
   virtual Result<RegionAccess> connect(const LogOptions& log, pmem::FileRegion& region,
                                        uint32_t poller) = 0;
+  // The same for a region on `disk`. Only with the trait `disks`.
+  virtual Result<RegionAccess> connect_disk(pmem::DiskRegion& region, pmem::DiskFile& disk,
+                                            uint32_t poller);
   // Called in every turn, for the work that peers need of this poller. Returns how much there was.
   virtual uint32_t serve(uint32_t /*poller*/) { return 0; }
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
   virtual void keep_alive(uint32_t /*poller*/, const std::function<void()>& /*beat*/) {}
+
+  // ---- The same, only with the trait `sockets` ----
+  // Waits for `ns` at most, until a socket has news or `bell` is readable. True: the latter.
+  virtual bool await_news(uint32_t /*poller*/, int /*bell*/, uint64_t /*ns*/) { return false; }
+  // Keeps the heartbeats going, and stores nothing, while the poller waits for a disk.
+  virtual void beat_only(uint32_t /*poller*/) {}
+  // The heartbeats of `peer` have stopped, so the connections to it may be half open.
+  virtual void hang_up(uint32_t /*poller*/, ReplicaId /*peer*/) {}
+  // [any thread]
+  virtual void take_socket(ReplicaId /*peer*/, SocketEnds /*ends*/,
+                           std::unique_ptr<transport::OpenSocket> /*socket*/) {}
 
   // ---- The housekeeper ----
   // Looks for peers that are new, and for trouble. Reports each problem once.
@@ -125,7 +145,7 @@ struct FabricType {
   Result<std::unique_ptr<Fabric>> (*open)(const FabricSetup&);
   std::string (*stuck_reason)(Code);
 };
-extern const FabricType kShmFabric, kVerbsFabric, kDpdkFabric;
+extern const FabricType kShmFabric, kVerbsFabric, kDpdkFabric, kTcpFabric;
 
 // Access by shared memory, for a region that no running node owns. A recovery needs that: it can
 // end the writes of peers on this machine, and no other peer can reach the region.

@@ -37,16 +37,17 @@ class PollerPlatform final : public message::SystemPlatform {
 
 class MessageUpkeep final : public Upkeep {
  public:
-  MessageUpkeep(pmem::FileRegion& region, message::MessageEndpoint& endpoint)
-      : Upkeep(region), endpoint_(endpoint) {}
+  MessageUpkeep(pmem::FileRegion& region, message::MessageEndpoint& endpoint, pmem::DiskFile* disk)
+      : Upkeep(region), endpoint_(endpoint), disk_(disk) {}
 
  private:
   bool disconnect() override {
     endpoint_.close();
-    return true;
+    return disk_ == nullptr || disk_->finish();
   }
 
   message::MessageEndpoint& endpoint_;
+  pmem::DiskFile* const disk_;
 };
 
 class MessageFabric final : public Fabric {
@@ -77,11 +78,7 @@ class MessageFabric final : public Fabric {
   Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
                                uint32_t poller) override {
     if (region.persistence() == Persistence::none) return keeps_nothing(region);
-    auto endpoint = std::make_unique<message::MessageEndpoint>(
-        *dispatchers_.at(poller), std::make_unique<message::MappedRing>(region), options_);
-    if (const auto opened = endpoint->open(); !opened) return tl::unexpected(opened.error());
-    auto upkeep = std::make_unique<MessageUpkeep>(region, *endpoint);
-    return RegionAccess{std::move(endpoint), std::move(upkeep)};
+    return connect_by_frames(*dispatchers_.at(poller), options_, region, region);
   }
   uint32_t serve(uint32_t poller) override { return dispatchers_[poller]->serve(); }
   void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
@@ -119,6 +116,17 @@ class MessageFabric final : public Fabric {
 };
 
 }  // namespace
+
+Result<RegionAccess> connect_by_frames(message::Dispatcher& dispatcher,
+                                       const message::MessageOptions& options,
+                                       pmem::MappableRegion& region, pmem::FileRegion& file,
+                                       pmem::DiskFile* disk) {
+  auto endpoint = std::make_unique<message::MessageEndpoint>(
+      dispatcher, std::make_unique<message::MappedRing>(region), options);
+  if (const auto opened = endpoint->open(); !opened) return tl::unexpected(opened.error());
+  auto upkeep = std::make_unique<MessageUpkeep>(file, *endpoint, disk);
+  return RegionAccess{std::move(endpoint), std::move(upkeep)};
+}
 
 Result<std::unique_ptr<Fabric>> open_message_fabric(const FabricSetup& setup,
                                                     std::unique_ptr<Carriers> carriers) {

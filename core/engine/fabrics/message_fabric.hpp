@@ -7,7 +7,7 @@
 #include <string>
 
 #include "core/engine/fabrics/fabric.hpp"
-#include "transport/message/carrier.hpp"
+#include "transport/message/connection.hpp"
 
 namespace caisson::engine {
 
@@ -20,6 +20,12 @@ class Carriers {
   // answered over their control links, but sent no frame. Thread: the housekeeper.
   virtual std::string trouble(ReplicaSet unheard) const = 0;
 };
+
+// Gives peers access to `region`, which lies in `file`. `disk`: null unless that is on a disk.
+Result<RegionAccess> connect_by_frames(transport::message::Dispatcher& dispatcher,
+                                       const transport::message::MessageOptions& options,
+                                       pmem::MappableRegion& region, pmem::FileRegion& file,
+                                       pmem::DiskFile* disk = nullptr);
 
 Result<std::unique_ptr<Fabric>> open_message_fabric(const FabricSetup& setup,
                                                     std::unique_ptr<Carriers> carriers);

@@ -66,7 +66,7 @@ uint32_t CommitCounter::take_completions(uint64_t now_ns) {
     }
     if (!followers_.attached(done.target)) continue;
     if (done.code != Code::ok) {
-      followers_.unseal(done.target, now_ns);
+      followers_.unseal(done.target, now_ns + c_.options.reseal_ns);
       continue;
     }
     FollowerState& peer = followers_[done.target];

@@ -52,6 +52,11 @@ class CommitCounter {
   const log::Cursor& committed() const { return committed_cursor_; }
   Position replicated() const { return replicated_position_; }
   Offset own_persisted() const { return own_persisted_; }
+  // The own ring may be read up to here, to catch a follower up. Under load, a disk never has all
+  // that was handed over, so a follower that waited for it would never get in step.
+  Offset own_readable() const {
+    return c_.region.persistence() == Persistence::disk ? handed_end_ : own_persisted_;
+  }
   const LevelMarks& marks() const { return marks_; }
 
  private:

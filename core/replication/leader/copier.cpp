@@ -77,7 +77,7 @@ void Copier::raise_allowance(uint64_t now_ns) {
 bool Copier::repair(const log::Cursor& at, uint64_t now_ns) {
   if (now_ns < repair_ns_) return false;
   repair_ns_ = now_ns + c_.options.retry_ns;
-  corrupt_ = !mender_.mend(at, counter_.own_persisted());
+  corrupt_ = !mender_.mend(at, counter_.own_readable());
   return !corrupt_;
 }
 
@@ -86,7 +86,7 @@ bool Copier::repair(const log::Cursor& at, uint64_t now_ns) {
 // bytes end, at `end` or before.
 Offset Copier::verify(FollowerState& peer, Offset end, uint64_t now_ns) {
   while (peer.verified.end < end) {
-    const log::Step next = log::step(c_.state.ring(), peer.verified, counter_.own_persisted());
+    const log::Step next = log::step(c_.state.ring(), peer.verified, counter_.own_readable());
     if (next.reason == log::Break::none) {
       peer.verified = next.next;
     } else if (!repair(peer.verified, now_ns)) {
@@ -103,7 +103,7 @@ uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
     followers_.unseal(id, 0);
     return 1;
   }
-  const Offset until = std::min(counter_.own_persisted(), followers_.room_of(id));
+  const Offset until = std::min(counter_.own_readable(), followers_.room_of(id));
   const uint64_t wanted = until > peer.posted ? until - peer.posted : 0;
   uint64_t bytes = std::min(wanted, allowance_bytes_) / kCacheLineBytes * kCacheLineBytes;
   if (bytes < std::min(wanted, kPieceBytesMin)) bytes = 0;

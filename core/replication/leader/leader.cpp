@@ -27,7 +27,9 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       views_(c_, own, followers_, counter_, standbys_, room_, writer_),
       copier_(c_, followers_, counter_, room_, writer_, mender, now_ns),
       attacher_(c_, term, nonce, followers_, counter_, copier_),
-      pace_(c_, followers_, room_, writer_, trimmer_, views_, copier_) {
+      pace_(c_, followers_, room_, writer_, trimmer_, views_, copier_),
+      absences_(c_, followers_, counter_, room_, views_, now_ns),
+      stalls_(c_, followers_, counter_, hand_over_, now_ns) {
   own_.set_leading(true);
 }
 
@@ -81,11 +83,11 @@ Taken Leader::submit_named(const Submission& s) {
   return {code == Code::ok ? 1U : 0U, code};
 }
 
-ReadPoint Leader::prove() const {
+ReadPoint Leader::prove(uint64_t round) const {
   // Before its term-start entry is committed, a leader does not know what its predecessors have
   // acknowledged (P19).
   if (!serving()) return {0, Code::not_leader, {}};
-  const Proof proof = prove_leading(c_, term_);
+  const Proof proof = prove_leading(c_, term_, round);
   return {0, proof.code, proof.position};
 }
 
@@ -125,7 +127,9 @@ uint32_t Leader::look_at_followers(uint64_t now_ns) {
                                     : attacher_.repeat_request(id, now_ns);
     const bool takes_entries = followers_.attached(id) && !followers_[id].needs_repair;
     if (takes_entries && !c_.detector.suspected(id)) alive.add(id);
+    absences_.look_at(id, now_ns);
   });
+  stalls_.look(now_ns);
   if (c_.membership().commits(alive)) alive_ns_ = now_ns;
   followers_.release_departed(teller_.told_committed(), now_ns);
   return work;
@@ -170,6 +174,8 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
 void Leader::discount_pause(uint64_t gap_ns, uint64_t now_ns) {
   if (gap_ns <= std::min(c_.options.fault_after_ns, c_.options.quorum_patience_ns) / 2) return;
   alive_ns_ = std::min(alive_ns_ + gap_ns, now_ns);
+  absences_.discount(gap_ns, now_ns);
+  stalls_.discount(gap_ns, now_ns);
   for_each(followers_.all(), [&](ReplicaId id) {
     followers_[id].moved_ns = std::min(followers_[id].moved_ns + gap_ns, now_ns);
   });

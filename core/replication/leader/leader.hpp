@@ -6,11 +6,13 @@
 #include <span>
 #include <vector>
 
+#include "core/replication/leader/absences.hpp"
 #include "core/replication/leader/appends.hpp"
 #include "core/replication/leader/attacher.hpp"
 #include "core/replication/leader/commit_teller.hpp"
 #include "core/replication/leader/named_requests.hpp"
 #include "core/replication/leader/pace.hpp"
+#include "core/replication/leader/stall_watch.hpp"
 
 namespace caisson::replication {
 
@@ -51,6 +53,7 @@ class Leader {
   bool quorum_lost(uint64_t now_ns) const {
     return now_ns - alive_ns_ > c_.options.quorum_patience_ns;
   }
+  bool stalled() const { return stalls_.stalled(); }
   // All entries are committed. All live followers have validated them and know the commit mark.
   bool calm() const;
 
@@ -71,8 +74,8 @@ class Leader {
 
   // ---- Linearizable reads (R31) ----
   // ok: this replica still leads, and all entries acknowledged before the call lie at or below the
-  // position.
-  ReadPoint prove() const;
+  // position. With a `round` of Endpoint::ask_standings(): before the questions of that round.
+  ReadPoint prove(uint64_t round = 0) const;
   [[nodiscard]] Code append_noop();
 
   void on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns);
@@ -114,6 +117,8 @@ class Leader {
   Copier copier_;
   Attacher attacher_;
   Pace pace_;
+  Absences absences_;
+  StallWatch stalls_;
 };
 
 }  // namespace caisson::replication

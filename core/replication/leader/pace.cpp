@@ -74,27 +74,7 @@ void Pace::judge(ReplicaId id, uint64_t before_ns, uint64_t now_ns) {
   }
   if (!peer.slow || !c_.options.demotes_slow) return;
   if (blocks) peer.blocked_ns += since_ns;
-  if (peer.blocked_ns >= c_.options.demote_after_ns && may_demote(id)) demote(id);
-}
-
-// True if this follower may lose its vote. At least `voters_min` voters must be left, and those in
-// step must be able to commit without it, in the old view and in the new one.
-bool Pace::may_demote(ReplicaId id) const {
-  const log::Membership& now = c_.membership();
-  log::Membership next = now;
-  next.voters.remove(id);
-  const ReplicaSet rest = (followers_.in_step() | just(c_.options.self)) - just(id);
-  return views_.may_change() && now.settled() && now.voters.has(id) &&
-         static_cast<uint32_t>(next.voters.count()) >= std::max(1U, c_.options.voters_min) &&
-         now.commits(rest) && next.commits(rest);
-}
-
-// The follower loses its vote, and becomes a learner. A change of members can give the vote back.
-void Pace::demote(ReplicaId id) {
-  log::Membership next = c_.membership();
-  next.leaving.add(id);
-  next.learners.add(id);
-  (void)views_.append_view(next);  // if it fails, the next look tries again
+  if (peer.blocked_ns >= c_.options.demote_after_ns) views_.demote(id, ViewChanger::Why::slow);
 }
 
 }  // namespace caisson::replication

@@ -29,8 +29,6 @@ class Pace {
   Offset after_largest_entry() const;
   bool limits_appends(ReplicaId id) const;
   bool in_the_way(ReplicaId id);
-  bool may_demote(ReplicaId id) const;
-  void demote(ReplicaId id);
 
   const Context& c_;
   Followers& followers_;

@@ -2,6 +2,7 @@
 #include "core/replication/leader/trimmer.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace caisson::replication {
@@ -61,7 +62,7 @@ Code Trimmer::write_checkpoint() {
 }
 
 Position Trimmer::trimmable() {
-  (void)own_.save_progress();
+  (void)own_.save_progress(Follower::Wait::never);
   return std::max(c_.state.trimmed(), std::min(c_.state.committed(), holder().applied));
 }
 
@@ -69,7 +70,9 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
   if (p <= c_.state.trimmed()) return Code::ok;
   if (p > c_.state.committed()) return Code::not_yet;
   if (p > own_.trimmable()) {
-    if (const Code code = own_.save_progress(); code != Code::ok) return code;
+    const Code code = own_.save_progress(Follower::Wait::never);
+    if (code == Code::again && p <= std::min(c_.applied, c_.reader_hold)) return after_saving(p);
+    if (code != Code::ok && code != Code::again) return code;
   }
   const Holder holding = holder();
   limited_by_ = holding.applied < p ? holding.id : ReplicaId{};
@@ -78,7 +81,7 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
     return Code::held;
   }
   if (p >= c_.state.checkpoint() && !c_.state.streams().empty()) {
-    if (c_.state.checkpoint_pending() || waits()) return Code::again;
+    if (c_.state.checkpoint_pending() || wish_.value != 0) return Code::again;
     const Code code = write_checkpoint();
     if (code == Code::ok) wish_ = p;
     // If there is no room for a new checkpoint, an older one may allow a part of this trim. An
@@ -95,15 +98,20 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
 }
 
 Code Trimmer::trim_through(Position p) {
-  if (const Code code = own_.trim(p); code != Code::ok) return code;
-  trim_to_ = std::max(trim_to_, p);
-  return Code::ok;
+  const Code code = own_.trim(p, Follower::Wait::never);
+  trim_to_ = std::max(trim_to_, c_.state.trimmed());
+  return code == Code::again ? after_saving(p) : code;
+}
+
+Code Trimmer::after_saving(Position p) {
+  saving_for_ = std::max(saving_for_, p);
+  return Code::again;
 }
 
 uint32_t Trimmer::poll() {
-  if (c_.state.checkpoint() <= wish_) return 0;
-  const Position wish = wish_;
-  wish_ = Position{0};
+  const bool saved = saving_for_.value != 0 && !c_.durable.saving();
+  if (!saved && (wish_.value == 0 || c_.state.checkpoint() <= wish_)) return 0;
+  const Position wish = std::exchange(saved ? saving_for_ : wish_, Position{0});
   (void)trim(wish, nullptr);  // if a reader holds these entries by now, the next call says so
   return 1;
 }

@@ -22,8 +22,9 @@ class Trimmer {
   // Appends a checkpoint of the stream table and the names. too_large: the table is full, and no
   // stream in it can be forgotten.
   [[nodiscard]] Code write_checkpoint();
-  // A trim waits until its checkpoint is committed. Then poll() completes it.
-  bool waits() const { return wish_.value != 0; }
+  // A trim waits until its checkpoint is committed, or the superblock is saved. Then poll()
+  // completes it.
+  bool waits() const { return wish_.value != 0 || saving_for_.value != 0; }
   uint32_t poll();
 
   // Followers are asked to trim through here.
@@ -38,6 +39,7 @@ class Trimmer {
   };
   Holder holder() const;
   Code trim_through(Position p);
+  Code after_saving(Position p);
 
   Context& c_;
   const Term term_;
@@ -47,7 +49,8 @@ class Trimmer {
   Writer& writer_;
   log::CheckpointParts& checkpoint_;
   Position trim_to_;
-  Position wish_;
+  Position wish_;        // waits for its checkpoint
+  Position saving_for_;  // waits for the superblock
   ReplicaId limited_by_;
 };
 

@@ -50,6 +50,29 @@ Code ViewChanger::put_view(const log::Membership& next) {
   return Code::ok;
 }
 
+// True if this follower may lose its vote. At least `voters_min` voters must be left, and those in
+// step must be able to commit without it, in the old view and in the new one.
+bool ViewChanger::may_demote(ReplicaId id) const {
+  const log::Membership& now = c_.membership();
+  log::Membership next = now;
+  next.voters.remove(id);
+  const ReplicaSet rest = (followers_.in_step() | just(c_.options.self)) - just(id);
+  return now.settled() && now.voters.has(id) &&
+         static_cast<uint32_t>(next.voters.count()) >= std::max(1U, c_.options.voters_min) &&
+         now.commits(rest) && next.commits(rest);
+}
+
+void ViewChanger::demote(ReplicaId id, Why why) {
+  log::Membership next = c_.membership();
+  const bool returns = why == Why::absent && (next.joining & next.away).has(id);
+  if (!may_change() || !(returns || may_demote(id))) return;
+  next.joining.remove(id);
+  if (!returns) next.leaving.add(id);
+  next.learners.add(id);
+  if (why == Why::absent) next.away.add(id);
+  (void)append_view(next);
+}
+
 // Checks that these replicas have lost their regions. ok: each has announced another region than
 // the admitted one. exists: one still has its region · not_found: one has sent no `Hello`.
 Code ViewChanger::expect_memory_lost(ReplicaSet replicas) const {
@@ -84,6 +107,7 @@ Code ViewChanger::change(const MemberChange& change) {
   next.learners = (now.learners | change.learn) - change.remove - change.add;
   next.leaving = (now.leaving | (change.remove & now.voters)) - change.add;
   next.standbys = ((now.standbys - change.learn) | change.standby) & next.learners;
+  next.away = (now.away & (next.learners | next.joining)) - change.learn - next.standbys;
   // The bounds are those of the leader's configuration. Admitting a standby again renews them.
   if (!change.standby.empty()) next.standby_bounds = c_.options.standby_bounds;
   if (next.standbys.empty()) next.standby_bounds = {};
@@ -168,6 +192,7 @@ uint32_t ViewChanger::poll() {
     if (!caught_up(now.joining)) return 0;
     next.outgoing = now.voters;
     next.voters = (now.voters | now.joining) - now.leaving;
+    next.away = now.away - now.joining;
     next.joining = next.leaving = {};
   }
   const bool left = now.joint();

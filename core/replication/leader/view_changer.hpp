@@ -29,8 +29,10 @@ class ViewChanger {
 
   // See Replica::change_members(). Only for a leader that serves.
   [[nodiscard]] Code change(const MemberChange& change);
-  // Appends `next` under the next number.
-  [[nodiscard]] Code append_view(log::Membership next);
+  // Makes a voter a learner, if the others can do without it. An absent one is marked as away, and
+  // may also be a joining replica with that mark. If nothing happens, the caller tries again later.
+  enum class Why : uint8_t { slow, absent };
+  void demote(ReplicaId id, Why why);
   // Notes the region from which a replica has sent `Hello`. True: the view names that region.
   bool note_region(ReplicaId from, uint64_t birth);
 
@@ -45,6 +47,9 @@ class ViewChanger {
 
  private:
   void follow_view();
+  bool may_demote(ReplicaId id) const;
+  // Appends `next` under the next number.
+  [[nodiscard]] Code append_view(log::Membership next);
   [[nodiscard]] Code put_view(const log::Membership& next);
   [[nodiscard]] Code expect_memory_lost(ReplicaSet replicas) const;
   uint32_t name_regions();

@@ -56,6 +56,8 @@ void each_of_world(Options& o, F f) {
   f("slow_after_ns", o.slow_after_ns);
   f("demotes_slow", o.demotes_slow);
   f("demote_after_ns", o.demote_after_ns);
+  f("demotes_absent", o.demotes_absent);
+  f("moves_lead", o.moves_lead);
   f("voters_min", o.voters_min);
   f("commit_quorum", o.quorum.commit);
   f("scrub_bytes_per_s", o.scrub_bytes_per_s);

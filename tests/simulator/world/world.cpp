@@ -218,6 +218,9 @@ replication::ReplicaOptions World::replica_options(ReplicaId id) const {
   o.slow_after_ns = options_.slow_after_ns;
   o.demotes_slow = options_.demotes_slow;
   o.demote_after_ns = options_.demote_after_ns;
+  o.demotes_absent = options_.demotes_absent;
+  o.absent_after_ns = 2 * kMs;
+  if (options_.moves_lead) o.stall_patience_ns = 8 * kMs;
   o.voters_min = options_.voters_min;
   o.standby_bounds = options_.standby;
   o.standby_refuses = options_.standby_refuses;
@@ -239,8 +242,10 @@ bool World::start(uint8_t id) {
     if (other != id) peers.add(ReplicaId{other});
   }
   m.detector = std::make_unique<control::FailureDetector>(
-      control::FailureDetectorOptions{.suspect_after_ns = options_.suspect_after_ns,
-                                      .link_hint_ns = options_.suspect_after_ns / 5},
+      control::FailureDetectorOptions{
+          .suspect_after_ns = options_.suspect_after_ns,
+          .link_hint_ns = options_.suspect_after_ns / 5,
+          .unreachable_after_ns = options_.moves_lead ? 3 * kMs : UINT64_MAX},
       *m.heartbeats, peers);
   m.outbox = std::make_unique<MachineOutbox>(*this, m.id);
   bool opened = false;

@@ -59,6 +59,8 @@ struct WorldOptions {
   uint64_t slow_after_ns = 2 * kMs;
   bool demotes_slow = false;
   uint64_t demote_after_ns = 4 * kMs;
+  bool demotes_absent = false;
+  bool moves_lead = false;  // away from a leader that is unreachable, or commits nothing
   uint32_t voters_min = 2;
   log::QuorumSystem quorum;
   // Somebody made this one's region for another quorum system. 0: nobody did.

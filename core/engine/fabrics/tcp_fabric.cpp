@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The message fabric on TCP (R55). Each poller has a carrier. The heartbeats have one more, so that
+// they never wait behind entries. The first poller serves that one, too.
+#include <utility>
+
+#include "core/engine/fabrics/message_fabric.hpp"
+#include "core/engine/fault_hooks.hpp"
+#include "core/engine/log_backend.hpp"
+#include "core/threads/clock.hpp"
+#include "transport/message/message_heartbeats.hpp"
+#include "transport/message/system_platform.hpp"
+#include "transport/tcp/tcp_carrier.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+using transport::tcp::TcpCarrier;
+
+constexpr uint32_t kBeatsEnd = kSocketEndMax;
+constexpr uint64_t kBeatsInASilence = 6;
+
+// A carrier with its dispatcher.
+class TcpSeat final : public transport::message::SystemPlatform {
+ public:
+  TcpSeat(const FabricSetup& setup, uint32_t end)
+      : carrier_(setup.options.replica, end,
+                 [dial = setup.dial, end](transport::message::Destination to) {
+                   if (to.address <= kSocketEndMax)
+                     dial(to.node, {end, static_cast<uint32_t>(to.address)});
+                 }),
+        dispatcher_(end == kBeatsEnd ? carrier_ : fault_hooks().carrier(carrier_), *this) {}
+
+  TcpCarrier& carrier() { return carrier_; }
+  transport::message::Dispatcher& dispatcher() { return dispatcher_; }
+  void also_await(TcpCarrier& other) { awaited_.push_back(&other); }
+
+  bool await(int bell, uint64_t ns) {
+    return TcpCarrier::await_sockets(awaited_, bell, ns, polled_);
+  }
+  // The turn after a wait needs no look at the sockets. Nor does the next one, which mostly finds
+  // nothing, and is followed by a wait.
+  bool sleep(int bell, uint64_t ns) {
+    looks_saved_ = 2;
+    return await(bell, ns);
+  }
+  void look() {
+    if (looks_saved_ == 0) {
+      await(-1, 0);
+    } else {
+      --looks_saved_;
+    }
+  }
+
+  uint64_t now_ns() override { return clock_.now_ns(); }
+  void pause() override { await(-1, kAnswerStepNs); }
+
+ private:
+  static constexpr uint64_t kAnswerStepNs = 200'000;
+
+  const Clock& clock_ = Clock::instance();
+  TcpCarrier carrier_;
+  transport::message::Dispatcher dispatcher_;
+  std::vector<TcpCarrier*> awaited_{&carrier_};
+  std::vector<pollfd> polled_;
+  uint32_t looks_saved_ = 0;
+};
+
+class TcpFabric final : public Fabric {
+ public:
+  explicit TcpFabric(const FabricSetup& with)
+      : Fabric(with),
+        options_{with.options.replica, others_of(with.options), with.options.round_trip_us * 1000},
+        beats_(with, kBeatsEnd),
+        beat_(with.placement.seats.size()) {
+    for (uint32_t i = 0; i < with.placement.seats.size(); ++i)
+      seats_.push_back(std::make_unique<TcpSeat>(with, i));
+    seats_.front()->also_await(beats_.carrier());
+  }
+
+  Result<void> start() {
+    auto beats = std::make_unique<transport::message::MessageHeartbeats>(
+        beats_.dispatcher(), options_, setup().options.suspect_after_us * 1000 / kBeatsInASilence);
+    if (auto opened = beats->open(); !opened) return opened;
+    adopt(std::move(beats));
+    return {};
+  }
+
+  Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
+                               uint32_t poller) override {
+    if (region.persistence() == Persistence::none) return keeps_nothing(region);
+    return connect_by_frames(seats_.at(poller)->dispatcher(), options_, region, region);
+  }
+  Result<RegionAccess> connect_disk(pmem::DiskRegion& region, pmem::DiskFile& disk,
+                                    uint32_t poller) override {
+    return connect_by_frames(seats_.at(poller)->dispatcher(), options_, region, disk.file(), &disk);
+  }
+
+  uint32_t serve(uint32_t poller) override {
+    seats_[poller]->look();
+    if (poller == 0) beats_.dispatcher().serve();
+    return seats_[poller]->dispatcher().serve();
+  }
+  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
+    beat_.at(poller) = beat;
+    seats_.at(poller)->dispatcher().while_waiting = [this, poller] { beat_only(poller); };
+  }
+  bool await_news(uint32_t poller, int bell, uint64_t ns) override {
+    return seats_[poller]->sleep(bell, ns);
+  }
+  void beat_only(uint32_t poller) override {
+    if (poller == 0) {
+      beats_.await(-1, 0);
+      beats_.dispatcher().serve();
+    }
+    beat_[poller]();
+  }
+  void hang_up(uint32_t poller, ReplicaId peer) override {
+    seats_[poller]->carrier().hang_up(peer);
+    if (poller == 0) beats_.carrier().hang_up(peer);
+  }
+  void take_socket(ReplicaId peer, SocketEnds ends,
+                   std::unique_ptr<transport::OpenSocket> socket) override {
+    const bool of_beats = ends.here == kBeatsEnd;
+    if (!of_beats && ends.here >= seats_.size()) return;  // meant for an earlier process
+    (of_beats ? beats_ : *seats_[ends.here])
+        .carrier()
+        .deliver({peer, ends.there}, std::move(socket));
+    setup().wake(of_beats ? 0 : ends.here);
+  }
+
+ private:
+  void look(bool /*at_home*/) override {}
+  void free_adapter() override {
+    beats_.carrier().close();
+    for (const auto& seat : seats_) seat->carrier().close();
+  }
+
+  const transport::message::MessageOptions options_;
+  TcpSeat beats_;
+  std::vector<std::unique_ptr<TcpSeat>> seats_;  // one for each poller
+  std::vector<std::function<void()>> beat_;      // the same
+};
+
+Result<AdapterSite> tcp_site(const EngineOptions& /*options*/, const Topology& /*topology*/) {
+  return AdapterSite{};
+}
+
+Result<std::unique_ptr<Fabric>> open_tcp(const FabricSetup& setup) {
+  auto fabric = std::make_unique<TcpFabric>(setup);
+  if (const auto started = fabric->start(); !started) return tl::unexpected(started.error());
+  return fabric;
+}
+
+}  // namespace
+
+const FabricType kTcpFabric{tcp_site, open_tcp, stuck_by_memory};
+
+}  // namespace caisson::engine

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/absences.hpp"
+
+#include <algorithm>
+
+namespace caisson::replication {
+
+Absences::Absences(const Context& context, const Followers& followers, const CommitCounter& counter,
+                   const RingRoom& room, ViewChanger& views, uint64_t now_ns)
+    : c_(context), followers_(followers), counter_(counter), room_(room), views_(views) {
+  watched_.fill({Offset{}, now_ns, now_ns});
+}
+
+// An append takes a quarter of the ring at most, so this holds whenever one waits for a trim.
+bool Absences::ring_nearly_full() const {
+  const uint64_t free_bytes = c_.state.window_end() - c_.state.tail().end;
+  return free_bytes <= c_.state.ring().bytes() / 4 + room_.headroom_bytes();
+}
+
+void Absences::look_at(ReplicaId id, uint64_t now_ns) {
+  Watched& watched = watched_[id.value];
+  const Offset persisted = followers_[id].persisted;
+  // With one-sided writes, the memory of a stopped process still takes entries.
+  const bool present = followers_.attached(id) && !c_.detector.suspected(id);
+  if (present && (persisted > watched.furthest || persisted >= counter_.handed_end()))
+    watched.moved_ns = now_ns;
+  watched.furthest = std::max(watched.furthest, persisted);
+
+  const uint64_t patience_ns = c_.options.absent_after_ns;
+  const uint64_t still_ns = now_ns - watched.moved_ns;
+  if (!present || !followers_.in_step().has(id) || still_ns > patience_ns / 2)
+    watched.off_step_ns = now_ns;
+  const log::Membership& view = c_.membership();
+  const bool away = view.away.has(id);
+  if (still_ns >= patience_ns) {
+    if ((c_.options.demotes_absent || away) && ring_nearly_full())
+      views_.demote(id, ViewChanger::Why::absent);
+  } else if (away && now_ns - watched.off_step_ns >= patience_ns && view.settled() &&
+             views_.may_change()) {
+    (void)views_.change({.add = just(id)});  // if it fails, the next look tries again
+  }
+}
+
+void Absences::discount(uint64_t gap_ns, uint64_t now_ns) {
+  for (Watched& watched : watched_) watched.moved_ns = std::min(watched.moved_ns + gap_ns, now_ns);
+}
+
+}  // namespace caisson::replication

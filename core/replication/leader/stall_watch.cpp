@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/stall_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace caisson::replication {
+
+StallWatch::StallWatch(const Context& context, const Followers& followers,
+                       const CommitCounter& counter, HandOver& hand_over, uint64_t now_ns)
+    : c_(context),
+      followers_(followers),
+      counter_(counter),
+      hand_over_(hand_over),
+      moved_ns_(now_ns),
+      own_moved_ns_(now_ns) {}
+
+void StallWatch::look(uint64_t now_ns) {
+  watch_entries(now_ns);
+  watch_own_copy(now_ns);
+}
+
+// A follower that is being caught up counts as progress, because the commit may be waiting for it.
+void StallWatch::watch_entries(uint64_t now_ns) {
+  const Position committed = c_.state.committed();
+  bool moved = std::exchange(committed_, committed) != committed;
+  const ReplicaSet others = c_.membership().electors() - just(c_.options.self);
+  for_each(others, [&](ReplicaId id) {
+    const Offset persisted = followers_[id].persisted;
+    moved = moved || persisted > furthest_[id.value];
+    furthest_[id.value] = std::max(furthest_[id.value], persisted);
+  });
+  if (moved || committed >= c_.state.batch_tail().position) moved_ns_ = now_ns;
+  stalled_ = now_ns - moved_ns_ > c_.options.stall_patience_ns && c_.membership().suffices(others);
+}
+
+// Followers commit without the leader's copy, but the leader can trim nothing. If all disks are
+// slow, nothing is committed either, and another leader would not help.
+void StallWatch::watch_own_copy(uint64_t now_ns) {
+  const Offset own = counter_.own_persisted();
+  if (std::exchange(own_end_, own) != own || own >= counter_.committed().end)
+    own_moved_ns_ = now_ns;
+  if (now_ns - own_moved_ns_ < c_.options.own_copy_patience_ns) return;
+  for_each(c_.membership().voters - just(c_.options.self), [&](ReplicaId id) {
+    if (hand_over_.under_way() || followers_[id].persisted < counter_.committed().end) return;
+    if (hand_over_.begin(id, now_ns) == Code::ok) own_moved_ns_ = now_ns;
+  });
+}
+
+void StallWatch::discount(uint64_t gap_ns, uint64_t now_ns) {
+  for (uint64_t* const since_ns : {&moved_ns_, &own_moved_ns_})
+    *since_ns = std::min(*since_ns + gap_ns, now_ns);
+}
+
+}  // namespace caisson::replication

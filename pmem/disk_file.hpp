@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A region file on a disk. A thread of its own writes it past the page cache, and flushes it.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "pmem/disk.hpp"
+#include "pmem/disk_region.hpp"
+#include "pmem/file_region.hpp"
+
+namespace caisson::pmem {
+
+// Says why a disk takes no more writes, and the cure. `error`: of Disk::error().
+std::string disk_fault_text(int error);
+
+class DiskFile final : public Disk {
+ public:
+  struct Hooks {
+    std::function<void()> flush_ended = [] {};  // called on the disk's thread
+    // Called every millisecond while the owner waits, with the time that it has waited.
+    std::function<void(uint64_t waited_ns)> while_waiting = [](uint64_t) {};
+  };
+  struct Limits {
+    uint64_t hangs_after_ns = 1'000'000'000;
+    uint64_t fails_after_ns = 30'000'000'000;  // with ETIMEDOUT
+  };
+
+  // Locks the file. Codes of FileRegion::open().
+  static Result<std::unique_ptr<DiskFile>> open(const std::string& path, Hooks hooks,
+                                                Limits limits);
+  ~DiskFile() override;
+  DiskFile(const DiskFile&) = delete;
+  DiskFile& operator=(const DiskFile&) = delete;
+
+  DiskLayout layout() const;
+  // Has the lock, the identity and the name of the file. Its bytes must not be used.
+  FileRegion& file() const { return *file_; }
+  // Waits a little for the flush under way. False: it may still write, so the lock has to stay.
+  bool finish();
+
+  int read(uint64_t at, std::span<std::byte> out) override;
+  void begin_flush(std::span<const Write> writes) override;
+  bool flush_ended() override;
+  void await_flush() override;
+  bool hangs() const override;
+  int error() const override { return error_.load(std::memory_order_acquire); }
+  bool gone() const override { return file_->deleted(); }
+
+ private:
+  DiskFile(std::unique_ptr<FileRegion> file, Hooks hooks, Limits limits);
+  bool busy() const { return busy_.load(std::memory_order_acquire); }
+  bool idle_within(uint64_t ns);
+  void fail_with(int error);
+  void run();
+  int write_and_flush(std::span<const Write> writes) const;
+
+  const std::unique_ptr<FileRegion> file_;
+  const Hooks hooks_;
+  const Limits limits_;
+  std::atomic<int> error_{0};
+  // Of the owner: how long it has seen the flush under way, without its own pauses.
+  uint64_t looked_ns_ = 0;
+  uint64_t taken_ns_ = 0;
+
+  std::mutex mutex_;
+  std::condition_variable begun_, ended_;
+  // Changed under mutex_.
+  std::span<const Write> writes_;
+  std::atomic<bool> busy_{false};
+  bool stop_ = false;
+  std::thread thread_;
+};
+
+}  // namespace caisson::pmem

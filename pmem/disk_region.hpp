@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A region whose ring lies in memory, and whose copy on a disk follows it in flushes (R61). One
+// flush is under way at a time, and the next one takes all that was asked for meanwhile. This code
+// decides the order of all writes. It has no thread and no clock, so the simulator runs it, too.
+// docs/durability.md has the rules that recovery relies on.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "pmem/ab_slots.hpp"
+#include "pmem/disk.hpp"
+#include "pmem/region.hpp"
+#include "pmem/ring_mapping.hpp"
+
+namespace caisson::pmem {
+
+// Where the parts of a region lie on its disk.
+struct DiskLayout {
+  Geometry geometry;
+  uint64_t superblock_at = 0;
+  uint64_t salvage_at = 0;
+  std::vector<uint64_t> segments_at;  // one for each segment of the ring
+};
+
+class DiskRegion final : public MappableRegion {
+ public:
+  // Reads the region into memory. `name` is for errors. Codes: amnesia, wrong_version: of the
+  // superblock · no_space: too little memory · io.
+  static Result<std::unique_ptr<DiskRegion>> open(std::unique_ptr<Disk> disk, DiskLayout layout,
+                                                  const std::string& name);
+  ~DiskRegion() override;
+  DiskRegion(const DiskRegion&) = delete;
+  DiskRegion& operator=(const DiskRegion&) = delete;
+
+  const Geometry& geometry() const override { return layout_.geometry; }
+  Persistence persistence() const override { return Persistence::disk; }
+  std::byte* ring_data() const override { return ring_.data(); }
+  void store_ring(Offset at, const void* source, size_t n) override;
+  void adopt_ring(Offset at, uint64_t n) override;
+  uint64_t begin_persist() override;
+  bool persisted(uint64_t step) override;
+  Code persist_stores() override;
+  // The disk has every byte that was not stored since the opening, so this is persist_stores().
+  Code persist_ring(Offset /*at*/, uint64_t /*n*/) override { return persist_stores(); }
+  Result<std::vector<std::byte>> read_superblock() const override;
+  Code write_superblock(std::span<const std::byte> payload, Slots slots) override;
+  Code begin_superblock(std::span<const std::byte> payload, Offset at, uint64_t n) override;
+  Code superblock_state() override;
+  Code await_superblock() override;
+  Code write_again(Offset at, uint64_t n) override;
+  bool hangs() const override { return disk_->hangs(); }
+  int disk_error() const override { return disk_->error(); }
+  std::span<const std::byte> salvage() const override;
+  void store_salvage(uint64_t at, const void* source, size_t n) override;
+  Code persist_salvage(uint64_t at, uint64_t n) override;
+  bool poisoned() const override { return disk_->error() != 0 || disk_->gone(); }
+  Poison poison() const override { return {}; }
+  Code map_again(RingMapping& mapping) const override;
+
+ private:
+  // Bytes of the ring that are stored, and in no flush yet.
+  struct Dirty {
+    uint64_t step;  // the first one that covers them
+    uint64_t begin;
+    uint64_t end;
+  };
+  // The two slots of the superblock, and after them copies of partial blocks.
+  class Front final : public SlotMedium {
+   public:
+    static constexpr size_t kCopies = 8;
+    std::span<const std::byte> bytes(uint64_t at, uint64_t n) const override;
+    void store(uint64_t at, const void* source, size_t n) override;
+    void persist(uint64_t /*at*/, uint64_t /*n*/) override {}  // a whole slot goes in one flush
+    std::span<std::byte> block(size_t index);
+
+   private:
+    alignas(kBlockBytes) std::array<std::byte, (2 + kCopies) * kBlockBytes> bytes_{};
+  };
+
+  DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout);
+  Result<void> reserve_memory(const std::string& name);
+  int read_all();
+  int read_salvage();
+  Code queue_superblock(std::span<const std::byte> payload, Slots slots);
+  void advance();
+  void begin_flush();
+  void add_ring_blocks(uint64_t begin, uint64_t end, size_t copy);
+  void add_write(uint64_t at, std::span<const std::byte> bytes);
+  void add_newest_slot();
+  Code flush_added();
+  Code await_idle();
+  Code outcome() const { return disk_->error() == 0 ? Code::ok : Code::io; }
+
+  const DiskLayout layout_;
+  Front front_;
+  SlotFile memory_;  // of the ring
+  RingMapping ring_;
+  std::byte* salvage_ = nullptr;
+
+  std::vector<Dirty> dirty_;  // oldest first
+  uint64_t steps_begun_ = 0;
+  uint64_t steps_done_ = 0;
+  std::vector<std::byte> superblock_;  // the payload that is to be written …
+  uint32_t slots_wanted_ = 0;          // … to so many more slots, the one under way included …
+  uint64_t superblock_step_ = 0;       // … once this step is done
+
+  // The flush under way.
+  bool flushing_ = false;
+  bool with_slot_ = false;
+  uint64_t completes_step_ = 0;
+  std::vector<Disk::Write> writes_;
+  std::unique_ptr<Disk> disk_;  // ends first, because it may be reading the members above
+};
+
+}  // namespace caisson::pmem

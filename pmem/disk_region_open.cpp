@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Brings the region of a disk into memory.
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/text.hpp"
+#include "pmem/disk_region.hpp"
+#include "pmem/region_format.hpp"
+
+namespace caisson::pmem {
+
+namespace {
+
+constexpr uint64_t kReadBytes = uint64_t{1} << 20;
+// The ring is one slot of its memory.
+constexpr std::array<uint32_t, 1> kOnlySlot{0};
+
+}  // namespace
+
+DiskRegion::DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout)
+    : layout_(std::move(layout)), disk_(std::move(disk)) {
+  // So that appends allocate nothing.
+  dirty_.reserve(64);
+  writes_.reserve(64);
+  superblock_.reserve(kSuperblockPayloadBytesMax);
+}
+
+DiskRegion::~DiskRegion() {
+  disk_.reset();
+  if (salvage_ != nullptr) ::munmap(salvage_, geometry().salvage_bytes);
+  if (memory_.fd >= 0) ::close(memory_.fd);
+}
+
+Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk, DiskLayout layout,
+                                                     const std::string& name) {
+  std::unique_ptr<DiskRegion> region(new DiskRegion(std::move(disk), std::move(layout)));
+  if (const auto reserved = region->reserve_memory(name); !reserved)
+    return tl::unexpected(reserved.error());
+  const auto failed = [&](const char* what, int error) {
+    return fail(Code::io,
+                formatted("region {} cannot be {}: {}; look after the disk, and start the "
+                          "node again",
+                          name, what, std::strerror(error)));
+  };
+  if (const int error = region->read_all(); error != 0) return failed("read", error);
+  if (const auto found = region->read_superblock(); !found)
+    return fail(found.error().code, "region " + name + ": superblock: " + found.error().message);
+  // An earlier process may have died before the newest slot was flushed. That slot has to be
+  // persistent before the other one is overwritten.
+  region->add_newest_slot();
+  if (region->flush_added() != Code::ok) return failed("written", region->disk_error());
+  return region;
+}
+
+Result<void> DiskRegion::reserve_memory(const std::string& name) {
+  const auto [ring_bytes, segment_bytes, salvage_bytes] = geometry();
+  memory_ = {::memfd_create("caisson-ring", MFD_CLOEXEC), 0, ring_bytes, PROT_READ | PROT_WRITE,
+             MAP_SHARED};
+  const auto machine_bytes =
+      static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
+  errno = ENOMEM;
+  bool reserved = memory_.fd >= 0 && ring_bytes < machine_bytes &&
+                  ::fallocate(memory_.fd, 0, 0, static_cast<off_t>(ring_bytes)) == 0 &&
+                  ring_.map(memory_, kOnlySlot, RingMapping::Pages::gathered) == Code::ok;
+  if (reserved && salvage_bytes != 0) {
+    // Only its pages with records take memory.
+    void* const area = ::mmap(nullptr, salvage_bytes, PROT_READ | PROT_WRITE,
+                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    reserved = area != MAP_FAILED;
+    if (reserved) salvage_ = static_cast<std::byte*>(area);
+  }
+  if (reserved) return {};
+  return fail(
+      Code::no_space,
+      formatted("region {}: its ring of {} bytes has to fit into memory ({}): give the node "
+                "more memory",
+                name, ring_bytes, std::strerror(errno)));
+}
+
+int DiskRegion::read_all() {
+  int error = disk_->read(layout_.superblock_at, {front_.block(0).data(), 2 * kBlockBytes});
+  const uint64_t segment_bytes = geometry().segment_bytes;
+  for (size_t i = 0; i < layout_.segments_at.size() && error == 0; ++i)
+    error = disk_->read(layout_.segments_at[i], {ring_.data() + i * segment_bytes, segment_bytes});
+  return error == 0 ? read_salvage() : error;
+}
+
+int DiskRegion::read_salvage() {
+  const uint64_t bytes = geometry().salvage_bytes;
+  for (uint64_t at = 0; at < bytes; at += kReadBytes) {
+    const std::span piece(salvage_ + at, std::min(kReadBytes, bytes - at));
+    if (const int error = disk_->read(layout_.salvage_at + at, piece); error != 0) return error;
+    const bool blank =
+        piece[0] == std::byte{0} && std::memcmp(&piece[0], &piece[1], piece.size() - 1) == 0;
+    if (blank) ::madvise(piece.data(), piece.size(), MADV_DONTNEED);
+  }
+  return 0;
+}
+
+Code DiskRegion::map_again(RingMapping& mapping) const {
+  return mapping.map(memory_, kOnlySlot, RingMapping::Pages::as_needed);
+}
+
+}  // namespace caisson::pmem

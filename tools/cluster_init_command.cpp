@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// `caisson cluster init`: writes the files of a cluster of several machines, and starts nothing.
+//
+//   authority/     the certificate authority. Only new certificates need it.
+//   node-N/        node.toml, node.crt, node.key, authority.crt: for the Nth host
+//   client/        client.toml, client.crt, client.key, authority.crt
+#include <algorithm>
+#include <cstdio>
+
+#include "base/shell_word.hpp"
+#include "base/text.hpp"
+#include "core/config/address.hpp"
+#include "core/config/client_config.hpp"
+#include "core/links/certs.hpp"
+#include "tools/commands.hpp"
+#include "tools/shared/cluster.hpp"
+#include "tools/shared/files.hpp"
+#include "tools/shared/options.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+struct InitOptions {
+  std::vector<std::string> hosts;
+  std::string directory;
+  uint16_t port = 7711;
+  std::string data = "data";
+  std::vector<std::string> logs{"main"};
+  uint64_t ring_bytes = uint64_t{256} << 20;
+  std::string fabric = "tcp";
+  std::string persistence;
+  std::vector<std::string> fabric_addresses;
+  std::vector<std::string> dpdk_ports;
+};
+
+// The mistake in the arguments; empty: there is none.
+std::string init_mistake(const InitOptions& options) {
+  if (options.hosts.size() > engine::kVotersMax)
+    return formatted("{} hosts are too many: name 1 to {}", options.hosts.size(),
+                     engine::kVotersMax);
+  if (options.fabric != "tcp" && options.persistence.empty()) {
+    return formatted(
+        "--fabric {} needs --persistence: real, on persistent memory, or emulated, "
+        "which survives no loss of power",
+        options.fabric);
+  }
+  if (options.fabric != "tcp" && options.fabric_addresses.empty())
+    return formatted("--fabric {} needs --fabric-addresses: one for each host", options.fabric);
+  if (options.fabric == "dpdk" && options.dpdk_ports.empty())
+    return "--fabric dpdk needs --dpdk-ports";
+  if (options.fabric == "tcp" && !options.fabric_addresses.empty())
+    return "--fabric-addresses is for --fabric verbs or dpdk: leave it out";
+  if (!options.fabric_addresses.empty() && options.fabric_addresses.size() != options.hosts.size())
+    return "--fabric-addresses: name one for each host";
+  return "";
+}
+
+Result<PeerOptions> peer_named(const std::string& text, size_t index, uint16_t port) {
+  const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
+  const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
+  const auto address =
+      engine::parse_address(has_port ? text : engine::address_text(engine::plain_host(text), port));
+  if (!address) {
+    return fail(Code::invalid,
+                formatted("'{}' is no host: write NAME, NAME:PORT or [IPV6]:PORT", text));
+  }
+  PeerOptions peer;
+  peer.id = id_of(static_cast<unsigned>(index) + 1);
+  peer.host = address->host;
+  peer.port = address->port;
+  return peer;
+}
+
+// The settings that all nodes have in common.
+Result<EngineOptions> common_options(const InitOptions& options) {
+  const auto uuid = random_uuid();
+  if (!uuid) return tl::unexpected(uuid.error());
+  EngineOptions node;
+  node.cluster = *uuid;
+  node.directory = options.data;
+  node.listen_host = "::";  // a host's name may stand for loopback there, or for a forwarded port
+  node.choose_fabric(engine::fabric_named(options.fabric).value_or(FabricKind::tcp));
+  node.persistence = engine::persistence_named(options.persistence).value_or(PersistenceMode::disk);
+  node.tls = {true, "authority.crt", "node.crt", "node.key"};
+  node.dpdk.ports = options.dpdk_ports;
+  for (const std::string& host : options.hosts) {
+    const auto peer = peer_named(host, node.peers.size(), options.port);
+    if (!peer) return tl::unexpected(peer.error());
+    node.peers.push_back(*peer);
+  }
+  for (const std::string& name : options.logs) {
+    LogOptions& log = node.logs.emplace_back();
+    log.name = name;
+    log.id = node.logs.size();
+    log.ring_bytes = options.ring_bytes;
+    log.absent = AbsentPolicy::demote;
+  }
+  return node;
+}
+
+// Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
+Result<void> make_home(const engine::KeyPairFiles& authority, const fs::path& home,
+                       const std::string& stem, const engine::Identity& identity) {
+  return make_directories(home)
+      .and_then([&] { return read_text(authority.certificate); })
+      .and_then([&](const std::string& text) { return write_text(home / "authority.crt", text); })
+      .and_then([&] {
+        return engine::issue_certificate(authority, identity,
+                                         {home / (stem + ".crt"), home / (stem + ".key")});
+      });
+}
+
+fs::path node_home(const fs::path& directory, ReplicaId id) {
+  return directory / formatted("node-{}", id);
+}
+
+Result<void> write_homes(const InitOptions& options, const EngineOptions& common) {
+  const fs::path directory = options.directory;
+  const engine::KeyPairFiles authority{directory / "authority/authority.crt",
+                                       directory / "authority/authority.key"};
+  auto made = make_directories(directory / "authority").and_then([&] {
+    return engine::make_authority(common.cluster, authority);
+  });
+  Cluster clients;
+  clients.directory = directory / "client";
+  for (size_t i = 0; made && i < common.peers.size(); ++i) {
+    const PeerOptions& peer = common.peers[i];
+    clients.replicas.push_back({peer.id, peer.host, peer.port});
+    EngineOptions node = common;
+    node.replica = peer.id;
+    node.listen_port = peer.port;
+    if (!options.fabric_addresses.empty())
+      (options.fabric == "dpdk" ? node.dpdk.address : node.verbs.address) =
+          options.fabric_addresses[i];
+    const fs::path home = node_home(directory, peer.id);
+    made = engine::check(node);
+    if (made)
+      made = make_home(authority, home, "node", engine::Identity::of_node(node.cluster, peer.id));
+    if (made) made = write_text(home / "node.toml", engine::to_toml(node));
+  }
+  if (made) {
+    made = make_home(authority, clients.directory, "client",
+                     engine::Identity::of_client(common.cluster, "cli"));
+  }
+  return made ? write_client_file(clients) : made;
+}
+
+void print_homes(const fs::path& directory, const EngineOptions& common, bool json) {
+  Json nodes = Json::array();
+  for (const PeerOptions& peer : common.peers) {
+    const std::string address = engine::address_text(peer.host, peer.port);
+    const std::string home = node_home(directory, peer.id).string();
+    nodes.push_back({{"id", peer.id.value}, {"address", address}, {"directory", home}});
+    if (json) continue;
+    std::printf("copy %s to %s, and run there: caisson node --config node-%u/node.toml --create\n",
+                shell_word(home).c_str(), peer.host.c_str(), unsigned{peer.id.value});
+  }
+  const std::string client = (directory / "client").string();
+  const std::string authority = (directory / "authority").string();
+  if (json) {
+    return print_json({{"ok", true},
+                       {"cluster", engine::to_hex(common.cluster)},
+                       {"fabric", engine::name(common.fabric)},
+                       {"persistence", engine::name(common.persistence)},
+                       {"nodes", nodes},
+                       {"client", client},
+                       {"authority", authority}});
+  }
+  std::printf("later starts leave out --create\n");
+  std::printf("clients use: --config %s\nkeep %s secret: it admits nodes and clients\n",
+              shell_word(client + "/client.toml").c_str(), shell_word(authority).c_str());
+}
+
+Exit run_init(const InitOptions& options, bool json) {
+  if (const std::string bad = init_mistake(options); !bad.empty()) return report_usage(bad, json);
+  const auto common = common_options(options);
+  if (!common) return report(common.error(), json);
+  const fs::path directory = options.directory;
+  std::error_code error;
+  const bool existed = fs::exists(directory, error);
+  if (existed && (!fs::is_directory(directory, error) || !fs::is_empty(directory, error))) {
+    return report(
+        {Code::exists, formatted("'{}' is not empty: name a new directory", options.directory)},
+        json);
+  }
+  if (const auto written = write_homes(options, *common); !written) {
+    for (const PeerOptions& peer : common->peers)
+      fs::remove_all(node_home(directory, peer.id), error);
+    for (const char* part : {"authority", "client"}) fs::remove_all(directory / part, error);
+    if (!existed) fs::remove(directory, error);
+    return report(written.error(), json);
+  }
+  print_homes(directory, *common, json);
+  return Exit::ok;
+}
+
+}  // namespace
+
+void add_cluster_init(Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<InitOptions>();
+  CLI::App* command = commands.add(
+      group, "init", "write a directory for each machine of a new cluster, and one for clients",
+      "  caisson cluster init --dir D alpha beta gamma\n"
+      "  caisson cluster init --dir D 10.0.0.1:7001 10.0.0.2:7002 [fd00::3]:7003\n"
+      "  caisson cluster init --dir D --fabric verbs --persistence real --data /mnt/pmem0/caisson "
+      "--fabric-addresses 10.1.0.1,10.1.0.2,10.1.0.3 a b c\n",
+      options, run_init);
+  command->add_option("hosts", options->hosts, "NAME or NAME:PORT, as all machines reach it")
+      ->required();
+  add_directory(command, options->directory, "a new directory for the files");
+  command->add_option("--port", options->port, "of hosts that name none")
+      ->check(CLI::Range(1, 65535))
+      ->capture_default_str();
+  command
+      ->add_option("--data", options->data,
+                   "the directory of the regions; a relative path starts at node.toml")
+      ->capture_default_str();
+  command->add_option("--logs", options->logs, "names, with commas")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  add_bytes(command, "--ring-bytes", options->ring_bytes, "of each log: a power of two (256MiB)");
+  command->add_option("--fabric", options->fabric, "how entries travel")
+      ->check(CLI::IsMember({"tcp", "verbs", "dpdk"}))
+      ->capture_default_str();
+  command->add_option("--persistence", options->persistence, "with tcp: disk, unless it is given")
+      ->check(CLI::IsMember({"disk", "real", "emulated"}));
+  command
+      ->add_option("--fabric-addresses", options->fabric_addresses,
+                   "verbs.address or dpdk.address of each host, with commas")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  command->add_option("--dpdk-ports", options->dpdk_ports, "dpdk.ports of all hosts")
+      ->allow_extra_args(false);
+}
+
+}  // namespace caisson::tools

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "transport/tcp/tcp_carrier.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "transport/message/frame_format.hpp"
+
+namespace caisson::transport::tcp {
+
+using message::Destination;
+
+namespace {
+
+bool same(Destination a, Destination b) { return a.node == b.node && a.address == b.address; }
+
+}  // namespace
+
+size_t TcpCarrier::frame_bytes_max() const { return message::kFrameBytesMax; }
+
+// ---- Connections ----
+
+TcpCarrier::Way* TcpCarrier::find(Destination to) {
+  const auto found = std::ranges::find_if(ways_, [&](const Way& way) { return same(way.to, to); });
+  return found != ways_.end() ? &*found : nullptr;
+}
+
+void TcpCarrier::connect(Destination to) {
+  if (find(to) == nullptr) lose(ways_.emplace_back(Way{to, nullptr}));
+}
+
+void TcpCarrier::lose(Way& way) {
+  way.socket.reset();
+  if (self_ < way.to.node) dial_(way.to);
+}
+
+void TcpCarrier::hang_up(ReplicaId node) {
+  for (Way& way : ways_) {
+    if (way.to.node == node && way.socket != nullptr) lose(way);
+  }
+}
+
+void TcpCarrier::close() {
+  ways_.clear();
+  const std::lock_guard lock(mutex_);
+  delivered_.clear();
+}
+
+message::Stream TcpCarrier::stream(Destination to) const {
+  for (const Way& way : ways_) {
+    if (same(way.to, to) && way.socket != nullptr && !way.socket->over())
+      return {way.number, way.socket->taken_bytes(), way.socket->left_bytes()};
+  }
+  return {};
+}
+
+void TcpCarrier::deliver(Destination from, std::unique_ptr<OpenSocket> socket) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(delivered_, [&](const auto& earlier) { return same(earlier.first, from); });
+  delivered_.emplace_back(from, std::move(socket));
+  any_delivered_.store(true);
+}
+
+// Only here, because the frames of the last burst lie in the buffers of their connections.
+void TcpCarrier::renew_connections() {
+  for (Way& way : ways_) {
+    if (way.socket != nullptr && way.socket->over()) lose(way);
+  }
+  if (!any_delivered_.load()) return;
+  const std::lock_guard lock(mutex_);
+  for (auto& [from, socket] : delivered_) {
+    Way* const known = find(from);
+    Way& way = known != nullptr ? *known : ways_.emplace_back();
+    way = {from, std::make_unique<FrameSocket>(std::move(socket), from.node), ++connections_, true};
+  }
+  delivered_.clear();
+  any_delivered_.store(false);
+}
+
+// ---- Frames ----
+
+std::byte* TcpCarrier::reserve(Destination to, size_t frame_bytes) {
+  const Way* const way = find(to);
+  return way != nullptr && way->socket != nullptr ? way->socket->reserve(frame_bytes) : nullptr;
+}
+
+void TcpCarrier::flush() {
+  for (const Way& way : ways_) {
+    if (way.socket != nullptr) way.socket->flush();
+  }
+}
+
+size_t TcpCarrier::receive(std::span<Bytes, message::kBurstFrames> out) {
+  renew_connections();
+  size_t count = 0;
+  ++first_;
+  for (size_t i = 0; i < ways_.size() && count < out.size(); ++i) {
+    Way& way = ways_[(first_ + i) % ways_.size()];
+    if (way.socket == nullptr) continue;
+    if (std::exchange(way.readable, false)) way.socket->read();
+    while (count < out.size() && !(out[count] = way.socket->next()).empty()) ++count;
+  }
+  return count;
+}
+
+// ---- Waiting ----
+
+bool TcpCarrier::has_news() const {
+  return any_delivered_.load() || std::ranges::any_of(ways_, [](const Way& way) {
+           return way.socket != nullptr && (way.socket->over() || way.socket->has_frame());
+         });
+}
+
+bool TcpCarrier::await_sockets(std::span<TcpCarrier* const> carriers, int bell, uint64_t ns,
+                               std::vector<pollfd>& scratch) {
+  scratch.assign(1, {bell, POLLIN, 0});
+  for (const TcpCarrier* const carrier : carriers) {
+    if (ns != 0 && carrier->has_news()) ns = 0;
+    for (const Way& way : carrier->ways_) {
+      if (way.socket == nullptr) continue;
+      const auto events = static_cast<short>(way.socket->has_output() ? POLLIN | POLLOUT : POLLIN);
+      scratch.push_back({way.socket->fd(), events, 0});
+    }
+  }
+  const timespec timeout{static_cast<time_t>(ns / 1'000'000'000),
+                         static_cast<long>(ns % 1'000'000'000)};
+  if (::ppoll(scratch.data(), scratch.size(), &timeout, nullptr) <= 0) return false;
+  auto polled = scratch.begin();
+  for (TcpCarrier* const carrier : carriers) {
+    for (Way& way : carrier->ways_) {
+      if (way.socket == nullptr) continue;
+      const short events = (++polled)->revents;
+      way.readable = (events & ~POLLOUT) != 0;
+      if ((events & POLLOUT) != 0) way.socket->flush();
+    }
+  }
+  return scratch.front().revents != 0;
+}
+
+}  // namespace caisson::transport::tcp

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The ordered carrier over TCP. It has one connection to each destination, for both directions.
+// Another thread dials and accepts the connections, and hands them over after their handshake.
+#pragma once
+
+#include <poll.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "transport/message/carrier.hpp"
+#include "transport/tcp/frame_socket.hpp"
+
+namespace caisson::transport::tcp {
+
+class TcpCarrier final : public message::Carrier {
+ public:
+  // Asks for one connection to a destination. The answer comes by deliver(), however late.
+  using Dial = std::function<void(message::Destination)>;
+  // Of two nodes, the one with the lower id dials.
+  TcpCarrier(ReplicaId self, uint64_t address, Dial dial)
+      : self_(self), address_(address), dial_(std::move(dial)) {}
+
+  // [any thread] A new connection replaces the old one, which may be half open. The caller then
+  // wakes the poller.
+  void deliver(message::Destination from, std::unique_ptr<OpenSocket> socket);
+
+  uint64_t address() const override { return address_; }
+  size_t frame_bytes_max() const override;
+  std::byte* reserve(message::Destination to, size_t frame_bytes) override;
+  void flush() override;
+  // Looks only at the sockets that the last await_sockets() has found ready.
+  size_t receive(std::span<Bytes, message::kBurstFrames> out) override;
+  bool ordered() const override { return true; }
+  void connect(message::Destination to) override;
+  message::Stream stream(message::Destination to) const override;
+
+  // Ends the connections to a node, so that new ones are made.
+  void hang_up(ReplicaId node);
+  // Ends all connections for good.
+  void close();
+
+  // Waits for `ns` at most, until a socket of these carriers is ready, or `bell` is readable.
+  // `bell` -1: there is none. True: the bell has rung. `scratch` keeps its memory between calls.
+  static bool await_sockets(std::span<TcpCarrier* const> carriers, int bell, uint64_t ns,
+                            std::vector<pollfd>& scratch);
+
+ private:
+  struct Way {
+    message::Destination to;
+    std::unique_ptr<FrameSocket> socket;  // null: it is being dialled, by either side
+    uint64_t number = 0;
+    bool readable = false;
+  };
+  Way* find(message::Destination to);
+  void lose(Way& way);
+  void renew_connections();
+  bool has_news() const;
+
+  const ReplicaId self_;
+  const uint64_t address_;
+  const Dial dial_;
+  std::vector<Way> ways_;
+  uint64_t connections_ = 0;
+  size_t first_ = 0;  // the way that is read first, so that all get their turn
+
+  std::atomic<bool> any_delivered_{false};
+  std::mutex mutex_;
+  std::vector<std::pair<message::Destination, std::unique_ptr<OpenSocket>>> delivered_;
+};
+
+}  // namespace caisson::transport::tcp
