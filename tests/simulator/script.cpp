@@ -27,6 +27,12 @@ WorldOptions quiet_world(uint64_t seed, uint8_t replicas) {
   return o;
 }
 
+WorldOptions quiet_machines(uint64_t seed) {
+  WorldOptions o = quiet_world(seed);
+  o.fabric.frames = o.fabric.ordered = o.disks = true;
+  return o;
+}
+
 void add_clients(World& world, uint64_t count, ClientOptions options) {
   for (uint64_t id = 1; id <= count; ++id) {
     options.client = id;
@@ -63,6 +69,14 @@ uint8_t Script::await_leader() {
 uint8_t Script::await_service() {
   const uint8_t id = await_leader();
   if (id != 0) append_acknowledged(id);
+  return id;
+}
+
+uint8_t Script::await_rest() {
+  await_leader();
+  world_.run_for(3 * kMs);
+  const uint8_t id = await_service();
+  world_.run_for(2 * kMs);
   return id;
 }
 
@@ -167,6 +181,12 @@ void Script::release_all(uint8_t from) {
   for (const uint8_t other : world_.ids()) {
     if (other != from) world_.fabric().release(ReplicaId{from}, ReplicaId{other});
   }
+}
+
+bool Script::flushed(uint8_t id, uint8_t leader, Offset from, Offset to) {
+  const std::byte* const ring = world_.machine(leader).loaded->ring_data();
+  return std::ranges::equal(world_.machine(id).region->ring_bytes_at(from, to - from),
+                            std::span(ring + from.value % world_.options().ring_bytes, to - from));
 }
 
 void Script::reconnect(uint8_t id) {

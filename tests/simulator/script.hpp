@@ -21,6 +21,9 @@ inline constexpr log::QuorumSystem kAllCommit{log::QuorumSystem::kAll};
 // No chance but that of the fabric.
 WorldOptions quiet_world(uint64_t seed, uint8_t replicas = 3);
 
+// The same with ordered connections and disks.
+WorldOptions quiet_machines(uint64_t seed);
+
 // `count` ordinary clients.
 void add_clients(World& world, uint64_t count, ClientOptions options = {});
 
@@ -44,6 +47,9 @@ class Script {
   uint8_t await_successor(uint8_t old, uint64_t timeout_ns = 40 * kMs);
   // Waits until `id` leads, disturbing everybody else until it does.
   bool make_leader(uint8_t id);
+  // As await_service(), and then until every replica has saved all that it knows. No poller waits
+  // for its disk afterwards.
+  uint8_t await_rest();
   // Two machines that are not `id`, in a random order.
   std::vector<uint8_t> others(uint8_t id);
 
@@ -66,6 +72,8 @@ class Script {
   // Everything from `at` on that `from` posts to the others waits on its way.
   void hold_all(uint8_t from, Offset at = Offset{0});
   void release_all(uint8_t from);
+  // True if the persistent ring of `id` has the bytes [from, to) that `leader` has in its memory.
+  bool flushed(uint8_t id, uint8_t leader, Offset from, Offset to);
   // Undoes World::isolate().
   void reconnect(uint8_t id);
 

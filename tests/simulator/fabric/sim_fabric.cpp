@@ -33,8 +33,9 @@ void SimFabric::replace_region(ReplicaId id, pmem::ShadowRegion& region) {
   node(id).region = &region;
 }
 
-std::unique_ptr<Endpoint> SimFabric::open_endpoint(ReplicaId id) {
+std::unique_ptr<Endpoint> SimFabric::open_endpoint(ReplicaId id, pmem::Region* loaded) {
   Node& opened = node(id);
+  opened.loaded = loaded;
   opened.powered = true;
   opened.alive = true;
   ++opened.process;
@@ -158,7 +159,14 @@ bool SimFabric::application_store(ReplicaId id, const std::byte* address,
     }
     const auto within = static_cast<size_t>(address - claim.memory.get());
     std::copy(bytes.begin(), bytes.end(), claim.memory.get() + within);
-    if (claim.live) home.region->remote_store(claim.at + within, bytes.data(), bytes.size());
+    if (!claim.live) return true;
+    const Offset at = claim.at + within;
+    if (home.loaded != nullptr) {
+      std::ranges::copy(bytes,
+                        home.loaded->ring_data() + at.value % home.loaded->geometry().ring_bytes);
+    } else {
+      home.region->remote_store(at, bytes.data(), bytes.size());
+    }
     return true;
   }
   return false;

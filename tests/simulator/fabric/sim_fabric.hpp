@@ -54,6 +54,10 @@ struct SimOptions {
   uint64_t frame_queue_ns_max = 1'000'000;  // a switch drops frames that would wait longer
   uint32_t frame_loss_permille = 0;
   uint32_t frame_flip_permille = 0;
+  // The frames travel in ordered connections (sim_streams.hpp), which neither lose nor change them.
+  bool ordered = false;
+  uint64_t stream_buffer_bytes = 128 * 1024;  // sent and unread; more waits in the carrier
+  uint64_t stream_limit_ns = 10'000'000;      // a connection without an answer is then given up
 };
 
 struct SimCounters {
@@ -66,6 +70,11 @@ struct SimCounters {
   uint64_t lines_again = 0;      // landed twice
   uint64_t late = 0;             // events that took long
   uint64_t events = 0;
+  // Of ordered connections.
+  uint64_t connections = 0;
+  uint64_t connections_timed_out = 0;
+  uint64_t buffers_filled = 0;
+  uint64_t frames_cut_off = 0;  // lost with their connection
 };
 
 class SimEndpoint;
@@ -84,7 +93,8 @@ class SimFabric {
   void replace_region(ReplicaId id, pmem::ShadowRegion& region);
 
   // A process starts on the node. Grants that an earlier process got or gave are still open (H9).
-  std::unique_ptr<Endpoint> open_endpoint(ReplicaId id);
+  // With frames, the process may work on `loaded`, a copy of the node's region in its own memory.
+  std::unique_ptr<Endpoint> open_endpoint(ReplicaId id, pmem::Region* loaded = nullptr);
   std::unique_ptr<Heartbeats> open_heartbeats(ReplicaId id);
 
   // ---- Faults -----------------------------------------------------------------------------------
@@ -127,6 +137,7 @@ class SimFabric {
   friend class SimEndpoint;
   friend class SimFrames;
   friend class SimHeartbeats;
+  friend class SimStreams;
 
   struct Event {
     uint64_t at_ns;
@@ -167,6 +178,7 @@ class SimFabric {
   struct Node {
     ReplicaId id;
     pmem::ShadowRegion* region = nullptr;
+    pmem::Region* loaded = nullptr;  // of the newest process
     bool powered = true;
     bool alive = false;
     uint64_t process = 0;  // which one, counted from the first

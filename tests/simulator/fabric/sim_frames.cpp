@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/simulator/fabric/sim_frames.hpp"
 
+#include <optional>
 #include <stdexcept>
 
 #include "transport/message/message_endpoint.hpp"
@@ -20,11 +21,9 @@ void expect_opened(const Result<void>& opened) {
 
 }  // namespace
 
-// The poller of one process, with its carrier. Its endpoint and its heartbeats own it.
-class SimFrames::Process final : public message::Carrier {
+class SimFrames::Datagrams final : public message::Carrier {
  public:
-  Process(SimFrames& network, ReplicaId id)
-      : dispatcher(*this, network), network_(network), id_(id) {}
+  Datagrams(SimFrames& network, ReplicaId id) : network_(network), id_(id) {}
 
   uint64_t address() const override { return id_.value; }
   size_t frame_bytes_max() const override { return network_.fabric_.options_.frame_bytes; }
@@ -50,10 +49,6 @@ class SimFrames::Process final : public message::Carrier {
     return count;
   }
 
-  message::Dispatcher dispatcher;
-  std::array<Introducible*, 2> parts{};
-  std::map<ReplicaId, Offset> unanswered;  // for each attached target
-
  private:
   SimFrames& network_;
   const ReplicaId id_;
@@ -61,10 +56,31 @@ class SimFrames::Process final : public message::Carrier {
   std::array<Frame, message::kBurstFrames> lent_;
 };
 
-class SimFrames::ShadowRing final : public message::OwnRing {
+// The poller of one process, with its carriers. Its endpoint and its heartbeats own it.
+struct SimFrames::Process {
+  Process(SimFrames& network, ReplicaId id)
+      : carrier(network.open_carrier(id, Traffic::entries)), dispatcher(*carrier, network) {
+    if (!carrier->ordered()) return;
+    beats_carrier = network.open_carrier(id, Traffic::beats);
+    beats.emplace(*beats_carrier, static_cast<message::Platform&>(network));
+  }
+  uint32_t serve() {
+    if (beats) beats->serve();
+    return dispatcher.serve();
+  }
+
+  const std::unique_ptr<message::Carrier> carrier;
+  message::Dispatcher dispatcher;
+  // Ordered heartbeats have connections of their own.
+  std::unique_ptr<message::Carrier> beats_carrier;
+  std::optional<message::Dispatcher> beats;
+  std::array<Introducible*, 2> parts{};
+  std::map<ReplicaId, Offset> unanswered;  // for each attached target
+};
+
+class SimFrames::LentRing final : public message::OwnRing {
  public:
-  ShadowRing(pmem::ShadowRegion& region, std::unique_ptr<Endpoint> claims,
-             std::shared_ptr<Process> process)
+  LentRing(pmem::Region& region, std::unique_ptr<Endpoint> claims, std::shared_ptr<Process> process)
       : region_(region), claims_(std::move(claims)), process_(std::move(process)) {}
 
   pmem::Region& region() override { return region_; }
@@ -75,7 +91,7 @@ class SimFrames::ShadowRing final : public message::OwnRing {
   }
 
  private:
-  pmem::ShadowRegion& region_;
+  pmem::Region& region_;
   const std::unique_ptr<Endpoint> claims_;
   const std::shared_ptr<Process> process_;  // held here, because the ring ends last in an endpoint
 };
@@ -83,7 +99,7 @@ class SimFrames::ShadowRing final : public message::OwnRing {
 // Notes from where on the endpoint may still read its ring.
 class SimFrames::WatchedEndpoint final : public message::MessageEndpoint {
  public:
-  WatchedEndpoint(Process& process, std::unique_ptr<ShadowRing> ring,
+  WatchedEndpoint(Process& process, std::unique_ptr<LentRing> ring,
                   const message::MessageOptions& options)
       : MessageEndpoint(process.dispatcher, std::move(ring), options), process_(process) {
     process.parts[0] = this;
@@ -115,7 +131,9 @@ class SimFrames::WatchedEndpoint final : public message::MessageEndpoint {
 class SimFrames::OwnedHeartbeats final : public Heartbeats {
  public:
   OwnedHeartbeats(std::shared_ptr<Process> process, const message::MessageOptions& options)
-      : process_(std::move(process)), beats_(process_->dispatcher, options, kFrameBeatPauseNs) {
+      : process_(std::move(process)),
+        beats_(process_->beats ? *process_->beats : process_->dispatcher, options,
+               kFrameBeatPauseNs) {
     expect_opened(beats_.open());
     process_->parts[1] = &beats_;
   }
@@ -136,12 +154,19 @@ ReplicaSet SimFrames::nodes() const {
   return all;
 }
 
+std::unique_ptr<message::Carrier> SimFrames::open_carrier(ReplicaId id, Traffic traffic) {
+  if (fabric_.options_.ordered) return streams_.open(id, traffic);
+  return std::make_unique<Datagrams>(*this, id);
+}
+
 std::unique_ptr<Endpoint> SimFrames::open_endpoint(ReplicaId id, std::unique_ptr<Endpoint> claims) {
   const auto process = std::make_shared<Process>(*this, id);
   processes_[id.value] = process;
-  fabric_.node(id).region->forget_stores();
+  const SimFabric::Node& node = fabric_.node(id);
+  node.region->forget_stores();
+  pmem::Region& region = node.loaded != nullptr ? *node.loaded : *node.region;
   auto endpoint = std::make_unique<WatchedEndpoint>(
-      *process, std::make_unique<ShadowRing>(*fabric_.node(id).region, std::move(claims), process),
+      *process, std::make_unique<LentRing>(region, std::move(claims), process),
       message::MessageOptions{id, nodes(), kFramesRoundTripNs});
   expect_opened(endpoint->open());
   return endpoint;
@@ -171,7 +196,12 @@ uint32_t SimFrames::serve(ReplicaId id) {
       if (!said.empty()) travel(introductions_[to.value], now_ns(), {id, part, said});
     }
   });
-  return process->dispatcher.serve();
+  return process->serve();
+}
+
+void SimFrames::serve_beats(ReplicaId id) {
+  if (const auto process = running(id); process != nullptr && process->beats)
+    process->beats->serve();
 }
 
 Offset SimFrames::on_its_way(ReplicaId from) const {
@@ -190,8 +220,7 @@ bool SimFrames::draw(std::span<std::byte> out) {
 void SimFrames::pause() {
   waited_ns_ += kWaitStepNs;
   for_each(nodes(), [&](ReplicaId id) {
-    if (const auto process = running(id); process != nullptr && turns(id))
-      process->dispatcher.serve();
+    if (const auto process = running(id); process != nullptr && turns(id)) process->serve();
   });
 }
 

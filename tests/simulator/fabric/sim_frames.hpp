@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the real message fabric (transport/message) over a simulated network that loses, repeats,
-// reorders and changes frames. SimFabric uses it instead of its own adapters if SimOptions::frames
-// is set, and still decides which links are cut and which processes run.
+// reorders and changes frames, or over ordered connections. SimFabric uses it instead of its own
+// adapters if SimOptions::frames is set, and still decides which links are cut and which processes
+// run.
 #pragma once
 
 #include <map>
 
 #include "tests/simulator/fabric/sim_fabric.hpp"
+#include "tests/simulator/fabric/sim_streams.hpp"
 #include "transport/message/carrier.hpp"
 
 namespace caisson::transport::sim {
@@ -24,8 +26,12 @@ class SimFrames final : private message::Platform {
   // Does for the fabric what a poller does in each turn: introductions, and frames that have
   // arrived.
   uint32_t serve(ReplicaId id);
+  // Serves only the connections of the heartbeats, as a poller does that waits for its disk.
+  void serve_beats(ReplicaId id);
   // As SimFabric::on_its_way().
   Offset on_its_way(ReplicaId from) const;
+  // Null without SimOptions::ordered.
+  SimStreams* streams() { return fabric_.options_.ordered ? &streams_ : nullptr; }
 
   // While a poller waits for an answer, the others serve their frames, unless this says false.
   std::function<bool(ReplicaId)> turns = [](ReplicaId) { return true; };
@@ -37,8 +43,9 @@ class SimFrames final : private message::Platform {
   }
 
  private:
-  class Process;
-  class ShadowRing;
+  class Datagrams;
+  struct Process;
+  class LentRing;
   class WatchedEndpoint;
   class OwnedHeartbeats;
   struct Parcel {
@@ -56,8 +63,10 @@ class SimFrames final : private message::Platform {
   void travel(Queue& queue, uint64_t leaves_ns, const Parcel& parcel);
   std::shared_ptr<Process> running(ReplicaId id) const;
   ReplicaSet nodes() const;
+  std::unique_ptr<message::Carrier> open_carrier(ReplicaId id, Traffic traffic);
 
   SimFabric& fabric_;
+  SimStreams streams_{fabric_, *this, tap};
   uint64_t waited_ns_ = 0;
   std::array<std::weak_ptr<Process>, kReplicaIdMax + 1> processes_;
   std::array<Queue, kReplicaIdMax + 1> arriving_;

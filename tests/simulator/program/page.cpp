@@ -72,7 +72,7 @@ std::string failure_table(const Summary& s) {
 }
 
 std::string totals_table(const Totals& t) {
-  const std::array<std::pair<const char*, uint64_t>, 12> rows = {
+  const std::array<std::pair<const char*, uint64_t>, 15> rows = {
       {{"entries committed", t.committed},
        {"appends acknowledged", t.acknowledged},
        {"linearizable reads answered", t.reads},
@@ -84,6 +84,9 @@ std::string totals_table(const Totals& t) {
        {"views", t.views},
        {"standbys that took over", t.takeovers},
        {"lines that landed", t.lines},
+       {"ordered connections", t.connections},
+       {"flushes of disks", t.disks.flushes},
+       {"seeds that took a late sector for damage", t.late_sector_days},
        {"seeds that ended without a sound quorum", t.quorums_damaged}}};
   std::ostringstream html;
   html << "<table>";

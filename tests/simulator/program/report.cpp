@@ -34,6 +34,24 @@ void print_faults(const Totals& t) {
   }
 }
 
+void print_machines(const Totals& t) {
+  const auto u = [](uint64_t n) { return static_cast<unsigned long long>(n); };
+  if (t.connections != 0) {
+    std::printf("connections  %llu: %llu timed out, %llu full buffers, %llu frames cut off\n",
+                u(t.connections), u(t.connections_timed_out), u(t.buffers_filled),
+                u(t.frames_cut_off));
+  }
+  if (t.away_days != 0) std::printf("away         %llu seeds demoted a voter\n", u(t.away_days));
+  if (t.disk_days == 0) return;
+  std::printf(
+      "disks        %llu seeds, %llu flushes, %llu failed; unflushed sectors: %llu kept, "
+      "%llu lost\n",
+      u(t.disk_days), u(t.disks.flushes), u(t.disks.flushes_failed), u(t.disks.sectors_kept),
+      u(t.disks.sectors_lost));
+  std::printf("late sectors %llu seeds took one for damage; %llu of them ended without a quorum\n",
+              u(t.late_sector_days), u(t.late_sector_stops));
+}
+
 void print_failure(const Failure& failure, const Options& options) {
   const std::string of = options.schedule_file.empty() ? "seed " + std::to_string(failure.seed)
                                                        : options.schedule_file;
@@ -117,6 +135,20 @@ Json to_json(const Totals& t) {
           {"apologies", t.apologies},
           {"quorums_damaged", t.quorums_damaged},
           {"recovery_ns_max", t.recovery_ns_max},
+          {"away_days", t.away_days},
+          {"connections",
+           {{"made", t.connections},
+            {"timed_out", t.connections_timed_out},
+            {"buffers_filled", t.buffers_filled},
+            {"frames_cut_off", t.frames_cut_off}}},
+          {"disks",
+           {{"days", t.disk_days},
+            {"flushes", t.disks.flushes},
+            {"flushes_failed", t.disks.flushes_failed},
+            {"sectors_kept", t.disks.sectors_kept},
+            {"sectors_lost", t.disks.sectors_lost},
+            {"late_sector_days", t.late_sector_days},
+            {"late_sector_stops", t.late_sector_stops}}},
           {"links",
            {{"messages", t.messages},
             {"lost", t.messages_lost},
@@ -181,6 +213,7 @@ void print(const Summary& s) {
       "again within %.1f ms\n",
       u(t.committed), u(t.acknowledged), u(t.reads), u(t.apologies),
       static_cast<double>(t.recovery_ns_max) / 1e6);
+  print_machines(t);
   if (t.quorums_damaged != 0) {
     std::printf("damaged      %llu seeds ended with too few sound voters to serve\n",
                 u(t.quorums_damaged));

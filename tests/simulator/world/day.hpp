@@ -37,7 +37,16 @@ struct Totals {
   uint64_t lines_refused = 0;
   uint64_t lines_from_dead = 0;
   uint64_t late = 0;
-  uint64_t committed = 0;  // entries
+  uint64_t connections = 0;  // ordered ones
+  uint64_t connections_timed_out = 0;
+  uint64_t buffers_filled = 0;
+  uint64_t frames_cut_off = 0;
+  DiskCounters disks;
+  uint64_t disk_days = 0;
+  uint64_t late_sector_days = 0;   // on which a late sector made a sound disk look damaged
+  uint64_t late_sector_stops = 0;  // those of them that ended without a sound quorum
+  uint64_t away_days = 0;          // on which an absent voter lost its vote
+  uint64_t committed = 0;          // entries
   uint64_t acknowledged = 0;
   uint64_t reads = 0;
   uint64_t views = 0;

@@ -12,6 +12,7 @@
 #include "core/replication/replica.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
 #include "tests/simulator/memory/shadow_region.hpp"
+#include "tests/simulator/memory/sim_disk.hpp"
 
 namespace caisson::simtest {
 
@@ -21,6 +22,10 @@ enum class Death : uint8_t { process, power, power_all };
 struct Machine {
   ReplicaId id;
   std::unique_ptr<pmem::ShadowRegion> region;
+  // With WorldOptions::disks, `region` has the persistent bytes of `disk`, and the process works on
+  // `loaded`.
+  std::unique_ptr<SimDisk> disk;
+  std::unique_ptr<pmem::DiskRegion> loaded;
   std::unique_ptr<transport::Endpoint> endpoint;
   std::unique_ptr<transport::Heartbeats> heartbeats;
   std::unique_ptr<control::FailureDetector> detector;
@@ -32,7 +37,11 @@ struct Machine {
   bool made_late = false;    // … and another region had its place already (founding.hpp)
   bool old_release = false;  // its program knows of no region ids but births
   bool wrecked = false;      // its memory was lost or damaged for good: it may refuse to start
-  std::vector<std::function<void()>> inbox;  // what arrived while paused
+  std::vector<std::function<void()>> inbox;  // what arrived while paused or waiting
+  bool waits = false;                        // its poller, for a flush
+  uint64_t waits_since_ns = 0;
+  std::vector<std::function<void()>> unsent;  // control messages that leave after the wait
+  ReplicaSet suspects;                        // as of its last turn
   int64_t clock_offset_ns = 0;
   int64_t clock_drift_ppm = 0;
   uint64_t clock_seen_ns = 0;  // the latest time it ever showed
@@ -61,7 +70,7 @@ struct Machine {
   uint64_t marked_ns = 0;
 
   bool up() const { return replica != nullptr; }
-  bool turns() const { return up() && !paused; }
+  bool turns() const { return up() && !paused && !waits; }
 };
 
 // A machine's memory as it was once: what a snapshot or a backup tool has kept.

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "pmem/region_format.hpp"
+
 namespace caisson::simtest {
 
 namespace {
@@ -15,6 +17,15 @@ std::optional<log::Superblock> superblock_of(const Machine& m) {
   if (!bytes) return std::nullopt;
   auto superblock = log::decode_superblock(*bytes);
   return superblock ? std::optional(*superblock) : std::nullopt;
+}
+
+// A process may die while its disk writes a slot.
+bool both_slots_valid(const pmem::ShadowRegion& region) {
+  return std::ranges::all_of(std::array{0U, 1U}, [&](uint64_t slot) {
+    const uint64_t at = region.geometry().ring_bytes + slot * pmem::kSuperblockSlotBytes;
+    const auto bytes = region.media().subspan(at, pmem::kSuperblockSlotBytes);
+    return pmem::decode_slot(bytes, pmem::SlotKind::superblock).has_value();
+  });
 }
 
 // Where damage must be noticed: behind the trim point, and below what the replica knows to be good
@@ -85,7 +96,7 @@ bool Performer::strike(const Action& action, uint8_t id) {
     case Fault::clog: return clog(action, id);
     case Fault::clock_jump:
     case Fault::clock_drift: return clock(action, id);
-    case Fault::evict: world_.machine(id).region->evict_some(action.salt); return true;
+    case Fault::evict: return evict(action, id);
     case Fault::slot_loss: return slot_loss(action, id);
     case Fault::bit_rot: return rot(action, id);
     case Fault::stale_sector:
@@ -100,6 +111,10 @@ bool Performer::strike(const Action& action, uint8_t id) {
     case Fault::take_over: return take_over(action);
     case Fault::put_back: return put_back(action, id);
     case Fault::made_anew: return made_anew(action, id);
+    case Fault::reset: return reset(action, id);
+    case Fault::stall: return stall(action, id);
+    case Fault::disk_hang: return disk_hang(action, id);
+    case Fault::disk_failure: return disk_failure(action, id);
   }
   return false;
 }
@@ -156,7 +171,9 @@ bool Performer::pause(const Action& action, uint8_t id) {
 bool Performer::slow(const Action& action, uint8_t id) {
   world_.fabric().set_slowness(ReplicaId{id}, action.amount);
   world_.machine(id).slowness = action.salt % 2 == 0 ? action.amount : 1;
+  if (const auto& disk = world_.machine(id).disk) disk->set_slowness(action.amount);
   world_.after(action.for_ns, [this, id] {
+    if (const auto& disk = world_.machine(id).disk) disk->set_slowness(1);
     world_.fabric().set_slowness(ReplicaId{id}, 1);
     world_.machine(id).slowness = 1;
   });
@@ -217,12 +234,20 @@ bool Performer::clog(const Action& action, uint8_t id) {
 // ---- Memory
 // --------------------------------------------------------------------------------------
 
+bool Performer::evict(const Action& action, uint8_t id) {
+  const Machine& m = world_.machine(id);
+  m.region->evict_some(action.salt);
+  if (m.disk != nullptr) m.disk->write_back_some();
+  return true;
+}
+
 bool Performer::slot_loss(const Action& action, uint8_t id) {
   Machine& m = world_.machine(id);
   // A write that was cut half way has spoilt the other slot already.
   if (!m.up()) return false;
   world_.kill(id);
-  m.region->erase_newest_superblock();
+  if (m.disk != nullptr) m.disk->write_back_all();
+  if (m.disk == nullptr || both_slots_valid(*m.region)) m.region->erase_newest_superblock();
   restart_later(id, action.for_ns, Random(action.salt));
   return true;
 }

@@ -32,6 +32,7 @@ class Performer {
   bool isolate(const Action& action, uint8_t id);
   bool clog(const Action& action, uint8_t id);
   bool clock(const Action& action, uint8_t id);
+  bool evict(const Action& action, uint8_t id);
   bool slot_loss(const Action& action, uint8_t id);
   bool rot(const Action& action, uint8_t id);
   bool stale(const Action& action, uint8_t id);
@@ -47,6 +48,13 @@ class Performer {
   bool made_anew(const Action& action, uint8_t id);
   bool take_over(const Action& action);
   void leave_behind(uint8_t id, const replication::Takeover& taken, Random& random);
+
+  // performer_machines.cpp
+  bool reset(const Action& action, uint8_t id);
+  bool stall(const Action& action, uint8_t id);
+  bool disk_hang(const Action& action, uint8_t id);
+  bool disk_failure(const Action& action, uint8_t id);
+  void restart_after_failure(uint8_t id, uint64_t after_ns);
 
   uint8_t id_of(uint8_t drawn) const;
   uint8_t other_than(uint8_t id, uint8_t drawn) const;

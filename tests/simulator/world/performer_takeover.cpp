@@ -16,6 +16,7 @@ constexpr uint64_t kNewClients = 100;  // the numbers of those that come after
 
 // As the engine does: what a dead writer posted may still be on its way.
 void shut_out_writers(World& world, const Machine& m) {
+  if (m.disk != nullptr) m.disk->write_back_all();
   (void)world.fabric().open_endpoint(m.id)->revoke_all();
 }
 

@@ -16,14 +16,17 @@ struct FaultKind {
 };
 
 constexpr std::array<FaultKind, kFaults> kFaultKinds = {
-    {{"crash", 5},       {"crash-inside", 5},     {"power", 3},       {"power-inside", 5},
-     {"power-all", 1},   {"power-all-inside", 1}, {"pause", 5},       {"slow", 3},
-     {"cut-one-way", 4}, {"cut-both-ways", 3},    {"isolate", 3},     {"clog", 4},
-     {"clock-jump", 2},  {"clock-drift", 2},      {"evict", 3},       {"slot-loss", 3},
-     {"bit-rot", 2},     {"stale-sector", 2},     {"misdirected", 2}, {"memory-lost", 3},
-     {"member", 4},      {"standby", 2},          {"hand-over", 3},   {"hold", 2},
-     {"trim", 2},        {"discard", 2},          {"take-over", 1},   {"put-back", 0},
-     {"made-anew", 0}}};
+    {{"crash", 5},         {"crash-inside", 5}, {"power", 3},
+     {"power-inside", 5},  {"power-all", 1},    {"power-all-inside", 1},
+     {"pause", 5},         {"slow", 3},         {"cut-one-way", 4},
+     {"cut-both-ways", 3}, {"isolate", 3},      {"clog", 4},
+     {"clock-jump", 2},    {"clock-drift", 2},  {"evict", 3},
+     {"slot-loss", 3},     {"bit-rot", 2},      {"stale-sector", 2},
+     {"misdirected", 2},   {"memory-lost", 3},  {"member", 4},
+     {"standby", 2},       {"hand-over", 3},    {"hold", 2},
+     {"trim", 2},          {"discard", 2},      {"take-over", 1},
+     {"put-back", 0},      {"made-anew", 0},    {"reset", 0},
+     {"stall", 0},         {"disk-hang", 0},    {"disk-failure", 0}}};
 
 // Those that are drawn with each other; each later one is drawn for itself.
 constexpr size_t kMixed = static_cast<size_t>(Fault::put_back);
@@ -121,6 +124,46 @@ void draw_standby(Schedule& day, Random& random) {
   day.actions.push_back(a);
 }
 
+// Up to `most` actions of one class, on two days of three.
+void draw_some(Schedule& day, Fault what, uint64_t most, Random& random) {
+  const uint8_t machines = day.world.replicas + day.world.spares;
+  for (uint64_t i = random.permille(333) ? 0 : random.between(1, most); i > 0; --i) {
+    Action& a = day.actions.emplace_back();
+    a.what = what;
+    a.at_ns = random.below(day.run_ns);
+    a.target = static_cast<uint8_t>(random.permille(400) ? 0 : random.between(1, machines));
+    a.other = static_cast<uint8_t>(random.permille(300) ? 0 : random.between(1, machines));
+    // Some last longer than the patience of a leader, and than the limit of a flush.
+    a.for_ns = random.below(random.permille(800) ? 4 * kMs : 20 * kMs);
+    a.salt = random.next();
+  }
+}
+
+// Ordinary machines: ordered connections, and disks on seven days of eight. A flush lengthens
+// starts and elections, so these days are twice as long.
+void draw_machines(Schedule& day, Random random) {
+  day.run_ns *= 2;
+  for (Action& a : day.actions) a.at_ns *= 2;
+  WorldOptions& world = day.world;
+  world.fabric.frames = world.fabric.ordered = true;
+  world.fabric.frame_bytes = 1024U << random.below(7);
+  world.fabric.stream_buffer_bytes = uint64_t{512} << random.below(9);
+  world.demotes_absent = random.permille(600);
+  world.moves_lead = random.permille(600);
+  draw_some(day, Fault::reset, 10, random);
+  draw_some(day, Fault::stall, 3, random);
+  if (random.permille(125)) return;
+  world.disks = true;
+  world.disk.flush_ns_max = random.between(5, 80) * kUs;
+  world.disk.late_flush_permille = static_cast<uint32_t>(random.below(20));
+  world.disk.fails_after_ns = 12 * kMs;
+  world.cursor_persist_idle_ns = random.between(300, 3'000) * kUs;
+  draw_some(day, Fault::disk_hang, 2, random);
+  draw_some(day, Fault::disk_failure, 3, random);
+  // A small ring is full before an absent voter returns.
+  if (world.demotes_absent) world.ring_bytes = 128 * 1024;
+}
+
 ClientOptions draw_client(uint64_t id, const WorldOptions& world, Random& random) {
   ClientOptions o;
   o.client = id;
@@ -183,7 +226,9 @@ Schedule draw_schedule(uint64_t seed) {
   draw_actions(day, random);
   draw_put_back(day, Random(seed * 17 + 3));
   draw_made_anew(day, Random(seed * 19 + 7));
-  if (seed >= kFramesSeedFirst) {
+  if (seed >= kMachinesSeedFirst) {
+    draw_machines(day, Random(seed * 23 + 11));
+  } else if (seed >= kFramesSeedFirst) {
     day.world.fabric.frames = true;
     day.world.fabric.frame_loss_permille = static_cast<uint32_t>(random.below(100));
     day.world.fabric.frame_flip_permille = static_cast<uint32_t>(random.below(10));

@@ -46,8 +46,13 @@ enum class Fault : uint8_t {
   take_over,      // the whole primary is lost; a standby goes on alone
   put_back,       // a memory is copied, and put back from that copy after `for_ns`
   made_anew,      // a founder's region is lost, and created as if the cluster were new (P17)
+  // These need ordered connections, or disks.
+  reset,         // a connection between `target` and `other` breaks
+  stall,         // entries from `target` to `other` wait, and heartbeats pass; `other` 0: to all
+  disk_hang,     // no flush ends
+  disk_failure,  // the next flush fails, and the process is restarted after `for_ns`
 };
-inline constexpr size_t kFaults = static_cast<size_t>(Fault::made_anew) + 1;
+inline constexpr size_t kFaults = static_cast<size_t>(Fault::disk_failure) + 1;
 std::string_view name(Fault fault);
 std::optional<Fault> fault_of(std::string_view name);
 
@@ -75,6 +80,8 @@ struct Schedule {
 
 // The days of this seed and all later ones run on the message fabric.
 inline constexpr uint64_t kFramesSeedFirst = 1'000'000'000'000;
+// From this seed on, its frames travel in ordered connections, and most days have disks.
+inline constexpr uint64_t kMachinesSeedFirst = 2 * kFramesSeedFirst;
 
 // Draws the day of `seed`: its classes of faults, how likely each one is, and when it strikes.
 Schedule draw_schedule(uint64_t seed);

@@ -31,6 +31,10 @@ void each_of_fabric(Options& o, F f) {
   f("frames", o.frames);
   f("frame_loss_permille", o.frame_loss_permille);
   f("frame_flip_permille", o.frame_flip_permille);
+  f("frame_bytes", o.frame_bytes);
+  f("ordered", o.ordered);
+  f("stream_buffer_bytes", o.stream_buffer_bytes);
+  f("stream_limit_ns", o.stream_limit_ns);
 }
 
 template <class Options, class F>
@@ -45,6 +49,12 @@ void each_of_world(Options& o, F f) {
   f("trims", o.trims);
   f("cursor_persist_bytes", o.cursor_persist_bytes);
   f("cursor_persist_idle_ns", o.cursor_persist_idle_ns);
+  f("disks", o.disks);
+  f("flush_ns_max", o.disk.flush_ns_max);
+  f("late_flush_ns_max", o.disk.late_flush_ns_max);
+  f("late_flush_permille", o.disk.late_flush_permille);
+  f("hangs_after_ns", o.disk.hangs_after_ns);
+  f("fails_after_ns", o.disk.fails_after_ns);
   f("message_ns_max", o.message_ns_max);
   f("message_late_ns_max", o.message_late_ns_max);
   f("message_late_permille", o.message_late_permille);
@@ -178,6 +188,10 @@ void require_sane(const Schedule& day) {
   }
   if (w.salvage_bytes % 4096 != 0) refuse("\"salvage_bytes\" is a multiple of 4096");
   if (w.turn_ns == 0 || w.idle_turn_ns == 0) refuse("turns take time");
+  if (w.fabric.ordered && !w.fabric.frames) refuse("\"ordered\" needs \"frames\"");
+  if (w.disks && !w.fabric.ordered) refuse("\"disks\" needs \"ordered\"");
+  if (w.fabric.frame_bytes < 512 || w.fabric.frame_bytes > 65536)
+    refuse("\"frame_bytes\" is from 512 to 65536");
 }
 
 }  // namespace

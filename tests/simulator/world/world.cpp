@@ -50,6 +50,19 @@ Code write_as_of_old(pmem::Region& region) {
   return region.write_superblock(std::span(*bytes).first(kBytes), pmem::Region::Slots::both);
 }
 
+void end_process(Machine& m) {
+  m.replica.reset();
+  m.outbox.reset();
+  m.detector.reset();
+  m.heartbeats.reset();
+  m.endpoint.reset();
+  if (m.disk != nullptr) m.disk->process_died();
+  m.loaded.reset();
+  m.waits = false;
+  m.suspects = {};
+  m.unsent.clear();
+}
+
 LogIdentity identity_of(uint64_t seed) {
   LogIdentity identity;
   identity.cluster[0] = static_cast<uint8_t>(seed);
@@ -70,7 +83,11 @@ class World::MachineOutbox : public control::Outbox {
   MachineOutbox(World& world, ReplicaId self) : world_(world), self_(self) {}
   void send(ReplicaId to, const control::Message& message) override {
     world_.pass(self_, "send");
-    world_.send(self_, to, message);
+    Machine& m = world_.machine(self_.value);
+    const auto* const reply = std::get_if<control::SealReply>(&message);
+    if (m.disk != nullptr && reply != nullptr) world_.expect_flushed(m, *reply);
+    if (!m.waits) return world_.send(self_, to, message);
+    m.unsent.emplace_back([this, to, message] { world_.send(self_, to, message); });
   }
 
  private:
@@ -116,6 +133,7 @@ void World::make_region(Machine& m, ReplicaSet voters) {
     constexpr std::string_view kNames[] = {"store", "flush", "fence"};
     pass(id, kNames[static_cast<size_t>(point.kind)]);
   });
+  if (options_.disks) make_disk(m);
 }
 
 ReplicaSet World::founders() const {
@@ -127,7 +145,7 @@ ReplicaSet World::founders() const {
 World::~World() {
   // Replicas go before what they refer to.
   clients_.clear();
-  for (const auto& m : machines_) m->replica.reset();
+  for (const auto& m : machines_) end_process(*m);
 }
 
 // ---- Time
@@ -226,7 +244,35 @@ replication::ReplicaOptions World::replica_options(ReplicaId id) const {
   o.standby_refuses = options_.standby_refuses;
   o.claim_timeout_ns = 3 * kMs;
   o.scrub_bytes_per_s = options_.scrub_bytes_per_s;
+  if (options_.disks) o.own_copy_patience_ns = options_.disk.hangs_after_ns;
+  if (options_.fabric.ordered) {  // as the engine does with TCP
+    o.proves_reads = false;
+    o.reseal_ns = o.retry_ns;
+    o.commit_idle_ns = 0;
+  }
   return o;
+}
+
+Code World::open_replica(Machine& m) {
+  if (const Code code = m.disk != nullptr ? load_region(m) : Code::ok; code != Code::ok)
+    return code;
+  m.endpoint = fabric_->open_endpoint(m.id, m.loaded.get());
+  m.heartbeats = fabric_->open_heartbeats(m.id);
+  replication::ReplicaOptions own = replica_options(m.id);
+  own.remembered = m.mark;
+  m.detector = std::make_unique<control::FailureDetector>(
+      control::FailureDetectorOptions{
+          .suspect_after_ns = options_.suspect_after_ns,
+          .link_hint_ns = options_.fabric.ordered ? 0 : options_.suspect_after_ns / 5,
+          .unreachable_after_ns = options_.moves_lead ? 3 * kMs : UINT64_MAX},
+      *m.heartbeats, own.peers - just(m.id));
+  m.outbox = std::make_unique<MachineOutbox>(*this, m.id);
+  pmem::Region& region = m.loaded != nullptr ? static_cast<pmem::Region&>(*m.loaded) : *m.region;
+  auto replica =
+      replication::Replica::open(own, region, *m.endpoint, *m.detector, *m.outbox, local_now(m));
+  if (!replica) return replica.error().code;
+  m.replica = std::move(*replica);
+  return Code::ok;
 }
 
 bool World::start(uint8_t id) {
@@ -235,35 +281,14 @@ bool World::start(uint8_t id) {
   ++m.life;
   m.paused = false;
   m.inbox.clear();
-  m.endpoint = fabric_->open_endpoint(m.id);
-  m.heartbeats = fabric_->open_heartbeats(m.id);
-  transport::ReplicaSet peers;
-  for (const uint8_t other : ids()) {
-    if (other != id) peers.add(ReplicaId{other});
-  }
-  m.detector = std::make_unique<control::FailureDetector>(
-      control::FailureDetectorOptions{
-          .suspect_after_ns = options_.suspect_after_ns,
-          .link_hint_ns = options_.suspect_after_ns / 5,
-          .unreachable_after_ns = options_.moves_lead ? 3 * kMs : UINT64_MAX},
-      *m.heartbeats, peers);
-  m.outbox = std::make_unique<MachineOutbox>(*this, m.id);
-  bool opened = false;
-  const bool lived = inside(m, [&] {
-    replication::ReplicaOptions own = replica_options(m.id);
-    own.remembered = m.mark;
-    auto replica = replication::Replica::open(own, *m.region, *m.endpoint, *m.detector, *m.outbox,
-                                              local_now(m));
-    opened = replica.has_value();
-    if (opened) {
-      m.replica = std::move(*replica);
-    } else {
-      m.refused = replica.error().code;
-    }
-  });
-  if (!lived) return false;
-  if (!opened) {
+  const bool damaged_before = m.disk != nullptr && marked_damaged(m);
+  Code code = Code::ok;
+  if (!inside(m, [&] { code = open_replica(m); })) return false;
+  if (code != Code::ok) {
+    m.refused = code;
     fabric_->process_died(m.id);
+    end_process(m);
+    if (m.disk != nullptr && m.disk->failed()) return false;  // the next start may succeed
     if (!m.wrecked) {
       breach("I6", "replica " + std::to_string(id) +
                        " cannot start: " + std::string(caisson::name(m.refused)));
@@ -271,6 +296,7 @@ bool World::start(uint8_t id) {
     m.wrecked = true;
     return false;
   }
+  if (m.disk != nullptr) explain_damage(m, damaged_before);
   if (m.birth == 0) m.birth = log::decode_superblock(*m.region->read_superblock())->region_id;
   if (watched()) tell("replica " + std::to_string(id) + " starts");
   restart_reader(m);
@@ -279,18 +305,30 @@ bool World::start(uint8_t id) {
   return true;
 }
 
+// As the engine's poller does, this ends the ordered connections to a peer that falls silent.
+uint32_t World::poll(Machine& m) {
+  const uint32_t work = fabric_->frames() != nullptr ? fabric_->frames()->serve(m.id) : 0;
+  if (m.detector->poll(local_now(m)) != 0 && streams() != nullptr) {
+    for (const auto& peer : machines_) {
+      const bool silent = m.detector->evidence(peer->id) == control::Evidence::silence;
+      if (silent && !m.suspects.has(peer->id) && m.heartbeats->read(peer->id).connected)
+        streams()->hang_up(m.id, peer->id);
+      m.suspects = m.detector->suspected(peer->id) ? m.suspects | just(peer->id)
+                                                   : m.suspects - just(peer->id);
+    }
+  }
+  return work + m.replica->poll(local_now(m));
+}
+
 void World::turn(uint8_t id, uint64_t life) {
   Machine& m = machine(id);
   if (!m.up() || m.life != life || m.paused) return;
+  if (m.waits && still_waits(m))
+    return after(options_.idle_turn_ns, [this, id, life] { turn(id, life); });
   uint32_t work = 0;
   ++counters_.turns;
   m.clock_seen_ns = std::max(m.clock_seen_ns, local_now(m));
-  const bool lived = inside(m, [&] {
-    if (auto* frames = fabric_->frames()) work = frames->serve(m.id);
-    m.detector->poll(local_now(m));
-    work += m.replica->poll(local_now(m));
-  });
-  if (!lived) return;
+  if (!inside(m, [&] { work = poll(m); })) return;
   if (now_ns_ - m.marked_ns >= kMarkEveryNs) {
     m.marked_ns = now_ns_;
     m.mark = m.replica->status().persistent;
@@ -348,14 +386,11 @@ void World::drop(Machine& m, Death how) {
     ++counters_.powers_lost;
     fabric_->power_lost(m.id);
     m.region->power_cut(random_.next());
+    if (m.disk != nullptr) m.disk->power_cut();
     record({.what = What::loss, .replica = m.id.value});
   }
   if (m.up()) notice(m.id.value, false);
-  m.replica.reset();
-  m.outbox.reset();
-  m.detector.reset();
-  m.heartbeats.reset();
-  m.endpoint.reset();
+  end_process(m);
   trace_ = trace_ * 31 + m.id.value + now_ns_;
 }
 
@@ -480,6 +515,10 @@ void World::resume(uint8_t id) {
 // ---- Links
 // ----------------------------------------------------------------------------------------
 
+transport::sim::SimStreams* World::streams() {
+  return fabric_->frames() != nullptr ? fabric_->frames()->streams() : nullptr;
+}
+
 void World::cut(uint8_t from, uint8_t to, bool data, bool control) {
   if (data) fabric_->set_cut(ReplicaId{from}, ReplicaId{to}, true);
   if (!control) return;
@@ -534,6 +573,7 @@ void World::heal() {
   for (const uint8_t a : ids()) {
     for (const uint8_t b : ids()) {
       if (a != b) mend(a, b);
+      if (streams() != nullptr) streams()->set_stalled(ReplicaId{a}, ReplicaId{b}, false);
     }
   }
   fabric_->options().flip_permille = 0;
@@ -547,7 +587,9 @@ void World::heal() {
         m.clock_seen_ns > now_ns_ ? static_cast<int64_t>(m.clock_seen_ns - now_ns_) : 0;
     m.slowness = 1;
     fabric_->set_slowness(m.id, 1);
+    if (m.disk != nullptr) m.disk->heal();
     resume(id);
+    restart_if_disk_failed(id);
     if (!m.up()) start(id);
   }
 }
@@ -606,7 +648,7 @@ void World::deliver(ReplicaId from, ReplicaId to, const std::string& bytes) {
     after(kMessageRetryNs, [this, from, to, bytes] { deliver(from, to, bytes); });
     return;
   }
-  if (m.paused) {
+  if (!m.turns()) {
     m.inbox.push_back([this, from, to, bytes] { deliver(from, to, bytes); });
     return;
   }

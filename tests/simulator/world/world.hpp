@@ -25,6 +25,10 @@
 #include "tests/simulator/world/judge.hpp"
 #include "tests/simulator/world/machine.hpp"
 
+namespace caisson::transport::sim {
+class SimStreams;
+}  // namespace caisson::transport::sim
+
 namespace caisson::simtest {
 
 using transport::sim::Random;
@@ -46,6 +50,8 @@ struct WorldOptions {
   uint64_t cursor_persist_bytes = 0;  // 0: a sixteenth of the ring
   uint64_t cursor_persist_idle_ns = 300 * kUs;
   transport::sim::SimOptions fabric;
+  bool disks = false;  // needs ordered frames
+  DiskOptions disk;
   // Control messages.
   uint64_t message_ns_max = 8 * kUs;
   uint64_t message_late_ns_max = 2 * kMs;
@@ -89,6 +95,9 @@ struct WorldCounters {
   uint64_t powers_lost = 0;  // machine by machine
   uint64_t died_inside = 0;  // of those, between two steps of what they were doing
   uint64_t memories_lost = 0;
+  uint64_t away_views = 0;  // shown by a replica, with a voter that has lost its vote as absent
+  DiskCounters disks;
+  uint64_t late_sectors = 0;  // starts at which one made a sound disk look damaged
 };
 
 class World;
@@ -145,6 +154,7 @@ class World {
   void found_again(uint8_t id);
   // Power of all machines at once.
   void power_cut_all();
+  void restart_if_disk_failed(uint8_t id);
   // Some of the machine's bytes are about to be spoilt, and whoever reads them may be told so.
   void wreck(uint8_t id);
   // The machine's memory is gone for good. What starts there holds nothing, under a new birth.
@@ -180,6 +190,7 @@ class World {
   void isolate(uint8_t id);
   void heal();  // links, pauses, clocks, slowness; starts what is down
   SimFabric& fabric() { return *fabric_; }
+  transport::sim::SimStreams* streams();  // null unless the frames are ordered
 
   // ---- Work ----
   // Runs `f` as the machine's own code: hooks may kill it there. False if it died.
@@ -246,7 +257,9 @@ class World {
 
   void run_until_time(uint64_t until_ns);
   bool step(uint64_t until_ns);
+  Code open_replica(Machine& m);
   void turn(uint8_t id, uint64_t life);
+  uint32_t poll(Machine& m);
   void pass(ReplicaId id, std::string_view call);
   void drop(Machine& m, Death how);
   void send(ReplicaId from, ReplicaId to, const control::Message& message);
@@ -265,6 +278,14 @@ class World {
   bool agreed() const;
   bool quorum_is_sound() const;
   void read_again();
+
+  // world_disks.cpp
+  void make_disk(Machine& m);
+  static Code load_region(Machine& m);
+  bool still_waits(Machine& m);
+  void expect_flushed(const Machine& m, const control::SealReply& reply);
+  static bool marked_damaged(const Machine& m);
+  void explain_damage(const Machine& m, bool damaged_before);
 
   WorldOptions options_;
   Random random_;

@@ -188,6 +188,9 @@ void World::show(Machine& m) {
 void World::show_entry(Machine& m, const log::EntryView& view) {
   const Event e = record(entry_event(m, view));
   founding_.shown(m, view);
+  if (e.kind == kViewKind)
+    counters_.away_views +=
+        !log::decode_view(view.payload).value_or(log::Membership{}).away.empty();
   m.shown = e.position;
   shown_max_ = std::max(shown_max_, m.shown);
   if (e.id.client != 0) {
@@ -326,7 +329,10 @@ std::vector<Violation> World::finish(uint64_t bound_ns) {
       },
       bound_ns);
   const bool agree = served && run_until([&] { return agreed(); }, bound_ns);
-  if (!agree && !quorum_is_sound()) {
+  // Late sectors alone leave a majority of disks sound, so they excuse nothing.
+  const bool excusable = !options_.disks || counters_.memories_lost != 0 ||
+                         std::ranges::any_of(machines_, [](const auto& m) { return m->wrecked; });
+  if (!agree && excusable && !quorum_is_sound()) {
     quorum_damaged_ = true;
   } else if (!agree) {
     record({.what = What::stall});
