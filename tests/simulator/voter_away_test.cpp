@@ -43,6 +43,38 @@ TEST(Absence_R62, TenRingsPassAndTheVoteReturns) {
   EXPECT_GT(over_seeds(1, 10, voter_is_away).elections, 10U);
 }
 
+// The leader is lost for good after the first view of a demotion, and the absent voter returns. If
+// the successor went on with that demotion, the log would need the lost leader.
+Outcome leader_is_lost_in_a_demotion(uint64_t seed) {
+  WorldOptions o = mending(quiet_machines(seed));
+  o.ring_bytes = 128 * 1024;
+  World world(o);
+  Script script(world);
+  const uint8_t first = script.await_rest();
+  if (first == 0) return conclude(world);
+  const auto others = script.others(first);
+  const ReplicaId away{others[0]};
+  world.kill(away.value);
+  ClientOptions load;
+  load.payload_max = 2000;
+  load.all_permille = 0;
+  add_clients(world, 1, load);
+  const auto demotes = [&] {
+    return world.machine(others[1]).replica->status().membership.leaving.has(away);
+  };
+  const bool begun = world.run_until(demotes, 50 * kMs);
+  world.kill(first, Death::power);
+  world.start(away.value);
+  const uint64_t before = world.committed_max();
+  if (!world.run_until([&] { return world.committed_max() > before + 200; }, 100 * kMs))
+    world.breach("LIVE", "two of three voters do not serve: " + world.describe());
+  return conclude(world, begun);
+}
+
+TEST(Absence_R62, DemotionIsWithdrawnIfTheRemainingVotersCannotCommit) {
+  EXPECT_GE(over_seeds(1, 6, leader_is_lost_in_a_demotion).constructed, 6U);
+}
+
 TEST(Absence_R62, EveryInvariantHoldsOnEveryBadDay) {
   over_seeds(1, 40, [](uint64_t seed) { return swarm_run_in(mending(swarm_world(seed)), seed); });
 }

@@ -5,6 +5,25 @@
 
 namespace caisson::replication {
 
+namespace {
+
+// The absent voters whose demotion has begun, and must not go on (R62). Another voter may have
+// failed since, perhaps the leader that began it. The joint view would then commit nothing, even
+// with a majority of the present voters. A voter that leads is no longer absent, either.
+ReplicaSet demotions_to_withdraw(const Context& context, const Followers& followers) {
+  log::Membership next = context.membership();
+  const ReplicaSet demoted = next.leaving & next.away;
+  next.voters = next.voters - demoted;
+  ReplicaSet present = just(context.options.self);
+  for_each(followers.in_step(), [&](ReplicaId id) {
+    if (!context.detector.suspected(id)) present.add(id);
+  });
+  const bool goes_on = !demoted.has(context.options.self) && next.commits(present);
+  return goes_on ? ReplicaSet{} : demoted;
+}
+
+}  // namespace
+
 ViewChanger::ViewChanger(Context& context, Follower& own, Followers& followers,
                          CommitCounter& counter, StandbyLimit& standbys, RingRoom& room,
                          Writer& writer)
@@ -187,6 +206,10 @@ uint32_t ViewChanger::poll() {
       next.joining.add(id);
       next.births[id.value] = births_[id.value];
     });
+  } else if (const ReplicaSet kept = demotions_to_withdraw(c_, followers_); !kept.empty()) {
+    next.leaving = now.leaving - kept;
+    next.learners = now.learners - kept;
+    next.away = now.away - kept;
   } else {
     // A joining replica gets its vote only once it holds all that the others hold (R25).
     if (!caught_up(now.joining)) return 0;
