@@ -49,6 +49,12 @@ Result<std::unique_ptr<pmem::DiskRegion>> SimDisk::open_region() {
   return pmem::DiskRegion::open(std::make_unique<Handle>(*this), std::move(layout), "simulated");
 }
 
+Result<pmem::SlotView> SimDisk::flushed_slot(unsigned index) const {
+  const uint64_t at = medium_.geometry().ring_bytes + index * pmem::kSuperblockSlotBytes;
+  return pmem::decode_slot(medium_.media().subspan(at, pmem::kSuperblockSlotBytes),
+                           pmem::SlotKind::superblock);
+}
+
 // ---- Sectors ----
 
 std::vector<SimDisk::Sector> SimDisk::sectors_of(std::span<const pmem::Disk::Write> writes) {

@@ -59,6 +59,9 @@ class SimDisk {
   // A flush of the newest process has failed.
   bool failed() const { return error_ != 0; }
 
+  // Superblock slot 0 or 1, as the medium has it.
+  Result<pmem::SlotView> flushed_slot(unsigned index) const;
+
   // ---- Faults ----
 
   // The first blocks of the flush under way have reached the cache, and mostly all of them.

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <memory>
 
-#include "pmem/region_format.hpp"
-
 namespace caisson::simtest {
 
 namespace {
@@ -17,15 +15,6 @@ std::optional<log::Superblock> superblock_of(const Machine& m) {
   if (!bytes) return std::nullopt;
   auto superblock = log::decode_superblock(*bytes);
   return superblock ? std::optional(*superblock) : std::nullopt;
-}
-
-// A process may die while its disk writes a slot.
-bool both_slots_valid(const pmem::ShadowRegion& region) {
-  return std::ranges::all_of(std::array{0U, 1U}, [&](uint64_t slot) {
-    const uint64_t at = region.geometry().ring_bytes + slot * pmem::kSuperblockSlotBytes;
-    const auto bytes = region.media().subspan(at, pmem::kSuperblockSlotBytes);
-    return pmem::decode_slot(bytes, pmem::SlotKind::superblock).has_value();
-  });
 }
 
 // Where damage must be noticed: behind the trim point, and below what the replica knows to be good
@@ -247,7 +236,9 @@ bool Performer::slot_loss(const Action& action, uint8_t id) {
   if (!m.up()) return false;
   world_.kill(id);
   if (m.disk != nullptr) m.disk->write_back_all();
-  if (m.disk == nullptr || both_slots_valid(*m.region)) m.region->erase_newest_superblock();
+  // A failed flush may have torn a slot.
+  if (m.disk == nullptr || (m.disk->flushed_slot(0) && m.disk->flushed_slot(1)))
+    m.region->erase_newest_superblock();
   restart_later(id, action.for_ns, Random(action.salt));
   return true;
 }

@@ -276,7 +276,9 @@ class World {
   ReplicaSet founders() const;
   void trim_now_and_then();
   bool agreed() const;
+  log::Membership latest_view() const;
   bool quorum_is_sound() const;
+  bool may_lack_quorum() const;
   void read_again();
 
   // world_disks.cpp

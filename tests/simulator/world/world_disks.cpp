@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The machines of a world whose regions lie on disks: their openings, their waits for a flush, and
 // the checks that compare a replica with its disk.
+#include <algorithm>
 #include <utility>
 
 #include "core/log/superblock_format.hpp"
@@ -16,6 +17,18 @@ log::Superblock flushed_superblock(const Machine& m) {
   const auto bytes = m.region->read_superblock();
   if (!bytes) return {};
   return log::decode_superblock(*bytes).value_or(log::Superblock{});
+}
+
+// The lower one of the promises in the two flushed slots.
+Term flushed_promise(const Machine& m) {
+  Term lowest{UINT64_MAX};
+  for (const unsigned index : {0U, 1U}) {
+    const auto slot = m.disk->flushed_slot(index);
+    if (!slot) return Term{};
+    lowest = std::min(lowest,
+                      log::decode_superblock(slot->payload).value_or(log::Superblock{}).promised);
+  }
+  return lowest;
 }
 
 }  // namespace
@@ -54,9 +67,9 @@ bool World::still_waits(Machine& m) {
 }
 
 void World::expect_flushed(const Machine& m, const control::SealReply& reply) {
-  if (reply.code == Code::ok && flushed_superblock(m).promised < reply.term) {
+  if (reply.code == Code::ok && flushed_promise(m) < reply.term) {
     breach("P2", "replica " + std::to_string(m.id.value) + " answers the seal of term " +
-                     std::to_string(reply.term.value) + " before its disk has the promise");
+                     std::to_string(reply.term.value) + " before both slots have the promise");
   }
 }
 

@@ -246,9 +246,7 @@ void World::install(Machine& m) {
   }
 }
 
-// Those that could lead, and serve, are enough. Who is damaged has no vote until somebody repairs
-// it (P16), and where too many are, only an operator helps (R43).
-bool World::quorum_is_sound() const {
+log::Membership World::latest_view() const {
   log::Membership latest;
   for (const auto& m : machines_) {
     if (!m->up()) continue;
@@ -256,6 +254,23 @@ bool World::quorum_is_sound() const {
     const bool named = known.view == latest.view && latest.open();
     if (known.view > latest.view || named) latest = known;
   }
+  return latest;
+}
+
+// Late sectors alone leave a majority of disks sound. They stop a log only if its view needs more
+// than that (docs/limitations.md).
+bool World::may_lack_quorum() const {
+  const log::Membership latest = latest_view();
+  const bool needs_more = latest.joint() || latest.voters.count() == 2;
+  return !options_.disks || (counters_.late_sectors != 0 && needs_more) ||
+         counters_.memories_lost != 0 ||
+         std::ranges::any_of(machines_, [](const auto& m) { return m->wrecked; });
+}
+
+// Those that could lead, and serve, are enough. Who is damaged has no vote until somebody repairs
+// it (P16), and where too many are, only an operator helps (R43).
+bool World::quorum_is_sound() const {
+  const log::Membership latest = latest_view();
   ReplicaSet sound;
   for (const auto& m : machines_) {
     const bool well = m->up() && !m->wrecked && admitted(*m, latest) &&
@@ -329,10 +344,7 @@ std::vector<Violation> World::finish(uint64_t bound_ns) {
       },
       bound_ns);
   const bool agree = served && run_until([&] { return agreed(); }, bound_ns);
-  // Late sectors alone leave a majority of disks sound, so they excuse nothing.
-  const bool excusable = !options_.disks || counters_.memories_lost != 0 ||
-                         std::ranges::any_of(machines_, [](const auto& m) { return m->wrecked; });
-  if (!agree && excusable && !quorum_is_sound()) {
+  if (!agree && may_lack_quorum() && !quorum_is_sound()) {
     quorum_damaged_ = true;
   } else if (!agree) {
     record({.what = What::stall});
