@@ -6,7 +6,7 @@ file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cp
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop load_run paced_load
-  reads_run recipes_run samples scan_run)
+  reads_run recipes_run samples scan_run tcp_floor)
 list(TRANSFORM timed APPEND .cpp)
 list(REMOVE_ITEM benchmarks main.cpp ${timed})
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)

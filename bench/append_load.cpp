@@ -24,7 +24,7 @@ Load::Load(const LoadOptions& options, Engine* inline_engine, Log& log,
            std::unique_ptr<Appender> appender)
     : options_(options),
       entry_bytes_(log::entry_bytes(options.payload_bytes)),
-      trim_every_(std::max<uint64_t>(1, options.ring_bytes / kTrimsPerLap / entry_bytes_)),
+      trim_every_(std::max<uint64_t>(1, options.ring_bytes / options.trims_per_lap / entry_bytes_)),
       inline_engine_(inline_engine),
       log_(log),
       appender_(std::move(appender)),

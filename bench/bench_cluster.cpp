@@ -14,6 +14,7 @@
 #include "bench/ticks.hpp"
 #include "caisson/client.hpp"
 #include "core/config/config.hpp"
+#include "tools/shared/files.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::bench {
@@ -72,13 +73,17 @@ Result<void> BenchCluster::build() {
   shape.replicas = options_.replicas;
   shape.spares = options_.spares;
   shape.ring_bytes = options_.ring_bytes;
+  options_.media.choose_for(shape);
   if (is_inline()) {
     shape.suspect_after_us = options_.suspect_after_us;
     shape.cores.assign(options_.replicas + options_.spares, {-1});
   }
   const auto cluster = tools::create_cluster(shape);
   if (!cluster) return tl::unexpected(cluster.error());
-  cluster_ = *cluster;
+  cluster_ = asked_ = *cluster;
+  if (!options_.tls) {
+    if (const auto off = switch_tls_off(); !off) return off;
+  }
 
   auto options = engine::load_config(cluster_.configuration(ReplicaId{1}));
   if (!options) return tl::unexpected(options.error());
@@ -97,6 +102,20 @@ Result<void> BenchCluster::build() {
   if (!log) return tl::unexpected(log.error());
   log_ = *log;
   return lead();
+}
+
+// A client then uses the file of a node, because its own file names certificates.
+Result<void> BenchCluster::switch_tls_off() {
+  for (const tools::ClusterReplica& replica : cluster_.replicas) {
+    const std::filesystem::path file = cluster_.configuration(replica.id);
+    const auto written = engine::load_config(file).and_then([&](EngineOptions node) {
+      node.tls = {.enabled = false, .ca_file = {}, .certificate_file = {}, .key_file = {}};
+      return tools::write_text(file, engine::to_toml(node));
+    });
+    if (!written) return written;
+  }
+  return tools::load_cluster_of_node(cluster_.configuration(cluster_.replicas.back().id))
+      .map([&](tools::Cluster seen) { asked_ = std::move(seen); });
 }
 
 void BenchCluster::turn() {
@@ -147,7 +166,7 @@ Result<void> BenchCluster::renew(ReplicaId spare) {
 // this process serves no client.
 Result<void> BenchCluster::ask_for_lead() {
   return turn_while([&]() -> Result<void> {
-    const auto client = Client::connect(cluster_.client_file());
+    const auto client = Client::connect(options_.tls ? asked_.client_file() : asked_.node_file);
     const auto log =
         client.and_then([&](const auto& made) { return made->open_log(log_->name()); });
     if (!log) return tl::unexpected(log.error());
@@ -216,7 +235,7 @@ Result<Position> BenchCluster::delivered_by_all_followers() {
   const auto asked = turn_while([&]() -> Result<void> {
     for (const tools::ClusterReplica& replica : cluster_.replicas) {
       if (replica.id.value == 1 || replica.spare) continue;
-      const auto status = tools::log_status(cluster_, replica.id, cluster_.logs.front().name);
+      const auto status = tools::log_status(asked_, replica.id, cluster_.logs.front().name);
       if (!status) return tl::unexpected(status.error());
       lowest = std::min(lowest, status->marks.delivered);
     }

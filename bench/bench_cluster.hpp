@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "bench/media.hpp"
 #include "caisson/caisson.hpp"
 #include "tools/shared/cluster.hpp"
 
@@ -30,6 +31,8 @@ struct BenchClusterOptions {
   // Only with an inline leader. Long, because this process does not poll the engine between its
   // measurements, and must not lose its term.
   uint64_t suspect_after_us = 2'000'000;
+  Media media{};
+  bool tls = true;
 };
 
 class BenchCluster {
@@ -63,6 +66,7 @@ class BenchCluster {
   bool is_inline() const { return options_.pollers == Pollers::inline_leader; }
   void turn();
   Result<void> build();
+  Result<void> switch_tls_off();
   Result<void> start_follower(ReplicaId id, bool empty = false);
   Result<void> lead();
   bool settles(Term term);
@@ -71,6 +75,7 @@ class BenchCluster {
 
   BenchClusterOptions options_;
   tools::Cluster cluster_;
+  tools::Cluster asked_;  // as a client sees it
   std::vector<tools::ProcessId> followers_;
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;

@@ -224,7 +224,8 @@ void add_bench_failover(Commands& commands, CLI::App& group) {
       group, "failover", "time from kill -9 of the leader to the next acknowledged append",
       "  caisson bench failover --rounds 300 --ring-bytes 256MiB --json\n"
       "  caisson bench failover --rounds 300 --poller-priority 0 --json\n"
-      "  caisson bench failover --idle-ms 500\n",
+      "  caisson bench failover --idle-ms 500\n"
+      "  caisson bench failover --persistence disk --dir /var/tmp\n",
       run, run_bench_failover);
   add_rounds(command, run->rounds, "how often");
   add_replicas(command, run->replicas, 2);
@@ -234,18 +235,22 @@ void add_bench_failover(Commands& commands, CLI::App& group) {
   command->add_option("--idle-ms", run->idle_ms,
                       "pause of the appends before the leader is killed");
   add_priority(command, run->poller_priority);
+  add_media(command, run->media);
   add_place(command, run->directory);
 }
 
 void add_bench_idle(Commands& commands, CLI::App& group) {
   auto run = std::make_shared<bench::IdleRunOptions>();
   CLI::App* command = commands.add(group, "idle", "processor time of nodes that have nothing to do",
-                                   "  caisson bench idle --seconds 10\n", run, run_bench_idle);
+                                   "  caisson bench idle --seconds 10\n"
+                                   "  caisson bench idle --persistence disk --dir /var/tmp\n",
+                                   run, run_bench_idle);
   add_replicas(command, run->replicas, 1);
   command->add_option("--seconds", run->seconds, "how long they are measured")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
   command->add_flag("--watched", run->watched, "a client keeps a subscription and Events open");
+  add_media(command, run->media);
   add_place(command, run->directory);
 }
 
@@ -264,6 +269,7 @@ void add_bench_scan(Commands& commands, CLI::App& group) {
 void add_bench(Commands& commands) {
   CLI::App* group = add_bench_group(commands);
   add_bench_append(commands, *group);
+  add_bench_tcp(commands, *group);
   add_bench_client(commands, *group);
   add_bench_cluster(commands, *group);
   add_bench_failover(commands, *group);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "bench/media.hpp"
 #include "bench/samples.hpp"
 #include "tools/shared/command.hpp"
 
@@ -38,6 +39,9 @@ void print_succession(const std::string& did, uint64_t ring_bytes,
                       const std::optional<uint32_t>& priority, const bench::Percentiles& latency);
 
 void add_place(CLI::App* command, std::filesystem::path& directory);
+void add_persistence(CLI::App* command, PersistenceMode& persistence);
+// --tcp and --persistence.
+void add_media(CLI::App* command, bench::Media& media);
 void add_replicas(CLI::App* command, uint32_t& replicas, int least);
 void add_rounds(CLI::App* command, uint32_t& rounds, const std::string& of_what);
 void add_priority(CLI::App* command, std::optional<uint32_t>& priority);
@@ -52,6 +56,7 @@ void add_bench_member(Commands& commands, CLI::App& group);
 void add_bench_reads(Commands& commands, CLI::App& group);
 void add_bench_recipes(Commands& commands, CLI::App& group);
 void add_bench_revoke(Commands& commands, CLI::App& group);
+void add_bench_tcp(Commands& commands, CLI::App& group);
 void add_bench_transfer(Commands& commands, CLI::App& group);
 
 // Runs a command that `bench cluster` starts on its machines. nullopt: this is another command.

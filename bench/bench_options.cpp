@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "bench/bench_command.hpp"
+#include "core/config/config.hpp"
 
 namespace caisson::tools {
 
@@ -29,6 +30,23 @@ void add_place(CLI::App* command, std::filesystem::path& directory) {
           "--dir", [&directory](const std::string& given) { directory = given; },
           "where the regions are made")
       ->default_str(directory.string());
+}
+
+void add_persistence(CLI::App* command, PersistenceMode& persistence) {
+  command
+      ->add_option_function<std::string>(
+          "--persistence",
+          [&persistence](const std::string& given) {
+            persistence = engine::persistence_named(given).value_or(persistence);
+          },
+          "disk needs --dir on a local disk")
+      ->check(CLI::IsMember({"emulated", "disk"}))
+      ->default_str("emulated");
+}
+
+void add_media(CLI::App* command, bench::Media& media) {
+  command->add_flag("--tcp", media.tcp, "TCP with TLS instead of shared memory; disks imply it");
+  add_persistence(command, media.persistence);
 }
 
 void add_replicas(CLI::App* command, uint32_t& replicas, int least) {

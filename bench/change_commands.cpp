@@ -287,6 +287,7 @@ void add_bench_transfer(Commands& commands, CLI::App& group) {
   add_replicas(command, run.replicas, 2);
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (256MiB)");
   add_priority(command, run.poller_priority);
+  add_media(command, run.media);
   add_place(command, run.directory);
 }
 

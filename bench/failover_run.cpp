@@ -12,7 +12,6 @@
 #include "bench/loaded_cluster.hpp"
 #include "bench/succession_json.hpp"
 #include "bench/ticks.hpp"
-#include "core/config/config.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::bench {
@@ -68,10 +67,10 @@ class FailoverRounds {
     shape.ring_bytes = options_.ring_bytes;
     shape.suspect_after_us = options_.suspect_after_us;
     shape.poller_priority = priority_;
+    options_.media.choose_for(shape);
     auto loaded = LoadedCluster::open(shape);
     if (!loaded) return tl::unexpected(loaded.error());
     loaded_ = std::move(*loaded);
-    result_.persistence = engine::name(loaded_->cluster().persistence);
     return {};
   }
 

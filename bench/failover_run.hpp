@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/media.hpp"
 #include "bench/samples.hpp"
 #include "caisson/types.hpp"
 
@@ -19,6 +20,7 @@ namespace caisson::bench {
 
 struct FailoverRunOptions {
   std::filesystem::path directory;
+  Media media;
   uint32_t rounds = 30;
   uint32_t replicas = 3;
   uint64_t ring_bytes = 256ull << 20;
@@ -38,7 +40,6 @@ struct FailoverRunResult {
   std::vector<uint64_t> next_append_ns;
   std::map<std::string, uint64_t> detected_by;
   uint64_t acknowledged = 0;
-  std::string persistence;
 };
 
 Result<FailoverRunResult> run_failover(const FailoverRunOptions& options,

@@ -30,10 +30,13 @@ constexpr double kFloorSecondsMax = 3;
 
 // The share of a processor that `count` threads take if they only sleep as an idle leader's
 // poller does.
-double bare_wake_ups(uint32_t count, double span_s) {
+double bare_wake_ups(uint32_t count, FabricKind fabric, double span_s) {
+  EngineOptions node;
+  node.choose_fabric(fabric);
   const uint64_t sleep_ns =
-      engine::pause_for({.suspect_after_ns = EngineOptions{}.suspect_after_us * 1000},
-                        {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
+      engine::pause_for(
+          {.suspect_after_ns = node.suspect_after_us * 1000, .sockets = fabric == FabricKind::tcp},
+          {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
           .heartbeat_ns;
   const uint32_t unchanged = 0;
   const transport::WakeWord word{&unchanged, unchanged};
@@ -126,11 +129,13 @@ Result<IdleRunResult> run_idle(const IdleRunOptions& options,
   tools::ClusterShape shape;
   shape.directory = options.directory / ("caisson-idle-" + std::to_string(getpid()));
   shape.replicas = options.replicas;
+  options.media.choose_for(shape);
   const auto made = tools::create_cluster(shape);
   if (!made) return tl::unexpected(made.error());
   IdleCluster cluster(*made);
   progress("waking threads that do nothing else");
-  const double floor = bare_wake_ups(options.replicas, std::min(options.seconds, kFloorSecondsMax));
+  const double floor =
+      bare_wake_ups(options.replicas, made->fabric, std::min(options.seconds, kFloorSecondsMax));
   progress("starting " + std::to_string(options.replicas) + " replicas");
   if (const auto started = cluster.start(); !started) return tl::unexpected(started.error());
   Watcher watcher;
@@ -158,7 +163,8 @@ nlohmann::ordered_json to_json(const IdleRunResult& result) {
           {"replicas", result.options.replicas},
           {"seconds", result.options.seconds},
           {"watched", result.options.watched},
-          {"fabric", "shm"},
+          {"fabric", engine::name(result.options.media.fabric())},
+          {"persistence", engine::name(result.options.media.persistence)},
           {"cpu", processor_name()},
           {"processor_share", result.sum()},
           {"processor_share_of_each", result.shares},

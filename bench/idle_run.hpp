@@ -9,12 +9,14 @@
 #include <string>
 #include <vector>
 
+#include "bench/media.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::bench {
 
 struct IdleRunOptions {
   std::filesystem::path directory;
+  Media media;
   uint32_t replicas = 3;
   double seconds = 10;
   bool watched = false;  // by a client with a subscription and with Events

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/append_run.hpp"
+#include "core/config/config.hpp"
 
 namespace caisson::bench {
 
@@ -18,8 +19,8 @@ nlohmann::ordered_json succession_json(const char* benchmark, const Result& resu
           {"replicas", result.options.replicas},
           {"ring_bytes", result.options.ring_bytes},
           {"poller_priority", result.options.poller_priority.value_or(0)},
-          {"fabric", "shm"},
-          {"persistence", result.persistence},
+          {"fabric", engine::name(result.options.media.fabric())},
+          {"persistence", engine::name(result.options.media.persistence)},
           {"cpu", processor_name()},
           {"p50_ns", result.latency.p50_ns},
           {"p90_ns", result.latency.p90_ns},

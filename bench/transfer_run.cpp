@@ -10,7 +10,6 @@
 
 #include "bench/loaded_cluster.hpp"
 #include "bench/succession_json.hpp"
-#include "core/config/config.hpp"
 
 namespace caisson::bench {
 
@@ -61,10 +60,10 @@ class TransferRounds {
     shape.replicas = options().replicas;
     shape.ring_bytes = options().ring_bytes;
     shape.poller_priority = *options().poller_priority;
+    options().media.choose_for(shape);
     auto loaded = LoadedCluster::open(shape);
     if (!loaded) return tl::unexpected(loaded.error());
     loaded_ = std::move(*loaded);
-    result_.persistence = engine::name(loaded_->cluster().persistence);
     return {};
   }
 

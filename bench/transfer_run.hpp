@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "bench/media.hpp"
 #include "bench/samples.hpp"
 #include "caisson/types.hpp"
 
@@ -18,6 +19,7 @@ namespace caisson::bench {
 
 struct TransferRunOptions {
   std::filesystem::path directory;
+  Media media;
   uint32_t rounds = 100;
   uint32_t replicas = 3;
   uint64_t ring_bytes = 256ull << 20;
@@ -31,7 +33,6 @@ struct TransferRunResult {
   std::vector<uint64_t> latencies_ns;
   uint64_t refused = 0;  // the successor was not up to date; the round was repeated
   uint64_t acknowledged = 0;
-  std::string persistence;
 };
 
 Result<TransferRunResult> run_transfer(const TransferRunOptions& options,

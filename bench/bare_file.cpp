@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "bench/bare_file.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "tools/shared/files.hpp"
+
+namespace caisson::bench {
+
+namespace {
+
+constexpr uint64_t kDiskBlockBytes = 4096;
+// A flush may begin and end inside a block.
+constexpr uint64_t kBufferBytes = BareFile::kFlushBytesMax + kDiskBlockBytes;
+
+}  // namespace
+
+BareFile::BareFile(const std::filesystem::path& path, uint64_t file_bytes)
+    : path_(path),
+      file_bytes_(std::max(file_bytes, 2 * kFlushBytesMax)),
+      blocks_(static_cast<char*>(std::aligned_alloc(kDiskBlockBytes, kBufferBytes)), &std::free),
+      file_(path_, O_WRONLY | O_CREAT | O_EXCL) {}
+
+Result<std::unique_ptr<BareFile>> BareFile::create(const std::filesystem::path& path,
+                                                   uint64_t file_bytes) {
+  std::unique_ptr<BareFile> bare(new BareFile(path, file_bytes));
+  if (!bare->file_ || bare->blocks_ == nullptr)
+    return tl::unexpected(tools::system_error("'" + bare->path_ + "' cannot be made", errno));
+  // Where the file system refuses this, the writes go through the page cache, as those of a log do.
+  (void)fcntl(bare->file_.fd(), F_SETFL, O_DIRECT);
+  // Some disks store zeros faster than other bytes.
+  for (uint64_t i = 0; i < kBufferBytes; ++i) bare->blocks_.get()[i] = static_cast<char>(i * 131);
+  while (bare->end_bytes_ + kFlushBytesMax <= bare->file_bytes_) {
+    if (const auto written = bare->flush(kFlushBytesMax); !written)
+      return tl::unexpected(written.error());
+  }
+  return bare;
+}
+
+Result<void> BareFile::flush(uint64_t bytes) {
+  if (end_bytes_ + bytes > file_bytes_) end_bytes_ = 0;
+  const uint64_t from = end_bytes_ / kDiskBlockBytes * kDiskBlockBytes;
+  end_bytes_ += bytes;
+  const uint64_t to = (end_bytes_ + kDiskBlockBytes - 1) / kDiskBlockBytes * kDiskBlockBytes;
+  int error = file_.write_at(from, {blocks_.get(), to - from});
+  if (error == 0 && fdatasync(file_.fd()) != 0) error = errno;
+  if (error == 0) return {};
+  return tl::unexpected(tools::system_error("'" + path_ + "' cannot be written", error));
+}
+
+}  // namespace caisson::bench
