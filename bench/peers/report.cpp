@@ -121,6 +121,8 @@ Json faster(const Json& ours, const Json& other) {
   return ratios;
 }
 
+bool on_disk(const Json& result) { return result.contains("disk"); }
+
 bool is_ours(const Json& system) {
   return system.at("name").get<std::string>().starts_with("caisson");
 }
@@ -147,9 +149,11 @@ Json summary(const Json& measured) {
   for (const Json& run : measured.at("runs")) runs[run.at("system").get<std::string>()].add(run);
   for (const char* name : {"processor", "date"}) (void)measured.at(name).get<std::string>();
   (void)measured.at("cores").get<uint64_t>();
+  if (on_disk(measured)) (void)measured.at("disk").get<std::string>();
   for (Json& system : result.at("systems")) {
     for (const char* name : {"title", "timed_at"}) (void)system.at(name).get<std::string>();
     (void)system.at("copies").get<uint64_t>();
+    if (on_disk(measured)) (void)system.at("flushed").get<std::string>();
     const Runs& its = runs[system.at("name").get<std::string>()];
     system["version"] = its.version();
     system["figures"] = its.figures();
@@ -201,6 +205,7 @@ std::string bytes_rate(double bytes_per_s) {  // decimal, as networks and memory
 }
 
 using Row = std::vector<std::string>;
+constexpr ptrdiff_t kFlushedColumn = 2;  // after the copies
 
 std::string cell(const std::optional<double>& value, std::string (*text)(double)) {
   return value ? text(*value) : "–";
@@ -215,6 +220,7 @@ Row headings(const Json& result) {
           "64 B: most appends/s",
           "64 B in batches: entries/s",
           "64 KiB: most bytes/s"};
+  if (on_disk(result)) row.insert(row.begin() + kFlushedColumn, "flushed when acknowledged");
   for (const auto& [name, heading] : references(result)) row.push_back(heading);
   return row;
 }
@@ -232,6 +238,8 @@ std::vector<Row> rows(const Json& result) {
             cell(figure(system, "appends_per_s"), rate),
             cell(figure(system, "batched_per_s"), rate),
             cell(figure(system, "bytes_per_s"), bytes_rate)};
+    if (on_disk(result))
+      row.insert(row.begin() + kFlushedColumn, system.at("flushed").get<std::string>());
     for (const auto& [name, heading] : references(result)) {
       const Json ratios = system.value("faster", Json::object()).value(name, Json::object());
       std::string text;
@@ -248,6 +256,7 @@ std::vector<Row> rows(const Json& result) {
 std::string where(const Json& result) {
   return result.at("processor").get<std::string>() + ", " +
          std::to_string(result.at("cores").get<uint64_t>()) + " cores, " +
+         (on_disk(result) ? "one disk with " + result.at("disk").get<std::string>() + ", " : "") +
          result.at("date").get<std::string>();
 }
 

@@ -3,7 +3,8 @@
 #   start_NAME  starts the servers that run while its points are measured; missing if it needs none
 #   point_NAME SIZE OUTSTANDING BATCH TIMED_EVERY  prints what one run measured, as a JSON object
 # The caller provides: program (caisson), bin (the load generators), servers (where they are unpacked), seconds,
-# home (an empty directory for this system), and the functions of processes.bash.
+# home (an empty directory for this system), disk (empty if the data lies in memory), and the functions of
+# processes.bash.
 # shellcheck shell=bash disable=SC2034,SC2154,SC2317
 
 names=(caisson-default caisson caisson-client caisson-map libraft redis etcd libpmemlog rocksdb)
@@ -87,6 +88,25 @@ declare -A points=(
     65536 1 1 1'
 )
 
+# The copies that a system promises to have flushed when it acknowledges. Empty if the data lies in memory.
+declare -A flushed=()
+
+# Changes the tables for data on a disk.
+choose_disks() {
+  local name
+  names=(caisson-default caisson-client caisson-map libraft redis etcd rocksdb)
+  flushed=(
+    [caisson-default]='2 of 3' [caisson-client]='2 of 3' [caisson-map]='2 of 3' [libraft]='2 of 3'
+    [redis]='only the primary' [etcd]='2 of 3' [rocksdb]='1 of 1'
+  )
+  how['caisson-default']='caisson bench tcp, default options: three processes, TCP and TLS on loopback, persistence disk; batches are atomic, of 16'
+  how['caisson-client']='three processes with TCP, TLS and persistence disk; the client library, over TLS on loopback'
+  how['redis']+='; WAIT promises that a replica has received an entry, and no flush there'
+  # A flush takes long, so more outstanding appends may share it.
+  for name in caisson-default caisson-client caisson-map libraft etcd; do points[$name]+=$'\n65536 64 1 1'; done
+  points['rocksdb']+=$'\n64 16 1 1\n65536 16 1 1'
+}
+
 # PEER SIZE OUTSTANDING BATCH TIMED_EVERY ARGUMENT…: runs the peer's load generator.
 load() {
   local peer=$1 size=$2 outstanding=$3 batch=$4 timed_every=$5
@@ -102,16 +122,28 @@ ring_mib() { if (($1 > 4096)); then echo 256; else echo 64; fi; }
 bench_append() {
   run_process "$program" bench append --poller "$1" --size "$2" --inflight "$3" --batch "$4" "${@:5}" \
     --seconds "$seconds" --laps 2 --dir "$home" --samples "$home/samples" --json >"$home/append.json"
+  point_of_bench <"$home/append.json"
+}
+# SIZE OUTSTANDING BATCH
+bench_on_disks() {
+  run_process "$program" bench tcp --persistence disk --no-floor --size "$1" --inflight "$2" --batch "$3" \
+    --ring-bytes "$(ring_mib "$1")MiB" --seconds "$seconds" --dir "$home" --json >"$home/tcp.json"
+  jq '.rows[0]' "$home/tcp.json" | point_of_bench
+}
+# Turns a result of `caisson bench` into that of a load generator.
+point_of_bench() {
   jq -c --arg version "$("$program" version --json | jq -r .version)" \
     '{size_bytes, outstanding: .inflight, batch} + (.default_poller // . | {p50_ns, p99_ns, samples, appends_per_s})
-      + {version: $version}' "$home/append.json"
+      + {version: $version}'
 }
-point_caisson-default() { bench_append default "$1" "$2" "$3"; }
+point_caisson-default() {
+  if [[ -n $disk ]]; then bench_on_disks "$1" "$2" "$3"; else bench_append default "$1" "$2" "$3"; fi
+}
 point_caisson() { bench_append inline "$1" "$2" "$3" --ring-bytes "$(ring_mib "$1")MiB" --count-appends 1000; }
 
 start_caisson-client() {
   cluster=$home/cluster  # the caller ends this cluster
-  "$program" cluster start --dir "$cluster" --ring-bytes 256MiB >/dev/null
+  "$program" cluster start --dir "$cluster" --ring-bytes 256MiB ${disk:+--persistence disk} >/dev/null
 }
 point_caisson-client() { load caisson-client "$@" --config "$cluster/client.toml"; }
 start_caisson-map() { start_caisson-client; }

@@ -71,6 +71,22 @@ TEST(PeersReport, TableHasOneCellForEachHeading) {
                                "– | – | 100 ×, 200 × |\n"));
 }
 
+TEST(PeersReport, TableOfADiskSaysWhichCopiesAreFlushed) {
+  Json input = two_systems();
+  EXPECT_THAT(to_markdown(*summarise(input)), Not(HasSubstr("flushed")));
+  input["disk"] = "ext4";
+  input["systems"][0]["flushed"] = "2 of 3";
+  EXPECT_FALSE(summarise(input)) << "one system does not say what it flushes";
+  input["systems"][1]["flushed"] = "only the primary";
+  const auto result = summarise(input);
+  ASSERT_TRUE(result) << result.error().message;
+  const std::string table = to_markdown(*result);
+  EXPECT_THAT(table, HasSubstr("4 cores, one disk with ext4, 2026-01-02."));
+  EXPECT_THAT(table, HasSubstr("| system | copies | flushed when acknowledged | timed |"));
+  EXPECT_THAT(table, HasSubstr("| Other 1.2 | 3 | only the primary | in the process | 40.0 µs |"));
+  EXPECT_THAT(to_html(*result), HasSubstr("<td>only the primary</td>"));
+}
+
 TEST(PeersReport, DefaultOptionsAreComparedBeforeTheInlinePoller) {
   const auto result = summarise(measured(
       {system("caisson-default", "caisson"), system("caisson", "inline"), system("other", "Other")},
