@@ -12,7 +12,7 @@
 #include "core/replication/replica.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
 #include "tests/simulator/memory/shadow_region.hpp"
-#include "tests/simulator/memory/sim_disk.hpp"
+#include "tests/simulator/world/sim_disk.hpp"
 
 namespace caisson::simtest {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/simulator/memory/sim_disk.hpp"
+#include "tests/simulator/world/sim_disk.hpp"
 
 #include <algorithm>
 #include <cerrno>
