@@ -3,8 +3,8 @@
 
 # crc32 is listed because rxe needs it when a device is made, and does not name it as a dependency.
 guest_modules=(virtio_pci 9pnet_virtio 9p overlay virtio_net dax device_dax libnvdimm nfit nd_pmem dax_pmem
-  virtio_blk ext4 crc32_generic crc32c_generic rdma_rxe ib_uverbs rdma_ucm dummy sch_ingress cls_flower cls_matchall act_gact
-  uio_pci_generic)
+  virtio_blk ext4 crc32_generic crc32c_generic xfs rdma_rxe ib_uverbs rdma_ucm dummy sch_ingress cls_flower cls_matchall
+  act_gact tcp_diag uio_pci_generic)
 
 # make_initramfs TREE OUT: makes OUT/kernel and OUT/initramfs from the kernel and the busybox of TREE. The initramfs
 # loads the modules, mounts the tree that the machine is given, and starts scripts/guest/init.
@@ -33,7 +33,10 @@ mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev
 case $(cat /proc/cmdline) in *caisson.probe*) echo guest: alive; echo o >/proc/sysrq-trigger; sleep 10 ;; esac
-for module in /modules/*; do insmod "$module" || { echo "guest: cannot load $module"; dmesg | tail -n 2; }; done
+for module in /modules/*; do
+  case "$(cat /proc/cmdline) $module" in *caisson.tcp*-ib_* | *caisson.tcp*-rdma_* | *caisson.tcp*_cm.ko*) continue ;; esac
+  insmod "$module" || { echo "guest: cannot load $module"; dmesg | tail -n 2; }
+done
 options=trans=virtio,version=9p2000.L,msize=1048576
 mount -t 9p -o $options,cache=loose,ro tree /tree || echo "guest: no tree"
 mount -t tmpfs tmpfs /over
