@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Three replicas of a RocksDB below one directory, joined by shared memory and loopback.
+// Three replicas of a RocksDB below one directory, joined by shared memory or TCP on loopback.
 #pragma once
 
 #include <arpa/inet.h>
@@ -55,11 +55,13 @@ struct LocalCluster {
           {ReplicaId{peer}, "127.0.0.1", ports[peer - 1U], region_directory(peer)});
     }
     options.tls.enabled = false;
-    options.persistence = PersistenceMode::emulated;
+    options.persistence = on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
+    if (on_disks) options.choose_fabric(FabricKind::tcp);
     options.logs.resize(1);
     options.logs[0].name = "main";
     options.logs[0].id = 1;
     options.logs[0].ring_bytes = ring_bytes;
+    options.logs[0].absent = absent;
     // The replicas share the cores with RocksDB, and a busy one must not pass for dead.
     options.suspect_after_us = 500'000;
     options.log_level = "off";
@@ -73,6 +75,8 @@ struct LocalCluster {
   std::string directory;
   uint64_t ring_bytes = 64 << 20;
   std::array<uint16_t, kReplicas> ports{};
+  bool on_disks = false;
+  AbsentPolicy absent = AbsentPolicy::wait;
 };
 
 }  // namespace caisson::bench

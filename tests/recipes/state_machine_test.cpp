@@ -88,6 +88,25 @@ TEST(StateMachine, CommandsStopAtHalfTheRingWhileAVoterIsAwayAndThenGoOn) {
   EXPECT_EQ(later.count(), taken + 2000);
 }
 
+TEST(StateMachine, AbsentVoterThatMayBeDemotedStopsNoCommand) {
+  engine_test::Shape shape = site_shape();
+  shape.adjust = [](EngineOptions& options) { options.logs[0].absent = AbsentPolicy::demote; };
+  Site site(shape);
+  const int first = site.leader(), away = first % 3 + 1, other = away % 3 + 1;
+  site.close(away);
+  Tallied(site.at_leader()).post(10'000);
+  ASSERT_TRUE(site.until([&] {
+    (void)site.log(first).hand_over(engine_test::replica(other), kSecondNs);
+    return site.log(other).leadership().is_self;
+  }));
+  site.open(away);
+  ASSERT_TRUE(site.until([&] {
+    const Members members = site.log(other).members();
+    return members.settled() && members.voters.count() == 3;
+  }));
+  EXPECT_EQ(Tallied(site.log(away)).count(), 10'000u);
+}
+
 TEST(StateMachine, CommandThatTimesOutIsAppliedOnceAndItsAnswerCanBeFetched) {
   Site site;
   Tallied writer(site.of_client(), {.timeout_ns = 2 * kSecondNs});

@@ -93,7 +93,8 @@ struct RocksCluster : testing::Test {
   }
 
   Scratch scratch;
-  bench::LocalCluster cluster{.directory = scratch.path, .ring_bytes = 1 << 20};
+  bench::LocalCluster cluster{
+      .directory = scratch.path, .ring_bytes = 1 << 20, .on_disks = disks_wanted()};
   std::map<int, std::unique_ptr<RocksReplica>> replicas;
   RocksOpenOptions options;
   int leader = 0;

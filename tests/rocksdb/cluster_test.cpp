@@ -97,6 +97,27 @@ TEST_F(RocksCluster, FullRingDrainsOnceTheAbsentVoterIsRemoved) {
   EXPECT_EQ(missing(), 0);
 }
 
+struct RocksAbsence_R62 : RocksCluster {
+  RocksAbsence_R62() { cluster.absent = AbsentPolicy::demote; }
+};
+
+TEST_F(RocksAbsence_R62, StopsNoWriteAndTheVoterReturnsWithEveryKey) {
+  const int absent = follower();
+  replicas.erase(absent);
+  ASSERT_DONE(fill(10));
+  ASSERT_TRUE(move_lead(absent % 3 + 1));
+  ASSERT_OK(open());
+  replicas[absent] = cluster.open(absent).value();
+  ASSERT_DONE(fill(1));
+  ASSERT_TRUE(eventually([&] {
+    const Members members = log(leader).members();
+    return members.settled() && members.voters.count() == 3;
+  }));
+  ASSERT_TRUE(move_lead(absent));
+  ASSERT_OK(open());
+  EXPECT_EQ(missing(), 0);
+}
+
 TEST_F(RocksCluster, IngestedFilesBlobsAndNewFamiliesReachTheNextLeader) {
   options.rocksdb.enable_blob_files = true;
   options.rocksdb.WAL_ttl_seconds = 1000;  // moves old logs into a folder

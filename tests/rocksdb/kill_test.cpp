@@ -61,7 +61,8 @@ struct RocksKills : testing::Test {
   }
 
   Scratch scratch;
-  bench::LocalCluster cluster{.directory = scratch.path, .ring_bytes = kWritingRingBytes};
+  bench::LocalCluster cluster{
+      .directory = scratch.path, .ring_bytes = kWritingRingBytes, .on_disks = disks_wanted()};
   Board* board = nullptr;
   std::map<int, pid_t> processes;
 };

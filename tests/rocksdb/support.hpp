@@ -29,10 +29,13 @@ inline bool eventually(const std::function<bool()>& holds) {
   return true;
 }
 
+inline bool disks_wanted() { return getenv("CAISSON_TEST_DISK") != nullptr; }
+
 struct Scratch {
   Scratch() { EXPECT_NE(mkdtemp(path.data()), nullptr); }
   ~Scratch() { std::filesystem::remove_all(path); }
-  std::string path = "/dev/shm/caisson-rocksdb-test-XXXXXX";
+  std::string path =
+      std::string(disks_wanted() ? "/var/tmp" : "/dev/shm") + "/caisson-rocksdb-test-XXXXXX";
 };
 
 inline std::string read_file(const std::string& path) {

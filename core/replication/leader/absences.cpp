@@ -6,15 +6,24 @@
 namespace caisson::replication {
 
 Absences::Absences(const Context& context, const Followers& followers, const CommitCounter& counter,
-                   const RingRoom& room, ViewChanger& views, uint64_t now_ns)
-    : c_(context), followers_(followers), counter_(counter), room_(room), views_(views) {
+                   const RingRoom& room, const Trimmer& trimmer, ViewChanger& views,
+                   uint64_t now_ns)
+    : c_(context),
+      followers_(followers),
+      counter_(counter),
+      room_(room),
+      trimmer_(trimmer),
+      views_(views) {
   watched_.fill({Offset{}, now_ns, now_ns});
 }
 
-// An append takes a quarter of the ring at most, so this holds whenever one waits for a trim.
-bool Absences::ring_nearly_full() const {
+// An append takes a quarter of the ring at most, so the first case holds whenever one waits for a
+// trim. Recipes wait from half of the ring on, because they keep the rest for their snapshots.
+bool Absences::in_the_way(ReplicaId id) const {
+  const uint64_t ring_bytes = c_.state.ring().bytes();
   const uint64_t free_bytes = c_.state.window_end() - c_.state.tail().end;
-  return free_bytes <= c_.state.ring().bytes() / 4 + room_.headroom_bytes();
+  return free_bytes <= ring_bytes / 4 + room_.headroom_bytes() ||
+         (trimmer_.limited_by() == id && free_bytes <= ring_bytes / 3 * 2);
 }
 
 void Absences::look_at(ReplicaId id, uint64_t now_ns) {
@@ -33,7 +42,7 @@ void Absences::look_at(ReplicaId id, uint64_t now_ns) {
   const log::Membership& view = c_.membership();
   const bool away = view.away.has(id);
   if (still_ns >= patience_ns) {
-    if ((c_.options.demotes_absent || away) && ring_nearly_full())
+    if ((c_.options.demotes_absent || away) && in_the_way(id))
       views_.demote(id, ViewChanger::Why::absent);
   } else if (away && now_ns - watched.off_step_ns >= patience_ns && view.settled() &&
              views_.may_change()) {

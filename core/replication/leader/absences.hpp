@@ -8,6 +8,7 @@
 #include "core/replication/leader/commit_counter.hpp"
 #include "core/replication/leader/followers.hpp"
 #include "core/replication/leader/ring_room.hpp"
+#include "core/replication/leader/trimmer.hpp"
 #include "core/replication/leader/view_changer.hpp"
 
 namespace caisson::replication {
@@ -15,7 +16,7 @@ namespace caisson::replication {
 class Absences {
  public:
   Absences(const Context& context, const Followers& followers, const CommitCounter& counter,
-           const RingRoom& room, ViewChanger& views, uint64_t now_ns);
+           const RingRoom& room, const Trimmer& trimmer, ViewChanger& views, uint64_t now_ns);
 
   // For each follower, attached or not.
   void look_at(ReplicaId id, uint64_t now_ns);
@@ -28,12 +29,13 @@ class Absences {
     uint64_t moved_ns = 0;     // when it last took entries, or had all of them
     uint64_t off_step_ns = 0;  // when it last was out of step, or stood still
   };
-  bool ring_nearly_full() const;
+  bool in_the_way(ReplicaId id) const;
 
   const Context& c_;
   const Followers& followers_;
   const CommitCounter& counter_;
   const RingRoom& room_;
+  const Trimmer& trimmer_;
   ViewChanger& views_;
   std::array<Watched, kReplicaIdMax + 1> watched_;
 };

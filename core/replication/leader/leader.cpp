@@ -28,7 +28,7 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       copier_(c_, followers_, counter_, room_, writer_, mender, now_ns),
       attacher_(c_, term, nonce, followers_, counter_, copier_),
       pace_(c_, followers_, room_, writer_, trimmer_, views_, copier_),
-      absences_(c_, followers_, counter_, room_, views_, now_ns),
+      absences_(c_, followers_, counter_, room_, trimmer_, views_, now_ns),
       stalls_(c_, followers_, counter_, hand_over_, now_ns) {
   own_.set_leading(true);
 }
