@@ -296,6 +296,26 @@ TEST(Config, RefusesMissingKeysAtTheirTable) {
                  "log: names 0 logs");
 }
 
+TEST(Config, TcpHasTimeLimitsOfItsOwnUnlessTheFileNamesSome) {
+  const std::string on_tcp = file_with({{"\"emulated\"", "\"disk\"\nfabric = \"tcp\""}});
+  const EngineOptions options = parsed(on_tcp + "[failure_detection]\nround_trip_us = 1000\n");
+  EXPECT_EQ(options.persistence, PersistenceMode::disk);
+  EXPECT_EQ(options.suspect_after_us, 500'000u);
+  EXPECT_EQ(options.link_hint_us, 0u);
+  EXPECT_EQ(parsed(to_toml(options)).round_trip_us, 1000u);
+}
+
+TEST(Config, DiskNeedsAFabricThatCanWaitForIt) {
+  expect_refused({{"\"emulated\"", "\"disk\""}}, 6, "use \"tcp\"");
+}
+
+TEST(Config, AbsentVoterIsWaitedForUnlessTheFileSaysOtherwise) {
+  EXPECT_EQ(parsed(file_with()).logs[0].absent, AbsentPolicy::wait);
+  const EngineOptions demoting = parsed(file_with() + "absent = \"demote\"\n");
+  EXPECT_EQ(parsed(to_toml(demoting)).logs[0].absent, AbsentPolicy::demote);
+  expect_refused({{"ring_bytes", "absent = \"drop\"\nring_bytes"}}, 22, "\"wait\", \"demote\"");
+}
+
 TEST(Config, RefusesWhatIsNotOffered) {
   expect_refused({{"persistence = \"emulated\"", "persistence = \"hopeful\""}}, 6,
                  "use one of \"emulated\", \"real\"");

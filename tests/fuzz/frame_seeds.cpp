@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "pmem/checksum.hpp"
 #include "tests/fuzz/seeds.hpp"
 #include "transport/dpdk/packet_format.hpp"
 #include "transport/message/frame_format.hpp"
+#include "transport/tcp/frame_socket.hpp"
 
 namespace caisson::fuzz {
 
@@ -28,6 +30,20 @@ void frame_seeds(const AddSeed& add) {
   add_bytes(arp);
   add_bytes(message::encode(message::Introduction{.instance = 5, .frame_bytes_max = 1472}));
   add_bytes(message::encode(message::GrantBlob{}));
+}
+
+void frame_socket_seeds(const AddSeed& add) {
+  namespace message = transport::message;
+  std::string stream;
+  for (const size_t body_bytes : {0u, 64u, 300u}) {
+    std::string frame(message::kOverheadBytes + body_bytes, 'x');
+    const message::Header header{.kind = message::Kind::write, .from = 1};
+    std::memcpy(frame.data(), &header, sizeof header);
+    const transport::tcp::Prefix prefix{
+        static_cast<uint32_t>(frame.size()),
+        pmem::checksum(pmem::kChecksumSeed, frame.data(), frame.size())};
+    add(stream.append(reinterpret_cast<const char*>(&prefix), sizeof prefix).append(frame));
+  }
 }
 
 }  // namespace caisson::fuzz

@@ -56,6 +56,7 @@ int main(int argc, char** argv) {
       {"salvage_fuzz", caisson::fuzz::salvage_seeds},
       {"introduction_fuzz", caisson::fuzz::introduction_seeds},
       {"frame_fuzz", caisson::fuzz::frame_seeds},
+      {"frame_socket_fuzz", caisson::fuzz::frame_socket_seeds},
       {"introduction_frame_fuzz", caisson::fuzz::introduction_frame_seeds},
       {"check_region_fuzz", caisson::fuzz::check_region_seeds},
       {"check_history_fuzz", caisson::fuzz::check_history_seeds},

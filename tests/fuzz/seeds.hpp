@@ -32,6 +32,7 @@ void salvage_seeds(const AddSeed& add);
 void introduction_seeds(const AddSeed& add);
 void introduction_frame_seeds(const AddSeed& add);
 void frame_seeds(const AddSeed& add);
+void frame_socket_seeds(const AddSeed& add);
 void check_region_seeds(const AddSeed& add);
 void check_history_seeds(const AddSeed& add);
 

@@ -31,6 +31,8 @@ const Fabric kFabrics[] = {
     {"shm", 1, [](uint64_t) { return make_shm_bench(); }},
     {"sim", 50, [](uint64_t seed) { return make_sim_bench(seed); }},
     {"frames", 12, make_frames_bench, true},
+    {"tcp", 1, [](uint64_t) { return make_tcp_bench(false); }, true},
+    {"tcp_disk", 1, [](uint64_t) { return make_tcp_bench(true); }, true},
     {"dpdk", 1, [](uint64_t) { return make_dpdk_bench(); }, true, test::why_no_dpdk},
     {"verbs", 1, [](uint64_t) { return make_verbs_bench(Making::by_adapter); }, true, why_no_verbs},
     {"verbs_connecting_once", 1,

@@ -57,6 +57,8 @@ std::unique_ptr<FabricBench> make_sim_bench(uint64_t seed);
 std::unique_ptr<FabricBench> make_frames_bench(uint64_t seed);
 // The message fabric on the ports of tests/support/dpdk_ports.hpp.
 std::unique_ptr<FabricBench> make_dpdk_bench();
+// The message fabric on TCP over loopback, with regions in memory or on disks.
+std::unique_ptr<FabricBench> make_tcp_bench(bool on_disks);
 // The part that persists bytes written over RDMA: the adapter, by a read after the write (regions
 // are emulated); the target's processor; or RDMA FLUSH (regions are persistent memory).
 enum class Making { by_adapter, by_target, by_flush };

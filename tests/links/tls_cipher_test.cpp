@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The two ciphers of one connection of the TCP fabric. The test carries the bytes between them.
+#include "core/links/tls_cipher.hpp"
+
+#include "tests/links/cluster_fixture.hpp"
+
+namespace caisson::tests {
+namespace {
+
+class TlsCipher_R55 : public LinksTest {
+ protected:
+  static constexpr uint64_t kRecordsPerKey = 4;
+
+  void SetUp() override {
+    using engine::TlsSession;
+    const auto context = [&](ReplicaId id) {
+      return *engine::make_tls_context(tls(engine::Identity::of_node(cluster_, id)));
+    };
+    auto dialled = std::make_unique<TlsSession>(context(one_), TlsSession::Side::dialled, there_);
+    auto accepted = std::make_unique<TlsSession>(context(two_), TlsSession::Side::accepted, back_);
+    const auto step = [](TlsSession& session, std::string& wire) {
+      const std::string received = std::exchange(wire, {});
+      session.feed(received);
+      return session.handshake();
+    };
+    (void)step(*dialled, back_);
+    (void)step(*accepted, there_);
+    ASSERT_FALSE(step(*dialled, back_));
+    ASSERT_FALSE(step(*accepted, there_));
+    SSL_set_msg_callback_arg(accepted->native(), &new_keys_);
+    SSL_set_msg_callback(accepted->native(), [](int sent, int, int type, const void* message,
+                                                size_t, SSL*, void* count) {
+      if (sent == 0 && type == SSL3_RT_HANDSHAKE &&
+          *static_cast<const uint8_t*>(message) == SSL3_MT_KEY_UPDATE)
+        ++*static_cast<int*>(count);
+    });
+    sender_.emplace(std::move(dialled), kRecordsPerKey);
+    receiver_.emplace(std::move(accepted), kRecordsPerKey);
+  }
+  std::string encrypted(const std::string& plain) {
+    EXPECT_TRUE(sender_->encrypt(std::as_bytes(std::span(plain)), there_));
+    return std::exchange(there_, {});
+  }
+  std::optional<std::string> decrypted(std::string_view received) {
+    std::string plain(received.size() + 2 * transport::Cipher::kRecordBytesMax, '\0');
+    auto room = std::as_writable_bytes(std::span(plain));
+    if (!receiver_->decrypt(std::as_bytes(std::span(received)), room, back_)) return std::nullopt;
+    return plain.substr(0, plain.size() - room.size());
+  }
+
+  std::string there_, back_;
+  std::optional<engine::TlsCipher> sender_, receiver_;
+  int new_keys_ = 0;
+};
+
+TEST_F(TlsCipher_R55, EntriesAreHiddenAndComeBackHoweverTheyAreSplit) {
+  const std::string plain(40'000, 's');
+  for (const size_t step : {1u, 1000u, 16'385u, 100'000u}) {
+    const std::string wire = encrypted(plain);
+    EXPECT_EQ(wire.find("ssssssss"), std::string::npos);
+    std::string back;
+    for (size_t at = 0; at < wire.size(); at += step)
+      back += decrypted(std::string_view(wire).substr(at, step)).value_or("?");
+    EXPECT_TRUE(back == plain) << "in steps of " << step;
+  }
+}
+
+TEST_F(TlsCipher_R55, ChangedByteIsRefused) {
+  std::string wire = encrypted("an entry");
+  wire[wire.size() / 2] ^= 1;
+  EXPECT_EQ(decrypted(wire), std::nullopt);
+}
+
+TEST_F(TlsCipher_R55, KeyIsRenewedAfterSoManyRecords) {
+  for (uint64_t i = 0; i <= 5 * kRecordsPerKey; ++i)
+    ASSERT_EQ(decrypted(encrypted(std::to_string(i))), std::to_string(i));
+  EXPECT_EQ(new_keys_, 5);
+}
+
+}  // namespace
+}  // namespace caisson::tests
