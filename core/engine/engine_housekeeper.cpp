@@ -307,7 +307,7 @@ void Housekeeper::tell(const Event& event) {
       return logger_->warn("replica {} is suspected: {}", event.replica.value,
                            control::name(event.evidence));
     case Event::Kind::recovered:
-      return logger_->info("replica {} is heard again", event.replica.value);
+      return logger_->info("replica {} is no longer suspected", event.replica.value);
     case Event::Kind::replaced:
       return logger_->error(
           "log {}: this replica's place belongs to another region, which may have acknowledged "
@@ -336,8 +336,7 @@ void Housekeeper::tell(const Event& event) {
     case Event::Kind::stalled:
       return logger_->error(
           "log {}: this replica gives up the lead, because no follower takes its entries. Check "
-          "its "
-          "network for large packets (MTU), and the disks of the others",
+          "its network for large packets (MTU), and the disks of the others",
           log);
     case Event::Kind::disk_failed:
       return logger_->error("log {}: {}", log, pmem::disk_fault_text(static_cast<int>(event.at)));

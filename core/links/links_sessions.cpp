@@ -278,7 +278,8 @@ void Incoming::refuse(const Error& why) {
   timer_.cancel();
   if (stream_) std::exchange(stream_, nullptr)->close_gently();
   links_.forget(self);
-  links_.on_refused(who_, why);
+  // Port monitors hang up, and so do clients that have found the leader elsewhere meanwhile.
+  if (why.code != Code::closed) links_.on_refused(who_, why);
 }
 
 void Incoming::stop() {

@@ -233,6 +233,7 @@ TEST_F(LinksTest, StrangersAreCountedAndNotListedOneByOne) {
   for (int i = 0; i < kStrangers; ++i) {
     asio::ip::tcp::socket socket(io);
     socket.connect({asio::ip::make_address("127.0.0.1"), node->port()});
+    socket.send(asio::buffer("GET / HTTP/1.0\r\n\r\n"));
   }
   ASSERT_TRUE(told.wait([&] { return !told.problems.empty(); }));
   // A refusal of another kind is said at once, and after all of those before it.

@@ -41,7 +41,7 @@ TEST_F(LinksTest, ANodeOutOfOpenFilesSaysSoOnceAndTakesTheConnectionLater) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
   EXPECT_TRUE(said) << told.problems_text();
   EXPECT_EQ(told.problem_count(), 1u);
-  ::shutdown(client, SHUT_WR);  // says nothing, and leaves: refused, so it was taken
+  EXPECT_EQ(::write(client, "GET / HTTP/1.0\r\n", 16), 16);  // refused, so it was taken
   EXPECT_TRUE(told.wait([&] { return told.problems.size() > 1; }));
   ::close(client);
 }
