@@ -3,6 +3,7 @@
 
 #include "tools/commands.hpp"
 #include "tools/doctor.hpp"
+#include "tools/doctor_times.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/command.hpp"
 
@@ -53,6 +54,7 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
   if (cluster && cluster->persistence == PersistenceMode::disk) {
     std::erase_if(findings, [](const Finding& one) { return one.subject == "persistence domain"; });
   }
+  examine_times(findings, directory, has_data ? &*cluster->node : nullptr);
   const bool on_dpdk = by_hand && cluster->node->fabric == FabricKind::dpdk;
   examine_dpdk(findings, on_dpdk ? &cluster->node->dpdk : nullptr);
   if (cluster) {

@@ -129,6 +129,7 @@ void examine_fabrics(std::vector<Finding>& findings) {
       {"fabric shm", expedited ? Level::ok : Level::note,
        expedited ? "available" : "available, without membarrier(GLOBAL_EXPEDITED)",
        expedited ? "" : "writers need a fence of their own: Linux 4.16 or newer is faster"});
+  findings.push_back({"fabric tcp", Level::ok, "available", ""});
 }
 
 void examine_kernel(std::vector<Finding>& findings) {

@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
+#include "tools/shared/node_link.hpp"
 
 namespace caisson::tools {
 
@@ -60,9 +61,7 @@ Electorate electorate_of(const Cluster& cluster, const std::vector<ReplicaReport
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     const uint64_t view = status != nullptr ? status->view.value : 0;
-    // Position 1, the first view of a log, is committed from the beginning. Only a leader can have
-    // committed a later position.
-    if (status != nullptr && status->marks.committed.value > 1) found.founding = false;
+    if (status != nullptr && status->marks.committed > kCommittedAtFounding) found.founding = false;
     if (view <= newest) continue;
     newest = view;
     found = {{}, status->members.election_quorum, found.founding};
@@ -105,7 +104,7 @@ std::string why_no_leader(const Cluster& cluster, const std::vector<ReplicaRepor
                        files_command(cluster, "member recover", survivor) + " --i-accept-loss",
                        start_command(cluster, survivor)});
   } else if (electorate.founding && able < static_cast<size_t>(electorate.voters.count())) {
-    text += "\nThe first leader of a log needs all founding replicas at once; later ones do not.";
+    text += formatted("\n{}", kFoundingRule);
   }
   return text;
 }

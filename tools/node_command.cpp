@@ -25,6 +25,7 @@ struct NodeOptions {
   std::string configuration;
   bool create = false;
   bool join = false;
+  bool no_start = false;
   bool check = false;
   bool with_parent = false;
 };
@@ -64,6 +65,15 @@ void say_ready(const EngineOptions& options, bool json) {
               std::string(engine::name(options.fabric)).c_str(),
               std::string(engine::name(options.persistence)).c_str(), names.c_str());
   std::fflush(stdout);
+}
+
+Exit say_created(const std::filesystem::path& data, bool json) {
+  if (json) {
+    print_json({{"ok", true}, {"directory", data.string()}});
+  } else {
+    std::printf("the regions are made in %s: start the node without --create\n", data.c_str());
+  }
+  return Exit::ok;
 }
 
 // Only reads files, and changes nothing.
@@ -111,6 +121,7 @@ Exit run_node(const NodeOptions& options, bool json) {
       return report(with_missing_right(created.error(), data, Right::write), json);
     }
   }
+  if (options.no_start) return say_created(data, json);
   auto engine = Engine::open(*engine_options);
   if (!engine && options.create)
     engine.error().message += ". The regions are made: start the node again without --create";
@@ -147,6 +158,10 @@ void add_node(Commands& commands) {
   command
       ->add_flag("--join", options->join,
                  "with --create: make empty regions, for a replica that is admitted later")
+      ->needs("--create");
+  command
+      ->add_flag("--no-start", options->no_start,
+                 "with --create: end once the regions are made, so that a service can run the node")
       ->needs("--create");
   command
       ->add_flag("--check", options->check,

@@ -159,7 +159,10 @@ Exit run_status(const StatusOptions& options, bool json) {
   });
   const bool alike = std::ranges::all_of(
       reports, [](const ReplicaReport& one) { return one.node.differences.empty(); });
-  return answered && ((led && alike) || !options.strict) ? Exit::ok : Exit::unreachable;
+  const bool whole = std::ranges::none_of(cluster->logs, [&](const ClusterLog& log) {
+    return std::ranges::any_of(newest_view(reports, log.name).members, &MemberStatus::away);
+  });
+  return answered && ((led && alike && whole) || !options.strict) ? Exit::ok : Exit::unreachable;
 }
 
 }  // namespace
@@ -202,7 +205,8 @@ void add_status(Commands& commands) {
           ->check(CLI::Range(1, 63));
   command
       ->add_flag("--strict", options->strict,
-                 "exit code 16 also if a log has no leader, or the settings of two nodes differ")
+                 "exit code 16 also if a log has no leader, a voter is away without its vote, or "
+                 "the settings of two nodes differ")
       ->excludes(one);
 }
 

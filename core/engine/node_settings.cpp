@@ -48,6 +48,9 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
 Settings settings_of(const EngineOptions& options, const LogTable& logs) {
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
   Settings settings{{"node.fabric", {in_quotes(name(options.fabric))}}};
+  // One copy in memory would count for a quorum whose entries have to be on disks.
+  settings["node.persistence"] = {in_quotes(name(options.persistence)),
+                                  options.persistence == PersistenceMode::disk};
   std::set<std::string> names;
   bool founding = false;
   for (const HostedLog* const each : logs.all()) {

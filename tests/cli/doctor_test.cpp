@@ -12,6 +12,7 @@
 #include "tests/pmem/scratch.hpp"
 #include "tests/support/program.hpp"
 #include "tools/doctor_deletions.hpp"
+#include "tools/doctor_times.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
@@ -55,6 +56,19 @@ TEST(Doctor, ClocksThatAskTheHypervisorAreSlow) {
   EXPECT_EQ(tools::clock_finding("tsc").level, Finding::Level::ok);
   EXPECT_EQ(tools::clock_finding("hyperv_clocksource_tsc_page").level, Finding::Level::ok);
   EXPECT_EQ(tools::clock_finding("hyperv_clocksource_msr").level, Finding::Level::warn);
+}
+
+TEST(Doctor, SlowDisksAndFarPeersGetLimitsThatItThenAccepts) {
+  EngineOptions node;
+  node.choose_fabric(FabricKind::tcp);
+  EXPECT_EQ(tools::limits_finding(node, 200'000, 500'000).level, Finding::Level::ok);
+  EXPECT_THAT(tools::limits_finding(node, 200'000, 8'000'000).cure,
+              HasSubstr("round_trip_us = 50000, suspect_after_us = 500000"));
+  EXPECT_THAT(tools::limits_finding(node, 40'000'000, 500'000).cure,
+              HasSubstr("round_trip_us = 100000, suspect_after_us = 1000000"));
+  node.round_trip_us = 100'000;
+  node.suspect_after_us = 1'000'000;
+  EXPECT_EQ(tools::limits_finding(node, 40'000'000, 500'000).level, Finding::Level::ok);
 }
 
 class DevdaxFinding : public ::testing::Test {

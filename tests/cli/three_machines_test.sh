@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# `cluster init` leads to a first append in four network namespaces, each with its own directory.
-# The lead leaves a machine that is cut off, and entries survive the death of all nodes.
+# Runs the README's lines for three machines in four network namespaces, each of which sees only its own files.
+# The lead leaves a machine that is cut off, a name may move to another address, and entries survive the death of all nodes.
 set -euo pipefail
 if [[ ${1:-} != --inside ]]; then
   namespace=(unshare --net --mount)
@@ -9,6 +9,10 @@ if [[ ${1:-} != --inside ]]; then
   "${namespace[@]}" true || { echo 'skipped: cannot make a network namespace' >&2; exit 77; }
   exec "${namespace[@]}" bash "$0" --inside
 fi
+
+mapfile -t readme < <(sed -n '/^On \[three ordinary machines\]/,/^```$/{/^caisson\|^echo/{s/ *#.*//; p}}' "$CAISSON_SOURCE_DIR/README.md")
+((${#readme[@]} == 3)) || { echo "the README has ${#readme[@]} lines for three machines, and not 3" >&2; exit 1; }
+PATH=$(dirname "$CAISSON_PROGRAM"):$PATH
 
 work=$(mktemp -d -p /var/tmp)
 declare -A nodes=()
@@ -19,6 +23,12 @@ kill_nodes() {
 trap 'kill_nodes; rm -rf "$work"' EXIT
 cd "$work"
 
+# ADDRESS-OF-GAMMA: as Debian's installer does, each machine has its own name on loopback.
+write_hosts() {
+  for n in 1 2 3 4; do
+    printf '10.78.0.1 alpha\n10.78.0.2 beta\n%s gamma\n' "$1" | sed "${n}s/^[0-9.]*/127.0.1.1/" >"m$n/hosts"
+  done
+}
 mount -t tmpfs none /run
 ip link add switch up type bridge
 for n in 1 2 3 4; do
@@ -28,12 +38,20 @@ for n in 1 2 3 4; do
   ip -n "m$n" link set eth0 up
   mkdir "m$n"
 done
+write_hosts 10.78.0.3
 
+# MACHINE LINE: this shell becomes that line. The machine's directory hides all others.
+become() {
+  exec nsenter --net="/run/netns/m$1" unshare --mount \
+    bash -c "mount --bind m$1/hosts /etc/hosts && mount --bind m$1 '$work' && cd '$work' && $2"
+}
+on() { (become "$@"); }
+# MACHINE LINE
 start() {
-  (cd "m$1" && exec nsenter --net="/run/netns/m$1" "$CAISSON_PROGRAM" node --config "node-$1/node.toml" "${@:2}") &
+  become "$1" "exec ${2//node-1/node-$1}" &
   nodes[$1]=$!
 }
-client() { (cd m4 && nsenter --net=/run/netns/m4 "$CAISSON_PROGRAM" "$@" --config client/client.toml); }
+client() { on 4 "caisson $* --config demo/client/client.toml"; }
 # COMMAND…: repeats it until it succeeds, for a minute at most.
 soon() {
   local end=$((SECONDS + 60))
@@ -43,12 +61,18 @@ soon() {
   done
 }
 leader() { client status --json 2>/dev/null | jq -e --argjson not "${1:-0}" '.logs[0].leader | values | select(. != $not)'; }
+# TEXT COMMAND…
+says() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
 
-"$CAISSON_PROGRAM" cluster init --dir made --ring-bytes 8MiB 10.78.0.1 10.78.0.2 10.78.0.3
-for n in 1 2 3; do mv "made/node-$n" "m$n"; done
-mv made/client m4
-rm -r made
-for n in 1 2 3; do start "$n" --create; done
+on 4 "${readme[0]}"
+for n in 1 2 3; do mv "m4/demo/node-$n" "m$n"; done
+
+echo '== a founder is missing'
+for n in 1 2; do start "$n" "${readme[1]}"; done
+soon says 'needs all founding replicas' client status
+says 'needs all founding replicas' client tail --timeout 0.2
+start 3 "${readme[1]}"
+on 4 "${readme[2]}"
 first=$(soon leader)
 seq 1 1000 | client append
 
@@ -58,8 +82,15 @@ soon leader "$first"
 seq 1001 2000 | client append
 ip link set "port$first" master switch
 
+echo '== gamma gets another address, and is then needed for a majority'
+ip -n m3 address flush dev eth0
+ip -n m3 address add 10.78.0.33/24 dev eth0
+write_hosts 10.78.0.33
+kill -9 "${nodes[1]}"
+seq 2001 3000 | client append --timeout 60
+
 echo '== all nodes die'
 kill_nodes
-for n in 1 2 3; do start "$n"; done
+for n in 1 2 3; do start "$n" "${readme[1]% --create}"; done
 soon leader
-client read | cmp - <(seq 1 2000)
+client read | cmp - <(echo hello && seq 1 3000)

@@ -130,9 +130,9 @@ uint64_t now_ms() {
                                    .count());
 }
 
-Scratch::Scratch() {
-  const bool in_memory = access("/dev/shm", W_OK) == 0;
-  std::string name = std::string(in_memory ? "/dev/shm" : "/tmp") + "/caisson-test-XXXXXX";
+Scratch::Scratch(bool on_disk) {
+  const bool in_memory = !on_disk && access("/dev/shm", W_OK) == 0;
+  std::string name = std::string(in_memory ? "/dev/shm" : "/var/tmp") + "/caisson-test-XXXXXX";
   EXPECT_NE(mkdtemp(name.data()), nullptr);
   path_ = name;
 }
@@ -142,7 +142,8 @@ Scratch::~Scratch() {
   std::filesystem::remove_all(path_, error);
 }
 
-Replicas::Replicas(const Arguments& more) : directory_(scratch_.path() / "cluster") {
+Replicas::Replicas(const Arguments& more)
+    : scratch_(std::ranges::count(more, "disk") != 0), directory_(scratch_.path() / "cluster") {
   Arguments start{"cluster", "start"};
   start.insert(start.end(), more.begin(), more.end());
   if (std::find(more.begin(), more.end(), "--ring-bytes") == more.end()) {

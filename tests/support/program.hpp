@@ -67,10 +67,10 @@ bool eventually(Condition condition, uint64_t timeout_ms = 20'000);
 void pause_ms(uint64_t ms);
 uint64_t now_ms();
 
-// A directory in memory, removed at the end.
+// A directory in memory or on a disk, removed at the end.
 class Scratch {
  public:
-  Scratch();
+  explicit Scratch(bool on_disk = false);
   ~Scratch();
   Scratch(const Scratch&) = delete;
   Scratch& operator=(const Scratch&) = delete;

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <string>
 
+#include "tests/support/program.hpp"
+
 namespace caisson::test {
 
 class SmallDisk {
@@ -14,6 +16,13 @@ class SmallDisk {
   SmallDisk(std::filesystem::path at, const std::string& bytes) : at_(std::move(at)) {
     std::filesystem::create_directories(at_);
     mounted_ = ::mount("caisson-test", at_.c_str(), "tmpfs", 0, ("size=" + bytes).c_str()) == 0;
+  }
+  // With ext4, in the file `image`.
+  SmallDisk(std::filesystem::path at, const std::string& bytes, const std::filesystem::path& image)
+      : at_(std::move(at)) {
+    std::filesystem::create_directories(at_);
+    const std::string make = R"(/sbin/mkfs.ext4 -q -m 0 "$0" "$1" && mount -o loop "$0" "$2")";
+    mounted_ = run_other({"/bin/sh", "-c", make, image, bytes, at_}).exit == 0;
   }
   ~SmallDisk() {
     if (mounted_) ::umount2(at_.c_str(), MNT_DETACH);

@@ -151,6 +151,7 @@ NodeLink* NodeLinks::try_leader(Slot& place, milliseconds patience) {
     return nullptr;
   }
   if (opened->leader == place.id) return *link;
+  committed_ = std::max({committed_, opened->committed, kCommittedAtFounding});
   place.problem = opened->leader.value == 0
                       ? formatted("replica {} knows no leader", place.id)
                       : formatted("replica {} follows replica {}", place.id, opened->leader);
@@ -163,6 +164,8 @@ Error NodeLinks::unreachable() const {
   for (const Slot& place : slots_) {
     if (!place.problem.empty()) text += "\n  " + place.problem;
   }
+  const bool one_missing = std::ranges::any_of(slots_, [](const Slot& one) { return !one.link; });
+  if (one_missing && committed_ == kCommittedAtFounding) text += formatted("\n{}", kFoundingRule);
   return Error{Code::no_quorum, text};
 }
 

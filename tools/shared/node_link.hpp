@@ -22,6 +22,12 @@ using Clock = std::chrono::steady_clock;
 // How long a command waits for the answer to one request.
 inline constexpr std::chrono::milliseconds kCallTimeout{5'000};
 
+// Position 1, the first view of a log, is committed from the beginning. Only a leader can have
+// committed a later position.
+inline constexpr Position kCommittedAtFounding{1};
+inline constexpr const char* kFoundingRule =
+    "The first leader of a log needs all founding replicas at once; later ones do not.";
+
 class NodeLink {
  public:
   // `no_clients`, if given, is set if the node refuses because it serves no clients.
@@ -108,6 +114,7 @@ class NodeLinks {
   const std::string log_name_;
   std::vector<Slot> slots_;
   ReplicaId suggested_;
+  Position committed_;  // the highest that a node has named
 };
 
 }  // namespace caisson::tools
