@@ -104,6 +104,9 @@ Code DurableState::save_base(const log::Cursor& base, const log::ViewRun& view,
 Code DurableState::save_divergence(const log::Cursor& keep, uint64_t salvage_bytes) {
   log::Superblock next = settled();
   if (next.validated.position > keep.position) next.validated = keep;
+  // A damaged replica is cut below its saved commit mark. `damaged_through` keeps the evidence.
+  next.committed = std::min(next.committed, next.validated.position);
+  next.applied = std::min(next.applied, next.committed);
   next.salvage_bytes = salvage_bytes;
   return write(next);
 }

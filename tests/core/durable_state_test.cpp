@@ -53,6 +53,17 @@ TEST(DurableState, OnlyWhatIsCutOffLowersTheCursor) {
   EXPECT_EQ(state->superblock().validated, kept);
 }
 
+TEST(DurableState, CutBelowTheSavedCommitMarkLeavesASuperblockThatOpens) {
+  Created state;
+  const log::Cursor tail = at(100, 12'800), kept = at(20, 2'560);
+  ASSERT_EQ(state->save_progress({tail, tail.position, tail.position}), Code::ok);
+  ASSERT_EQ(state->save_damage(tail.position), Code::ok);
+  ASSERT_EQ(state->save_divergence(kept, 0), Code::ok);
+  EXPECT_EQ(state->superblock().committed, kept.position);
+  EXPECT_EQ(state->superblock().applied, kept.position);
+  EXPECT_EQ(state->superblock().damaged_through, tail.position);
+}
+
 // The cursor may have been held back while the log was trimmed, and come more than a ring later:
 // only what is still held can be persisted, and all of it is.
 TEST(DurableState, ATrimMayOvertakeTheCursor) {

@@ -286,6 +286,7 @@ bool World::start(uint8_t id) {
   if (!inside(m, [&] { code = open_replica(m); })) return false;
   if (code != Code::ok) {
     m.refused = code;
+    tell("replica " + std::to_string(id) + " cannot start: " + std::string(caisson::name(code)));
     fabric_->process_died(m.id);
     end_process(m);
     if (m.disk != nullptr && m.disk->failed()) return false;  // the next start may succeed
