@@ -45,7 +45,8 @@ Result<void> EngineImpl::start() {
     return fail(
         Code::amnesia,
         "the data directory " + options_.directory +
-            " is missing: correct node.directory. If its cluster is new, create the replica once, "
+            " is missing: mount its disk, or correct node.directory. If its cluster is new, create "
+            "the replica once, "
             "with caisson node --create. If it ran and is lost, it must not be created again "
             "(P17): " +
             pmem::kLostMemoryCure);

@@ -76,11 +76,11 @@ on 4 "${readme[2]}"
 first=$(soon leader)
 seq 1 1000 | client append
 
-echo "== replica $first leads, and is cut off"
-ip link set "port$first" nomaster
+echo "== replica $first leads, and is cut off from its peers, but not from the client"
+ip -n "m$first" route add blackhole 10.78.0.0/30
+seq 1001 2000 | client append --timeout 8
 soon leader "$first"
-seq 1001 2000 | client append
-ip link set "port$first" master switch
+ip -n "m$first" route delete blackhole 10.78.0.0/30
 
 echo '== gamma gets another address, and is then needed for a majority'
 ip -n m3 address flush dev eth0

@@ -100,10 +100,10 @@ std::vector<std::string> replace_commands(const Cluster& cluster,
     commands.push_back(cluster.node ? stop_command(cluster, id)
                                     : command_on(cluster, "cluster kill", id));
   }
-  if (!remains.old.empty()) {
+  if (!remains.aside.empty()) {
     const std::string move =
         "mv " + shell_word(remains.old.string()) + " " + shell_word(remains.aside.string());
-    commands.push_back(seen ? move : elsewhere(id, "move its region away"));
+    commands.push_back(seen && !remains.old.empty() ? move : elsewhere(id, "move its region away"));
   }
   commands.push_back(start_command(cluster, id, Memory::empty));
   for (std::string& command : admit_commands(cluster, reports, id, log)) {

@@ -99,7 +99,7 @@ Result<protocol::StreamOpened> AppendSession::open_stream(bool resume, uint32_t 
       entry_bytes_max_ = log->entry_bytes_max;
       auto opened = leader_->call<protocol::StreamOpened>(
           protocol::OpenStream{leader_->log(), options_.client, resume, told_incarnation, told},
-          patience);
+          patience, [&] { return links_.superseded(leader_->node(), log->term); });
       if (opened) return opened;
       const Code code = opened.error().code;
       const bool passing = code == Code::not_leader || code == Code::fenced ||

@@ -33,7 +33,7 @@ std::vector<std::string> replacement(const Cluster& cluster,
 
 // True if the replica lacks entries that it had acknowledged, and a leader can repair it.
 bool damaged(const LogStatus& status) {
-  return status.role == "damaged" && !harmed(status) && !status.stuck;
+  return status.role == "damaged" && !harmed(status) && !status.stuck && status.disk_fault.empty();
 }
 
 // A voter that can take over the lead; 0: there is none.

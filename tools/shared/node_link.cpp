@@ -65,7 +65,9 @@ Result<protocol::Reply> NodeLink::receive(std::chrono::microseconds timeout) {
   return protocol::decode_reply(std::as_bytes(std::span(frame->data(), frame->size())));
 }
 
-Result<protocol::Reply> NodeLink::call_any(protocol::RequestBody body, milliseconds timeout) {
+Result<protocol::Reply> NodeLink::call_any(protocol::RequestBody body, milliseconds timeout,
+                                           const std::function<bool()>& in_vain) {
+  constexpr std::chrono::microseconds kSilenceStep{500'000};
   const auto deadline = Clock::now() + timeout;
   const uint64_t id = send(std::move(body));
   if (id == 0) return fail(Code::closed, who() + " has closed the connection");
@@ -73,8 +75,9 @@ Result<protocol::Reply> NodeLink::call_any(protocol::RequestBody body, milliseco
     const auto left =
         std::chrono::duration_cast<std::chrono::microseconds>(deadline - Clock::now());
     if (left.count() <= 0) return fail(Code::timed_out, who() + " does not answer");
-    auto reply = receive(left);
+    auto reply = receive(in_vain ? std::min(left, kSilenceStep) : left);
     if (!reply && reply.error().code == Code::timed_out) {
+      if (in_vain && !in_vain()) continue;
       return fail(Code::timed_out, who() + " does not answer");
     }
     if (!reply && reply.error().code == Code::again) continue;

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,10 +44,11 @@ class NodeLink {
   Result<protocol::Reply> receive(std::chrono::microseconds timeout);
 
   // Sends a request and returns its one reply. Drops replies to other requests. `Failed` becomes an
-  // Error.
+  // Error. `in_vain`, if given, is asked after each half second of silence, and may end the wait.
   template <class Answer>
-  Result<Answer> call(protocol::RequestBody body, std::chrono::milliseconds timeout) {
-    auto reply = call_any(std::move(body), timeout);
+  Result<Answer> call(protocol::RequestBody body, std::chrono::milliseconds timeout,
+                      const std::function<bool()>& in_vain = {}) {
+    auto reply = call_any(std::move(body), timeout, in_vain);
     if (!reply) return tl::unexpected(reply.error());
     if (auto* answer = std::get_if<Answer>(&reply->body)) return std::move(*answer);
     return fail(Code::internal, who() + " gave an answer of another kind");
@@ -63,7 +65,8 @@ class NodeLink {
  private:
   NodeLink(ReplicaId id, std::unique_ptr<engine::ClientConnection> connection)
       : id_(id), connection_(std::move(connection)) {}
-  Result<protocol::Reply> call_any(protocol::RequestBody body, std::chrono::milliseconds timeout);
+  Result<protocol::Reply> call_any(protocol::RequestBody body, std::chrono::milliseconds timeout,
+                                   const std::function<bool()>& in_vain);
 
   ReplicaId id_;
   std::unique_ptr<engine::ClientConnection> connection_;

@@ -400,6 +400,15 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     print_damage(cluster, reports, log.name);
     const ViewStatus view = view_of_leader(reports, log.name);
     for (const MemberStatus& member : view.members) {
+      const bool answers = std::ranges::any_of(reports, [&](const ReplicaReport& one) {
+        return one.id == member.replica && one.state == "running";
+      });
+      if (answers && member.suspected.value_or(false)) {
+        std::printf(
+            "  replica %u runs, but the leader does not hear it: check the network between the "
+            "two, in both directions\n",
+            unsigned{member.replica.value});
+      }
       if (member.away) {
         std::printf("  replica %u is away, and votes again once it is back and in step\n",
                     unsigned{member.replica.value});
