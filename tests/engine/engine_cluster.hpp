@@ -134,7 +134,9 @@ class Cluster {
                                ports_[static_cast<size_t>(peer - 1)], home(peer)});
     }
     options.tls.enabled = false;
-    options.persistence = shape_.on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
+    // Only a whole turn answers a flush, and ServedPeers runs none.
+    const bool on_disks = shape_.on_disks && (!shape_.runs_inline || shape_.replicas == 1);
+    options.persistence = on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
     for (size_t i = 0; i < shape_.logs.size(); ++i) {
       LogOptions log;
       log.name = shape_.logs[i];
@@ -177,8 +179,8 @@ class Cluster {
     }
   }
   void open(int id) {
-    auto engine = shape_.on_dpdk && shape_.runs_inline ? served_.open(options(id))
-                                                       : Engine::open(options(id));
+    const bool served = (shape_.on_dpdk || shape_.on_tcp) && shape_.runs_inline;
+    auto engine = served ? served_.open(options(id)) : Engine::open(options(id));
     ASSERT_TRUE(engine) << engine.error().message;
     engines_[static_cast<size_t>(id - 1)] = std::move(*engine);
     awake_[static_cast<size_t>(id - 1)] = true;

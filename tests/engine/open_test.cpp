@@ -232,10 +232,13 @@ TEST(Open, StatusNamesWhatRunsWhere) {
   ASSERT_NE(cluster.leader(), 0);
   const std::string status = cluster.engine(1).status_json();
   const char* const fabric = cluster.shape().on_dpdk            ? R"("fabric":"dpdk")"
+                             : cluster.shape().on_tcp           ? R"("fabric":"tcp")"
                              : why_not_one_machine() != nullptr ? R"("fabric":"verbs")"
                                                                 : R"("fabric":"shm")";
-  for (const char* key : {"\"persistence\":\"emulated\"", fabric, "\"pollers\"", "\"numa_node\"",
-                          "\"links\"", "\"committed\"", "\"name\":\"main\""}) {
+  const char* const persistence =
+      disks_wanted() ? R"("persistence":"disk")" : R"("persistence":"emulated")";
+  for (const char* key : {persistence, fabric, "\"pollers\"", "\"numa_node\"", "\"links\"",
+                          "\"committed\"", "\"name\":\"main\""}) {
     EXPECT_NE(status.find(key), std::string::npos) << key << " in " << status;
   }
 }

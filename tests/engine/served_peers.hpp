@@ -42,6 +42,11 @@ class ServedPeers final : private engine::FaultHooks {
       peers.serve_all_but(*this);
       return inner.receive(out);
     }
+    bool ordered() const override { return inner.ordered(); }
+    void connect(transport::message::Destination to) override { inner.connect(to); }
+    transport::message::Stream stream(transport::message::Destination to) const override {
+      return inner.stream(to);
+    }
     ServedPeers& peers;
     Carrier& inner;
     const Engine* owner = nullptr;
