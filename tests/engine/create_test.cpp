@@ -133,6 +133,7 @@ TEST(Create, AnotherClustersRegionIsNoWitness) {
 TEST(Create, FailedCreationLeavesNothingAndMayBeRepeated) {
   if (geteuid() != 0) GTEST_SKIP() << "mounting a small file system needs root";
   Shape shape;
+  shape.on_disks = false;  // the small file system is a tmpfs
   shape.logs = {"main", "audit"};
   shape.ring_bytes = 16 << 20;
   Cluster cluster(shape);

@@ -54,6 +54,8 @@ class Memory : public testing::TestWithParam<bool> {
 };
 
 TEST_P(Memory, AReaderOfAPoisonedReplicaIsToldSo) {
+  if (cluster_.options(1).persistence == PersistenceMode::disk)
+    GTEST_SKIP() << "the file is not mapped";
   const auto subscription = cluster_.log(follower_).subscribe(Position{1});
   ASSERT_TRUE(subscription);
   std::filesystem::resize_file(region_of(cluster_, follower_), 0);
@@ -74,6 +76,8 @@ TEST_P(Memory, AReaderOfAPoisonedReplicaIsToldSo) {
 }
 
 TEST_P(Memory, CorruptEntryIsRepairedOnFollowerAndLeader) {
+  if (cluster_.options(1).persistence == PersistenceMode::disk)
+    GTEST_SKIP() << "the file is not mapped";
   for (const int id : {follower_, leader_}) {
     const std::string path = region_of(cluster_, id);
     const uint64_t at = find_in(path, "an entry that is looked for");

@@ -33,7 +33,8 @@ TEST_P(ReadPoints, OnTheLeaderHoldEverythingAcknowledged) {
 TEST_P(ReadPoints, OnFollowersHoldEverythingAcknowledged) {
   for (int id = 1; id <= 3; ++id) {
     for (const ReadPath path : kPaths) {
-      if (cluster.shape().runs_inline && path != ReadPath::proof && id != leader) continue;
+      const bool asks_leader = path != ReadPath::proof || cluster.shape().on_tcp;
+      if (cluster.shape().runs_inline && asks_leader && id != leader) continue;
       const Position last = append("entry");
       ASSERT_TRUE(cluster.until([&] { return cluster.log(id).tail() >= last; }));
       const auto point = cluster.log(id).read_point(path, kPatienceNs);
@@ -81,6 +82,7 @@ TEST_P(ReadPoints, AMinorityAnswersNoneAndSaysSo) {
 
 // No processor but the reader's takes part: everybody else stands still.
 TEST(ReadProof, NeedsNoProcessorOfAnother) {
+  if (tcp_wanted()) GTEST_SKIP() << "over TCP a proof asks the leader";
   Shape shape;
   shape.runs_inline = true;
   Led led(shape);
