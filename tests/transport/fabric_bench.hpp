@@ -44,6 +44,8 @@ class FabricBench {
   virtual void store_claimed(ReplicaId id, std::byte* at, std::span<const std::byte> bytes) = 0;
   // The replica's process dies, and another one opens what it left.
   virtual void restart(ReplicaId id) = 0;
+  // Only a fabric with connections has one to end.
+  virtual void hang_up(ReplicaId /*from*/, ReplicaId /*to*/) {}
   // A moment goes by: whatever is on its way may go on.
   virtual void pass() = 0;
   // … and everything that is on its way has arrived.

@@ -64,6 +64,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
   void settle() override {
     for (int i = 0; i < 100; ++i) pass();
   }
+  void hang_up(ReplicaId from, ReplicaId to) override { node(from)->carrier.hang_up(to); }
 
  private:
   struct Node {

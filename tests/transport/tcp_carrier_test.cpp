@@ -140,5 +140,19 @@ TEST_F(TcpCarrier_R55, PeerThatNeverReadsCostsBoundedMemory) {
   EXPECT_TRUE(dials_again());
 }
 
+TEST(TcpFabric_R55, WriteThatIsLostWithItsConnectionEndsTheGrant) {
+  const auto bench = make_tcp_bench(false);
+  Endpoint& writer = bench->endpoint(kA);
+  ASSERT_EQ(bench->endpoint(kB).revoke_all(), Code::ok);
+  ASSERT_EQ(writer.attach(kB, bench->endpoint(kB).grant(kA, Term{1}).value(), Offset{0}), Code::ok);
+  writer.fan_out(just(kB), Offset{0}, filled(64, 1).data(), 64);
+  writer.complete_through(just(kB), false, Offset{64});
+  bench->hang_up(kB, kA);
+  bench->settle();
+  std::array<Completion, 1> out;
+  ASSERT_EQ(writer.poll(out), 1u) << "the writer waits for an answer that never comes";
+  EXPECT_EQ(out[0].code, Code::fenced);
+}
+
 }  // namespace
 }  // namespace caisson::transport::testing
