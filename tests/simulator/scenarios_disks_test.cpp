@@ -112,6 +112,23 @@ Outcome append_waits_for_disk(uint64_t seed) {
 
 TEST(Disks_R61, CopyCountsOnceItsFlushHasEnded) { over_seeds(1, 8, append_waits_for_disk); }
 
+Outcome idle_leader_is_asked(uint64_t seed) {
+  World world(quiet_machines(seed));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  if (leader == 0) return conclude(world);
+  world.run_for(20 * kMs);
+  const uint64_t flushes = world.counters().disks.flushes;
+  for (int call = 0; call < 10; ++call) {
+    (void)world.machine(leader).replica->trimmable();
+    world.run_for(kMs);
+  }
+  if (world.counters().disks.flushes != flushes) world.breach("R61", "a question causes flushes");
+  return conclude(world);
+}
+
+TEST(Disks_R61, AskingForTheTrimPointWritesNothingTwice) { over_seeds(1, 2, idle_leader_is_asked); }
+
 // Three rings of appends pass while one disk hangs.
 Outcome disk_hangs(uint64_t seed, bool of_leader) {
   WorldOptions o = quiet_machines(seed);

@@ -62,7 +62,9 @@ Code Trimmer::write_checkpoint() {
 }
 
 Position Trimmer::trimmable() {
-  (void)own_.save_progress(Follower::Wait::never);
+  // On a disk, a caller that asks again and again would otherwise cause two flushes each time.
+  if (own_.trimmable() < std::min(c_.applied, c_.reader_hold))
+    (void)own_.save_progress(Follower::Wait::never);
   return std::max(c_.state.trimmed(), std::min(c_.state.committed(), holder().applied));
 }
 
