@@ -7,22 +7,24 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "pmem/disk.hpp"
 #include "tools/shared/files.hpp"
 
 namespace caisson::bench {
 
 namespace {
 
-constexpr uint64_t kDiskBlockBytes = 4096;
+using pmem::kBlockBytes;
+
 // A flush may begin and end inside a block.
-constexpr uint64_t kBufferBytes = BareFile::kFlushBytesMax + kDiskBlockBytes;
+constexpr uint64_t kBufferBytes = BareFile::kFlushBytesMax + kBlockBytes;
 
 }  // namespace
 
 BareFile::BareFile(const std::filesystem::path& path, uint64_t file_bytes)
     : path_(path),
       file_bytes_(std::max(file_bytes, 2 * kFlushBytesMax)),
-      blocks_(static_cast<char*>(std::aligned_alloc(kDiskBlockBytes, kBufferBytes)), &std::free),
+      blocks_(static_cast<char*>(std::aligned_alloc(kBlockBytes, kBufferBytes)), &std::free),
       file_(path_, O_WRONLY | O_CREAT | O_EXCL) {}
 
 Result<std::unique_ptr<BareFile>> BareFile::create(const std::filesystem::path& path,
@@ -43,9 +45,9 @@ Result<std::unique_ptr<BareFile>> BareFile::create(const std::filesystem::path& 
 
 Result<void> BareFile::flush(uint64_t bytes) {
   if (end_bytes_ + bytes > file_bytes_) end_bytes_ = 0;
-  const uint64_t from = end_bytes_ / kDiskBlockBytes * kDiskBlockBytes;
+  const uint64_t from = end_bytes_ / kBlockBytes * kBlockBytes;
   end_bytes_ += bytes;
-  const uint64_t to = (end_bytes_ + kDiskBlockBytes - 1) / kDiskBlockBytes * kDiskBlockBytes;
+  const uint64_t to = (end_bytes_ + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
   int error = file_.write_at(from, {blocks_.get(), to - from});
   if (error == 0 && fdatasync(file_.fd()) != 0) error = errno;
   if (error == 0) return {};

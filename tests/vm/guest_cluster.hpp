@@ -59,7 +59,7 @@ class GuestCluster {
 
   Outcome operator()(Arguments arguments) const;  // caisson …, with --dir
   Json status() const;
-  // What node n says of itself, and of its log. Empty if it does not answer.
+  // The status that node n gives of itself, and of its log. Empty if it does not answer.
   Json node_at(int n) const;
   Json log_at(int n) const;
   // Of the log: as the replica that leads says; 0: none is known.
