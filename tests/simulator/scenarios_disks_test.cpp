@@ -113,7 +113,9 @@ Outcome append_waits_for_disk(uint64_t seed) {
 TEST(Disks_R61, CopyCountsOnceItsFlushHasEnded) { over_seeds(1, 8, append_waits_for_disk); }
 
 Outcome idle_leader_is_asked(uint64_t seed) {
-  World world(quiet_machines(seed));
+  WorldOptions options = quiet_machines(seed);
+  options.trims = false;
+  World world(options);
   Script script(world);
   const uint8_t leader = script.await_rest();
   if (leader == 0) return conclude(world);
