@@ -22,6 +22,9 @@ target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor
 # The target caisson_cli gives a program whose commands all work.
 add_dependencies(caisson_cli caisson_bench)
 
+if(CAISSON_BUILD_BENCH OR CAISSON_BUILD_TESTS)
+  include(micro/counts/targets.cmake)
+endif()
 if(NOT CAISSON_BUILD_BENCH)
   return()
 endif()

@@ -77,7 +77,10 @@ class Follower {
     if (target_ == nullptr) {
       auto device = Device::open(engine::device_options(options_.verbs));
       if (!device) return tl::unexpected(device.error());
-      auto target = BareTarget::open(std::move(*device), host_.scratch, host_.scratch_device);
+      // An adapter cannot write to the file of a disk.
+      const bool on_disk = options_.persistence == PersistenceMode::disk;
+      auto target = BareTarget::open(std::move(*device), on_disk ? "" : host_.scratch,
+                                     host_.scratch_device && !on_disk);
       if (!target) return tl::unexpected(target.error());
       target_ = std::move(*target);
     }

@@ -9,6 +9,7 @@
 
 #include "bench/append_load.hpp"
 #include "bench/append_run.hpp"
+#include "bench/bare_file.hpp"
 #include "bench/bench_cluster.hpp"
 #include "bench/bench_link.hpp"
 #include "bench/frame_loop.hpp"
@@ -297,6 +298,26 @@ class Lead {
     return ran;
   }
 
+  // Times flushes of one operation's bytes on this host's disk, for about `run_ns`.
+  Result<void> run_flushes(const LeadPoint& point, uint64_t run_ns, Samples& samples) {
+    if (options_.persistence != PersistenceMode::disk) return {};
+    if (bare_file_ == nullptr) {
+      auto made = BareFile::create(std::filesystem::path(options_.directory) / "floor", 0);
+      if (!made) return tl::unexpected(made.error());
+      bare_file_ = std::move(*made);
+    }
+    const uint64_t bytes =
+        std::min(entry_bytes(point.bytes) * point.batch, BareFile::kFlushBytesMax);
+    const uint64_t until = monotonic_ns() + run_ns;
+    do {
+      const uint64_t before = ticks();
+      if (const auto flushed = bare_file_->flush(bytes); !flushed) return flushed;
+      samples.add(ticks() - before);
+      engine_->poll();
+    } while (monotonic_ns() < until);
+    return {};
+  }
+
   Result<void> measure(size_t index) {
     const LeadPoint& point = points_[index];
     const auto durability = tools::parse_durability(point.durability);
@@ -313,7 +334,10 @@ class Lead {
     const bool loses = frames_ != nullptr && point.lose_percent > 0;
     const uint64_t run_ns = std::max(*slice, static_cast<uint64_t>(point.seconds * 1e9));
     Result<void> ran = run_floor(point, *slice, run_ns / 4, bare);
+    Samples flushes(kLeadSamplesMax);
+    if (ran) ran = run_flushes(point, run_ns / 8, flushes);
     if (ran) ran = run_engine(load, run_ns, engine);
+    if (ran) ran = run_flushes(point, run_ns / 8, flushes);
     if (ran && loses) {
       frames_->lose(point.lose_percent / 100);
       ran = run_engine(load, run_ns, lossy);
@@ -326,6 +350,7 @@ class Lead {
     line["caisson"] = engine.to_json();
     if (bare.ns > 0) line["bare"] = bare.to_json();
     if (bare_ != nullptr) line["bare"]["persists_by"] = bare_->flushes() ? "flush" : "read";
+    if (bare_file_ != nullptr) line["bare_flush"] = summary(flushes);
     if (loses) {
       line["lossy"] = lossy.to_json();
       line["lossy"]["percent"] = point.lose_percent;
@@ -389,6 +414,7 @@ class Lead {
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;
   std::unique_ptr<verbs::BareLoop> bare_;
+  std::unique_ptr<BareFile> bare_file_;
   FrameLoop* frames_ = nullptr;
 };
 

@@ -434,10 +434,13 @@ class ClusterMeasurement {
     entry["goodput_bytes_per_s"] = per_s * bytes;
     entry["wire_bytes_per_s"] = per_s * bytes * followers;
     if (entry.contains("bare")) {
-      entry["ratio_p50"] =
-          entry["caisson"].value("p50_ns", 0.0) / entry["bare"].value("p50_ns", 1.0);
-      entry["ratio_p99"] =
-          entry["caisson"].value("p99_ns", 0.0) / entry["bare"].value("p99_ns", 1.0);
+      const Json flush = entry.value("bare_flush", Json::object());
+      const auto ratio = [&](const char* key) {
+        return entry["caisson"].value(key, 0.0) /
+               (entry["bare"].value(key, 1.0) + flush.value(key, 0.0));
+      };
+      entry["ratio_p50"] = ratio("p50_ns");
+      entry["ratio_p99"] = ratio("p99_ns");
       entry["ratio_rate"] = per_s / entry["bare"].value("per_s", 1.0);
     }
     if (entry.contains("lossy")) {

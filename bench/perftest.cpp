@@ -31,6 +31,15 @@ constexpr double kBytesOfGbit = 1e9 / 8;
 // zero.
 bool measured(double value) { return std::isfinite(value) && value > 0; }
 
+// The number after the last `option` among `words`.
+std::optional<long> number_after(const std::vector<std::string>& words, std::string_view option) {
+  std::optional<long> number;
+  for (size_t i = 1; i < words.size(); ++i) {
+    if (words[i - 1] == option) number = std::strtol(words[i].c_str(), nullptr, 10);
+  }
+  return number;
+}
+
 class Pair {
  public:
   Pair(const HostsFile& hosts, size_t to, std::string words, const std::filesystem::path& kept)
@@ -97,10 +106,10 @@ Result<double> bandwidth_once(const HostsFile& hosts, uint32_t replicas, const s
   for (const auto& pair : pairs) {
     const auto report = pair->report();
     if (!report) return tl::unexpected(report.error());
-    const auto gbit = perftest_figure(*report, "BW_average");
-    if (!gbit) return fail(Code::io, "ib_write_bw reports no BW_average: " + *report);
-    sum += *gbit * kBytesOfGbit;
-    all = all && measured(*gbit);
+    const auto rate = perftest_bytes_per_s(*report, hosts.bandwidth);
+    if (!rate) return fail(Code::io, "ib_write_bw reports no BW_average: " + *report);
+    sum += *rate;
+    all = all && measured(*rate);
   }
   return all ? sum : 0;
 }
@@ -111,8 +120,10 @@ Result<double> bandwidth(const HostsFile& hosts, uint32_t replicas, const std::s
     const auto found = bandwidth_once(hosts, replicas, size, kept);
     if (!found || *found > 0) return found;
   }
-  return fail(Code::io,
-              "ib_write_bw reported no bandwidth in " + std::to_string(kAttempts) + " attempts");
+  return fail(
+      Code::io,
+      "ib_write_bw reported no bandwidth in " + std::to_string(kAttempts) +
+          " attempts: if its clock fails, give it a duration (ib_write_bw = [\"-D\", \"8\"])");
 }
 
 // Null: it measured nothing.
@@ -165,6 +176,20 @@ std::optional<double> perftest_figure(const std::string& report, const std::stri
     at = report.rfind(name, at - 1);
   }
   return std::nullopt;
+}
+
+// With a duration, perftest counts the writes between two alarms of the kernel. They lie a margin
+// after the start and before the end, which is a quarter of the duration in whole seconds.
+std::optional<double> perftest_bytes_per_s(const std::string& report,
+                                           const std::vector<std::string>& words) {
+  const auto gbit = perftest_figure(report, "BW_average");
+  if (!gbit) return std::nullopt;
+  if (measured(*gbit)) return *gbit * kBytesOfGbit;
+  const long duration_s = number_after(words, "-D").value_or(0);
+  const long counted_s = duration_s - 2 * number_after(words, "-f").value_or(duration_s / 4);
+  if (counted_s <= 0) return 0;
+  return perftest_figure(report, "n_iterations").value_or(0) *
+         perftest_figure(report, "MsgSize").value_or(0) / static_cast<double>(counted_s);
 }
 
 Json run_perftest(const HostsFile& hosts, uint32_t replicas, uint64_t bytes,

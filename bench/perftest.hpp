@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/shared/hosts_file.hpp"
 
@@ -22,5 +23,10 @@ nlohmann::ordered_json run_perftest(const tools::HostsFile& hosts, uint32_t repl
 // Returns the last figure with this name in a report. Reports are almost JSON: some versions leave
 // out commas, or write too many, and those of Debian 12 write names without quotes.
 std::optional<double> perftest_figure(const std::string& report, const std::string& name);
+
+// The bandwidth in a report of ib_write_bw, which ran with the options `words`. If its clock has
+// failed, the rate follows from its count of writes and its duration; 0: it had no duration.
+std::optional<double> perftest_bytes_per_s(const std::string& report,
+                                           const std::vector<std::string>& words);
 
 }  // namespace caisson::bench

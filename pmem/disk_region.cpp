@@ -54,6 +54,12 @@ void DiskRegion::adopt_ring(Offset at, uint64_t n) {
   last->end = std::max(last->end, stored.end);
 }
 
+// All other bytes of the range are on the disk, or are due for it.
+void DiskRegion::adopt_unnamed(Offset at, uint64_t n) {
+  const Offset from = std::max(at, unnamed_from_);
+  if (from < at + n) adopt_ring(from, (at + n) - from);
+}
+
 uint64_t DiskRegion::begin_persist() {
   ++steps_begun_;
   advance();
@@ -69,6 +75,11 @@ Code DiskRegion::persist_stores() {
   for (const uint64_t step = begin_persist(); !persisted(step) && disk_->error() == 0;)
     disk_->await_flush();
   return outcome();
+}
+
+Code DiskRegion::persist_ring(Offset at, uint64_t n) {
+  adopt_unnamed(at, n);
+  return persist_stores();
 }
 
 Code DiskRegion::write_again(Offset at, uint64_t n) {
@@ -183,8 +194,8 @@ Code DiskRegion::write_superblock(std::span<const std::byte> payload, Slots slot
   return code == Code::again ? await_superblock() : code;
 }
 
-Code DiskRegion::begin_superblock(std::span<const std::byte> payload, Offset /*at*/,
-                                  uint64_t /*n*/) {
+Code DiskRegion::begin_superblock(std::span<const std::byte> payload, Offset at, uint64_t n) {
+  adopt_unnamed(at, n);
   return queue_superblock(payload, Slots::both);
 }
 

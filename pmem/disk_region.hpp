@@ -43,8 +43,7 @@ class DiskRegion final : public MappableRegion {
   uint64_t begin_persist() override;
   bool persisted(uint64_t step) override;
   Code persist_stores() override;
-  // The disk has every byte that was not stored since the opening, so this is persist_stores().
-  Code persist_ring(Offset /*at*/, uint64_t /*n*/) override { return persist_stores(); }
+  Code persist_ring(Offset at, uint64_t n) override;
   Result<std::vector<std::byte>> read_superblock() const override;
   Code write_superblock(std::span<const std::byte> payload, Slots slots) override;
   Code begin_superblock(std::span<const std::byte> payload, Offset at, uint64_t n) override;
@@ -59,6 +58,7 @@ class DiskRegion final : public MappableRegion {
   bool poisoned() const override { return disk_->error() != 0 || disk_->gone(); }
   Poison poison() const override { return {}; }
   Code map_again(RingMapping& mapping) const override;
+  void expect_stores_from(Offset at) override { unnamed_from_ = at; }
 
  private:
   // Bytes of the ring that are stored, and in no flush yet.
@@ -84,6 +84,7 @@ class DiskRegion final : public MappableRegion {
   Result<void> reserve_memory(const std::string& name);
   int read_all();
   int read_salvage();
+  void adopt_unnamed(Offset at, uint64_t n);
   Code queue_superblock(std::span<const std::byte> payload, Slots slots);
   void advance();
   void begin_flush();
@@ -101,6 +102,7 @@ class DiskRegion final : public MappableRegion {
   std::byte* salvage_ = nullptr;
 
   std::vector<Dirty> dirty_;  // oldest first
+  Offset unnamed_from_ = kNoStores;
   uint64_t steps_begun_ = 0;
   uint64_t steps_done_ = 0;
   std::vector<std::byte> superblock_;  // the payload that is to be written …

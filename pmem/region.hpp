@@ -106,11 +106,16 @@ class Region {
 
 class RingMapping;
 
+inline constexpr Offset kNoStores{UINT64_MAX};
+
 // A region whose ring can appear at a second address. An application writes to that mapping under
-// a claim (P1).
+// a claim (P1), and an adapter under a grant.
 class MappableRegion : public Region {
  public:
   [[nodiscard]] virtual Code map_again(RingMapping& mapping) const = 0;
+  // From `at` on, an adapter may store bytes before adopt_ring() names them. persist_ring() and
+  // begin_superblock() have to cover these, too.
+  virtual void expect_stores_from(Offset /*at*/) {}
 };
 
 }  // namespace caisson::pmem

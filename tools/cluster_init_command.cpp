@@ -43,9 +43,9 @@ std::string init_mistake(const InitOptions& options) {
                      engine::kVotersMax);
   if (options.fabric != "tcp" && options.persistence.empty()) {
     return formatted(
-        "--fabric {} needs --persistence: real, on persistent memory, or emulated, "
+        "--fabric {} needs --persistence: {}real, on persistent memory, or emulated, "
         "which survives no loss of power",
-        options.fabric);
+        options.fabric, options.fabric == "verbs" ? "disk, " : "");
   }
   if (options.fabric != "tcp" && options.fabric_addresses.empty())
     return formatted("--fabric {} needs --fabric-addresses: one for each host", options.fabric);
@@ -82,8 +82,8 @@ Result<EngineOptions> common_options(const InitOptions& options) {
   node.cluster = *uuid;
   node.directory = options.data;
   node.listen_host = "::";  // a host's name may stand for loopback there, or for a forwarded port
-  node.choose_fabric(engine::fabric_named(options.fabric).value_or(FabricKind::tcp));
   node.persistence = engine::persistence_named(options.persistence).value_or(PersistenceMode::disk);
+  node.choose_fabric(engine::fabric_named(options.fabric).value_or(FabricKind::tcp));
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
   node.dpdk.ports = options.dpdk_ports;
   for (const std::string& host : options.hosts) {

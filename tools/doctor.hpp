@@ -30,6 +30,9 @@ Finding devdax_finding(const std::filesystem::path& sys, const std::string& devi
 // Judges the kernel's clock source. `clock`: its name in /sys/…/current_clocksource.
 Finding clock_finding(const std::string& clock);
 
+// The names in `folder` that begin with `prefix`, in order.
+std::vector<std::string> entries_of(const std::filesystem::path& folder, const std::string& prefix);
+
 // All findings about this machine. `directory`: the place for regions, whose file system and free
 // space are judged, too.
 std::vector<Finding> examine(const std::filesystem::path& directory);

@@ -16,6 +16,7 @@
 #include "base/text.hpp"
 #include "core/threads/scheduling.hpp"
 #include "tools/doctor.hpp"
+#include "tools/doctor_choice.hpp"
 #include "tools/doctor_deletions.hpp"
 #include "tools/shared/files.hpp"
 
@@ -168,6 +169,7 @@ std::vector<Finding> examine(const std::filesystem::path& directory) {
   examine_deletions(findings);
   examine_fabrics(findings);
   examine_adapters(findings);
+  findings.push_back(choice_finding(equipment_here(directory)));
   examine_kernel(findings);
   return findings;
 }

@@ -166,18 +166,6 @@ std::string joined(const std::vector<std::string>& words) {
   return text;
 }
 
-std::vector<std::string> entries_of(const std::filesystem::path& folder,
-                                    const std::string& prefix) {
-  std::vector<std::string> names;
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
-    const std::string found = entry.path().filename().string();
-    if (found.starts_with(prefix)) names.push_back(found);
-  }
-  std::sort(names.begin(), names.end());
-  return names;
-}
-
 void examine_domain(std::vector<Finding>& findings) {
   const std::filesystem::path nd = "/sys/bus/nd/devices";
   const std::vector<std::string> regions = entries_of(nd, "region");
@@ -219,6 +207,18 @@ void examine_devices(std::vector<Finding>& findings) {
 }
 
 }  // namespace
+
+std::vector<std::string> entries_of(const std::filesystem::path& folder,
+                                    const std::string& prefix) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
+    const std::string found = entry.path().filename().string();
+    if (found.starts_with(prefix)) names.push_back(found);
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
 
 Finding devdax_finding(const std::filesystem::path& sys, const std::string& device, bool writable) {
   const std::string link = "bus/dax/devices/" + device;

@@ -244,7 +244,7 @@ class Postbox {
   // Announces that the poller with this number is about to sleep. From now on, post() and wake()
   // end that sleep. But news that came just before has woken no poller, so the poller looks at
   // everything once more before it sleeps on the returned word. Empty: peers have no way to wake
-  // it.
+  // it. A fabric with the trait `events` returns a blank word, because it has its own way to wait.
   virtual std::optional<WakeWord> announce_sleep(uint32_t /*poller*/, WokenBy /*woken_by*/) {
     return std::nullopt;
   }

@@ -21,6 +21,8 @@ struct FabricTraits {
   bool one_node_per_machine = false;
   // Bytes travel through the kernel's sockets. Pollers wait for these, and never spin unless told.
   bool sockets = false;
+  // An idle poller waits for a descriptor, which an adapter's event makes readable.
+  bool events = false;
   // Regions may lie on disks.
   bool disks = false;
 };
@@ -28,7 +30,11 @@ struct FabricTraits {
 // In the order of FabricKind.
 inline constexpr std::array kFabrics{
     FabricTraits{.kind = FabricKind::shm, .name = "shm", .shared_memory = true},
-    FabricTraits{.kind = FabricKind::verbs, .name = "verbs", .one_node_per_machine = true},
+    FabricTraits{.kind = FabricKind::verbs,
+                 .name = "verbs",
+                 .one_node_per_machine = true,
+                 .events = true,
+                 .disks = true},
     FabricTraits{.kind = FabricKind::dpdk, .name = "dpdk", .needs_peers_poller = true},
     FabricTraits{.kind = FabricKind::tcp,
                  .name = "tcp",

@@ -6,7 +6,7 @@
 
 namespace caisson::transport {
 
-class NoPostbox final : public Postbox {
+class NoPostbox : public Postbox {
  public:
   Code post(ReplicaId, std::span<const std::byte>) override { return Code::not_found; }
   size_t message_bytes_max() const override { return 0; }

@@ -34,7 +34,7 @@ Result<BareHalf> decode_bare_half(std::span<const std::byte> bytes);
 class BareTarget {
  public:
   // `path` is a devdax device, or a file that is created if it is missing. Its content is
-  // overwritten.
+  // overwritten. Empty: plain memory.
   static Result<std::unique_ptr<BareTarget>> open(std::shared_ptr<Device> device,
                                                   const std::string& path, bool on_device);
   virtual ~BareTarget() = default;

@@ -124,8 +124,9 @@ Found check_node(const EngineOptions& options) {
   if (options.persistence == PersistenceMode::disk && !transport::traits_of(options.fabric).disks) {
     return violation(
         "node.persistence",
-        formatted("\"disk\" does not work with node.fabric = \"{}\": use \"tcp\" there",
-                  name(options.fabric)));
+        formatted(
+            "\"disk\" does not work with node.fabric = \"{}\": use \"tcp\" or \"verbs\" there",
+            name(options.fabric)));
   }
   return std::nullopt;
 }

@@ -60,6 +60,11 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
   return changes;
 }
 
+bool FailureDetector::hint_pending() const {
+  return std::ranges::any_of(peers_,
+                             [](const Peer& one) { return one.link_down && !one.suspected; });
+}
+
 void FailureDetector::on_link(ReplicaId peer, bool up) {
   if (peer.value > kReplicaIdMax) return;
   peers_[peer.value].link_down = !up;

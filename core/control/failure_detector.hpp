@@ -35,6 +35,9 @@ class FailureDetector {
   uint32_t poll(uint64_t now_ns);
 
   void on_link(ReplicaId peer, bool up);
+  // The link to a peer is down, and the peer still beats. A short silence of either node would make
+  // the other one suspect it.
+  bool hint_pending() const;
 
   bool suspected(ReplicaId peer) const { return peers_[peer.value].suspected; }
   // The peers that take no control messages, and therefore most likely no clients either (R63).

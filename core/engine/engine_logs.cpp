@@ -40,7 +40,7 @@ void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
   for (uint64_t* const patience :
        {&replica.retry_ns, &replica.election_jitter_ns, &replica.stagger_ns,
         &replica.leaderless_patience_ns, &replica.quorum_patience_ns, &replica.lag_patience_ns,
-        &replica.fault_after_ns, &replica.slow_after_ns}) {
+        &replica.fault_after_ns, &replica.slow_after_ns, &replica.commit_idle_ns}) {
     *patience = *patience * round_trip_us / 1'000;
   }
 }

@@ -35,6 +35,10 @@ uint64_t detection_interval_ns(const control::FailureDetectorOptions& options) {
       {kDetectionIntervalMaxNs, options.suspect_after_ns / 8, options.link_hint_ns / 8});
 }
 
+bool needs_bell(const Fabric& fabric, const PollerOptions& options) {
+  return (fabric.traits().sockets || fabric.traits().events) && !options.runs_inline;
+}
+
 }  // namespace
 
 void BeatGate::beat() {
@@ -57,7 +61,7 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric,
       thrifty_(fabric.traits().shared_memory && !options.runs_inline && options.core < 0 &&
                options.idle == Idle::adaptive && options.priority == 0),
       sockets_(fabric.traits().sockets),
-      bell_(sockets_ && !options.runs_inline ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1),
+      bell_(needs_bell(fabric, options) ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1),
       clock_(Clock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
@@ -65,7 +69,7 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric,
   fabric.keep_alive(options.index, [this] { heartbeats_->beat(); });
   if (bell_ < 0) return;
   mailbox_.parking_place().ring_instead(bell_);
-  waiting_room_.promise_calls();
+  if (sockets_) waiting_room_.promise_calls();
 }
 
 Poller::~Poller() {
@@ -75,7 +79,7 @@ Poller::~Poller() {
 
 Result<void> Poller::start() {
   if (options_.runs_inline) return {};
-  if (sockets_ && bell_ < 0)
+  if (needs_bell(fabric_, options_) && bell_ < 0)
     return fail(Code::io, "a poller gets no descriptor: raise the limit on open files (ulimit -n)");
   try {
     thread_ = own_thread(formatted("caisson-poll-{}", options_.index), [this] { run(); });

@@ -212,9 +212,9 @@ class Poller {
  private:
   static constexpr uint64_t kTurnEveryNs = 20'000;
   class Idler;
-  // A poller with sockets sleeps too often to make other processors fence their stores.
+  // A poller with a bell does not make other processors fence their stores when it sleeps.
   void fence_for_bell() const {
-    if (sockets_) full_fence();
+    if (bell_ >= 0) full_fence();
   }
   void run();
   void run_borrowed(LogImpl& log, bool settled) noexcept;
@@ -232,7 +232,7 @@ class Poller {
   Fabric& fabric_;
   const bool thrifty_;
   const bool sockets_;
-  const int bell_;  // an eventfd that ends a wait for sockets; else -1
+  const int bell_;  // an eventfd that ends a wait for the fabric's news; else -1
   const Clock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;

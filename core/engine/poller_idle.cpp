@@ -58,6 +58,7 @@ class Poller::Idler {
   };
 
   void after_with_sockets(uint32_t work, uint64_t now_ns);
+  void await_news(uint64_t ns);
   void note(bool worked, uint64_t now_ns);
   bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
   IdleState state(uint64_t now_ns);
@@ -83,7 +84,8 @@ class Poller::Idler {
                    .pinned = options_.core >= 0,
                    .alone = options_.alone,
                    .suspect_after_ns = options_.detection.suspect_after_ns,
-                   .sockets = poller_.sockets_};
+                   .sockets = poller_.sockets_,
+                   .events = poller_.fabric_.traits().events};
   std::optional<Announcement> announced_;
   uint64_t worked_ns_ = 0;
   bool lent_ = false;
@@ -127,9 +129,7 @@ void Poller::Idler::after_with_sockets(uint32_t work, uint64_t now_ns) {
   if (pause.kind == Pause::Kind::sleep && own_.begin_sleep()) {
     poller_.naps_.fetch_add(1, std::memory_order_relaxed);
     if (pause.deep()) share_.pause();
-    eventfd_t rings = 0;
-    if (poller_.fabric_.await_news(options_.index, poller_.bell_, pause.ns))
-      (void)eventfd_read(poller_.bell_, &rings);
+    await_news(pause.ns);
     own_.end_sleep();
     poller_.detect_at_ns_ = 0;
     const auto turns_left_out =
@@ -140,6 +140,12 @@ void Poller::Idler::after_with_sockets(uint32_t work, uint64_t now_ns) {
     }
   }
   if (!own_.sleep_announced()) own_.announce_sleep(WokenBy::any_news);
+}
+
+void Poller::Idler::await_news(uint64_t ns) {
+  eventfd_t rings = 0;
+  if (poller_.fabric_.await_news(options_.index, poller_.bell_, ns))
+    (void)eventfd_read(poller_.bell_, &rings);
 }
 
 // Notes who has needed this poller since the last turn.
@@ -168,6 +174,8 @@ IdleState Poller::Idler::state(uint64_t now_ns) {
   if (state.idle_ns >= kSleepAfterNs) {
     state.calm =
         (rules_.sockets || may_sleep(rules_)) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
+    // No peer can wake this poller to hear a heartbeat.
+    if (rules_.events && poller_.detector_.hint_pending()) state.calm = false;
   } else if (!awaited(now_ns)) {
     for (LogImpl* const log : poller_.logs_) {
       if (!log->can_pause(now_ns, kUnawaitedSleepNs)) awaited_until_ns_ = now_ns + kSleepAfterNs;
@@ -218,9 +226,16 @@ bool Poller::Idler::sleep(const Pause& pause) {
 
 // The death of `watched` ends the sleep, even if it came since the last look.
 bool Poller::Idler::sleep_once(uint64_t ns, ReplicaId watched) {
+  poller_.detect_at_ns_ = 0;  // the next turn has to see that death
+  if (rules_.events) {
+    lend_turn_during([&] {
+      if (own_.begin_sleep()) await_news(ns);
+      own_.interrupt_sleep();
+    });
+    return true;
+  }
   const auto death = poller_.heartbeats_->death_notice(watched);
   const std::array words{announced_->word, death.value_or(transport::WakeWord{})};
-  poller_.detect_at_ns_ = 0;  // the next turn has to see that death
   bool slept = false;
   lend_turn_during([&] { slept = own_.sleep_on(std::span(words).first(death ? 2 : 1), ns); });
   return slept;

@@ -25,6 +25,7 @@ struct IdleRules {
   bool wakeable = true;  // peers can end a sleep of it
   uint64_t suspect_after_ns = 0;
   bool sockets = false;  // all news reaches it through the kernel
+  bool events = false;   // an adapter wakes it for entries, but not for all other news
 };
 
 // The poller's knowledge after the turn.

@@ -46,7 +46,7 @@ bool ParkingPlace::sleep_on(std::span<const transport::WakeWord> words, uint64_t
 void ParkingPlace::rouse() {
   const uint32_t before = occupied_.exchange(kEmpty, std::memory_order_seq_cst);
   if (before == kAtBell) (void)eventfd_write(bell_, 1);
-  if (before == kEmpty || bell_ >= 0) return;
+  if (before == kEmpty || (bell_ >= 0 && before != kNaps)) return;
   syscall(SYS_futex, &occupied_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
 }
 

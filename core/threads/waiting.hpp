@@ -61,6 +61,11 @@ class ParkingPlace {
     uint32_t announced = announced_;
     return occupied_.compare_exchange_strong(announced, kAtBell);
   }
+  // After begin_sleep(): the sleep stays announced, unless a wake() has ended it.
+  void interrupt_sleep() {
+    uint32_t at_bell = kAtBell;
+    occupied_.compare_exchange_strong(at_bell, announced_);
+  }
   // [any thread] One load if no thread sleeps here.
   void wake() {
     if (occupied_.load(std::memory_order_seq_cst) != kEmpty) rouse();

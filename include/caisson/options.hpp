@@ -234,14 +234,15 @@ struct EngineOptions {
   DpdkOptions dpdk{};  // with FabricKind::dpdk
   ServerOptions server{};
 
-  // Sets `fabric`, and the three times of failure detection to the defaults of that fabric. With
-  // TCP one lost packet may cost 200 ms, and a seal waits for disks.
+  // Sets `fabric`, and the three times of failure detection to the defaults of that fabric and of
+  // `persistence`. With TCP one lost packet may cost 200 ms, and a seal waits for disks.
   void choose_fabric(FabricKind kind) {
     const bool tcp = kind == FabricKind::tcp;
+    const bool slow = tcp || persistence == PersistenceMode::disk;
     fabric = kind;
-    suspect_after_us = tcp ? 500'000 : 50'000;
+    suspect_after_us = slow ? 500'000 : 50'000;
     link_hint_us = tcp ? 0 : 5'000;
-    round_trip_us = tcp ? 5'000 : 1'000;
+    round_trip_us = slow ? 5'000 : 1'000;
   }
 };
 

@@ -32,5 +32,14 @@ TEST(Perftest, FiguresAreFoundWithAndWithoutQuotes) {
   EXPECT_FALSE(perftest_figure("\"BW_average\": none", "BW_average"));
 }
 
+TEST(Perftest, RateFollowsFromTheCountIfTheClockHasFailed) {
+  const std::string counted = "MsgSize: 65536,\nn_iterations: 600,\nBW_average: ";
+  EXPECT_EQ(bench::perftest_bytes_per_s(counted + "8.00,", {"-D", "12"}), 1e9);
+  EXPECT_EQ(bench::perftest_bytes_per_s(counted + "0.00,", {"-D", "12"}), 100 * 65536);
+  EXPECT_EQ(bench::perftest_bytes_per_s(counted + "-nan,", {"-f", "1", "-D", "12"}), 60 * 65536);
+  EXPECT_EQ(bench::perftest_bytes_per_s(counted + "0.00,", {"-n", "600"}), 0);
+  EXPECT_FALSE(bench::perftest_bytes_per_s("MsgSize: 65536,", {"-D", "12"}));
+}
+
 }  // namespace
 }  // namespace caisson::test

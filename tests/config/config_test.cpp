@@ -305,6 +305,15 @@ TEST(Config, TcpHasTimeLimitsOfItsOwnUnlessTheFileNamesSome) {
   EXPECT_EQ(parsed(to_toml(options)).round_trip_us, 1000u);
 }
 
+TEST(Config, DisksHaveLongerTimeLimitsOverRdmaToo) {
+  const EngineOptions options =
+      parsed(file_with({{"\"emulated\"", "\"disk\"\nfabric = \"verbs\""}}) +
+             "[verbs]\naddress = \"10.0.0.1\"\n");
+  EXPECT_EQ(options.suspect_after_us, 500'000u);
+  EXPECT_EQ(options.link_hint_us, 5'000u);
+  EXPECT_EQ(options.round_trip_us, 5'000u);
+}
+
 TEST(Config, DiskNeedsAFabricThatCanWaitForIt) {
   expect_refused({{"\"emulated\"", "\"disk\""}}, 6, "use \"tcp\"");
 }

@@ -65,12 +65,16 @@ inline std::string poller_kind(const testing::TestParamInfo<bool>& with) {
 }
 
 inline bool disks_wanted() { return getenv("CAISSON_TEST_DISK") != nullptr; }
-inline bool tcp_wanted() { return disks_wanted() || getenv("CAISSON_TEST_TCP") != nullptr; }
+// The address or the name of an RDMA adapter; null: none is wanted.
+inline const char* adapter_wanted() { return getenv("CAISSON_TEST_VERBS"); }
+inline bool tcp_wanted() {
+  return (disks_wanted() && adapter_wanted() == nullptr) || getenv("CAISSON_TEST_TCP") != nullptr;
+}
 
 // On an adapter nodes know nothing of each other's files, as if they were on machines of their own.
 inline const char* why_not_one_machine() {
-  const bool apart = tcp_wanted() || getenv("CAISSON_TEST_VERBS") != nullptr ||
-                     getenv("CAISSON_TEST_DPDK") != nullptr;
+  const bool apart =
+      tcp_wanted() || adapter_wanted() != nullptr || getenv("CAISSON_TEST_DPDK") != nullptr;
   return apart ? "these nodes do not see each other's files" : nullptr;
 }
 
@@ -160,9 +164,9 @@ class Cluster {
     } else if (shape_.on_dpdk) {
       options.fabric = FabricKind::dpdk;
       options.dpdk = test::dpdk_options(id, shape_.replicas, number_);
-    } else if (const char* const address = getenv("CAISSON_TEST_VERBS")) {
+    } else if (const char* const adapter = adapter_wanted()) {
       options.fabric = FabricKind::verbs;
-      options.verbs.address = address;  // of an adapter, in a virtual machine that has one
+      (std::isdigit(adapter[0]) != 0 ? options.verbs.address : options.verbs.device) = adapter;
     }
     if (options.fabric != FabricKind::shm) {
       options.round_trip_us = 10'000;

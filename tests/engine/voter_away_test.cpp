@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Three nodes over TCP with disks, and a voter that is away.
+// Three nodes with disks, and a voter that is away.
 #include <gtest/gtest.h>
 
 #include "tests/engine/engine_cluster.hpp"
@@ -12,7 +12,8 @@ constexpr size_t kAwayEntryBytes = 16 << 10;
 
 Shape away_shape(bool on_disks, uint32_t voters_min = 0) {
   Shape shape;
-  shape.on_tcp = shape.on_disks = on_disks;
+  shape.on_disks = on_disks;
+  shape.on_tcp = on_disks && adapter_wanted() == nullptr;
   shape.on_dpdk = false;
   shape.ring_bytes = kAwayRingBytes;
   shape.adjust = [voters_min](EngineOptions& options) {
@@ -39,7 +40,7 @@ bool append_and_trim(Led& led, uint64_t bytes, uint64_t patience_ns = kPatienceN
 }
 
 // The virtual machines with an adapter have no disk.
-bool has_no_disk() { return getenv("CAISSON_TEST_VERBS") != nullptr; }
+bool has_no_disk() { return getenv("CAISSON_GUEST") != nullptr; }
 
 TEST(Disks_R61, EntriesSurviveAFailoverAndARestartOfAll) {
   if (has_no_disk()) GTEST_SKIP() << "this machine has no disk";

@@ -39,6 +39,8 @@ const Fabric kFabrics[] = {
      [](uint64_t) { return make_verbs_bench(Making::by_adapter, true); }, true, why_no_verbs},
     {"verbs_target_flush", 1, [](uint64_t) { return make_verbs_bench(Making::by_target); }, true,
      why_no_verbs},
+    {"verbs_disk", 1, [](uint64_t) { return make_verbs_bench(Making::by_disk); }, true,
+     why_no_verbs},
     {"verbs_flush", 1, [](uint64_t) { return make_verbs_bench(Making::by_flush); }, true,
      why_no_flush}};
 

@@ -10,7 +10,9 @@
 #include <span>
 #include <vector>
 
+#include "pmem/region.hpp"
 #include "transport/fabric.hpp"
+#include "transport/verbs/wake_channel.hpp"
 
 namespace caisson::transport::testing {
 
@@ -62,12 +64,18 @@ std::unique_ptr<FabricBench> make_dpdk_bench();
 // The message fabric on TCP over loopback, with regions in memory or on disks.
 std::unique_ptr<FabricBench> make_tcp_bench(bool on_disks);
 // The part that persists bytes written over RDMA: the adapter, by a read after the write (regions
-// are emulated); the target's processor; or RDMA FLUSH (regions are persistent memory).
-enum class Making { by_adapter, by_target, by_flush };
+// are emulated); the target's processor; RDMA FLUSH (regions are persistent memory); or the
+// target's disk.
+enum class Making { by_adapter, by_target, by_flush, by_disk };
+class AdapterBench : public FabricBench {
+ public:
+  virtual pmem::Region& region(ReplicaId id) = 0;
+  virtual verbs::WakeChannel& wake_channel(ReplicaId id) = 0;
+};
 // Needs an RDMA device, and by_flush three devdax devices that may be overwritten, which
 // CAISSON_TEST_DEVICES names; why there is none, or null. `connects_once`: as on an adapter whose
 // driver connects a queue pair only once.
-std::unique_ptr<FabricBench> make_verbs_bench(Making making, bool connects_once = false);
+std::unique_ptr<AdapterBench> make_verbs_bench(Making making, bool connects_once = false);
 const char* why_no_verbs();
 const char* why_no_flush();
 

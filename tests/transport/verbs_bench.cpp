@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "pmem/disk_file.hpp"
 #include "pmem/region_format.hpp"
 #include "tests/pmem/scratch.hpp"
 #include "tests/transport/fabric_bench.hpp"
@@ -21,6 +22,12 @@ namespace caisson::transport::testing {
 namespace {
 
 constexpr std::array kAll{kA, kB, kC};
+
+template <class T>
+T must(Result<T> result) {
+  if (!result) throw std::runtime_error(result.error().message);
+  return std::move(*result);
+}
 
 // The device that the environment names; else the first one.
 verbs::DeviceOptions device_options() {
@@ -37,6 +44,11 @@ std::shared_ptr<verbs::Device> open_device(bool connects_once = false) {
   return *device;
 }
 
+// The virtual machines of scripts/guest/run can write only to tmpfs.
+const char* disk_directory() {
+  return std::getenv("CAISSON_GUEST") != nullptr ? "/tmp" : "/var/tmp";
+}
+
 std::vector<std::string> devices() {
   const char* const names = std::getenv("CAISSON_TEST_DEVICES");
   std::istringstream in(names != nullptr ? names : "");
@@ -45,10 +57,13 @@ std::vector<std::string> devices() {
 
 // Three endpoints of one process on one adapter. What they have to tell each other is carried as
 // the control plane would.
-class VerbsBench final : public FabricBench {
+class VerbsBench final : public AdapterBench {
  public:
   VerbsBench(Making making, bool connects_once)
-      : making_(making), connects_once_(connects_once), device_(open_device(connects_once)) {
+      : directory_(making == Making::by_disk ? disk_directory() : "/dev/shm"),
+        making_(making),
+        connects_once_(connects_once),
+        device_(open_device(connects_once)) {
     for (const ReplicaId id : kAll) create(id);
     for (const ReplicaId id : kAll) open(id);
     get_acquainted();
@@ -70,6 +85,8 @@ class VerbsBench final : public FabricBench {
   void store_claimed(ReplicaId, std::byte* at, std::span<const std::byte> bytes) override {
     std::memcpy(at, bytes.data(), bytes.size());
   }
+  pmem::Region& region(ReplicaId id) override { return *replica(id).region; }
+  verbs::WakeChannel& wake_channel(ReplicaId id) override { return *replica(id).wake_channel; }
   void restart(ReplicaId id) override {
     replica(id).endpoint.reset();
     replica(id).region.reset();
@@ -90,7 +107,9 @@ class VerbsBench final : public FabricBench {
 
  private:
   struct Replica {
-    std::unique_ptr<pmem::FileRegion> region;
+    std::unique_ptr<pmem::MappableRegion> region;
+    pmem::DiskFile* disk = nullptr;  // of the region
+    std::shared_ptr<verbs::WakeChannel> wake_channel;
     std::unique_ptr<verbs::VerbsEndpoint> endpoint;
   };
   void create(ReplicaId id) const {
@@ -113,25 +132,31 @@ class VerbsBench final : public FabricBench {
   Replica& replica(ReplicaId id) { return replicas_[id.value - 1u]; }
   void open(ReplicaId id) {
     Replica& r = replica(id);
-    auto region = pmem::FileRegion::open(path(id), making_ == Making::by_flush
-                                                       ? pmem::PersistenceChoice::real
-                                                       : pmem::PersistenceChoice::emulated);
-    if (!region) throw std::runtime_error(region.error().message);
-    r.region = std::move(*region);
+    if (making_ == Making::by_disk) {
+      auto disk = must(pmem::DiskFile::open(path(id), {}, {}));
+      r.disk = disk.get();
+      r.region = must(pmem::DiskRegion::open(std::move(disk), r.disk->layout(), path(id)));
+    } else {
+      r.region = must(pmem::FileRegion::open(path(id), making_ == Making::by_flush
+                                                           ? pmem::PersistenceChoice::real
+                                                           : pmem::PersistenceChoice::emulated));
+    }
     verbs::VerbsOptions options;
     options.self = id;
     options.peers = set_of({kA, kB, kC});
     options.device = device_;
     if (making_ == Making::by_target) options.method = verbs::Method::target_flush;
-    auto endpoint = verbs::VerbsEndpoint::create(*r.region, options);
-    if (!endpoint) throw std::runtime_error(endpoint.error().message);
-    r.endpoint = std::move(*endpoint);
+    options.wake_channel = r.wake_channel = must(verbs::WakeChannel::open(device_));
+    r.endpoint = must(verbs::VerbsEndpoint::create(*r.region, path(id), options));
     constexpr std::array kMethods{verbs::Method::read_after_write, verbs::Method::target_flush,
-                                  verbs::Method::flush};
+                                  verbs::Method::flush, verbs::Method::target_flush};
     EXPECT_EQ(r.endpoint->method(), kMethods.at(static_cast<size_t>(making_)));
   }
   void attend() {
-    for (const ReplicaId id : kAll) (void)replica(id).endpoint->attend();
+    for (const ReplicaId id : kAll) {
+      if (replica(id).disk != nullptr) replica(id).disk->await_flush();
+      (void)replica(id).endpoint->attend();
+    }
   }
   // Everything that somebody has to say, once.
   void carry() {
@@ -168,7 +193,7 @@ class VerbsBench final : public FabricBench {
 
 }  // namespace
 
-std::unique_ptr<FabricBench> make_verbs_bench(Making making, bool connects_once) {
+std::unique_ptr<AdapterBench> make_verbs_bench(Making making, bool connects_once) {
   return std::make_unique<VerbsBench>(making, connects_once);
 }
 

@@ -21,8 +21,7 @@ std::string address(int n) { return "10.77.0." + text(n); }
 
 fs::path source() { return std::getenv("CAISSON_SOURCE_DIR"); }
 
-bool on_disks() { return guest_fabric() == "tcp"; }
-std::string persistence() { return on_disks() ? "disk" : "real"; }
+std::string persistence() { return guests_have_disks() ? "disk" : "real"; }
 
 // A boot takes as long as a test. So a test that has passed leaves its machines to the next one,
 // with empty disks of this file system. Empty: no machine runs.
@@ -42,8 +41,8 @@ std::string configuration(int n, const GuestShape& shape) {
   const std::string fabric = guest_fabric();
   std::ostringstream out;
   out << "[cluster]\nuuid = \"" << kUuid << "\"\n"
-      << "[node]\nreplica = " << n << "\ndirectory = \"" << (on_disks() ? "/disk/data" : "data")
-      << "\"\nlisten_host = \"0.0.0.0\"\n"
+      << "[node]\nreplica = " << n << "\ndirectory = \""
+      << (guests_have_disks() ? "/disk/data" : "data") << "\"\nlisten_host = \"0.0.0.0\"\n"
       << "persistence = \"" << persistence() << "\"\nfabric = \"" << fabric << "\"\n";
   if (fabric == "dpdk") {
     out << "[dpdk]\nports = [\"0000:82:00.0\"]\naddress = \"10.78.0." << n
@@ -58,7 +57,7 @@ std::string configuration(int n, const GuestShape& shape) {
   out << "[tls]\nca = \"../authority.crt\"\ncertificate = \"node.crt\"\nkey = \"node.key\"\n"
       << "[[log]]\nname = \"main\"\nid = 1\nring_bytes = " << shape.ring_bytes
       << "\nsalvage_bytes = \"16 MiB\"\n"
-      << (on_disks() ? "absent = \"demote\"\n" : "device = \"/dev/dax0.0\"\n")
+      << (guests_have_disks() ? "absent = \"demote\"\n" : "device = \"/dev/dax0.0\"\n")
       << "[failure_detection]\nsuspect_after_us = 2000000\nlink_hint_us = 1000000\n"
       << "round_trip_us = 30000\n";
   return out.str();
@@ -69,6 +68,10 @@ std::string configuration(int n, const GuestShape& shape) {
 std::string guest_fabric() {
   const char* const name = std::getenv("CAISSON_GUEST_FABRIC");
   return name != nullptr ? name : "verbs";
+}
+
+bool guests_have_disks() {
+  return guest_fabric() == "tcp" || std::getenv("CAISSON_GUEST_DISKS") != nullptr;
 }
 
 GuestCluster::GuestCluster(GuestShape shape)
@@ -86,7 +89,7 @@ GuestCluster::~GuestCluster() {
       std::printf("-- node %d:\n%s\n", n, last_words(n).c_str());
     }
   }
-  if (on_disks() && !::testing::Test::HasFailure()) {
+  if (guests_have_disks() && !::testing::Test::HasFailure()) {
     for (const int n : kAllGuests) {
       kill_node(n);
       shell(n, "rm -r /disk/* && sync -f /disk");

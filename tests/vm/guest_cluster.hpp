@@ -23,6 +23,7 @@ inline constexpr uint64_t kGuestPatienceMs = 120'000;
 
 // "verbs", "dpdk" or "tcp".
 std::string guest_fabric();
+bool guests_have_disks();
 
 struct GuestShape {
   uint64_t mtu = 1500;

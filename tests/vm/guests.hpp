@@ -34,7 +34,8 @@ class Guests : public testing::Test {
     load_->await_progress();
   }
   void start_with_disks(const GuestShape& shape) {
-    if (guest_fabric() != "tcp") GTEST_SKIP() << "needs disks: scripts/guest/scenarios --tcp";
+    if (!guests_have_disks())
+      GTEST_SKIP() << "needs disks: scripts/guest/scenarios --tcp or --disks";
     start(shape);
   }
 

@@ -99,7 +99,12 @@ void read_hosts(Table& root, HostsFile& hosts) {
   }
   root.number_within("port", hosts.port, 1024, 65'000);
   root.choice("fabric", hosts.fabric, {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk});
-  root.choice("persistence", hosts.persistence, {PersistenceMode::emulated, PersistenceMode::real});
+  root.choice("persistence", hosts.persistence,
+              {PersistenceMode::emulated, PersistenceMode::real, PersistenceMode::disk});
+  if (hosts.persistence == PersistenceMode::disk && hosts.fabric != FabricKind::verbs) {
+    refuse("persistence",
+           "\"disk\" needs fabric = \"verbs\" here; 'caisson bench tcp' measures TCP");
+  }
   root.choice("persists_by", hosts.verbs.persists_by,
               {RemotePersistence::automatic, RemotePersistence::flush,
                RemotePersistence::read_after_write, RemotePersistence::target_flush});

@@ -11,6 +11,7 @@ namespace caisson::transport::verbs {
 struct GiveBack {
   void operator()(ibv_context* context) const { (void)::ibv_close_device(context); }
   void operator()(ibv_pd* domain) const { (void)::ibv_dealloc_pd(domain); }
+  void operator()(ibv_comp_channel* channel) const { (void)::ibv_destroy_comp_channel(channel); }
   void operator()(ibv_cq* queue) const { (void)::ibv_destroy_cq(queue); }
   void operator()(ibv_mr* memory) const { (void)::ibv_dereg_mr(memory); }
   void operator()(ibv_ah* handle) const { (void)::ibv_destroy_ah(handle); }

@@ -35,6 +35,12 @@ Method without_flush(const PersistenceSupport& support) {
 Result<Method> choose_method(const PersistenceSupport& support, std::optional<Method> wanted,
                              const std::string& adapter, const std::string& region) {
   if (support.persistence == Persistence::none) return Method::none;
+  if (support.persistence == Persistence::disk) {
+    if (wanted.value_or(Method::target_flush) == Method::target_flush) return Method::target_flush;
+    return fail(
+        Code::unsupported,
+        region + " lies on a disk, which only its own node can flush: remove verbs.persists_by");
+  }
   const bool flush = support.flush && !caches_kept(support);
   if (!wanted) return flush ? Method::flush : without_flush(support);
   if (*wanted == Method::flush && !flush) {

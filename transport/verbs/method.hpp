@@ -23,7 +23,7 @@ enum class Method : uint8_t {
   // saves its caches (eADR), or persistence is only emulated.
   read_after_write = 2,
   // The last write of each batch says where the batch ends. The target's poller flushes its caches
-  // up to there, and answers.
+  // or its disk up to there, and answers.
   target_flush = 3,
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Method::target_flush. If neither adapter nor platform makes incoming bytes persistent, the
-// target's poller does. The writer marks the end of each batch. The target flushes up to there and
-// answers, and only the answer counts. There are buffers for 64 marks and 64 answers: no writer
-// marks a 65th batch before the first one is answered.
+// Method::target_flush. If neither adapter nor platform makes incoming bytes persistent, as on a
+// disk, the target's poller does. The writer marks the end of each batch. The target flushes up to
+// there and answers, and only the answer counts. There are buffers for 64 marks and 64 answers: no
+// writer marks a 65th batch before the first one is answered.
 #include <endian.h>
 
 #include <array>
@@ -25,7 +25,7 @@ std::vector<std::pair<std::string_view, uint64_t>> VerbsEndpoint::counters() con
   return {{"batches", counts_.batches},         {"revoked", counts_.revoked},
           {"unreachable", counts_.unreachable}, {"broken", counts_.broken},
           {"reads_late", counts_.reads_late},   {"sessions", counts_.sessions},
-          {"flushes", counts_.flushes}};
+          {"flushes", counts_.flushes},         {"wakes", counts_.wakes}};
 }
 
 // ---- As target ----------------------------------------------------------------------------------
@@ -35,7 +35,7 @@ bool VerbsEndpoint::await_batch(QueuePair& in) const {
 }
 
 uint32_t VerbsEndpoint::attend() {
-  if (!service_.needed) return 0;
+  if (!service_.open) return 0;
   QueuePair& in = peer_of(writer_)->in;
   std::array<ibv_wc, 32> done;
   uint32_t taken = 0;
@@ -48,7 +48,7 @@ uint32_t VerbsEndpoint::attend() {
       // A completion of an earlier grant, or of a writer that is gone, needs no answer.
       if ((wc.wr_id & ~kAnswerSent) != generation_) continue;
       if (wc.status != IBV_WC_SUCCESS) {
-        service_.needed = false;
+        service_.open = false;
         return taken;
       }
       if ((wc.wr_id & kAnswerSent) != 0) {
@@ -56,13 +56,14 @@ uint32_t VerbsEndpoint::attend() {
         continue;
       }
       ++taken;
-      sound = sound && flush_through(be32toh(wc.imm_data)) && await_batch(in);
+      sound =
+          sound && (!service_.flushes || flush_through(be32toh(wc.imm_data))) && await_batch(in);
     }
   } while (n == static_cast<int>(done.size()));
   if (const Offset* persisted = service_.steps.poll(region_)) service_.owed = *persisted;
   if (sound && service_.owed && service_.answers < kBatchesMax) sound = answer(in, *service_.owed);
   if (!sound) {  // the writer notices, and attaches again
-    service_.needed = false;
+    service_.open = false;
     in.stop();
   }
   return taken;
@@ -97,6 +98,7 @@ bool VerbsEndpoint::flush_through(uint32_t mark) {
   const uint64_t bytes = through - service_.arrived;
   if (bytes > ring_bytes_ || region_.poisoned()) return false;
   region_.adopt_ring(service_.arrived, bytes);
+  region_.expect_stores_from(through);
   service_.arrived = through;
   service_.steps.want(through);
   ++counts_.flushes;
@@ -132,7 +134,7 @@ bool VerbsEndpoint::await_answer(Peer& peer, uint32_t slot) {
 // too often, the writer notices only when it posts something. So it posts a read now and then.
 void VerbsEndpoint::look_after_answers(Peer& peer) {
   Outgoing& out = peer.out;
-  if (!out.awaits_answers() || out.answered == out.number || out.count != 0 || out.fenced) {
+  if (out.answered == out.number || out.count != 0 || out.fenced) {
     out.waits_since_ns = 0;
     return;
   }
@@ -142,10 +144,9 @@ void VerbsEndpoint::look_after_answers(Peer& peer) {
   out.waits_since_ns = 0;
   if (out.in_flight + out.loose + 1 > options_.queue_depth) return;
   // The read takes the number of the newest batch, because no batch is under way.
-  Work look = look_at_grant(peer, out.number);
-  if (!submit(peer, {&look, 1})) return;
-  ++out.loose;
-  close_batch(out, out.posted);
+  out.requests.begin(work_id(peer.id, out.epoch, out.number));
+  look_at_grant(peer, out.number);
+  if (submit(peer)) close_batch(out, out.posted);
 }
 
 void VerbsEndpoint::take_answer(Peer& peer, const ibv_wc& wc) {

@@ -36,11 +36,13 @@ struct VerbsEndpoint::Loop {
   bool failed = false;
 };
 
-VerbsEndpoint::VerbsEndpoint(pmem::FileRegion& region, const VerbsOptions& options)
+VerbsEndpoint::VerbsEndpoint(pmem::MappableRegion& region, std::string path,
+                             const VerbsOptions& options)
     : region_(region),
+      path_(std::move(path)),
       options_(options),
       device_(options.device),
-      kernels_(region.kernels()),
+      persistence_(region.persistence()),
       own_ring_(region.ring_data()),
       ring_bytes_(region.geometry().ring_bytes),
       life_(random_word()),
@@ -51,6 +53,7 @@ VerbsEndpoint::VerbsEndpoint(pmem::FileRegion& region, const VerbsOptions& optio
       claims_(region) {}
 
 VerbsEndpoint::~VerbsEndpoint() {
+  if (served_ && options_.wake_channel) options_.wake_channel->remove(*served_);
   (void)close();
   claims_.revoke();
 }
@@ -70,9 +73,10 @@ Code VerbsEndpoint::close() {
   return result;
 }
 
-Result<std::unique_ptr<VerbsEndpoint>> VerbsEndpoint::create(pmem::FileRegion& region,
+Result<std::unique_ptr<VerbsEndpoint>> VerbsEndpoint::create(pmem::MappableRegion& region,
+                                                             std::string path,
                                                              const VerbsOptions& options) {
-  std::unique_ptr<VerbsEndpoint> endpoint(new VerbsEndpoint(region, options));
+  std::unique_ptr<VerbsEndpoint> endpoint(new VerbsEndpoint(region, std::move(path), options));
   if (auto opened = endpoint->open(); !opened) return tl::unexpected(opened.error());
   return endpoint;
 }
@@ -87,8 +91,8 @@ Result<void> VerbsEndpoint::open() {
             "{} takes {} work requests of {} bytes: lower verbs.queue_depth or verbs.batch_bytes",
             device_->name(), limits.queue_depth, limits.message_bytes));
   }
-  const PersistenceSupport support{limits.flush, region_.persistence(), options_.past_caches};
-  const auto method = choose_method(support, options_.method, device_->name(), region_.path());
+  const PersistenceSupport support{limits.flush, persistence_, options_.past_caches};
+  const auto method = choose_method(support, options_.method, device_->name(), path_);
   if (!method) return tl::unexpected(method.error());
   set_method(*method);
   if (method_ == Method::flush && !options_.method && !registers()) {
@@ -120,20 +124,22 @@ void VerbsEndpoint::set_method(Method method) {
 // is possible.
 bool VerbsEndpoint::registers() const {
   const Owned<ibv_pd> domain(::ibv_alloc_pd(device_->context()));
-  return domain && device_->register_memory(domain.get(), own_ring_, ring_bytes_, ring_access_,
-                                            region_.path());
+  return domain &&
+         device_->register_memory(domain.get(), own_ring_, ring_bytes_, ring_access_, path_);
 }
 
 Result<void> VerbsEndpoint::open_queues() {
   const auto peers = static_cast<uint32_t>(options_.peers.count()) + 1;
-  const auto queue = [&](uint32_t entries) {
+  const auto queue = [&](uint32_t entries, ibv_comp_channel* channel = nullptr) {
     return Owned<ibv_cq>(
-        ::ibv_create_cq(device_->context(), static_cast<int>(entries), nullptr, nullptr, 0));
+        ::ibv_create_cq(device_->context(), static_cast<int>(entries), nullptr, channel, 0));
   };
   // Room for the completions of all work requests, because all of them may fail.
   sent_ = queue(peers * (options_.queue_depth + kBatchesMax));
   fetched_ = queue(2 * peers * kReadDepth);
-  served_ = queue(2 * kBatchesMax);
+  WakeChannel* const wakes = options_.wake_channel.get();
+  served_ = queue(2 * kBatchesMax, wakes != nullptr ? wakes->get() : nullptr);
+  if (served_ && wakes != nullptr) wakes->add(*served_, memory_->told.access.asleep);
   if (sent_ && fetched_ && served_) return {};
   return fail(Code::no_space,
               device_->name() + " gives no completion queues: " + std::strerror(errno));
@@ -145,9 +151,8 @@ Result<void> VerbsEndpoint::open_loop() {
   Loop& loop = *made;
   loop.domain.reset(::ibv_alloc_pd(device_->context()));
   if (!loop.domain) return fail(Code::no_space, device_->name() + " gives no protection domain");
-  auto ring =
-      device_->register_memory(loop.domain.get(), own_ring_, ring_bytes_,
-                               IBV_ACCESS_LOCAL_WRITE | IBV_ACCESS_REMOTE_READ, region_.path());
+  auto ring = device_->register_memory(loop.domain.get(), own_ring_, ring_bytes_,
+                                       IBV_ACCESS_LOCAL_WRITE | IBV_ACCESS_REMOTE_READ, path_);
   if (!ring) return tl::unexpected(ring.error());
   loop.ring = std::move(*ring);
   auto own = device_->register_memory(loop.domain.get(), &loop.word, sizeof loop.word,
@@ -181,8 +186,7 @@ Result<void> VerbsEndpoint::open_peer(Peer& peer) {
   peer.domain.reset(::ibv_alloc_pd(device_->context()));
   if (!peer.domain) return fail(Code::no_space, device_->name() + " gives no protection domain");
   ibv_pd* const domain = peer.domain.get();
-  auto ring =
-      device_->register_memory(domain, own_ring_, ring_bytes_, ring_access_, region_.path());
+  auto ring = device_->register_memory(domain, own_ring_, ring_bytes_, ring_access_, path_);
   if (!ring) return tl::unexpected(ring.error());
   peer.ring = std::move(*ring);
   auto told = device_->register_memory(domain, &memory_->told, sizeof(Told), IBV_ACCESS_REMOTE_READ,
@@ -325,7 +329,7 @@ void VerbsEndpoint::loop_done(const ibv_wc& wc) const {
 }
 
 Code VerbsEndpoint::close_grant() {
-  store_word(memory_->told.granted, 0);
+  store_word(memory_->told.access.granted, 0);
   if (writer_ == ReplicaId{}) return Code::ok;
   QueuePair& in = peer_of(writer_)->in;
   if (in.get() == nullptr) return Code::ok;  // an earlier call closed it, and failed later
@@ -346,6 +350,7 @@ Code VerbsEndpoint::persist_what_was_written() {
   const bool all =
       !revoked_once_ || !window(cell, generation, low, high) || high - low >= ring_bytes_;
   revoked_once_ = true;
+  if (all && writer_ != ReplicaId{}) region_.expect_stores_from(Offset{0});
   if (all) return region_.persist_ring(Offset{0}, ring_bytes_);
   return generation == generation_ ? region_.persist_ring(low, high - low) : Code::ok;
 }
@@ -362,6 +367,7 @@ Code VerbsEndpoint::revoke_all() {
   if (const Code code = flush_adapter(); code != Code::ok) return code;
   const bool written = writer_ != ReplicaId{} || !revoked_once_;
   const Code persisted = written ? persist_what_was_written() : Code::ok;
+  region_.expect_stores_from(pmem::kNoStores);
   writer_ = ReplicaId{};
   return persisted;
 }
@@ -392,8 +398,7 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   const auto psn = static_cast<uint32_t>(random_word()) & kPsnMask;
   const Remote remote{peer->theirs.address, peer->theirs.write_pair};
   Code code = in->listen(remote, psn, writer_access_);
-  const bool serves = method == Method::target_flush;
-  for (uint32_t i = 0; serves && code == Code::ok && i < kBatchesMax; ++i) {
+  for (uint32_t i = 0; code == Code::ok && i < kBatchesMax; ++i) {
     if (!await_batch(*in)) code = Code::io;
   }
   if (code == Code::ok) code = in->speak(0);  // refuse() works only in this state
@@ -416,8 +421,10 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   grant.blob = encode(blob);
   writer_ = writer;
   service_ = {};
-  service_.needed = serves;
-  store_word(memory_->told.granted, grant.generation);
+  service_.open = true;
+  service_.flushes = method == Method::target_flush;
+  region_.expect_stores_from(Offset{0});  // until the first mark tells where the writer is
+  store_word(memory_->told.access.granted, grant.generation);
   return grant;
 }
 

@@ -22,9 +22,10 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
-#include "pmem/file_region.hpp"
+#include "pmem/region.hpp"
 #include "transport/claims.hpp"
 #include "transport/count.hpp"
 #include "transport/fabric.hpp"
@@ -32,6 +33,7 @@
 #include "transport/verbs/device.hpp"
 #include "transport/verbs/method.hpp"
 #include "transport/verbs/verbs_format.hpp"
+#include "transport/verbs/wake_channel.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -39,12 +41,14 @@ struct VerbsOptions {
   ReplicaId self;
   ReplicaSet peers;
   std::shared_ptr<Device> device;
-  uint32_t queue_depth = 256;  // work requests toward one target
+  std::shared_ptr<WakeChannel> wake_channel;  // of the poller; null: it never sleeps
+  uint32_t queue_depth = 256;                 // work requests toward one target
   uint64_t batch_bytes_max = uint64_t{1} << 20;
   Patience patience;
   // How long a one-sided read may keep the poller waiting. While a read has not come back, no other
   // one waits for the same peer.
   uint64_t read_patience_ns = 20'000'000;
+  uint64_t cell_pause_ns = 100'000;  // shortest time between two reads of a target's cell
   // True if adapters write to memory past the caches (DDIO is off), so that bytes that have left
   // the adapter are in the persistence domain. This is configured, because it cannot be detected.
   bool past_caches = false;
@@ -61,6 +65,7 @@ struct VerbsCounts {
   Count reads_late;   // reads that took longer than read_patience_ns
   Count sessions;     // times that a connection for reading was made
   Count flushes;      // made here, for a writer that cannot make its writes persistent itself
+  Count wakes;        // of targets that slept
 };
 
 class VerbsEndpoint final : public Endpoint {
@@ -68,7 +73,9 @@ class VerbsEndpoint final : public Endpoint {
   // no_space: memory cannot be pinned, or the adapter has no room · unsupported: the file system of
   // the region does not allow it to be registered, or the configured persistence method is not
   // possible · invalid: see the message.
-  static Result<std::unique_ptr<VerbsEndpoint>> create(pmem::FileRegion& region,
+  // `path` names the region in errors.
+  static Result<std::unique_ptr<VerbsEndpoint>> create(pmem::MappableRegion& region,
+                                                       std::string path,
                                                        const VerbsOptions& options);
   ~VerbsEndpoint() override;
 
@@ -119,12 +126,12 @@ class VerbsEndpoint final : public Endpoint {
   struct Private;
   struct Peer;
   struct Outgoing;
-  struct Work;
   struct Loop;
-  // State of Method::target_flush, by which our poller flushes the bytes of the writer that has our
-  // grant.
+  // The work of our poller for the marks of the writer that has our grant. With
+  // Method::target_flush it flushes the bytes before them. Otherwise a mark only wakes it.
   struct Service {
-    bool needed = false;
+    bool open = false;
+    bool flushes = false;
     bool begun = false;
     Offset arrived;  // the writer's batches end here; valid once `begun`
     PersistSteps<Offset> steps;
@@ -132,7 +139,7 @@ class VerbsEndpoint final : public Endpoint {
     uint32_t answers = 0;        // answers that are being sent
   };
 
-  VerbsEndpoint(pmem::FileRegion& region, const VerbsOptions& options);
+  VerbsEndpoint(pmem::MappableRegion& region, std::string path, const VerbsOptions& options);
   Result<void> open();
   void set_method(Method method);
   bool registers() const;
@@ -148,16 +155,16 @@ class VerbsEndpoint final : public Endpoint {
 
   // Writing.
   void post(Peer& peer);
-  bool post_batch(Peer& peer, uint64_t end);
+  void post_batch(Peer& peer, uint64_t end);
+  void announce_window(Outgoing& out, uint64_t end);
   void fence_stores();
   bool has_room(const Outgoing& out) const;
-  [[nodiscard]] bool submit(Peer& peer, std::span<Work> works);
-  [[nodiscard]] bool submit_plain(Peer& peer, std::span<Work> works);
-  [[nodiscard]] bool submit_flushing(Peer& peer, std::span<Work> works);
+  [[nodiscard]] bool submit(Peer& peer);
   static void close_batch(Outgoing& out, uint64_t end);
   void reap();
   void reap(Peer& peer, const ibv_wc& wc);
-  static Work look_at_grant(Peer& peer, uint32_t number);
+  static void look_at_grant(Peer& peer, uint32_t number);
+  void wake(Peer& peer, uint64_t note);
   bool pushes(const Outgoing& out) const;
   void look_after_answers(Peer& peer);
   [[nodiscard]] bool await_answer(Peer& peer, uint32_t slot);
@@ -181,10 +188,11 @@ class VerbsEndpoint final : public Endpoint {
   void end_service();
   [[nodiscard]] bool answer(QueuePair& in, Offset persisted);
 
-  pmem::FileRegion& region_;
+  pmem::MappableRegion& region_;
+  const std::string path_;
   const VerbsOptions options_;
   const std::shared_ptr<Device> device_;
-  const pmem::Kernels kernels_;
+  const Persistence persistence_;
   std::byte* const own_ring_;
   const uint64_t ring_bytes_;
   const uint64_t life_;

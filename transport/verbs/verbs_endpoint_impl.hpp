@@ -6,6 +6,8 @@
 #include <array>
 
 #include "base/clock.hpp"
+#include "pmem/persist.hpp"
+#include "transport/verbs/requests.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 
 namespace caisson::transport::verbs {
@@ -17,26 +19,6 @@ inline constexpr uint32_t kBatchesMax = 64;  // under way to one target
 struct VerbsEndpoint::Private {
   alignas(4096) Told told{};
   alignas(4096) std::array<Slot, kReplicaIdMax + 1> slots{};
-};
-
-// Limit for the work requests of one batch: the window, two pieces across the wrap, two flushes or
-// one read of the ring, and the read of `granted`.
-inline constexpr size_t kWorksMax = 8;
-
-// Work requests, with the fields filled in that never change.
-struct Requests {
-  Requests() {
-    for (size_t i = 0; i < kWorksMax; ++i) {
-      each[i].sg_list = &pieces[i];
-      each[i].num_sge = 1;
-      each[i].next = i + 1 < kWorksMax ? &each[i + 1] : nullptr;
-    }
-  }
-  Requests(const Requests&) = delete;
-  Requests& operator=(const Requests&) = delete;
-
-  std::array<ibv_send_wr, kWorksMax> each{};
-  std::array<ibv_sge, kWorksMax> pieces{};
 };
 
 // Work requests that are posted together. The completion of the last one covers all.
@@ -58,6 +40,8 @@ struct VerbsEndpoint::Outgoing {
   uint64_t reported = 0;
   uint64_t reported_persisted = 0;
   uint64_t allowed = 0;  // the end of the window that the target knows
+  uint64_t woken = 0;    // the target's newest sleep that we have ended
+  WindowCell window;     // as the target was last told
   Requests requests;
   std::array<Batch, kBatchesMax> batches;
   uint32_t first = 0;           // place of the oldest batch under way
@@ -87,20 +71,6 @@ struct VerbsEndpoint::Outgoing {
   }
 };
 
-// A work request in a form that both ways of posting can use.
-struct VerbsEndpoint::Work {
-  enum class Kind : uint8_t { write, marked_write, read, flush } kind = Kind::write;
-  bool inlined = false;
-  bool signalled = false;
-  uint32_t bytes = 0;
-  uint64_t local = 0;
-  uint32_t local_key = 0;
-  uint64_t remote = 0;
-  uint32_t remote_key = 0;
-  uint64_t id = 0;
-  uint32_t mark = 0;  // of a marked write
-};
-
 struct VerbsEndpoint::Peer {
   explicit Peer(ReplicaId of, uint64_t life) : id(of), handshake(life) {}
 
@@ -113,8 +83,8 @@ struct VerbsEndpoint::Peer {
     alignas(4096) std::array<std::byte, kStagingBytes> staging;
     alignas(kCacheLineBytes) Told waited;
     alignas(kCacheLineBytes) Told in_passing;
-    std::array<uint64_t, kBatchesMax> granted;  // as read after each batch
-    std::array<Flushed, kBatchesMax> answers;   // of the peer's poller
+    std::array<Access, kBatchesMax> access;    // as read after each batch
+    std::array<Flushed, kBatchesMax> answers;  // of the peer's poller
     uint64_t pushed;  // the read pushes earlier writes out; its value does not matter
   };
   std::unique_ptr<Fetched> fetched = std::make_unique<Fetched>();
@@ -132,6 +102,7 @@ struct VerbsEndpoint::Peer {
   uint32_t read_number = 0;
   bool waited_under_way = false;  // also for a read that was given up
   bool cell_under_way = false;
+  uint64_t cell_due_ns = 0;  // of the next read
   TargetCell cell;
 };
 
@@ -142,6 +113,29 @@ inline uint64_t work_id(ReplicaId peer, uint16_t epoch, uint32_t number) {
 inline ReplicaId peer_of_work(uint64_t id) { return ReplicaId{static_cast<uint8_t>(id >> 48)}; }
 inline uint16_t epoch_of_work(uint64_t id) { return static_cast<uint16_t>(id >> 32); }
 inline uint32_t number_of_work(uint64_t id) { return static_cast<uint32_t>(id); }
+
+// Adds the read of the target's `access` after batch `number`. The batch counts only if that still
+// names our grant.
+inline void VerbsEndpoint::look_at_grant(Peer& peer, uint32_t number) {
+  Access& access = peer.fetched->access[number % kBatchesMax];
+  access = {};
+  peer.out.requests.read(&access, sizeof access, peer.own->lkey,
+                         peer.theirs.told + offsetof(Told, access));
+  peer.out.requests.signal_last();
+}
+
+// Posts the peer's list of requests. False: the connection is lost.
+inline bool VerbsEndpoint::submit(Peer& peer) {
+  Outgoing& out = peer.out;
+  ibv_qp& pair = *out.pair.get();
+  out.loose += out.requests.count();
+  if (out.grant.method == Method::flush ? out.requests.post_flushing(pair)
+                                        : out.requests.post(pair))
+    return true;
+  lose(out, IBV_WC_GENERAL_ERR);
+  return false;
+}
+
 // Set in the id of a received message.
 inline constexpr uint64_t kReceived = uint64_t{1} << 63;
 

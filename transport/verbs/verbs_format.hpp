@@ -23,6 +23,7 @@ namespace caisson::transport::verbs {
 struct RemoteMemory {
   uint64_t at = 0;
   uint32_t key = 0;
+  RemoteMemory operator+(uint64_t bytes) const { return {at + bytes, key}; }
 };
 
 // Sent by an endpoint to its counterpart on a peer. `told` is then the sender's struct Told. Also
@@ -97,15 +98,26 @@ struct alignas(kCacheLineBytes) WindowCell {
   uint64_t reserved[4];
 };
 
+// The words that a writer reads after each batch.
+struct Access {
+  // The generation of the open grant; 0: none is open. A batch counts only if this is still the
+  // writer's own. Completions alone prove too little: an adapter acknowledges a packet that it
+  // takes for a repetition without looking at it, and packets of an old connection may reach a new
+  // one with the same number.
+  uint64_t granted;
+  // A sleep_note() while the target's poller sleeps. In releases up to 0.1.1 these bytes are
+  // padding.
+  uint64_t asleep;
+};
+inline constexpr uint64_t kSleepTag = 0x70656c73;  // "slep"
+constexpr uint64_t sleep_note(uint32_t number) { return uint64_t{number} << 32 | kSleepTag; }
+constexpr bool is_sleep_note(uint64_t word) { return static_cast<uint32_t>(word) == kSleepTag; }
+
 // The values that a replica publishes. Every peer reads them.
 struct Told {
   PromiseCell promise;
   PublishedCell published[2];
-  // The generation of the open grant; 0: none is open. A writer reads this word after each batch,
-  // and counts the batch only if the word is still its own grant's. Completions alone prove too
-  // little: an adapter acknowledges a packet that it takes for a repetition without looking at it,
-  // and packets of an old connection may reach a new one with the same number.
-  alignas(kCacheLineBytes) uint64_t granted;
+  alignas(kCacheLineBytes) Access access;
 };
 static_assert(sizeof(Told) == 384);
 

@@ -107,13 +107,16 @@ bool VerbsEndpoint::read(ReplicaId target, Offset at, void* destination, size_t 
   return true;
 }
 
-// Called again and again. Each call returns the last cell that has arrived, and starts the next
-// read.
+// Called again and again. Each call returns the last cell that has arrived. Reads have pauses,
+// because they take the adapter's time from the writes, unless appends may soon wait for the cell.
 TargetCell VerbsEndpoint::target_cell(ReplicaId target) const {
   Peer* const peer = peer_of(target);
   if (peer == nullptr) return {};
-  reap_reads();
-  if (peer->handshake.is_open() && !peer->cell_under_way) {
+  if (peer->cell_under_way) reap_reads();
+  if (peer->cell_under_way || !peer->handshake.is_open()) return peer->cell;
+  const bool far_behind = peer->out.posted > peer->cell.validated_end.value + ring_bytes_ / 8;
+  if (const uint64_t now_ns = monotonic_ns(); far_behind || now_ns >= peer->cell_due_ns) {
+    peer->cell_due_ns = now_ns + options_.cell_pause_ns;
     (void)start_read(*peer, peer->theirs.told, 0,
                      reinterpret_cast<uint64_t>(&peer->fetched->in_passing), sizeof(Told), false);
   }

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // As initiator: writes batches of our own ring into the rings of the peers that have granted.
-#include <endian.h>
-
 #include <algorithm>
-#include <cstring>
-#include <utility>
 
 #include "transport/verbs/verbs_endpoint_impl.hpp"
 
@@ -33,6 +29,7 @@ Code VerbsEndpoint::attach(ReplicaId target, const Grant& grant, Offset from) {
   out.generation = grant.generation;
   out.from = out.named = out.posted = out.done = out.reported = out.allowed = from.value;
   out.flushed = out.reported_persisted = from.value;
+  out.woken = 0;
   out.first = out.count = out.in_flight = out.loose = 0;
   out.answered = out.number;
   ++out.epoch;
@@ -62,13 +59,12 @@ void VerbsEndpoint::fence_stores() {
 }
 
 void VerbsEndpoint::fan_out(ReplicaSet, Offset at, const void* source, size_t n) {
-  std::byte* const to = own_ring_ + (at.value & (ring_bytes_ - 1));
-  kernels_.fan_copy(&to, 1, source, n);
+  region_.store_ring(at, source, n);
   stored_ = true;
 }
 
 void VerbsEndpoint::fan_out_own(ReplicaSet, Offset at, size_t n) {
-  kernels_.flush_lines(own_ring_ + (at.value & (ring_bytes_ - 1)), n);
+  region_.adopt_ring(at, n);
   stored_ = true;
 }
 
@@ -77,35 +73,27 @@ void VerbsEndpoint::write(ReplicaId, Offset, size_t) {}
 
 void VerbsEndpoint::complete_through(ReplicaSet targets, bool own, Offset end) {
   fence_stores();  // before the adapter reads the stored bytes
-  if (own) own_steps_.want(end);
   for_each(targets & attached_, [&](ReplicaId id) {
     Peer& peer = *peer_of(id);
     peer.out.named = std::max(peer.out.named, end.value);
     post(peer);
   });
+  if (!own) return;
+  own_steps_.want(end);
+  own_steps_.begin(region_);  // while the batches are on their way
 }
 
-void VerbsEndpoint::post(Peer& peer) {
+inline void VerbsEndpoint::post(Peer& peer) {
   Outgoing& out = peer.out;
-  while (out.posted < out.named && !out.fenced) {
-    const uint64_t end = std::min(out.named, out.posted + options_.batch_bytes_max);
-    if (!post_batch(peer, end)) return;
-  }
+  while (out.posted < out.named && !out.fenced && has_room(out))
+    post_batch(peer, std::min(out.named, out.posted + options_.batch_bytes_max));
 }
 
 // True if there is room for one more batch of any kind.
 bool VerbsEndpoint::has_room(const Outgoing& out) const {
   return out.count < kBatchesMax &&
          (!out.awaits_answers() || out.number - out.answered < kBatchesMax) &&
-         out.in_flight + out.loose + kWorksMax <= options_.queue_depth;
-}
-
-// False: the connection is lost.
-bool VerbsEndpoint::submit(Peer& peer, std::span<Work> works) {
-  const bool flushing = peer.out.grant.method == Method::flush;
-  if (flushing ? submit_flushing(peer, works) : submit_plain(peer, works)) return true;
-  lose(peer.out, IBV_WC_GENERAL_ERR);
-  return false;
+         out.in_flight + out.loose + Requests::kMax <= options_.queue_depth;
 }
 
 // Makes a batch of the work requests that belong to none yet. The completion of the last one covers
@@ -117,155 +105,53 @@ void VerbsEndpoint::close_batch(Outgoing& out, uint64_t end) {
   out.loose = 0;
 }
 
-// Reads the target's `granted` word after batch `number`. The batch counts only if that word still
-// names our grant.
-VerbsEndpoint::Work VerbsEndpoint::look_at_grant(Peer& peer, uint32_t number) {
-  uint64_t& granted = peer.fetched->granted[number % kBatchesMax];
-  granted = 0;
-  return {Work::Kind::read,
-          false,
-          true,
-          sizeof granted,
-          reinterpret_cast<uint64_t>(&granted),
-          peer.own->lkey,
-          peer.theirs.told.at + offsetof(Told, granted),
-          peer.theirs.told.key,
-          work_id(peer.id, peer.out.epoch, number)};
-}
-
 // If adapters write past the caches of ADR memory, a read from the place of the last write pushes
-// that write into the persistence domain. Reading `granted` does not: it lies in ordinary memory,
+// that write into the persistence domain. Reading `access` does not: it lies in ordinary memory,
 // maybe of another socket.
 bool VerbsEndpoint::pushes(const Outgoing& out) const {
-  return out.grant.method == Method::read_after_write && region_.persistence() == Persistence::adr;
+  return out.grant.method == Method::read_after_write && persistence_ == Persistence::adr;
 }
 
-// False: no room for it now, or the connection is lost.
-bool VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
-  Outgoing& out = peer.out;
-  if (!has_room(out)) return false;
-  const uint32_t number = out.number + 1;
-  const uint64_t id = work_id(peer.id, out.epoch, number);
-  std::array<Work, kWorksMax> works;
-  size_t count = 0;
+// Adds the write that tells the target which part of its ring the next batches may touch.
+void VerbsEndpoint::announce_window(Outgoing& out, uint64_t end) {
+  const uint64_t segment = region_.geometry().segment_bytes;
+  out.allowed = (end + segment - 1) / segment * segment;
+  const Offset low{out.awaits_answers() ? out.persisted() : out.done};
+  out.window = window_cell(out.generation, low, Offset{out.allowed});
+  out.requests.write(&out.window, offsetof(WindowCell, reserved), 0,
+                     out.grant.slot + offsetof(Slot, window), true);
+}
 
-  WindowCell window;
-  if (end > out.allowed) {
-    const uint64_t segment = region_.geometry().segment_bytes;
-    out.allowed = (end + segment - 1) / segment * segment;
-    const Offset low{out.awaits_answers() ? out.persisted() : out.done};
-    window = window_cell(out.generation, low, Offset{out.allowed});
-    works[count++] = {Work::Kind::write,
-                      true,
-                      false,
-                      offsetof(WindowCell, reserved),
-                      reinterpret_cast<uint64_t>(&window),
-                      0,
-                      out.grant.slot.at + offsetof(Slot, window),
-                      out.grant.slot.key,
-                      id};
-  }
-  const size_t data = count;
+void VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
+  Outgoing& out = peer.out;
+  Requests& requests = out.requests;
+  const uint32_t number = out.number + 1;
+  requests.begin(work_id(peer.id, out.epoch, number));
+  if (end > out.allowed) [[unlikely]]
+    announce_window(out, end);
+  const uint32_t data = requests.count();
   for (uint64_t at = out.posted; at < end;) {
     const uint64_t ring_at = at & (ring_bytes_ - 1);
     const auto bytes = static_cast<uint32_t>(std::min(end - at, ring_bytes_ - ring_at));
-    works[count++] = {Work::Kind::write,
-                      bytes <= out.pair.inline_bytes(),
-                      false,
-                      bytes,
-                      reinterpret_cast<uint64_t>(own_ring_ + ring_at),
-                      peer.ring->lkey,
-                      peer.theirs.ring.at + ring_at,
-                      peer.theirs.ring.key,
-                      id};
+    requests.write(own_ring_ + ring_at, bytes, peer.ring->lkey, peer.theirs.ring + ring_at,
+                   bytes <= out.pair.inline_bytes());
     at += bytes;
   }
   if (out.grant.method == Method::flush) {
-    for (size_t i = data, pieces = count; i < pieces; ++i) {
-      works[count] = works[i];
-      works[count].kind = Work::Kind::flush;
-      works[count++].inlined = false;
-    }
-  }
-  if (out.awaits_answers()) {
-    works[count - 1].kind = Work::Kind::marked_write;
-    works[count - 1].mark = mark_of(Offset{end});
-  }
-  if (pushes(out)) {
+    for (uint32_t i = data, writes = requests.count(); i < writes; ++i) requests.flush(i);
+  } else if (out.awaits_answers()) {
+    requests.mark_last(mark_of(Offset{end}));
+  } else if (pushes(out)) {
     const uint64_t last = (end - 1) & (ring_bytes_ - 1) & ~uint64_t{sizeof(uint64_t) - 1};
-    works[count++] = {Work::Kind::read,
-                      false,
-                      false,
-                      sizeof peer.fetched->pushed,
-                      reinterpret_cast<uint64_t>(&peer.fetched->pushed),
-                      peer.own->lkey,
-                      peer.theirs.ring.at + last,
-                      peer.theirs.ring.key,
-                      id};
+    requests.read(&peer.fetched->pushed, sizeof peer.fetched->pushed, peer.own->lkey,
+                  peer.theirs.ring + last);
   }
-  works[count++] = look_at_grant(peer, number);
-  if (!submit(peer, {works.data(), count})) return false;
+  look_at_grant(peer, number);
+  if (!submit(peer)) return;
   out.number = number;
-  out.loose += static_cast<uint32_t>(count);
   out.posted = end;
   close_batch(out, end);
   ++counts_.batches;
-  return true;
-}
-
-bool VerbsEndpoint::submit_plain(Peer& peer, std::span<Work> works) {
-  Requests& requests = peer.out.requests;
-  for (size_t i = 0; i < works.size(); ++i) {
-    const Work& work = works[i];
-    requests.pieces[i] = {work.local, work.bytes, work.local_key};
-    ibv_send_wr& request = requests.each[i];
-    request.wr_id = work.id;
-    request.opcode = work.kind == Work::Kind::read           ? IBV_WR_RDMA_READ
-                     : work.kind == Work::Kind::marked_write ? IBV_WR_RDMA_WRITE_WITH_IMM
-                                                             : IBV_WR_RDMA_WRITE;
-    request.imm_data = htobe32(work.mark);
-    request.send_flags = (work.inlined ? static_cast<unsigned>(IBV_SEND_INLINE) : 0) |
-                         (work.signalled ? static_cast<unsigned>(IBV_SEND_SIGNALED) : 0);
-    request.wr.rdma.remote_addr = work.remote;
-    request.wr.rdma.rkey = work.remote_key;
-  }
-  ibv_send_wr& last = requests.each[works.size() - 1];
-  ibv_send_wr* const behind = std::exchange(last.next, nullptr);
-  ibv_send_wr* bad = nullptr;
-  const bool posted = ::ibv_post_send(peer.out.pair.get(), requests.each.data(), &bad) == 0;
-  last.next = behind;
-  return posted;
-}
-
-bool VerbsEndpoint::submit_flushing([[maybe_unused]] Peer& peer,
-                                    [[maybe_unused]] std::span<Work> works) {
-#ifdef CAISSON_HAVE_RDMA_FLUSH
-  ibv_qp_ex* const pair = ::ibv_qp_to_qp_ex(peer.out.pair.get());
-  ::ibv_wr_start(pair);
-  for (const Work& work : works) {
-    pair->wr_id = work.id;
-    // rxe's provider copies inline data, but its kernel looks for them only if this flag is set.
-    pair->wr_flags = (work.inlined ? static_cast<unsigned>(IBV_SEND_INLINE) : 0) |
-                     (work.signalled ? static_cast<unsigned>(IBV_SEND_SIGNALED) : 0);
-    switch (work.kind) {
-      case Work::Kind::marked_write:  // only for another method
-      case Work::Kind::write: ::ibv_wr_rdma_write(pair, work.remote_key, work.remote); break;
-      case Work::Kind::read: ::ibv_wr_rdma_read(pair, work.remote_key, work.remote); break;
-      case Work::Kind::flush:
-        ::ibv_wr_flush(pair, work.remote_key, work.remote, work.bytes, IBV_FLUSH_PERSISTENT,
-                       IBV_FLUSH_RANGE);
-        continue;
-    }
-    if (work.inlined) {
-      ::ibv_wr_set_inline_data(pair, reinterpret_cast<void*>(work.local), work.bytes);
-    } else {
-      ::ibv_wr_set_sge(pair, work.local_key, work.local, work.bytes);
-    }
-  }
-  return ::ibv_wr_complete(pair) == 0;
-#else
-  return false;
-#endif
 }
 
 void VerbsEndpoint::write_commit_cell(ReplicaSet targets, const CommitCell& cell) {
@@ -280,21 +166,26 @@ void VerbsEndpoint::write_commit_cell(ReplicaSet targets, const CommitCell& cell
     // have none.
     const bool signalled = out.loose >= options_.queue_depth / 4;
     if (signalled) ++out.number;
-    Work work{Work::Kind::write,
-              true,
-              signalled,
-              offsetof(CommitLine, reserved),
-              reinterpret_cast<uint64_t>(&line),
-              0,
-              out.grant.slot.at + offsetof(Slot, commit),
-              out.grant.slot.key,
-              work_id(id, out.epoch, out.number)};
-    if (!submit(peer, {&work, 1})) return;
-    ++out.loose;
-    if (!signalled) return;
-    peer.fetched->granted[out.number % kBatchesMax] = out.generation;
+    out.requests.begin(work_id(id, out.epoch, out.number));
+    out.requests.write(&line, offsetof(CommitLine, reserved), 0,
+                       out.grant.slot + offsetof(Slot, commit), true);
+    if (signalled) out.requests.signal_last();
+    if (!submit(peer) || !signalled) return;
+    peer.fetched->access[out.number % kBatchesMax] = {out.generation, 0};
     close_batch(out, out.posted);
   });
+}
+
+// With Method::target_flush, the mark of the batch has woken the target. Without room, the next
+// batch finds the same note.
+void VerbsEndpoint::wake(Peer& peer, uint64_t note) {
+  Outgoing& out = peer.out;
+  if (note == out.woken || out.awaits_answers() || out.fenced || !has_room(out)) return;
+  out.woken = note;
+  out.requests.begin(work_id(peer.id, out.epoch, out.number));
+  out.requests.write(&note, sizeof note, 0, out.grant.slot + offsetof(Slot, window.reserved), true);
+  out.requests.mark_last(0);
+  if (submit(peer)) ++counts_.wakes;
 }
 
 void VerbsEndpoint::lose(Outgoing& out, ibv_wc_status status) {
@@ -327,12 +218,13 @@ void VerbsEndpoint::reap(Peer& peer, const ibv_wc& wc) {
     out.first = (out.first + 1) % kBatchesMax;
     --out.count;
     out.in_flight -= batch.works;
-    if (peer.fetched->granted[batch.number % kBatchesMax] != out.generation) {
-      return lose(out, IBV_WC_REM_ACCESS_ERR);
-    }
+    const Access& access = peer.fetched->access[batch.number % kBatchesMax];
+    if (access.granted != out.generation) return lose(out, IBV_WC_REM_ACCESS_ERR);
     out.done = batch.end;
+    if (is_sleep_note(access.asleep)) [[unlikely]]
+      wake(peer, access.asleep);
   }
-  out.settle_answers();
+  if (out.awaits_answers()) out.settle_answers();
 }
 
 void VerbsEndpoint::reap() {
@@ -351,23 +243,26 @@ void VerbsEndpoint::reap() {
 size_t VerbsEndpoint::poll(std::span<Completion> out) {
   fence_stores();
   reap();  // completions of detached connections, too, or the queue would fill up
-  if (!attached_.empty()) reap_reads();
+  const bool poisoned = region_.poisoned();
   size_t n = 0;
   for_each(attached_, [&](ReplicaId id) {
     if (n == out.size()) return;
-    Outgoing& to = peer_of(id)->out;
+    Peer& peer = *peer_of(id);
+    Outgoing& to = peer.out;
     // If a page of our ring was lost, the adapter may have sent the zeros that stand in for it
     // (R44).
-    if (to.fenced || region_.poisoned()) [[unlikely]] {
+    if (to.fenced || poisoned) [[unlikely]] {
       out[n++] = {id, Code::fenced, Offset{to.reported}, Offset{to.reported_persisted}};
       detach(id);
       return;
     }
-    post(*peer_of(id));
-    look_after_answers(*peer_of(id));
+    post(peer);
+    if (to.awaits_answers()) look_after_answers(peer);
     const uint64_t persisted = to.persisted();
-    if (to.done == to.reported && persisted == to.reported_persisted) return;
-    to.reported = to.done;
+    // The ring of a disk ends with its process, so a byte is placed only once it is flushed.
+    const uint64_t placed = persistence_ == Persistence::disk ? persisted : to.done;
+    if (placed == to.reported && persisted == to.reported_persisted) return;
+    to.reported = placed;
     to.reported_persisted = persisted;
     out[n++] = {id, Code::ok, Offset{to.reported}, Offset{persisted}};
   });

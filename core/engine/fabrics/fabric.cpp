@@ -21,7 +21,7 @@ const FabricType& type_of(FabricKind kind) {
 }  // namespace
 
 bool Upkeep::release() {
-  if (!disconnect()) return false;
+  if (!disconnect() || (disk_ != nullptr && !disk_->finish())) return false;
   region_.release_lock();
   return true;
 }
@@ -57,7 +57,8 @@ void Fabric::adopt(std::unique_ptr<transport::Heartbeats> heartbeats,
 
 Result<RegionAccess> Fabric::connect_disk(pmem::DiskRegion& /*region*/, pmem::DiskFile& disk,
                                           uint32_t /*poller*/) {
-  return fail(Code::unsupported, disk.file().path() + " lies on a disk: use the fabric \"tcp\"");
+  return fail(Code::unsupported,
+              disk.file().path() + " lies on a disk: use the fabric \"tcp\" or \"verbs\"");
 }
 
 void Fabric::look_after() {

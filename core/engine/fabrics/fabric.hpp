@@ -23,7 +23,9 @@ namespace caisson::engine {
 // The care that a log's region and endpoint need beside the log's own work.
 class Upkeep {
  public:
-  explicit Upkeep(pmem::FileRegion& region) : region_(region) {}
+  // `disk`: null unless the region lies on one.
+  explicit Upkeep(pmem::FileRegion& region, pmem::DiskFile* disk = nullptr)
+      : region_(region), disk_(disk) {}
   virtual ~Upkeep() = default;
   // Prepares the next revocation, in an idle turn. It may make system calls. False: incomplete, try
   // again.
@@ -43,6 +45,7 @@ class Upkeep {
   virtual bool disconnect() { return true; }
 
   pmem::FileRegion& region_;
+  pmem::DiskFile* const disk_;
 };
 
 // The objects by which peers reach one region. The last one is destroyed first.
@@ -93,8 +96,8 @@ class Fabric {
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
   virtual void keep_alive(uint32_t /*poller*/, const std::function<void()>& /*beat*/) {}
 
-  // ---- The same, only with the trait `sockets` ----
-  // Waits for `ns` at most, until a socket has news or `bell` is readable. True: the latter.
+  // ---- The same, only with the trait `sockets` or `events` ----
+  // Waits for `ns` at most, until a peer has news or `bell` is readable. True: the latter.
   virtual bool await_news(uint32_t /*poller*/, int /*bell*/, uint64_t /*ns*/) { return false; }
   // Keeps the heartbeats going, and stores nothing, while the poller waits for a disk.
   virtual void beat_only(uint32_t /*poller*/) {}

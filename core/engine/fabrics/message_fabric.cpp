@@ -38,16 +38,15 @@ class PollerPlatform final : public message::SystemPlatform {
 class MessageUpkeep final : public Upkeep {
  public:
   MessageUpkeep(pmem::FileRegion& region, message::MessageEndpoint& endpoint, pmem::DiskFile* disk)
-      : Upkeep(region), endpoint_(endpoint), disk_(disk) {}
+      : Upkeep(region, disk), endpoint_(endpoint) {}
 
  private:
   bool disconnect() override {
     endpoint_.close();
-    return disk_ == nullptr || disk_->finish();
+    return true;
   }
 
   message::MessageEndpoint& endpoint_;
-  pmem::DiskFile* const disk_;
 };
 
 class MessageFabric final : public Fabric {

@@ -8,6 +8,7 @@
 
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/log_backend.hpp"
+#include "transport/no_postbox.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 #include "transport/verbs/verbs_heartbeats.hpp"
 
@@ -15,13 +16,13 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kBeatPauseMaxNs = 500'000;
 constexpr uint64_t kRoundTripsOfARead = 20;  // a piece of the ring is many packets
 
 class VerbsUpkeep final : public Upkeep {
  public:
-  VerbsUpkeep(pmem::FileRegion& region, transport::verbs::VerbsEndpoint& endpoint)
-      : Upkeep(region), endpoint_(endpoint) {}
+  VerbsUpkeep(pmem::FileRegion& region, pmem::DiskFile* disk,
+              transport::verbs::VerbsEndpoint& endpoint)
+      : Upkeep(region, disk), endpoint_(endpoint) {}
 
  private:
   bool disconnect() override { return endpoint_.close() == Code::ok; }
@@ -40,18 +41,59 @@ std::optional<transport::verbs::Method> method_of(RemotePersistence way) {
   return std::nullopt;
 }
 
+// One for each poller.
+using WakeChannels = std::vector<std::shared_ptr<transport::verbs::WakeChannel>>;
+
+// Carries no messages. They come by the control links, whose thread wakes the poller.
+class SleepingPostbox final : public transport::NoPostbox {
+ public:
+  explicit SleepingPostbox(WakeChannels channels) : channels_(std::move(channels)) {}
+
+  std::optional<transport::WakeWord> announce_sleep(uint32_t poller,
+                                                    transport::WokenBy /*woken_by*/) override {
+    if (!channels_[poller]->announce_sleep()) return std::nullopt;
+    return transport::WakeWord{};
+  }
+  bool sleep_announced(uint32_t poller) const override {
+    return channels_[poller]->sleep_announced();
+  }
+  void end_sleep(uint32_t poller) override { channels_[poller]->end_sleep(); }
+
+ private:
+  const WakeChannels channels_;
+};
+
 class VerbsFabric final : public Fabric {
  public:
   VerbsFabric(const FabricSetup& with, std::shared_ptr<transport::verbs::Device> device,
-              std::unique_ptr<transport::Heartbeats> beats)
-      : Fabric(with), device_(std::move(device)) {
-    adopt(std::move(beats));
+              std::unique_ptr<transport::Heartbeats> beats, WakeChannels channels)
+      : Fabric(with),
+        device_(std::move(device)),
+        channels_(std::move(channels)),
+        beat_(channels_.size()) {
+    adopt(std::move(beats), std::make_unique<SleepingPostbox>(channels_));
   }
-  Result<RegionAccess> connect(const LogOptions& log, pmem::FileRegion& region,
-                               uint32_t poller) override;
+  Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
+                               uint32_t poller) override {
+    return open_endpoint(region, region, nullptr, poller);
+  }
+  Result<RegionAccess> connect_disk(pmem::DiskRegion& region, pmem::DiskFile& disk,
+                                    uint32_t poller) override {
+    return open_endpoint(region, disk.file(), &disk, poller);
+  }
+  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
+    beat_.at(poller) = beat;
+  }
+  void beat_only(uint32_t poller) override { beat_[poller](); }
+  bool await_news(uint32_t poller, int bell, uint64_t ns) override {
+    return channels_[poller]->await(bell, ns);
+  }
   std::string fault() const override { return device_->fault(); }
 
  private:
+  Result<RegionAccess> open_endpoint(pmem::MappableRegion& region, pmem::FileRegion& file,
+                                     pmem::DiskFile* disk, uint32_t poller);
+
   // Reports errors that completions do not show. An adapter that was reset never answers again.
   void look(bool /*at_home*/) override {
     for (const transport::verbs::Report& report : device_->take_reports()) {
@@ -63,23 +105,28 @@ class VerbsFabric final : public Fabric {
   }
 
   const std::shared_ptr<transport::verbs::Device> device_;
+  const WakeChannels channels_;
+  std::vector<std::function<void()>> beat_;  // one for each poller
 };
 
-Result<RegionAccess> VerbsFabric::connect(const LogOptions& /*log*/, pmem::FileRegion& region,
-                                          uint32_t /*poller*/) {
+Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
+                                                pmem::FileRegion& file, pmem::DiskFile* disk,
+                                                uint32_t poller) {
   const EngineOptions& options = setup().options;
   transport::verbs::VerbsOptions verbs;
   verbs.self = options.replica;
   verbs.peers = others_of(options);
   verbs.device = device_;
+  verbs.wake_channel = channels_.at(poller);
   verbs.past_caches = options.verbs.past_caches;
   verbs.method = method_of(options.verbs.persists_by);
   verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
   verbs.read_patience_ns = kRoundTripsOfARead * options.round_trip_us * 1000;
-  auto endpoint = transport::verbs::VerbsEndpoint::create(region, verbs);
+  verbs.cell_pause_ns = options.round_trip_us * 1000 / 10;
+  auto endpoint = transport::verbs::VerbsEndpoint::create(region, file.path(), verbs);
   if (!endpoint) return tl::unexpected(endpoint.error());
-  if ((*endpoint)->method() == transport::verbs::Method::none) return keeps_nothing(region);
-  auto upkeep = std::make_unique<VerbsUpkeep>(region, **endpoint);
+  if ((*endpoint)->method() == transport::verbs::Method::none) return keeps_nothing(file);
+  auto upkeep = std::make_unique<VerbsUpkeep>(file, disk, **endpoint);
   return RegionAccess{std::move(*endpoint), std::move(upkeep)};
 }
 
@@ -98,11 +145,16 @@ Result<std::unique_ptr<Fabric>> open_verbs(const FabricSetup& setup) {
   beats.peers = others_of(options);
   beats.device = *device;
   beats.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
-  beats.pause_ns = std::min(
-      {kBeatPauseMaxNs, options.suspect_after_us * 1000 / 8, options.link_hint_us * 1000 / 8});
+  beats.pause_ns = std::min(options.suspect_after_us, options.link_hint_us) * 1000 / 8;
   auto heartbeats = transport::verbs::VerbsHeartbeats::open(beats);
   if (!heartbeats) return tl::unexpected(heartbeats.error());
-  return std::make_unique<VerbsFabric>(setup, *device, std::move(*heartbeats));
+  WakeChannels channels;
+  while (channels.size() < setup.placement.seats.size()) {
+    auto channel = transport::verbs::WakeChannel::open(*device);
+    if (!channel) return tl::unexpected(channel.error());
+    channels.push_back(std::move(*channel));
+  }
+  return std::make_unique<VerbsFabric>(setup, *device, std::move(*heartbeats), std::move(channels));
 }
 
 std::string stuck_by_adapter(Code /*code*/) {

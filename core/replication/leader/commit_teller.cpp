@@ -16,11 +16,13 @@ CommitTeller::CommitTeller(Context& context, Term term, Followers& followers,
       seen_ns_(now_ns) {}
 
 uint32_t CommitTeller::poll(uint64_t now_ns) {
-  if (writer_.fanned_end() != seen_end_) {
+  const log::Cursor& committed = counter_.committed();
+  // A commit counts as traffic, because a thread that has waited for it may be about to append.
+  if (writer_.fanned_end() != seen_end_ || committed.position != seen_committed_) {
     seen_end_ = writer_.fanned_end();
+    seen_committed_ = committed.position;
     seen_ns_ = now_ns;
   }
-  const log::Cursor& committed = counter_.committed();
   const Position trim_to = trimmer_.trim_to();
   // Also tells the trim point before the first commit, because a follower may have no room for the
   // term-start entry until it has trimmed.

@@ -31,8 +31,9 @@ class CommitTeller {
   const Trimmer& trimmer_;
   Position told_committed_;
   Position told_trim_;
-  Offset seen_end_;   // of the log
-  uint64_t seen_ns_;  // when it was first seen there
+  Offset seen_end_;  // of the log
+  Position seen_committed_;
+  uint64_t seen_ns_;  // when both were first seen there
 };
 
 }  // namespace caisson::replication

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An RDMA adapter in software, "mock0", for reliable connections within one process. It takes the
+// place of libibverbs by LD_PRELOAD, or by the order of linking. A work request is carried out
+// while it is posted. States, packet numbers, keys, rights and the depths of queues are checked as
+// an adapter checks them. It has no RDMA FLUSH, and loses and delays nothing.
+#pragma once
+
+#include <infiniband/verbs.h>
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <mutex>
+
+namespace caisson::mock {
+
+struct Memory : ibv_mr {
+  unsigned access;
+};
+
+struct Channel : ibv_comp_channel {
+  std::deque<ibv_cq*> events;  // `fd` is readable while there is one
+};
+
+struct Queue : ibv_cq {
+  struct Entry {
+    ibv_wc completion;
+    uint32_t frees;  // places in the send queue
+  };
+  std::deque<Entry> entries;
+  bool armed;
+  bool early;  // nobody has looked since the last counted doorbell
+};
+
+struct Pair : ibv_qp {
+  struct Buffer {
+    uint64_t id;
+    ibv_sge piece;
+  };
+  ibv_qp_cap limits;
+  ibv_qp_attr set;  // by ibv_modify_qp()
+  std::deque<Buffer> buffers;
+  uint32_t taken;        // places in the send queue
+  uint32_t unsignalled;  // of those, the ones after the last completion
+};
+
+// All objects of the process. `mutex` guards them, too.
+struct Adapter {
+  std::mutex mutex;
+  uint32_t numbers = 16;
+  std::map<uint32_t, Memory*> memories;  // by key
+  std::map<uint32_t, Pair*> pairs;       // by number
+};
+Adapter& adapter();
+
+// The calls of the data path.
+ibv_context_ops operations();
+// With the mutex held: moves `pair` to the error state, in which its buffers complete.
+void break_pair(Pair& pair);
+
+}  // namespace caisson::mock
