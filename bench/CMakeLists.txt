@@ -22,7 +22,8 @@ target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor
 # The target caisson_cli gives a program whose commands all work.
 add_dependencies(caisson_cli caisson_bench)
 
-if(CAISSON_BUILD_BENCH OR CAISSON_BUILD_TESTS)
+# A sanitizer would have to be loaded before the mock adapter, and would take its writes for races.
+if((CAISSON_BUILD_BENCH OR CAISSON_BUILD_TESTS) AND CMAKE_BUILD_TYPE STREQUAL "Release")
   include(micro/counts/targets.cmake)
 endif()
 if(NOT CAISSON_BUILD_BENCH)

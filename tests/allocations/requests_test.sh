@@ -3,6 +3,8 @@
 # Over RDMA, a batch costs each follower one doorbell, one write, one read and one completion (R35). The rest of each
 # bound is for the reads of heartbeats and cells.
 set -euo pipefail
+grep -qx 'CMAKE_BUILD_TYPE:STRING=Release' "$CAISSON_BUILD_DIR/CMakeCache.txt" ||
+  { echo 'only a release build has the mock adapter'; exit 77; }
 
 # BYTES OUTSTANDING ROUNDS CONDITION
 expect() {

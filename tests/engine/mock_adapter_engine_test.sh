@@ -2,5 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # On the mock adapter, nodes sleep and wake, and their disks keep the log through a failover and a restart.
 set -euo pipefail
-LD_PRELOAD=$CAISSON_BUILD_DIR/bench/libcaisson_mock_verbs.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 \
+grep -qx 'CMAKE_BUILD_TYPE:STRING=Release' "$CAISSON_BUILD_DIR/CMakeCache.txt" ||
+  { echo 'only a release build has the mock adapter'; exit 77; }
+LD_PRELOAD=$CAISSON_BUILD_DIR/bench/libcaisson_mock_verbs.so \
   CAISSON_TEST_VERBS=mock0 "$CAISSON_BUILD_DIR/tests/test_engine" --gtest_brief=1 --gtest_filter='AdapterSleep_R60.*:Disks_R61.*'
