@@ -51,8 +51,10 @@ void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOp
     replica.reseal_ns = replica.retry_ns;
     replica.commit_idle_ns = 0;  // the fabric holds a commit cell back itself
   }
-  // A cursor takes two flushes there.
-  if (options.persistence == PersistenceMode::disk) replica.cursor_persist_idle_ns = kDiskCursorNs;
+  if (options.persistence == PersistenceMode::disk) {
+    replica.cursor_persist_idle_ns = kDiskCursorNs;  // a cursor takes two flushes there
+    replica.proves_reads = false;  // a poller that reads its peers' rings flushes nothing meanwhile
+  }
 }
 
 replication::ReplicaOptions replica_options(const EngineOptions& options, const LogOptions& log,
