@@ -40,7 +40,7 @@ const Fabric kFabrics[] = {
     {"verbs_target_flush", 1, [](uint64_t) { return make_verbs_bench(Making::by_target); }, true,
      why_no_verbs},
     {"verbs_disk", 1, [](uint64_t) { return make_verbs_bench(Making::by_disk); }, true,
-     why_no_verbs},
+     why_no_verbs_disk},
     {"verbs_flush", 1, [](uint64_t) { return make_verbs_bench(Making::by_flush); }, true,
      why_no_flush}};
 

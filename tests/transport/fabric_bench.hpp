@@ -77,6 +77,7 @@ class AdapterBench : public FabricBench {
 // driver connects a queue pair only once.
 std::unique_ptr<AdapterBench> make_verbs_bench(Making making, bool connects_once = false);
 const char* why_no_verbs();
+const char* why_no_verbs_disk();
 const char* why_no_flush();
 
 }  // namespace caisson::transport::testing

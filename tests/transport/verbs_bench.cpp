@@ -44,11 +44,6 @@ std::shared_ptr<verbs::Device> open_device(bool connects_once = false) {
   return *device;
 }
 
-// The virtual machines of scripts/guest/run can write only to tmpfs.
-const char* disk_directory() {
-  return std::getenv("CAISSON_GUEST") != nullptr ? "/tmp" : "/var/tmp";
-}
-
 std::vector<std::string> devices() {
   const char* const names = std::getenv("CAISSON_TEST_DEVICES");
   std::istringstream in(names != nullptr ? names : "");
@@ -60,7 +55,7 @@ std::vector<std::string> devices() {
 class VerbsBench final : public AdapterBench {
  public:
   VerbsBench(Making making, bool connects_once)
-      : directory_(making == Making::by_disk ? disk_directory() : "/dev/shm"),
+      : directory_(making == Making::by_disk ? "/var/tmp" : "/dev/shm"),
         making_(making),
         connects_once_(connects_once),
         device_(open_device(connects_once)) {
@@ -203,6 +198,11 @@ const char* why_no_verbs() {
     return device ? "" : device.error().message;
   }();
   return why.empty() ? nullptr : why.c_str();
+}
+
+const char* why_no_verbs_disk() {
+  if (std::getenv("CAISSON_GUEST") == nullptr) return why_no_verbs();
+  return "this virtual machine has no disk: see scripts/guest/scenarios --disks";
 }
 
 const char* why_no_flush() {

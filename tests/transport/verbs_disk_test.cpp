@@ -12,6 +12,9 @@ constexpr Offset kFrom{3 * kRingBytes - 8192};
 
 class VerbsDisk_R61 : public VerbsWriter {
  protected:
+  void SetUp() override {
+    if (const char* const why = why_no_verbs_disk()) GTEST_SKIP() << why;
+  }
   // Leaves bytes in B's memory of which its poller has not heard.
   void write_unheard(bool after_a_flush) {
     ASSERT_NO_FATAL_FAILURE(start(Making::by_disk, kFrom));
