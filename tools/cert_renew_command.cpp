@@ -48,9 +48,11 @@ Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
   const auto cluster = cluster_of(authority.certificate);
   if (!cluster) return tl::unexpected(cluster.error());
   std::vector<fs::path> renewed;
-  if (plan.certificates.empty() || known->not_after < std::chrono::system_clock::now() + term) {
+  // The certificates' term begins a moment later than the authority's.
+  const auto needed = term + std::chrono::hours(1);
+  if (plan.certificates.empty() || known->not_after < std::chrono::system_clock::now() + needed) {
     engine::Validity validity = engine::kAuthorityValidity;
-    validity.ends_in = std::max<std::chrono::seconds>(validity.ends_in, term);
+    validity.ends_in = std::max<std::chrono::seconds>(validity.ends_in, needed);
     const auto done = engine::renew_authority(*cluster, authority, validity);
     if (!done) return tl::unexpected(done.error());
     renewed.push_back(authority.certificate);

@@ -64,7 +64,7 @@ TEST(Certificates_R46, OfNodesMadeByHandAreRenewedByTheirAuthority) {
   // A certificate for 9000 days would outlive the authority, so the authority is renewed, too.
   ASSERT_EQ(run({"cert", "renew", "--authority", ca, node + ".crt", "--days", "9000"}).exit, 0);
   EXPECT_GT(end(ca + "/authority.crt"), authority);
-  EXPECT_GE(end(ca + "/authority.crt"), end(node + ".crt"));
+  EXPECT_GT(end(ca + "/authority.crt"), end(node + ".crt"));
   EXPECT_EQ(run({"cert", "renew"}).exit, static_cast<int>(Exit::usage));
 }
 
