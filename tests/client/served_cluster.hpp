@@ -6,20 +6,13 @@
 
 #include "core/links/certs.hpp"
 #include "tests/engine/engine_cluster.hpp"
+#include "tests/support/must.hpp"
 
 namespace caisson::engine_test {
 
+using test::must;
 using testing::ElementsAre;
 using testing::HasSubstr;
-
-// A failure ends the test.
-template <class T>
-T must(Result<T> result) {
-  if (!result)
-    throw std::runtime_error(std::string(name(result.error().code)) + ": " +
-                             result.error().message);
-  if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
 
 template <class T>
 void expect_error(const Result<T>& result, Code code, const std::string& words) {

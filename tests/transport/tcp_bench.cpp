@@ -3,8 +3,8 @@
 
 #include <stdexcept>
 
-#include "pmem/disk_file.hpp"
 #include "tests/pmem/scratch.hpp"
+#include "tests/transport/bench_region.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "tests/transport/loopback_pair.hpp"
 #include "transport/message/message_endpoint.hpp"
@@ -67,21 +67,14 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
   void hang_up(ReplicaId from, ReplicaId to) override { node(from)->carrier.hang_up(to); }
 
  private:
-  struct Node {
+  struct Node : BenchRegion {
     Node(ReplicaId id, tcp::TcpCarrier::Dial dial, Platform& platform)
         : carrier(id, 0, std::move(dial)), dispatcher(carrier, platform) {}
     tcp::TcpCarrier carrier;
     message::Dispatcher dispatcher;
-    std::unique_ptr<pmem::MappableRegion> region;
-    pmem::DiskFile* disk = nullptr;  // of the region
     std::unique_ptr<message::MessageEndpoint> endpoint;
   };
 
-  template <class T>
-  static T must(Result<T> result) {
-    if (!result) throw std::runtime_error(result.error().message);
-    if constexpr (!std::is_void_v<T>) return std::move(*result);
-  }
   void pause() override {
     for (const auto& each : nodes_) {
       tcp::TcpCarrier::await_sockets(std::array{&each->carrier}, -1, 0, polled_);
@@ -94,11 +87,9 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
     const auto dial = [this, id](message::Destination to) { dials_.emplace_back(id, to.node); };
     Node& made = *(node(id) = std::make_unique<Node>(id, dial, static_cast<Platform&>(*this)));
     if (on_disks_) {
-      auto disk = must(pmem::DiskFile::open(path(id), {}, {}));
-      made.disk = disk.get();
-      made.region = must(pmem::DiskRegion::open(std::move(disk), made.disk->layout(), path(id)));
+      made.open_on_disk(path(id));
     } else {
-      made.region = must(pmem::FileRegion::open(path(id), pmem::PersistenceChoice::emulated));
+      made.open_mapped(path(id), pmem::PersistenceChoice::emulated);
     }
     made.endpoint = std::make_unique<message::MessageEndpoint>(
         made.dispatcher, std::make_unique<message::MappedRing>(*made.region),

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "pmem/disk_file.hpp"
 #include "pmem/region_format.hpp"
 #include "tests/pmem/scratch.hpp"
+#include "tests/transport/bench_region.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 
@@ -22,12 +22,6 @@ namespace caisson::transport::testing {
 namespace {
 
 constexpr std::array kAll{kA, kB, kC};
-
-template <class T>
-T must(Result<T> result) {
-  if (!result) throw std::runtime_error(result.error().message);
-  return std::move(*result);
-}
 
 // The device that the environment names; else the first one.
 verbs::DeviceOptions device_options() {
@@ -101,9 +95,7 @@ class VerbsBench final : public AdapterBench {
   }
 
  private:
-  struct Replica {
-    std::unique_ptr<pmem::MappableRegion> region;
-    pmem::DiskFile* disk = nullptr;  // of the region
+  struct Replica : BenchRegion {
     std::shared_ptr<verbs::WakeChannel> wake_channel;
     std::unique_ptr<verbs::VerbsEndpoint> endpoint;
   };
@@ -128,13 +120,10 @@ class VerbsBench final : public AdapterBench {
   void open(ReplicaId id) {
     Replica& r = replica(id);
     if (making_ == Making::by_disk) {
-      auto disk = must(pmem::DiskFile::open(path(id), {}, {}));
-      r.disk = disk.get();
-      r.region = must(pmem::DiskRegion::open(std::move(disk), r.disk->layout(), path(id)));
+      r.open_on_disk(path(id));
     } else {
-      r.region = must(pmem::FileRegion::open(path(id), making_ == Making::by_flush
-                                                           ? pmem::PersistenceChoice::real
-                                                           : pmem::PersistenceChoice::emulated));
+      r.open_mapped(path(id), making_ == Making::by_flush ? pmem::PersistenceChoice::real
+                                                          : pmem::PersistenceChoice::emulated);
     }
     verbs::VerbsOptions options;
     options.self = id;
