@@ -46,7 +46,9 @@ Result<std::unique_ptr<Fabric>> Fabric::open(const FabricSetup& setup) {
 }
 
 Fabric::Fabric(const FabricSetup& setup)
-    : setup_(setup), traits_(transport::traits_of(setup.options.fabric)) {}
+    : setup_(setup),
+      traits_(transport::traits_of(setup.options.fabric)),
+      beat_(setup.placement.seats.size()) {}
 
 void Fabric::adopt(std::unique_ptr<transport::Heartbeats> heartbeats,
                    std::unique_ptr<transport::Postbox> postbox) {

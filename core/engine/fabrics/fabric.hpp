@@ -94,13 +94,13 @@ class Fabric {
   // Called in every turn, for the work that peers need of this poller. Returns how much there was.
   virtual uint32_t serve(uint32_t /*poller*/) { return 0; }
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
-  virtual void keep_alive(uint32_t /*poller*/, const std::function<void()>& /*beat*/) {}
+  void keep_alive(uint32_t poller, const std::function<void()>& beat) { beat_.at(poller) = beat; }
 
   // ---- The same, only with the trait `sockets` or `events` ----
   // Waits for `ns` at most, until a peer has news or `bell` is readable. True: the latter.
   virtual bool await_news(uint32_t /*poller*/, int /*bell*/, uint64_t /*ns*/) { return false; }
   // Keeps the heartbeats going, and stores nothing, while the poller waits for a disk.
-  virtual void beat_only(uint32_t /*poller*/) {}
+  virtual void beat_only(uint32_t poller) { beat_[poller](); }
   // The heartbeats of `peer` have stopped, so the connections to it may be half open.
   virtual void hang_up(uint32_t /*poller*/, ReplicaId /*peer*/) {}
   // [any thread]
@@ -139,7 +139,8 @@ class Fabric {
   const transport::FabricTraits traits_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   std::unique_ptr<transport::Postbox> postbox_;
-  bool at_home_ = true;  // at the last look
+  std::vector<std::function<void()>> beat_;  // one for each poller
+  bool at_home_ = true;                      // at the last look
 };
 
 // One row of the table of fabrics.

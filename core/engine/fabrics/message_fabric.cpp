@@ -59,6 +59,7 @@ class MessageFabric final : public Fabric {
     for (uint32_t i = 0; i < with.placement.seats.size(); ++i) {
       dispatchers_.push_back(std::make_unique<message::Dispatcher>(
           fault_hooks().carrier(carriers_->of_poller(i)), platform_));
+      dispatchers_.back()->while_waiting = [this, i] { beat_only(i); };
     }
   }
 
@@ -80,9 +81,6 @@ class MessageFabric final : public Fabric {
     return connect_by_frames(*dispatchers_.at(poller), options_, region, region);
   }
   uint32_t serve(uint32_t poller) override { return dispatchers_[poller]->serve(); }
-  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
-    dispatchers_.at(poller)->while_waiting = beat;
-  }
   std::string fault() const override {
     const std::lock_guard lock(mutex_);
     return fault_;

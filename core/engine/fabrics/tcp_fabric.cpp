@@ -71,10 +71,11 @@ class TcpFabric final : public Fabric {
   explicit TcpFabric(const FabricSetup& with)
       : Fabric(with),
         options_{with.options.replica, others_of(with.options), with.options.round_trip_us * 1000},
-        beats_(with, kBeatsEnd),
-        beat_(with.placement.seats.size()) {
-    for (uint32_t i = 0; i < with.placement.seats.size(); ++i)
+        beats_(with, kBeatsEnd) {
+    for (uint32_t i = 0; i < with.placement.seats.size(); ++i) {
       seats_.push_back(std::make_unique<TcpSeat>(with, i));
+      seats_.back()->dispatcher().while_waiting = [this, i] { beat_only(i); };
+    }
     seats_.front()->also_await(beats_.carrier());
   }
 
@@ -101,10 +102,6 @@ class TcpFabric final : public Fabric {
     if (poller == 0) beats_.dispatcher().serve();
     return seats_[poller]->dispatcher().serve();
   }
-  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
-    beat_.at(poller) = beat;
-    seats_.at(poller)->dispatcher().while_waiting = [this, poller] { beat_only(poller); };
-  }
   bool await_news(uint32_t poller, int bell, uint64_t ns) override {
     return seats_[poller]->sleep(bell, ns);
   }
@@ -113,7 +110,7 @@ class TcpFabric final : public Fabric {
       beats_.await(-1, 0);
       beats_.dispatcher().serve();
     }
-    beat_[poller]();
+    Fabric::beat_only(poller);
   }
   void hang_up(uint32_t poller, ReplicaId peer) override {
     seats_[poller]->carrier().hang_up(peer);
@@ -139,7 +136,6 @@ class TcpFabric final : public Fabric {
   const transport::message::MessageOptions options_;
   TcpSeat beats_;
   std::vector<std::unique_ptr<TcpSeat>> seats_;  // one for each poller
-  std::vector<std::function<void()>> beat_;      // the same
 };
 
 Result<AdapterSite> tcp_site(const EngineOptions& /*options*/, const Topology& /*topology*/) {

@@ -67,10 +67,7 @@ class VerbsFabric final : public Fabric {
  public:
   VerbsFabric(const FabricSetup& with, std::shared_ptr<transport::verbs::Device> device,
               std::unique_ptr<transport::Heartbeats> beats, WakeChannels channels)
-      : Fabric(with),
-        device_(std::move(device)),
-        channels_(std::move(channels)),
-        beat_(channels_.size()) {
+      : Fabric(with), device_(std::move(device)), channels_(std::move(channels)) {
     adopt(std::move(beats), std::make_unique<SleepingPostbox>(channels_));
   }
   Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
@@ -81,10 +78,6 @@ class VerbsFabric final : public Fabric {
                                     uint32_t poller) override {
     return open_endpoint(region, disk.file(), &disk, poller);
   }
-  void keep_alive(uint32_t poller, const std::function<void()>& beat) override {
-    beat_.at(poller) = beat;
-  }
-  void beat_only(uint32_t poller) override { beat_[poller](); }
   bool await_news(uint32_t poller, int bell, uint64_t ns) override {
     return channels_[poller]->await(bell, ns);
   }
@@ -106,7 +99,6 @@ class VerbsFabric final : public Fabric {
 
   const std::shared_ptr<transport::verbs::Device> device_;
   const WakeChannels channels_;
-  std::vector<std::function<void()>> beat_;  // one for each poller
 };
 
 Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
