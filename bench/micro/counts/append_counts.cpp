@@ -27,6 +27,7 @@ constexpr uint8_t kReplicas = 3;
 constexpr uint64_t kRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kElectionTurnNs = 200'000;
 constexpr int kElectionTurnsMax = 50'000;
+constexpr int kSettlingTurns = 1'000;  // heartbeats may connect after the election
 constexpr uint64_t kWarmUpRounds = 8;
 // A round takes a round trip, and the time that its entries need on a link of 100 Gbit/s.
 constexpr uint64_t kRoundTripNs = 2'000;
@@ -75,13 +76,11 @@ class Cluster {
   std::unique_ptr<Appender> start() {
     for (uint8_t id = 1; id <= kReplicas; ++id) must(Engine::create(options(id)));
     for (uint8_t id = 1; id <= kReplicas; ++id) engines_.push_back(must(Engine::open(options(id))));
-    // The threads of the control links get more time than passes for the pollers.
     for (int turns = 0; !all_follow(); ++turns) {
       if (turns == kElectionTurnsMax) throw std::runtime_error("no leader was elected");
-      step_clock(kElectionTurnNs);
-      std::this_thread::sleep_for(std::chrono::nanoseconds(2 * kElectionTurnNs));
-      for (const auto& engine : engines_) engine->poll();
+      turn_all();
     }
+    for (int turns = 0; turns < kSettlingTurns; ++turns) turn_all();
     return must(log(leader_).appender());
   }
 
@@ -94,6 +93,13 @@ class Cluster {
 
  private:
   Log& log(size_t i) { return *must(engines_[i]->open_log("main")); }
+
+  // The threads of the control links get more time than passes for the pollers.
+  void turn_all() {
+    step_clock(kElectionTurnNs);
+    std::this_thread::sleep_for(std::chrono::nanoseconds(2 * kElectionTurnNs));
+    for (const auto& engine : engines_) engine->poll();
+  }
 
   // A follower knows a committed position only from the leader's writes.
   bool all_follow() {
