@@ -5,10 +5,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cmath>
 #include <memory>
-#include <thread>
 
 #include "bench/append_load.hpp"
 #include "bench/append_run.hpp"
@@ -28,7 +26,6 @@ constexpr double kTurnSeconds = 1;
 constexpr uint64_t kTcpWarmUpNs = 200'000'000;
 constexpr size_t kTcpSamplesMax = size_t{1} << 22;
 constexpr uint64_t kTcpDeliveryMs = 10'000;
-constexpr std::chrono::milliseconds kValidationLook{1};
 // The thread that appends also trims, and on a disk each trim waits for flushes.
 constexpr uint64_t kTcpTrimsPerLap = 4;
 
@@ -107,8 +104,8 @@ class TcpMeasurement {
     TcpRow row{wanted, {}, {}, 0, {}};
     const auto turns = static_cast<uint64_t>(std::ceil(options_.seconds / kTurnSeconds));
     const uint64_t turn_ns = static_cast<uint64_t>(options_.seconds * 1e9) / turns;
-    Result<void> done = load.run_for(std::min(turn_ns, kTcpWarmUpNs), nullptr);
-    if (done) done = await_validation();
+    Result<void> done =
+        load.run_verified(std::min(turn_ns, kTcpWarmUpNs), nullptr).map([](const auto&) {});
     for (uint64_t turn = 1; done && turn <= turns; ++turn) {
       progress_(std::to_string(wanted.payload_bytes) + " B, " + std::to_string(wanted.inflight) +
                 " outstanding: turn " + std::to_string(turn) + " of " + std::to_string(turns));
@@ -127,25 +124,11 @@ class TcpMeasurement {
     return {};
   }
 
-  Result<void> append(Load& load, uint64_t run_ns, Samples& samples, VerifiedRate& sum) {
-    const uint64_t before = load.appended(), began_ns = monotonic_ns();
-    const auto done = load.run_for(run_ns, &samples).and_then([&] { return await_validation(); });
-    sum.entries += load.appended() - before;
-    sum.seconds += static_cast<double>(monotonic_ns() - began_ns) * 1e-9;
-    return done;
-  }
-
-  // As await_verified(), which would also count the 100 ms until a disk gets a follower's cursor.
-  Result<void> await_validation() {
-    const uint64_t until_ns = monotonic_ns() + kVerificationPatienceNs;
-    const auto behind = [](const auto& member) { return member.behind_bytes.value_or(0) != 0; };
-    do {
-      const auto status = cluster_->log().status();
-      if (!status) return tl::unexpected(status.error());
-      if (std::ranges::none_of(status->members.members, behind)) return {};
-      std::this_thread::sleep_for(kValidationLook);
-    } while (monotonic_ns() < until_ns);
-    return fail(Code::no_quorum, "a follower has not verified all entries within 10 s");
+  static Result<void> append(Load& load, uint64_t run_ns, Samples& samples, VerifiedRate& sum) {
+    return load.run_verified(run_ns, &samples).map([&](const VerifiedRate& rate) {
+      sum.entries += rate.entries;
+      sum.seconds += rate.seconds;
+    });
   }
 
   Result<void> await_followers(Position last) {
@@ -158,7 +141,7 @@ class TcpMeasurement {
 
   // The next load takes all entries to be as long as its own.
   Result<void> empty_ring(Position last) {
-    (void)await_verified(cluster_->log(), nullptr, {.last = last});
+    await_trimmable(cluster_->log(), last);
     const Code code = cluster_->log().trim(cluster_->log().trimmable());
     if (code == Code::ok) return {};
     return fail(code, "the trim after a load ended with '" + std::string(name(code)) + "'");

@@ -35,5 +35,7 @@ struct VerifiedRate {
 // entries. `inline_engine` is polled meanwhile; null: the leader has a poller thread.
 VerifiedRate await_verified(Log& log, Engine* inline_engine, const Acknowledged& acknowledged,
                             uint64_t patience_ns = kVerificationPatienceNs);
+// Waits as long for the moment from which a trim can take `last`. The leader has a poller thread.
+void await_trimmable(Log& log, Position last);
 
 }  // namespace caisson::bench
