@@ -16,13 +16,13 @@ class VerbsDisk_R61 : public VerbsWriter {
     if (const char* const why = why_no_verbs_disk()) GTEST_SKIP() << why;
   }
   // Leaves bytes in B's memory of which its poller has not heard.
-  void write_unheard(bool after_a_flush) {
+  void write_unheard(bool after_a_flush, size_t bytes = 20'032) {
     ASSERT_NO_FATAL_FAILURE(start(Making::by_disk, kFrom));
     if (after_a_flush) {
       write(4096 + 64);
       ASSERT_TRUE(await_flushed());
     }
-    write(20'032);
+    write(bytes);
     ASSERT_TRUE(await([&] { return bench_->ring(kB) == bench_->ring(kA); }));
   }
   bool disk_has_all() {
@@ -48,6 +48,12 @@ TEST_F(VerbsDisk_R61, RevocationFlushesWhatThePollerHasNotHeardOf) {
     ASSERT_EQ(target().revoke_all(), Code::ok);
     EXPECT_TRUE(disk_has_all()) << after_a_flush;
   }
+}
+
+TEST_F(VerbsDisk_R61, RevocationFlushesAWindowAsLargeAsTheRing) {
+  ASSERT_NO_FATAL_FAILURE(write_unheard(true, kRingBytes - kCacheLineBytes));
+  ASSERT_EQ(target().revoke_all(), Code::ok);
+  EXPECT_TRUE(disk_has_all());
 }
 
 // A follower validates entries as soon as they lie in its memory.
