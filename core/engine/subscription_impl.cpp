@@ -65,7 +65,7 @@ Code SubscriptionImpl::next(Entry& out) {
 
 Code SubscriptionImpl::next_speculative(Entry& out) {
   for (;;) {
-    SpeculativeReader::Fetched entry;
+    SpeculativeReader::Fetched entry{};
     const Code code = speculative_->next(entry, out.position);
     hold_.move(speculative_->certain());
     if (log_.poisoned()) [[unlikely]]
