@@ -138,5 +138,26 @@ TEST(Overload_S23, ThroughputStaysWhenMoreIsOfferedThanCanBeTaken) {
   EXPECT_GE(over_seeds(1, 6, overloaded).constructed, 6u);
 }
 
+// The second append follows the first one's commit at once, and is under way for a long time.
+TEST(Commit_H11, NoCellRepeatsTheMarkOfAnEntryUnderWay) {
+  World world(quiet_world(1));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  const uint64_t first = script.append(leader);
+  ASSERT_TRUE(world.run_until([&] { return script.acknowledged(first); }, kMs));
+  int cells = 0;
+  world.fabric().set_hook(
+      [&](ReplicaId, std::string_view call) { cells += call == "write_commit_cell" ? 1 : 0; });
+  script.hold_all(leader, script.tail(leader));
+  const uint64_t second = script.append(leader);
+  world.run_for(200 * kUs);
+  EXPECT_EQ(cells, 0);
+
+  script.release_all(leader);
+  world.run_for(kMs);
+  for (const uint8_t id : script.others(leader))
+    EXPECT_EQ(world.machine(id).replica->log().committed(), script.position(second));
+}
+
 }  // namespace
 }  // namespace caisson::simtest

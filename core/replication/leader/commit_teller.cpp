@@ -17,6 +17,7 @@ CommitTeller::CommitTeller(Context& context, Term term, Followers& followers,
 
 uint32_t CommitTeller::poll(uint64_t now_ns) {
   const log::Cursor& committed = counter_.committed();
+  if (committed.position != seen_committed_) end_at_commit_ = c_.state.tail().end;
   // A commit counts as traffic, because a thread that has waited for it may be about to append.
   if (writer_.fanned_end() != seen_end_ || committed.position != seen_committed_) {
     seen_end_ = writer_.fanned_end();
@@ -30,7 +31,10 @@ uint32_t CommitTeller::poll(uint64_t now_ns) {
   // While appends flow, their headers tell the commit mark, and no commit cell is needed.
   if (now_ns - seen_ns_ < c_.options.commit_idle_ns && told_trim_ == trim_to) return 0;
   const ReplicaSet listeners = followers_.attached() - just(c_.options.self);
-  bool known = up_to_date();
+  // Entries that were written after the commit carry it, however long they are under way.
+  const bool carried = counter_.handed_end() > end_at_commit_ && told_trim_ == trim_to &&
+                       (listeners - followers_.in_step()).empty();
+  bool known = carried || up_to_date();
   for_each(listeners, [&](ReplicaId id) { known = known && followers_[id].told_commit; });
   if (known) return 0;
   c_.endpoint.write_commit_cell(listeners, {term_, committed.position, committed.chain, trim_to});

@@ -33,7 +33,8 @@ class CommitTeller {
   Position told_trim_;
   Offset seen_end_;  // of the log
   Position seen_committed_;
-  uint64_t seen_ns_;  // when both were first seen there
+  uint64_t seen_ns_;      // when both were first seen there
+  Offset end_at_commit_;  // of the log, when that commit mark was first seen
 };
 
 }  // namespace caisson::replication
