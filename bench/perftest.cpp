@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/perftest.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
@@ -21,7 +22,10 @@ using tools::HostsFile;
 using tools::RemoteCommand;
 
 constexpr seconds kClientPatience{180};
-constexpr int kRounds = 2000;
+// ib_write_lat makes fewer rounds where the measured bandwidth would make them take longer.
+constexpr double kLatencySeconds = 5;
+constexpr double kRoundsMin = 100;
+constexpr double kRoundsMax = 2000;
 constexpr int kAttempts = 4;
 constexpr int kPerftestPatience = 14;  // the default of perftest
 constexpr int kPort = 18'600;
@@ -127,11 +131,9 @@ Result<double> bandwidth(const HostsFile& hosts, uint32_t replicas, const std::s
 }
 
 // Null: it measured nothing.
-Result<Json> latency_once(const HostsFile& hosts, const std::string& size,
+Result<Json> latency_once(const HostsFile& hosts, const std::string& words,
                           const std::filesystem::path& kept) {
-  Pair pair(hosts, 1,
-            "ib_write_lat -R -F" + patience_of(hosts) + " -n " + std::to_string(kRounds) + size,
-            kept);
+  Pair pair(hosts, 1, "ib_write_lat -R -F" + patience_of(hosts) + words, kept);
   if (const auto started = pair.start(); !started) return tl::unexpected(started.error());
   const auto report = pair.report();
   if (!report) return tl::unexpected(report.error());
@@ -148,10 +150,10 @@ Result<Json> latency_once(const HostsFile& hosts, const std::string& size,
   return found;
 }
 
-Result<Json> latency(const HostsFile& hosts, const std::string& size,
+Result<Json> latency(const HostsFile& hosts, const std::string& words,
                      const std::filesystem::path& kept) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const auto found = latency_once(hosts, size, kept);
+    const auto found = latency_once(hosts, words, kept);
     if (!found || !found->is_null()) return found;
   }
   return fail(Code::io,
@@ -206,7 +208,10 @@ Json run_perftest(const HostsFile& hosts, uint32_t replicas, uint64_t bytes,
     return result;
   }
   result["bw_bytes_per_s"] = *bw;
-  const auto lat = latency(hosts, size, kept);
+  const double rounds_per_s = *bw / (replicas - 1) / static_cast<double>(2 * bytes);
+  const auto rounds =
+      std::lround(std::clamp(kLatencySeconds * rounds_per_s, kRoundsMin, kRoundsMax));
+  const auto lat = latency(hosts, " -n " + std::to_string(rounds) + size, kept);
   if (lat) {
     result["lat"] = *lat;
   } else {
