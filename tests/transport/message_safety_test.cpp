@@ -6,6 +6,7 @@
 
 #include "tests/transport/frames_rig.hpp"
 #include "transport/message/authenticator.hpp"
+#include "transport/message/send_window.hpp"
 
 namespace caisson::transport::testing {
 namespace {
@@ -233,6 +234,20 @@ TEST_F(Messages_R54, HeartbeatNeedsFullFramesBothDirectionsAndAGenuineTag) {
   network().inject(kA, forged);
   run();
   EXPECT_EQ(a->read(kB).counter, last);
+}
+
+TEST(SendWindow_R54, PauseOfAProcessDelaysNoLaterCommitCell) {
+  constexpr uint64_t kLimitNs = 100'000;
+  constexpr uint64_t kResumedNs = 60'000'000'000;
+  message::SendWindow window(Offset{0}, 448, kLimitNs);
+  window.extend(Offset{64});
+  window.sent(*window.next(1), 1);
+  window.on_answer({.sequence = 1, .at = 1}, nullptr, kResumedNs);
+
+  window.send_commit_after(kResumedNs);
+  const message::SendFlow::Write* const write = window.next(kResumedNs + kLimitNs);
+  ASSERT_NE(write, nullptr);
+  EXPECT_TRUE(write->with_commit);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 // Swift (Kumar et al., SIGCOMM 2020); docs/fabrics.md says where it differs. Pure: no clock.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace caisson::transport::message {
@@ -19,7 +20,9 @@ class Pacer {
   void on_answer(uint32_t frames, uint64_t round_trip_ns, uint64_t now_ns);
   void on_loss(uint64_t now_ns);
 
-  uint64_t round_trip_ns() const { return smooth_ns_; }
+  // The time in which a further append is likely. Has a bound, because round trips that include
+  // pauses of a process say nothing about that.
+  uint64_t two_round_trips_ns() const { return std::min(2 * smooth_ns_, limit_ns_); }
   // A frame that a later one has overtaken counts as lost at this age (RACK, RFC 8985).
   uint64_t loss_age_ns() const { return latest_ns_ + least_ns_ / 4; }
   // The time to wait for an answer after so many unanswered probes.

@@ -15,7 +15,7 @@ constexpr uint32_t kShortWritesMax = 8;
 void SendWindow::extend(Offset end) { end_ = std::max(end_, end); }
 
 void SendWindow::send_commit_after(uint64_t at_ns) {
-  commit_at_ns_ = std::min(commit_at_ns_, at_ns + 2 * pacer_.round_trip_ns());
+  commit_at_ns_ = std::min(commit_at_ns_, at_ns + pacer_.two_round_trips_ns());
 }
 
 void SendWindow::move(Write& write, Write::State to) {
