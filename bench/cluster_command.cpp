@@ -66,6 +66,22 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
 
 double ratio_of(const Json& point, const char* key) { return point.value(key, 0.0); }
 
+// Says where a figure of the row means less than it seems to.
+void print_doubts(const Json& point) {
+  constexpr uint64_t kSamplesOfAP99 = 100;
+  constexpr double kClearlyAbove = 1.1;
+  if (const auto samples = point["caisson"].value("samples", kSamplesOfAP99);
+      samples < kSamplesOfAP99)
+    std::printf("%18s only %" PRIu64 " samples: allow more --seconds\n", "", samples);
+  const double bare_of_line = ratio_of(point, "ratio_line") / ratio_of(point, "ratio_rate");
+  if (point.contains("ratio_rate") && bare_of_line > kClearlyAbove) {
+    std::printf(
+        "%18s the bare loop carries %.0f %% of ib_write_bw, so that is not the line's limit: go by "
+        "rate/bare\n",
+        "", 100 * bare_of_line);
+  }
+}
+
 void print_cluster(const Json& result) {
   std::printf("%8s %9s %6s %12s %-11s %5s %10s %10s %12s %9s %9s %9s\n", "replicas", "bytes",
               "batch", "outstanding", "level", "numa", "p50", "p99", "entries/s", "p50/bare",
@@ -86,6 +102,7 @@ void print_cluster(const Json& result) {
     }
     point.contains("ratio_line") ? std::printf(" %7.1f %%\n", 100 * ratio_of(point, "ratio_line"))
                                  : std::printf(" %9s\n", "-");
+    print_doubts(point);
     if (point.contains("lossy")) std::printf("%18s %s\n", "", bench::loss_text(point).c_str());
   }
   for (const Json& leader : result["leaders"]) {

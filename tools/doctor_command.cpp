@@ -4,6 +4,7 @@
 #include "tools/commands.hpp"
 #include "tools/doctor.hpp"
 #include "tools/doctor_times.hpp"
+#include "tools/doctor_verbs.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/command.hpp"
 
@@ -55,6 +56,10 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
     std::erase_if(findings, [](const Finding& one) { return one.subject == "persistence domain"; });
   }
   examine_times(findings, directory, has_data ? &*cluster->node : nullptr);
+  if (has_data && cluster->node->fabric == FabricKind::verbs) {
+    findings.push_back(own_adapter_finding(cluster->node->verbs));
+    findings.push_back(rings_finding(*cluster->node, pinning_here(directory)));
+  }
   const bool on_dpdk = by_hand && cluster->node->fabric == FabricKind::dpdk;
   examine_dpdk(findings, on_dpdk ? &cluster->node->dpdk : nullptr);
   if (cluster) {

@@ -13,6 +13,7 @@
 #include "tests/support/program.hpp"
 #include "tools/doctor_deletions.hpp"
 #include "tools/doctor_times.hpp"
+#include "tools/doctor_verbs.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
@@ -40,6 +41,24 @@ TEST(Doctor, DdioIsReadWhereItCanBe) {
   const Finding off = ddio_finding("mlx5_0", cascade_lake(0x51 | kTphDis));
   EXPECT_EQ(off.level, Finding::Level::ok);
   EXPECT_THAT(off.found, HasSubstr("off: "));
+}
+
+TEST(Doctor, RingsThatNoAdapterCanPinAreNamed) {
+  EngineOptions node;
+  node.persistence = PersistenceMode::emulated;
+  node.logs.resize(2);
+  EXPECT_EQ(tools::rings_finding(node, {}).level, Finding::Level::ok);
+  EXPECT_THAT(tools::rings_finding(node, {.limit_bytes = 100 << 20}).found,
+              HasSubstr("take 128 MiB, and only 100 MiB"));
+  EXPECT_THAT(tools::rings_finding(node, {.files_in_memory = false}).cure, HasSubstr("\"disk\""));
+  node.persistence = PersistenceMode::disk;
+  EXPECT_EQ(tools::rings_finding(node, {.files_in_memory = false}).level, Finding::Level::ok);
+}
+
+TEST(Doctor, AdapterThatTheNodeNamesHasToExist) {
+  VerbsOptions verbs;
+  verbs.device = "no-such-adapter";
+  EXPECT_EQ(tools::own_adapter_finding(verbs).level, Finding::Level::warn);
 }
 
 // As pmem/rpma's ddio.sh reads it: three bits decide, not one.

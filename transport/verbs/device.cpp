@@ -52,7 +52,7 @@ constexpr uint16_t kFullMember = 0x8000;  // of a partition key
 
 constexpr const char* kMoved =
     "peers cannot reach it, because its address (GID or LID) has changed since the node started; "
-    "restore the address, or restart the node";
+    "restart the node, with the address in verbs.address restored or corrected";
 
 struct Found {
   std::string device;
@@ -312,8 +312,8 @@ Result<Owned<ibv_mr>> Device::register_memory(ibv_pd* domain, void* at, size_t b
                                     "or LimitMEMLOCK=infinity of the unit)");
   }
   return fail(Code::unsupported, message +
-                                     "; put the region on devdax or tmpfs (files of other file "
-                                     "systems cannot be pinned)");
+                                     "; use persistence = \"disk\", or put the region on devdax or "
+                                     "tmpfs (files of other file systems cannot be pinned)");
 }
 
 }  // namespace caisson::transport::verbs
