@@ -80,6 +80,7 @@ struct SealReply {
   std::optional<transport::Grant> grant;
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
   bool reads_names = true;       // as in a Seal
+  bool archives = false;         // the sender has an archive (R53)
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in
@@ -122,6 +123,8 @@ struct Rebase {
   uint64_t answer = 0;
   log::Cursor base;
   log::ViewRun view;
+  std::optional<Position>
+      history_trimmed{};  // the user's trim point, if the log has archives (R53)
 };
 
 // The leader hands over: "lead now, above `term`; I have stopped taking appends". The successor
@@ -149,8 +152,16 @@ struct ReadReply {
   Position position;           // where code == ok
 };
 
+// "Through which position may the user trim?" The leader asks replicas with an archive, whose cells
+// say only what may leave their rings (R53).
+struct Holds {
+  Term term;
+  uint64_t nonce = 0;
+  std::optional<Position> free{};  // set in the answer
+};
+
 using Message = std::variant<PreSeal, PreSealReply, Seal, SealReply, GrantRequest, GrantReply,
-                             Hello, Fenced, Rebase, Succeed, ReadRequest, ReadReply>;
+                             Hello, Fenced, Rebase, Succeed, ReadRequest, ReadReply, Holds>;
 
 // Sends a replica's messages. Sending may fail silently, because every exchange is repeated after
 // some time.

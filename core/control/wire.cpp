@@ -91,6 +91,7 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
   out.set_reads_names(message.reads_names);
+  out.set_archives(message.archives);
   put(message.view, *out.mutable_view());
   put_remembered(message.remembered, out);
   for (const Epoch& epoch : message.epochs) {
@@ -138,6 +139,8 @@ void put(const Rebase& message, pb::Envelope& envelope) {
   out.set_term(message.term.value);
   out.set_nonce(message.nonce);
   out.set_answer(message.answer);
+  out.set_archived(message.history_trimmed.has_value());
+  out.set_history_trimmed(message.history_trimmed.value_or(Position{}).value);
   put(message.base, *out.mutable_base());
   put(message.view, *out.mutable_view());
 }
@@ -162,6 +165,14 @@ void put(const ReadReply& message, pb::Envelope& envelope) {
   out.set_nonce(message.nonce);
   out.set_code(code_to_wire(message.code));
   out.set_position(message.position.value);
+}
+
+void put(const Holds& message, pb::Envelope& envelope) {
+  pb::Holds& out = *envelope.mutable_holds();
+  out.set_term(message.term.value);
+  out.set_nonce(message.nonce);
+  out.set_answers(message.free.has_value());
+  out.set_free(message.free.value_or(Position{}).value);
 }
 
 // ---- Protobuf to values ------------------------------------------------------------------------
@@ -253,6 +264,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.birth = in.birth();
   out.region_id = in.region_id();
   out.reads_names = in.reads_names();
+  out.archives = in.archives();
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
   out.view = std::move(*view);
@@ -306,14 +318,21 @@ Result<Message> get(const pb::Rebase& in) {
   if (!in.has_base() || !in.has_view()) return refuse("Rebase lacks base or view");
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
-  return checked(
-      Rebase{Term{in.term()}, in.nonce(), in.answer(), cursor_of(in.base()), std::move(*view)});
+  Rebase out{Term{in.term()}, in.nonce(), in.answer(), cursor_of(in.base()), std::move(*view)};
+  if (in.archived()) out.history_trimmed = Position{in.history_trimmed()};
+  return checked(std::move(out));
 }
 
 Result<Message> get(const pb::ReadReply& in) {
   const auto code = code_from_wire(in.code());
   if (!code) return refuse("ReadReply.code is unknown");
   return checked(ReadReply{in.nonce(), *code, Position{in.position()}});
+}
+
+Result<Message> get(const pb::Holds& in) {
+  Holds out{Term{in.term()}, in.nonce()};
+  if (in.answers()) out.free = Position{in.free()};
+  return checked(out);
 }
 
 Result<Message> message_of(const pb::Envelope& in) {
@@ -336,6 +355,7 @@ Result<Message> message_of(const pb::Envelope& in) {
     case pb::Envelope::kReadRequest:
       return checked(ReadRequest{in.read_request().nonce(), in.read_request().through_log()});
     case pb::Envelope::kReadReply: return get(in.read_reply());
+    case pb::Envelope::kHolds: return get(in.holds());
     case pb::Envelope::MESSAGE_NOT_SET: break;
   }
   return refuse("it holds no message of this protocol version");

@@ -40,6 +40,7 @@ void LogState::reset(const Cursor& trim, const ViewRun& view) {
   pending_last_ = kNoPosition;
   streams_.clear();
   names_.reset(trim.position);
+  time_marks_.rollback(Position{0});
   for (uint64_t i = 0; i <= index_mask_; ++i)
     index_[i].position.store(0, std::memory_order_relaxed);
   committed_end_.store(trim.end.value, std::memory_order_release);
@@ -85,8 +86,14 @@ void LogState::take_own(const EntryHeader& header) {
     case Kind::receipt: return open_receipt(header);
     case Kind::name: return open_name(header);
     case Kind::repeat: return open_repeat(header);
+    case Kind::noop: return open_noop(header);
     default: return;
   }
+}
+
+void LogState::open_noop(const EntryHeader& header) {
+  if (const auto mark = time_mark_of(header, payload(ring_, tail_.end, header)))
+    time_marks_.take({Position{header.position}, behind(header, tail_.end).end, *mark});
 }
 
 void LogState::open_checkpoint(const EntryHeader& header) {
@@ -174,6 +181,7 @@ void LogState::truncate(const Cursor& keep) {
   while (!terms_.empty() && terms_.back().first > keep.position) terms_.pop_back();
   streams_.rollback(keep.position);
   names_.rollback(keep.position);
+  time_marks_.rollback(keep.position);
 }
 
 void LogState::commit(Position p, Offset end) {
@@ -182,6 +190,7 @@ void LogState::commit(Position p, Offset end) {
   committed_.store(p.value, std::memory_order_release);
   if (p >= pending_last_) [[unlikely]]
     settle_checkpoint();
+  time_marks_.commit(p);
 }
 
 void LogState::trim(const Cursor& to) {

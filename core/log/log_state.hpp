@@ -14,6 +14,7 @@
 #include "core/log/name_table.hpp"
 #include "core/log/ring.hpp"
 #include "core/log/stream_table.hpp"
+#include "core/log/time_marks.hpp"
 #include "core/log/view_format.hpp"
 
 namespace caisson::log {
@@ -98,6 +99,8 @@ class LogState {
   const StreamTable& streams() const { return streams_; }
   NameTable& names() { return names_; }
   const NameTable& names() const { return names_; }
+  TimeMarks& time_marks() { return time_marks_; }
+  const TimeMarks& time_marks() const { return time_marks_; }
   const Ring& ring() const { return ring_; }
   Offset window_end() const { return trim_.end + ring_.bytes(); }
 
@@ -106,6 +109,7 @@ class LogState {
   // End of the entry at committed(), or of a later one.
   Offset committed_end() const { return Offset{committed_end_.load(std::memory_order_acquire)}; }
   Position trimmed() const { return Position{trimmed_.load(std::memory_order_acquire)}; }
+  Cursor published_trim() const;  // the same with its cursor
 
   // Finds and verifies the committed entry at p. The view points into the ring and is good for as
   // long as trimmed() < p; a caller that copies must check trimmed() again after the copy. trimmed,
@@ -139,11 +143,11 @@ class LogState {
   void open_name(const EntryHeader& header);
   void open_repeat(const EntryHeader& header);
   void open_view(const EntryHeader& header);
+  void open_noop(const EntryHeader& header);
   void open_checkpoint(const EntryHeader& header);
   void settle_checkpoint();
   void remember(Position p, Offset start);
   void publish_trim();
-  Cursor published_trim() const;
   Code find(Position p, Cursor& out) const;
   Code verified(const Cursor& cursor, EntryView& out) const;
 
@@ -165,6 +169,7 @@ class LogState {
   std::atomic<uint64_t> trim_turn_{0};     // odd while the words below change
   std::atomic<uint64_t> trim_words_[3]{};  // end, term, chain of the trim cursor
   NameTable names_;
+  TimeMarks time_marks_;
 };
 
 // The commit mark in `header`, from when the entry was written; 0 if it has none.

@@ -24,9 +24,8 @@ bool is_blank(const std::byte* line) {
   return std::all_of(line, line + kHeaderBytes, [](std::byte b) { return b == std::byte{0}; });
 }
 
-}  // namespace
-
-Step step(const Ring& ring, const Cursor& cursor, Offset window_end) {
+template <class Bytes>
+Step step_in(const Bytes& ring, const Cursor& cursor, Offset window_end) {
   Step result;
   const Offset at = cursor.end;
   if (at + kHeaderBytes > window_end) {
@@ -60,6 +59,16 @@ Step step(const Ring& ring, const Cursor& cursor, Offset window_end) {
   }
   result.next = Cursor{Position{header.position}, at + bytes, Term{header.term}, header.chain};
   return result;
+}
+
+}  // namespace
+
+Step step(const Ring& ring, const Cursor& cursor, Offset window_end) {
+  return step_in(ring, cursor, window_end);
+}
+
+Step step(const Stretch& stretch, const Cursor& cursor) {
+  return step_in(stretch, cursor, stretch.end());
 }
 
 }  // namespace caisson::log

@@ -49,6 +49,15 @@ class Ring {
   uint64_t mask_ = 0;
 };
 
+// The bytes of a log from offset `first` on, outside of any ring. Does not own the memory.
+struct Stretch {
+  Offset first;
+  std::span<const std::byte> memory;
+  const std::byte* at(Offset offset) const { return memory.data() + (offset - first); }
+  uint64_t bytes() const { return memory.size(); }
+  Offset end() const { return first + memory.size(); }
+};
+
 // Why the entry at a cursor's end does not continue the chain.
 enum class Break : uint8_t {
   none,        // the entry continues the chain
@@ -70,6 +79,8 @@ struct Step {
 
 // Judges the entry at cursor.end. Reads nothing at or beyond `window_end`.
 Step step(const Ring& ring, const Cursor& cursor, Offset window_end);
+// Precondition: cursor.end >= stretch.first.
+Step step(const Stretch& stretch, const Cursor& cursor);
 
 // The payload of an entry whose header was judged sound at `at`.
 inline std::span<const std::byte> payload(const Ring& ring, Offset at, const EntryHeader& header) {

@@ -2,6 +2,7 @@
 // The state that the parts of one replica share.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -43,6 +44,10 @@ struct Context {
   Position applied;      // by the application, or delivered if auto_apply; saved later
   Position installed{};  // the application got a state from elsewhere that covers all through here
   Position reader_hold{UINT64_MAX};  // nothing above this position is trimmed
+  // With an archive: nothing above these positions leaves the ring, and leaves the log.
+  Position archived{options.archives ? 0 : UINT64_MAX};
+  Position history_hold{UINT64_MAX};
+  ReplicaSet archives{};  // the peers whose last seal reply has named an archive
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).
   std::array<log::Remembered, kReplicaIdMax + 1> remembered{};
@@ -61,6 +66,15 @@ struct Context {
     endpoint.publish_promise(durable.superblock().promised, announced_birth);
   }
   uint64_t announced_birth = 0;
+
+  Position ring_hold() const {
+    return options.archives ? std::min({reader_hold, archived, state.time_marks().hold()})
+                            : reader_hold;
+  }
+  // The user may trim through here, as far as this replica is concerned. Only with an archive.
+  Position history_free() const {
+    return std::min({durable.superblock().applied, reader_hold, history_hold});
+  }
 
   const log::Membership& membership() const { return state.membership(); }
   // True if the view in force gives a vote to this very region, and not to another one of this

@@ -126,6 +126,7 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
   reply.promised = superblock.promised;
   reply.incarnation = superblock.incarnation;
   reply.persistence = c_.region.persistence();
+  reply.archives = c_.options.archives;
   if (code == Code::fenced) return reply;
   answer_ = superblock.incarnation.value << 32 | ++answers_;
   given_ = {};
@@ -278,6 +279,7 @@ Code Follower::rebase(const control::Rebase& request) {
   if (const Code code = c_.durable.save_base(base, request.view, aside); code != Code::ok) {
     return code;
   }
+  if (request.history_trimmed) c_.state.time_marks().begin_at(base, *request.history_trimmed);
   c_.state.reset(base, request.view);
   c_.applied = base.position;
   chained_end_ = base.end;
@@ -403,7 +405,7 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
 }
 
 Position Follower::trimmable() const {
-  return std::min(c_.durable.superblock().applied, c_.reader_hold);
+  return std::min(c_.durable.superblock().applied, c_.ring_hold());
 }
 
 Result<log::Cursor> Follower::trim_cursor_at(Position p) const {

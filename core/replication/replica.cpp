@@ -293,6 +293,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::SealReply& m, uint64_t n
     if (leader_ && m.term == leader_->term()) met_higher(m.promised, now_ns);
     return;
   }
+  c_.archives = m.archives ? c_.archives | just(from) : c_.archives - just(from);
   if (leader_) {
     leader_->attacher().on_seal_reply(from, m, now_ns);
   } else {

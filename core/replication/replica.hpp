@@ -229,7 +229,8 @@ class Replica {
   virtual size_t peers(std::span<PeerStatus> out) const = 0;
 
   // Leader only: trims through p (R8). held: `holder` still needs entries at or below p.
-  // again: the trim is under way.
+  // again: the trim is under way. On a log with archives, it is a time mark, and the leader asks
+  // the followers for their holds first. For p = 0 it only asks, so that trimmable() is up to date.
   [[nodiscard]] virtual Code trim(Position p, ReplicaId* holder) = 0;
   // The highest position that trim() would take now; 0 unless this replica leads.
   virtual Position trimmable() = 0;
@@ -241,6 +242,9 @@ class Replica {
   virtual void mark_installed(Position p) = 0;
   // A reader's hold: while it is set, nothing above p is trimmed here. Position max: no hold.
   virtual void set_reader_hold(Position p) = 0;
+  // Only with ReplicaOptions::archives. The archive has the entries through `archived` durably, or
+  // does not need them. Readers need those above `history_hold`, but not in the ring.
+  virtual void set_archive(Position archived, Position history_hold) = 0;
   // The salvage area (R15). discard: not_found · not_yet: the log here has these entries again, and
   // they may still be committed.
   virtual const SalvageArea& orphans() const = 0;

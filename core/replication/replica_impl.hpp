@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "core/replication/context.hpp"
 #include "core/replication/election.hpp"
@@ -95,9 +96,9 @@ class ReplicaImpl final : public Replica {
   }
   size_t take_read_points(std::span<ReadPoint> out) override { return reads_.take(out); }
   Code trim(Position p, ReplicaId* holder) override {
-    return serving() ? leader_->trimmer().trim(p, holder) : Code::not_leader;
+    return serving() ? leader_->trim(p, holder) : Code::not_leader;
   }
-  Position trimmable() override { return serving() ? leader_->trimmer().trimmable() : Position{}; }
+  Position trimmable() override { return serving() ? leader_->trimmable() : Position{}; }
 
   void mark_applied(Position p) override {
     c_.applied = std::max(c_.applied, std::min(p, c_.state.committed()));
@@ -107,6 +108,10 @@ class ReplicaImpl final : public Replica {
     if (p == c_.reader_hold) return;
     c_.reader_hold = p;
     follower_.publish();  // on an idle log, nothing else informs the leader
+  }
+  void set_archive(Position archived, Position history_hold) override {
+    c_.history_hold = history_hold;
+    if (std::exchange(c_.archived, archived) != archived) follower_.publish();
   }
   const SalvageArea& orphans() const override { return follower_.salvaged(); }
   Code discard_orphans(uint64_t id) override {
@@ -137,6 +142,10 @@ class ReplicaImpl final : public Replica {
   }
   void handle(ReplicaId, const control::ReadReply& m, uint64_t now_ns) {
     reads_.on_reply(m, now_ns);
+  }
+  void handle(ReplicaId from, const control::Holds& m, uint64_t) {
+    if (!m.free) return c_.outbox.send(from, control::Holds{m.term, m.nonce, c_.history_free()});
+    if (leader_) leader_->history().on_answer(from, m);
   }
   // The sender is the candidate or leader to which this replica has promised its term.
   template <class M>

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
@@ -65,6 +66,16 @@ struct ReplicaOptions {
   bool standby_refuses = false;
   uint64_t name_entries =
       0;  // a name is remembered for so many entries; 0: log::default_name_entries()
+  // The replica has an archive, and trims its ring only as far as Replica::set_archive() says
+  // (R53).
+  bool archives = false;
+  // As leader, it appends time marks. It also does so if the marks of the log say `archived`.
+  bool marks_time = false;
+  std::function<int64_t()> wall_clock_ns = [] { return int64_t{0}; };
+  uint64_t mark_after_ns = 100'000'000;  // between two marks, while entries arrive
+  uint64_t mark_after_bytes = uint64_t{4}
+                              << 20;         // the same; at most a sixteenth of the ring counts
+  uint64_t idle_mark_after_ns = UINT64_MAX;  // between two marks without entries
   // Values of the region that are remembered outside of it (P27); incarnation 0: none.
   log::Remembered remembered;
 };

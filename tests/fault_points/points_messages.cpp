@@ -30,8 +30,9 @@ constexpr std::array kReceived{
     at("received.seal_reply"), at("received.grant_request"),  at("received.grant_reply"),
     at("received.hello"),      at("received.fenced"),         at("received.rebase"),
     at("received.succeed"),    at("received.read_request"),   at("received.read_reply")};
-static_assert(kSent.size() == std::variant_size_v<control::Message>);
-static_assert(kReceived.size() == std::variant_size_v<control::Message>);
+// The last message, Holds, has no point, because no script has an archive. The simulator loses it.
+static_assert(kSent.size() + 1 == std::variant_size_v<control::Message>);
+static_assert(kReceived.size() == kSent.size());
 template <class Message>
 constexpr size_t kIndexOf = control::Message(Message{}).index();
 static_assert(kSent[kIndexOf<control::SealReply>] == at("send.seal_reply"));
@@ -42,7 +43,7 @@ class PointsOutbox final : public control::Outbox {
  public:
   explicit PointsOutbox(std::unique_ptr<control::Outbox> under) : under_(std::move(under)) {}
   void send(ReplicaId to, const control::Message& message) override {
-    if (!pass(kSent[message.index()])) under_->send(to, message);
+    if (message.index() >= kSent.size() || !pass(kSent[message.index()])) under_->send(to, message);
   }
 
  private:
@@ -52,7 +53,8 @@ class PointsOutbox final : public control::Outbox {
 // True: the frame is to be lost.
 bool pass_message(std::span<const std::byte> bytes) {
   const auto envelope = control::decode(bytes);
-  return envelope && pass(kReceived[envelope->message.index()]);
+  return envelope && envelope->message.index() < kReceived.size() &&
+         pass(kReceived[envelope->message.index()]);
 }
 
 bool pass_frame(const std::string& frame) {

@@ -34,6 +34,7 @@ void control_seeds(const AddSeed& add) {
       control::Succeed{Term{258}},
       control::ReadRequest{77, true},
       control::ReadReply{77, Code::ok, Position{91}},
+      control::Holds{Term{258}, 5, Position{91}},
       control::Seal{Term{258}, 9, View{1}, Term{257}},
       control::Seal{Term{258},
                     9,

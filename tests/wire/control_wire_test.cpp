@@ -70,7 +70,7 @@ bool same(const Fenced& a, const Fenced& b) {
 template <>
 bool same(const Rebase& a, const Rebase& b) {
   return a.term == b.term && a.nonce == b.nonce && a.answer == b.answer && a.base == b.base &&
-         a.view == b.view;
+         a.view == b.view && a.history_trimmed == b.history_trimmed;
 }
 template <>
 bool same(const Succeed& a, const Succeed& b) {
@@ -83,6 +83,11 @@ bool same(const ReadRequest& a, const ReadRequest& b) {
 
 bool same(const ReadReply& a, const ReadReply& b) {
   return a.nonce == b.nonce && a.code == b.code && a.position == b.position;
+}
+
+template <>
+bool same(const Holds& a, const Holds& b) {
+  return a.term == b.term && a.nonce == b.nonce && a.free == b.free;
 }
 
 bool same_envelope(const Envelope& a, const Envelope& b) {
@@ -192,7 +197,7 @@ Seal any_seal() {
 }
 
 Message any_message() {
-  switch (*rc::gen::inRange(0, 12)) {
+  switch (*rc::gen::inRange(0, 14)) {
     case 0: return PreSeal{Term{wide()}, any_replica(0), any(), View{wide()}};
     case 1: return PreSealReply{any(), *rc::gen::arbitrary<bool>(), Term{wide()}};
     case 2: return any_seal();
@@ -200,10 +205,18 @@ Message any_message() {
     case 4: return GrantRequest{Term{wide()}, any(), any(), any_cursor()};
     case 5: return any_grant_reply();
     case 6: return Hello{Term{wide()}, Incarnation{wide()}, any(), any()};
-    case 7: return Rebase{Term{wide()}, any(), any(), any_cursor(), any_view(Position{wide()})};
+    case 7:
+      return Rebase{Term{wide()},
+                    any(),
+                    any(),
+                    any_cursor(),
+                    any_view(Position{wide()}),
+                    *rc::gen::arbitrary<bool>() ? std::optional(Position{wide()}) : std::nullopt};
     case 8: return Succeed{Term{wide()}};
     case 9: return ReadRequest{any(), *rc::gen::arbitrary<bool>()};
     case 10: return ReadReply{any(), any_code(), Position{wide()}};
+    case 11: return Holds{Term{wide()}, any()};
+    case 12: return Holds{Term{wide()}, any(), Position{wide()}};
     default: return Fenced{Term{wide()}, any()};
   }
 }

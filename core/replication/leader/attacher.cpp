@@ -132,7 +132,7 @@ void Attacher::rebase(ReplicaId id, uint64_t now_ns) {
   const uint64_t patience_ns = 20 * c_.options.retry_ns;
   if (now_ns >= peer.based_until_ns + patience_ns) peer.based_until_ns = now_ns + patience_ns;
   c_.outbox.send(id, control::Rebase{term_, nonce_, peer.answer, c_.state.trim_cursor(),
-                                     c_.state.views().front()});
+                                     c_.state.views().front(), c_.state.time_marks().trimmed()});
 }
 
 void Attacher::on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns) {

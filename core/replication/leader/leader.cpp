@@ -22,6 +22,8 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       trimmer_(c_, term, own, followers_, room_, writer_, memory.checkpoint),
       teller_(c_, term, followers_, counter_, writer_, trimmer_, now_ns),
       hand_over_(c_, term, followers_, writer_),
+      marker_(c_, room_, writer_, hand_over_, now_ns),
+      history_(c_, term, own, followers_, trimmer_, marker_),
       appends_(c_, term, queue_, counter_, standbys_, room_, writer_, trimmer_, hand_over_),
       names_(c_, term, queue_, followers_, room_, writer_, appends_, now_ns),
       views_(c_, own, followers_, counter_, standbys_, room_, writer_),
@@ -65,6 +67,10 @@ uint32_t Leader::poll(uint64_t now_ns) {
   if (views_.unsettled()) work += settle_view(now_ns);
   if (trimmer_.waits()) work += trimmer_.poll();
   if (hand_over_.under_way()) work += hand_over_.poll(now_ns);
+  if (marker_.enabled() && serving()) {
+    work += marker_.poll(now_ns);
+    if (marker_.archived()) work += history_.poll(now_ns);
+  }
   work += copier_.poll(now_ns);
   return work + look_at_followers(now_ns);
 }
@@ -184,7 +190,7 @@ void Leader::discount_pause(uint64_t gap_ns, uint64_t now_ns) {
 bool Leader::calm() const {
   const bool busy = !serving() || queue_.waiting() != 0 || queue_.undecided() ||
                     writer_.claim_open() || views_.unsettled() || copier_.own_log_corrupt() ||
-                    hand_over_.under_way() || trimmer_.waits();
+                    hand_over_.under_way() || trimmer_.waits() || history_.waits();
   if (busy || counter_.committed().position != c_.state.tail().position || !teller_.up_to_date()) {
     return false;
   }

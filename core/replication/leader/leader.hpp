@@ -10,6 +10,7 @@
 #include "core/replication/leader/appends.hpp"
 #include "core/replication/leader/attacher.hpp"
 #include "core/replication/leader/commit_teller.hpp"
+#include "core/replication/leader/history_trimmer.hpp"
 #include "core/replication/leader/named_requests.hpp"
 #include "core/replication/leader/pace.hpp"
 #include "core/replication/leader/stall_watch.hpp"
@@ -70,6 +71,10 @@ class Leader {
     if (writer_.is_open(claim)) writer_.withdraw_claim();
   }
   void flush() { writer_.flush(); }
+  [[nodiscard]] Code trim(Position p, ReplicaId* holder) {
+    return marker_.archived() ? history_.trim(p, holder) : trimmer_.trim(p, holder);
+  }
+  Position trimmable() { return marker_.archived() ? history_.trimmable() : trimmer_.trimmable(); }
   size_t peers(std::span<PeerStatus> out) const;
 
   // ---- Linearizable reads (R31) ----
@@ -84,7 +89,7 @@ class Leader {
   const CommitCounter& counter() const { return counter_; }
   Appends& appends() { return appends_; }
   const Appends& appends() const { return appends_; }
-  Trimmer& trimmer() { return trimmer_; }
+  HistoryTrimmer& history() { return history_; }
   HandOver& hand_over() { return hand_over_; }
   ViewChanger& views() { return views_; }
   Attacher& attacher() { return attacher_; }
@@ -111,6 +116,8 @@ class Leader {
   Trimmer trimmer_;
   CommitTeller teller_;
   HandOver hand_over_;
+  TimeMarker marker_;
+  HistoryTrimmer history_;
   Appends appends_;
   NamedRequests names_;
   ViewChanger views_;

@@ -18,31 +18,32 @@ Trimmer::Trimmer(Context& context, Term term, Follower& own, const Followers& fo
       checkpoint_(scratch),
       trim_to_(context.state.trimmed()) {}
 
-// The replica that needs the oldest entries, and the last position that it needs no more. It is
-// this replica, unless another one needs older entries.
-Trimmer::Holder Trimmer::holder() const {
-  Holder holding{c_.options.self, own_.trimmable()};
+ReplicaSet Trimmer::waited_for() const {
+  // A trim waits for standbys, too, because a standby that takes over needs what it has not
+  // applied.
+  const log::Membership& view = c_.membership();
+  return (c_.state.possible_voters() | view.joining | view.standbys) - just(c_.options.self);
+}
+
+Trimmer::Holder Trimmer::holder(Position own, ReplicaSet left_out) const {
+  Holder holding{c_.options.self, own};
   const auto hold = [&](ReplicaId id, Position applied) {
     if (applied < holding.applied) holding = {id, applied};
   };
   const ReplicaSet joining = c_.membership().joining;
-  // A trim waits for standbys, too, because a standby that takes over needs what it has not
-  // applied.
-  for_each(
-      (c_.state.possible_voters() | joining | c_.membership().standbys) - just(c_.options.self),
-      [&](ReplicaId id) {
-        const FollowerState& peer = followers_[id];
-        // A joining replica holds the trim only while it is being caught up, or has just been
-        // given a base.
-        if (joining.has(id) && !followers_.attached(id)) {
-          if (followers_.looked_ns() < peer.based_until_ns) hold(id, c_.state.trimmed());
-          return;
-        }
-        const transport::TargetCell cell = c_.endpoint.target_cell(id);
-        const bool known =
-            followers_.attached(id) && cell.term == term_ && cell.incarnation == peer.incarnation;
-        hold(id, known ? cell.applied : c_.state.trimmed());
-      });
+  for_each(waited_for() - left_out, [&](ReplicaId id) {
+    const FollowerState& peer = followers_[id];
+    // A joining replica holds the trim only while it is being caught up, or has just been
+    // given a base.
+    if (joining.has(id) && !followers_.attached(id)) {
+      if (followers_.looked_ns() < peer.based_until_ns) hold(id, c_.state.trimmed());
+      return;
+    }
+    const transport::TargetCell cell = c_.endpoint.target_cell(id);
+    const bool known =
+        followers_.attached(id) && cell.term == term_ && cell.incarnation == peer.incarnation;
+    hold(id, known ? cell.applied : c_.state.trimmed());
+  });
   return holding;
 }
 
@@ -63,9 +64,10 @@ Code Trimmer::write_checkpoint() {
 
 Position Trimmer::trimmable() {
   // On a disk, a caller that asks again and again would otherwise cause two flushes each time.
-  if (own_.trimmable() < std::min(c_.applied, c_.reader_hold))
+  if (own_.trimmable() < std::min(c_.applied, c_.ring_hold()))
     (void)own_.save_progress(Follower::Wait::never);
-  return std::max(c_.state.trimmed(), std::min(c_.state.committed(), holder().applied));
+  return std::max(c_.state.trimmed(),
+                  std::min(c_.state.committed(), holder(own_.trimmable()).applied));
 }
 
 Code Trimmer::trim(Position p, ReplicaId* held_by) {
@@ -73,10 +75,10 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
   if (p > c_.state.committed()) return Code::not_yet;
   if (p > own_.trimmable()) {
     const Code code = own_.save_progress(Follower::Wait::never);
-    if (code == Code::again && p <= std::min(c_.applied, c_.reader_hold)) return after_saving(p);
+    if (code == Code::again && p <= std::min(c_.applied, c_.ring_hold())) return after_saving(p);
     if (code != Code::ok && code != Code::again) return code;
   }
-  const Holder holding = holder();
+  const Holder holding = holder(own_.trimmable());
   limited_by_ = holding.applied < p ? holding.id : ReplicaId{};
   if (limited_by_.value != 0) {
     if (held_by != nullptr) *held_by = limited_by_;

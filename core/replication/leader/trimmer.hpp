@@ -32,12 +32,17 @@ class Trimmer {
   // The replica that limited the last trim; 0: none.
   ReplicaId limited_by() const { return limited_by_; }
 
- private:
+  // The other replicas that no trim may pass.
+  ReplicaSet waited_for() const;
   struct Holder {
     ReplicaId id;
     Position applied;
   };
-  Holder holder() const;
+  // The replica that needs the oldest entries, and the last position that it needs no more. It is
+  // this replica with `own`, unless another one needs older entries.
+  Holder holder(Position own, ReplicaSet left_out = {}) const;
+
+ private:
   Code trim_through(Position p);
   Code after_saving(Position p);
 

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/replication/leader/history_trimmer.hpp"
+
+#include <algorithm>
+
+namespace caisson::replication {
+
+namespace {
+
+// In units of retry_ns: the wait for answers, and the time after the question in which they count.
+constexpr uint64_t kAnswerRetries = 10;
+constexpr uint64_t kAnswerLifeRetries = 20;
+
+}  // namespace
+
+HistoryTrimmer::HistoryTrimmer(Context& context, Term term, Follower& own,
+                               const Followers& followers, Trimmer& trimmer, TimeMarker& marker)
+    : c_(context),
+      term_(term),
+      own_(own),
+      followers_(followers),
+      trimmer_(trimmer),
+      marker_(marker) {}
+
+// A follower that has not answered counts with its cell. If that one has a reader, it keeps the
+// entries for the reader by itself.
+Trimmer::Holder HistoryTrimmer::holder() const {
+  Trimmer::Holder holding = trimmer_.holder(c_.history_free(), answered_);
+  for_each(answered_ & trimmer_.waited_for(), [&](ReplicaId id) {
+    if (free_[id.value] < holding.applied) holding = {id, free_[id.value]};
+  });
+  return holding;
+}
+
+Position HistoryTrimmer::trimmable() const {
+  return std::max(marker_.trimmed(), std::min(c_.state.committed(), holder().applied));
+}
+
+Code HistoryTrimmer::trim(Position p, ReplicaId* held_by) {
+  if (p > c_.state.committed()) return Code::not_yet;
+  if (p.value != 0 && p <= std::max(wish_, marker_.trimmed())) {
+    return p <= c_.state.time_marks().trimmed().value_or(Position{}) ? Code::ok : Code::again;
+  }
+  const bool unsaved = c_.durable.superblock().applied < c_.applied;
+  if (asking_ == Asking::no && unsaved) (void)own_.save_progress(Follower::Wait::never);
+  if (asking_ == Asking::no) asking_ = Asking::due;
+  if (asking_ != Asking::over) return Code::again;
+  if (p.value == 0) return Code::ok;
+  asking_ = Asking::no;
+  if (p > c_.durable.superblock().applied && p <= c_.applied) return Code::again;
+  if (const Trimmer::Holder holding = holder(); holding.applied < p) {
+    if (held_by != nullptr) *held_by = holding.id;
+    return Code::held;
+  }
+  wish_ = p;
+  return Code::again;
+}
+
+void HistoryTrimmer::on_answer(ReplicaId from, const control::Holds& answer) {
+  if (asking_ != Asking::sent || answer.term != term_ || answer.nonce != nonce_) return;
+  silent_.remove(from);
+  answered_.add(from);
+  free_[from.value] = *answer.free;
+}
+
+void HistoryTrimmer::ask(uint64_t now_ns) {
+  if (asking_ == Asking::due) {
+    asking_ = Asking::sent;
+    ++nonce_;
+    asked_ns_ = repeat_ns_ = now_ns;
+    silent_ = trimmer_.waited_for() & c_.archives & followers_.attached();
+    answered_ = {};
+  }
+  const uint64_t retries = (now_ns - asked_ns_) / c_.options.retry_ns;
+  if (asking_ == Asking::over) {
+    if (retries >= kAnswerLifeRetries) asking_ = Asking::no;
+  } else if (silent_.empty() || retries >= kAnswerRetries) {
+    asking_ = Asking::over;
+  } else if (now_ns >= repeat_ns_) {
+    repeat_ns_ = now_ns + c_.options.retry_ns;
+    for_each(silent_, [&](ReplicaId id) { c_.outbox.send(id, control::Holds{term_, nonce_}); });
+  }
+}
+
+bool HistoryTrimmer::all_voters_archive() const {
+  const ReplicaSet others = c_.state.possible_voters() - just(c_.options.self);
+  return c_.options.archives && (others - c_.archives).empty();
+}
+
+uint32_t HistoryTrimmer::trim_rings() {
+  const auto dropped = c_.state.time_marks().trimmed();
+  if (!dropped) return 0;
+  const uint64_t used_bytes = c_.state.tail().end - c_.state.trim_cursor().end;
+  const bool crowded = used_bytes >= c_.state.ring().bytes() / 2;
+  const Position wanted = crowded && all_voters_archive() ? c_.state.committed() : *dropped;
+  const Position before = c_.state.trimmed();
+  if (wanted <= before || trimmer_.waits()) return 0;
+  (void)trimmer_.trim(std::min(wanted, trimmer_.trimmable()), nullptr);  // else at the next look
+  return c_.state.trimmed() != before ? 1 : 0;
+}
+
+uint32_t HistoryTrimmer::poll(uint64_t now_ns) {
+  uint32_t work = 0;
+  if (asking_ != Asking::no) ask(now_ns);
+  if (wish_.value != 0 && marker_.mark_trim(wish_, now_ns) != 0) {
+    wish_ = {};
+    ++work;
+  }
+  if (now_ns < rings_due_ns_) return work;
+  rings_due_ns_ = now_ns + c_.options.retry_ns / 10;
+  return work + trim_rings();
+}
+
+}  // namespace caisson::replication
