@@ -2,8 +2,10 @@
 #include "base/files.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -57,6 +59,16 @@ int replace_content(const std::string& path, std::string_view content) {
 int sync_names(const std::string& directory) {
   const Descriptor opened(directory.empty() ? "." : directory, O_RDONLY | O_DIRECTORY);
   return opened ? opened.sync() : errno;
+}
+
+int make_path(const std::string& directory) {
+  if (directory.empty() || access(directory.c_str(), F_OK) == 0) return 0;
+  const size_t slash = directory.find_last_of('/');
+  const std::string above =
+      slash == std::string::npos ? "" : directory.substr(0, std::max<size_t>(slash, 1));
+  if (const int number = make_path(above); number != 0) return number;
+  if (mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) return errno;
+  return sync_names(above);
 }
 
 }  // namespace caisson

@@ -38,5 +38,7 @@ class Descriptor {
 [[nodiscard]] int replace_content(const std::string& path, std::string_view content);
 // Makes the names in a directory durable. Empty: the working directory.
 [[nodiscard]] int sync_names(const std::string& directory);
+// Makes a directory and those above it, durably, unless they are there.
+[[nodiscard]] int make_path(const std::string& directory);
 
 }  // namespace caisson

@@ -138,6 +138,27 @@ struct StateTransferStatus : StateProgress {
   std::optional<StateProgress> serving;
 };
 
+// The past of a log, in files.
+struct ArchiveStatus {
+  std::string directory;
+  Position through;
+  uint64_t segments = 0;
+  uint64_t bytes = 0;
+  std::optional<uint64_t> free_bytes;
+  uint64_t missing_entries = 0;
+  uint64_t fetched_bytes = 0;
+  uint64_t findings = 0;
+  uint64_t scrub_rounds = 0;
+  std::string warning;
+  std::string fault;
+};
+
+struct RetentionStatus {
+  std::optional<uint64_t> bytes;
+  std::optional<uint64_t> age_ms;
+  std::string refused;
+};
+
 // One replica of a log.
 struct LogStatus {
   std::string name;
@@ -180,6 +201,9 @@ struct LogStatus {
   uint32_t poller = 0;
   int numa_node = -1;
   std::string disk_fault;
+  std::optional<Position> ring_trimmed;
+  std::optional<ArchiveStatus> archive;
+  std::optional<RetentionStatus> retention;
 };
 
 struct PollerStatus {

@@ -6,7 +6,7 @@ include(CMakePackageConfigHelpers)
 
 set(objects "")
 foreach(target caisson_base caisson_pmem caisson_transport caisson_verbs caisson_log caisson_messages caisson_core
-        caisson_message_fabric caisson_engine_messages caisson_engine caisson_rules caisson_recipes)
+        caisson_message_fabric caisson_archive caisson_engine_messages caisson_engine caisson_rules caisson_recipes)
   caisson_objects(of_target ${target})
   list(APPEND objects ${of_target})
 endforeach()

@@ -28,6 +28,7 @@ void greeting_seeds(const AddSeed& add);
 void client_seeds(const AddSeed& add);
 void state_seeds(const AddSeed& add);
 void rocksdb_seeds(const AddSeed& add);
+void segment_seeds(const AddSeed& add);
 void salvage_seeds(const AddSeed& add);
 void introduction_seeds(const AddSeed& add);
 void introduction_frame_seeds(const AddSeed& add);

@@ -32,6 +32,7 @@ struct Machine {
   std::unique_ptr<control::Outbox> outbox;
   std::unique_ptr<replication::Replica> replica;  // the process, null while it is dead
   uint64_t life = 0;
+  uint64_t power_cuts = 0;
   bool paused = false;
   bool founder = false;      // the views do not name its birth before the log has a leader
   bool made_late = false;    // … and another region had its place already (founding.hpp)

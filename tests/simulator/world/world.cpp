@@ -250,6 +250,7 @@ replication::ReplicaOptions World::replica_options(ReplicaId id) const {
     o.reseal_ns = o.retry_ns;
     o.commit_idle_ns = 0;
   }
+  if (options_.adjust) options_.adjust(o);
   return o;
 }
 
@@ -385,6 +386,7 @@ void World::drop(Machine& m, Death how) {
     fabric_->process_died(m.id);
   } else {
     ++counters_.powers_lost;
+    ++m.power_cuts;
     fabric_->power_lost(m.id);
     m.region->power_cut(random_.next());
     if (m.disk != nullptr) m.disk->power_cut();

@@ -77,6 +77,7 @@ struct WorldOptions {
   StandbyBounds standby;
   bool standby_refuses = false;
   uint64_t name_entries = 0;
+  std::function<void(replication::ReplicaOptions&)> adjust;  // at each start; no schedule has it
   // Turns of a machine's poller.
   uint64_t turn_ns = 4 * kUs;
   uint64_t idle_turn_ns = 12 * kUs;
@@ -195,6 +196,8 @@ class World {
   // ---- Work ----
   // Runs `f` as the machine's own code: hooks may kill it there. False if it died.
   bool inside(Machine& m, const std::function<void()>& f);
+  // Such a hook: the machine's own code is about to make this call.
+  void pass(ReplicaId id, std::string_view call);
   // Submits for a client; resolutions come back through `done`.
   Code submit(uint8_t id, const OneAppend& append, OnResolution done);
   // `done` has one function for each Resolution that may follow.
@@ -260,7 +263,6 @@ class World {
   Code open_replica(Machine& m);
   void turn(uint8_t id, uint64_t life);
   uint32_t poll(Machine& m);
-  void pass(ReplicaId id, std::string_view call);
   void drop(Machine& m, Death how);
   void send(ReplicaId from, ReplicaId to, const control::Message& message);
   void deliver(ReplicaId from, ReplicaId to, const std::string& bytes);

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The segments of an archive, as its readers see them. Any thread.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+
+#include "core/archive/lineage.hpp"
+
+namespace caisson::archive {
+
+class Catalog {
+ public:
+  // `on_damage` is called after each new report, on the reader's thread.
+  explicit Catalog(
+      std::shared_ptr<Folder> folder, std::function<void()> on_damage = [] {})
+      : folder_(std::move(folder)), on_damage_(std::move(on_damage)) {}
+
+  // ---- Readers ----
+  Folder& folder() const { return *folder_; }
+  std::optional<Segment> find(Position p) const;
+  void report_damage(const Segment& segment) const;
+  // The answer for an entry that is missing or damaged. not_yet: it may be fetched soon · damaged.
+  Code lack() const { return hopeless_.load() ? Code::damaged : Code::not_yet; }
+  // The last time mark before the first one that has reached this time, or `floor` if that is
+  // higher. not_found: no mark of the archive has reached it · the codes of lack().
+  Result<Position> mark_before(int64_t wall_ns, Position floor) const;
+
+  // ---- The archive's thread ----
+  void publish(Segments proven);
+  void publish_growth(const Segment& last);
+  std::vector<uint64_t> take_damaged();  // their serials
+  void set_hopeless(bool hopeless) { hopeless_.store(hopeless); }
+
+ private:
+  const std::shared_ptr<Folder> folder_;
+  const std::function<void()> on_damage_;
+  mutable std::atomic<bool> hopeless_{false};  // no peer has given the entries
+  mutable std::mutex mutex_;                   // guards the rest
+  Segments segments_;
+  mutable std::vector<uint64_t> damaged_;
+};
+
+}  // namespace caisson::archive

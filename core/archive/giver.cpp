@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/archive/giver.hpp"
+
+#include <algorithm>
+
+namespace caisson::archive {
+
+namespace {
+
+// The asker makes one segment of it.
+constexpr uint64_t kFromRingBytesMax = uint64_t{1} << 30;
+
+// Says where the answer begins, and how long it is. False: it would lie outside of these entries.
+bool place(const log::Cursor& before, Offset end, Piece& give, std::vector<std::byte>& bytes) {
+  if (give.at == kFromTheStart) give.at = before.end;
+  if (give.at < before.end || give.at >= end) return false;
+  give.before = before;
+  bytes.resize(std::min(kPieceBytesMax, end - give.at));
+  return true;
+}
+
+bool from_segment(const Catalog& catalog, Piece& give, std::vector<std::byte>& bytes) {
+  const auto segment = catalog.find(give.through);
+  if (!segment || segment->damaged ||
+      !place(segment->summary.before, segment->end.end, give, bytes))
+    return false;
+  const auto file = catalog.folder().open(segment->name(), Folder::Use::read);
+  return file && (*file)->read(segment->summary.place_of(give.at), bytes);
+}
+
+// A trim may overtake the copy. The asker then finds that the chain breaks.
+bool from_ring(const log::LogState& log, Piece& give, std::vector<std::byte>& bytes) {
+  const log::Cursor first = log.published_trim();
+  const log::Cursor before = give.before.position > first.position ? give.before : first;
+  log::EntryView last;
+  if (log.read(give.through, last) != Code::ok || before.end < first.end ||
+      !place(before, last.cursor.end, give, bytes) ||
+      last.cursor.end - before.end > std::min(kFromRingBytesMax, log.ring().bytes())) {
+    return false;
+  }
+  std::copy_n(log.ring().at(give.at), bytes.size(), bytes.begin());
+  return true;
+}
+
+}  // namespace
+
+std::string answer(const Piece& ask, const Catalog& catalog, const log::LogState& log) {
+  std::vector<std::byte> bytes;
+  Piece give = ask;
+  const bool found = from_segment(catalog, give, bytes) || from_ring(log, give = ask, bytes);
+  give.kind = found ? Piece::Kind::give : Piece::Kind::lack;
+  if (found) give.bytes = bytes;
+  return encode(give);
+}
+
+}  // namespace caisson::archive

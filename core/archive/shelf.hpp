@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The segments in the folder of a running archive. It adds and removes their files, and tells the
+// catalog which of them belong to the log. Only the archive's thread uses it.
+#pragma once
+
+#include "core/archive/catalog.hpp"
+
+namespace caisson::archive {
+
+class Shelf {
+ public:
+  using Say = std::function<void(const std::string& warning)>;
+  Shelf(Catalog& catalog, Inventory inventory, Say say);
+
+  Folder& folder() const { return catalog_.folder(); }
+  const LogIdentity& log() const { return log_; }
+  const Segments& all() const { return all_; }
+  const Segments& proven() const { return proven_; }
+  // Empty until the first anchor.
+  std::vector<Gap> gaps(Position floor) const;
+  uint64_t bytes() const;
+  uint64_t findings() const { return findings_; }  // segments that were damaged or missing
+
+  // Removes rubbish, and finishes all unfinished segments. Precondition: none has a writer.
+  Result<void> tidy();
+  // The entry at `anchor` is a committed one of the log.
+  void anchor_at(const log::Cursor& anchor);
+  // The last segment has grown, or was finished. Without a serial it is a new one.
+  uint64_t put_last(Segment segment);
+  // The last segment was never flushed. `before` is the entry before it.
+  void forget_last(const log::Cursor& before);
+  // Takes a finished segment with the name's kFetchedEnding. Its last entry is one of the log.
+  Result<void> put_fetched(Segment segment);
+  // Deletes the segments that end at or below `floor`, but for the one with the serial `written`.
+  Result<void> drop_through(Position floor, uint64_t written);
+  // Renames the segments that begin after p.
+  Result<void> set_aside_after(Position p);
+  void note_damage(uint64_t serial, bool damaged);
+  // Forgets the segments whose files are gone.
+  void look_for_files();
+  const Segment* find(uint64_t serial) const;
+
+ private:
+  Result<void> set_aside(const std::string& name, const std::string& why);
+  void forget(uint64_t serial);
+  void retrace();
+
+  Catalog& catalog_;
+  const LogIdentity log_;
+  const Say say_;
+  Inventory left_;  // what tidy() has yet to remove
+  Segments all_;
+  Segments proven_;
+  std::optional<log::Cursor> anchor_;
+  uint64_t serials_;
+  uint64_t findings_ = 0;
+};
+
+}  // namespace caisson::archive
