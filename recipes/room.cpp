@@ -35,6 +35,11 @@ Result<RingLimits> limits_of(const Log& log) {
   const RingLimits limits{status->ring_bytes, status->entry_bytes_max};
   if (limits.entry_bytes_max < 1024)
     return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
+  if (status->retention) {
+    return of_log(log, {Code::invalid,
+                        "its retention would drop the only snapshot of a recipe: remove "
+                        "retention_bytes and retention_age from the configuration"});
+  }
   return limits;
 }
 

@@ -90,6 +90,11 @@ Result<std::unique_ptr<Subscription>> Log::subscribe(Position from,
   });
 }
 
+Result<Position> Log::position_at(std::chrono::system_clock::time_point time) const {
+  const int64_t wall_ns = std::chrono::nanoseconds(time.time_since_epoch()).count();
+  return guarded(at_log([&](auto& log) { return log.position_at_and_wait(wall_ns); }));
+}
+
 Result<std::unique_ptr<Events>> Log::events() {
   const auto wrap = [](auto impl) { return std::unique_ptr<Events>(new Events(std::move(impl))); };
   return guarded(at_log([&](auto& log) { return log.events().map(wrap); }));

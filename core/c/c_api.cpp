@@ -230,6 +230,12 @@ caisson_code caisson_log_read_point(caisson_log* log, uint32_t path, uint64_t ti
         .map([&](Position point) { *position = point.value; });
   });
 }
+caisson_code caisson_log_position_at(caisson_log* log, int64_t unix_ns, uint64_t* position) {
+  const std::chrono::system_clock::time_point time{std::chrono::nanoseconds(unix_ns)};
+  return call({log, position}, [&] {
+    return of(log)->position_at(time).map([&](Position first) { *position = first.value; });
+  });
+}
 caisson_code caisson_log_wait_for(caisson_log* log, uint64_t position, uint64_t timeout_ns) {
   return call({log}, [&] { return of(log)->wait_for(Position{position}, timeout_ns); });
 }

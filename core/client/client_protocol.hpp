@@ -26,6 +26,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <variant>
@@ -131,6 +132,8 @@ struct Tail {
   uint64_t log = 0;
   uint32_t path = 0;        // a ReadPath; 0: the tail that this node knows, which may be stale
   uint64_t timeout_us = 0;  // for every path but 0
+  // Asks for the last position before this time, in place of the tail. not_yet: ask again soon.
+  std::optional<int64_t> wall_ns{};
   bool operator==(const Tail&) const = default;
 };
 struct ChangeMembers {  // starts the change; the status shows when it is done
@@ -268,6 +271,7 @@ struct TailIs {
   Position position;
   Term term;
   bool linearizable = false;  // false: as this node knows it, possibly stale
+  bool by_time = false;       // releases up to 9bd5b93 ignore Tail::wall_ns
   bool operator==(const TailIs&) const = default;
 };
 struct StatusIs {

@@ -163,6 +163,7 @@ void put(const Waited& body, pb::Reply& out) {
 
 void put(const TailIs& body, pb::Reply& out) {
   pb::TailIs& to = *out.mutable_tail_is();
+  to.set_by_time(body.by_time);
   to.set_log(body.log);
   to.set_position(body.position.value);
   to.set_term(body.term.value);
@@ -351,7 +352,8 @@ Result<ReplyBody> body_of(pb::Reply& in) {
     case pb::Reply::kWaited: return get(in.waited());
     case pb::Reply::kTailIs:
       return ReplyBody{TailIs{in.tail_is().log(), Position{in.tail_is().position()},
-                              Term{in.tail_is().term()}, in.tail_is().linearizable()}};
+                              Term{in.tail_is().term()}, in.tail_is().linearizable(),
+                              in.tail_is().by_time()}};
     case pb::Reply::kStatusIs: return get(*in.mutable_status_is());
     case pb::Reply::kFailed: return get(*in.mutable_failed());
     case pb::Reply::kDone: return get(in.done());

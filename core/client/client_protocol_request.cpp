@@ -111,6 +111,8 @@ void put(const DiscardOrphans& body, pb::Request& out) {
 }
 void put(const Tail& body, pb::Request& out) {
   pb::Tail& to = *out.mutable_tail();
+  to.set_by_time(body.wall_ns.has_value());
+  to.set_wall_ns(body.wall_ns.value_or(0));
   to.set_log(body.log);
   to.set_path(body.path);
   to.set_timeout_us(body.timeout_us);
@@ -222,7 +224,8 @@ Result<RequestBody> get(const pb::DiscardOrphans& in) {
 
 Result<RequestBody> get(const pb::Tail& in) {
   if (in.path() > static_cast<uint32_t>(ReadPath::proof)) return refuse("Tail.path is unknown");
-  return RequestBody{Tail{in.log(), in.path(), in.timeout_us()}};
+  const auto wall_ns = in.by_time() ? std::optional(in.wall_ns()) : std::nullopt;
+  return RequestBody{Tail{in.log(), in.path(), in.timeout_us(), wall_ns}};
 }
 
 Result<RequestBody> body_of(pb::Request& in) {

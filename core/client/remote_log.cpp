@@ -156,6 +156,18 @@ Result<Position> RemoteLog::read_point_and_wait(ReadPath path, uint64_t timeout_
   return tail->position;
 }
 
+Result<Position> RemoteLog::position_at_and_wait(int64_t wall_ns) {
+  for (const uint64_t deadline_ns = usual_deadline_ns();;
+       std::this_thread::sleep_for(kChangePause)) {
+    const auto before =
+        call<client::TailIs>(client::Tail{0, 0, 0, wall_ns}, Needs::any_node, deadline_ns);
+    if (before && before->by_time) return before->position + 1;
+    if (before) return fail(Code::unsupported, "a node cannot read by time: upgrade it");
+    if (before.error().code != Code::not_yet || has_passed(deadline_ns))
+      return tl::unexpected(before.error());
+  }
+}
+
 Code RemoteLog::wait_for(Position position, uint64_t timeout_ns) {
   const auto waited = call<client::Waited>(client::WaitFor{0, position, 0}, Needs::any_node,
                                            deadline_in(timeout_ns));

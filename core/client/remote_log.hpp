@@ -39,6 +39,7 @@ class RemoteLog {
   Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
                      Token* token);
   Result<Position> read_point_and_wait(ReadPath path, uint64_t timeout_ns);
+  Result<Position> position_at_and_wait(int64_t wall_ns);
   Code wait_for(Position position, uint64_t timeout_ns);
   Position tail() { return describe().committed; }
   Marks marks();

@@ -175,6 +175,32 @@ void fields(Of<StateTransferStatus> /*type*/, Visit&& field) {
 }
 
 template <class Visit>
+void fields(Of<ArchiveStatus> /*type*/, Visit&& field) {
+  using S = ArchiveStatus;
+  field("directory", &S::directory, kAlways, "of its segments");
+  field("through", &S::through, kAlways, "the last entry that it has flushed");
+  field("segments", &S::segments, kAlways, "their number");
+  field("bytes", &S::bytes, kAlways, "their size");
+  field("free_bytes", &S::free_bytes, kIfSet, "the room on their disk");
+  field("missing_entries", &S::missing_entries, kAlways, "the entries that it has yet to fetch");
+  field("fetched_bytes", &S::fetched_bytes, kAlways, "what it has fetched since the node's start");
+  field("findings", &S::findings, kAlways,
+        "segments that it has found damaged or missing since then");
+  field("scrub_rounds", &S::scrub_rounds, kAlways,
+        "how often it has verified all segments since then");
+  field("warning", &S::warning, kIfSet, "its disk is nearly full");
+  field("fault", &S::fault, kIfSet, "why it takes no entries, or cannot get missing ones");
+}
+
+template <class Visit>
+void fields(Of<RetentionStatus> /*type*/, Visit&& field) {
+  using S = RetentionStatus;
+  field("bytes", &S::bytes, kAlways, "the value of `retention_bytes`; null: no limit");
+  field("age_ms", &S::age_ms, kAlways, "that of `retention_age`; null: no limit");
+  field("refused", &S::refused, kIfSet, "why it trims nothing");
+}
+
+template <class Visit>
 void fields(Of<LogStatus> /*type*/, Visit&& field) {
   using S = LogStatus;
   field("name", &S::name, kAlways, "of the log");
@@ -234,6 +260,10 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("fabric", &S::fabric, kAlways, "counts of events, under names of the fabric");
   field("poller", &S::poller, kAlways, "the index of its poller");
   field("numa_node", &S::numa_node, kAlways, "of its ring; -1: not known");
+  field("ring_trimmed", &S::ring_trimmed, kIfSet,
+        "in a log with archives: the last entry that has left the ring");
+  field("archive", &S::archive, kIfSet, "this replica's [archive](archive.md)");
+  field("retention", &S::retention, kIfSet, "the limits by which it trims when it leads");
 }
 
 template <class Visit>

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "core/config/duration.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
@@ -133,6 +134,13 @@ void write_logs(std::ostream& out, const EngineOptions& options) {
       out << "absent = " << toml_string(name(log.absent)) << "\n";
     if (log.voters_min != 0) out << "voters_min = " << log.voters_min << "\n";
     if (log.name_entries != 0) out << "name_entries = " << log.name_entries << "\n";
+    write_text(out, "archive", log.archive);
+    if (log.archive_segment_bytes != LogOptions().archive_segment_bytes)
+      out << "archive_segment_bytes = " << toml_bytes(log.archive_segment_bytes) << "\n";
+    if (log.retention_bytes != 0)
+      out << "retention_bytes = " << toml_bytes(log.retention_bytes) << "\n";
+    if (log.retention_age_ms != 0)
+      write_text(out, "retention_age", duration_text(log.retention_age_ms));
     write_words(out, "readers", log.rights.readers);
     write_words(out, "appenders", log.rights.appenders);
     write_words(out, "operators", log.rights.operators);

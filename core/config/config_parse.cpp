@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
+#include "core/config/duration.hpp"
 #include "core/config/toml_reader.hpp"
 
 namespace caisson::engine {
@@ -74,6 +75,21 @@ void read_peer(Table& table, EngineOptions& options) {
   options.peers.push_back(std::move(peer));
 }
 
+void read_history(Table& table, LogOptions& log) {
+  table.path("archive", log.archive);
+  table.bytes("archive_segment_bytes", log.archive_segment_bytes);
+  table.bytes("retention_bytes", log.retention_bytes);
+  const toml::node* const node = table.find("retention_age");
+  if (node == nullptr) return;
+  const auto age_ms = duration_ms_of(node->value_exact<std::string_view>().value_or(""));
+  log.retention_age_ms = age_ms.value_or(0);
+  if (log.retention_age_ms != 0) return;
+  table.findings().refuse(table.key("retention_age"),
+                          found_text(*node) +
+                              " is no age: write a number with s, m, h, d, w or y in quotes, such "
+                              "as \"7d\", or leave the key out");
+}
+
 void read_log(Table& table, EngineOptions& options) {
   LogOptions log;
   if (!table.text("name", log.name)) table.missing("name", "name the log, for example \"main\"");
@@ -105,6 +121,7 @@ void read_log(Table& table, EngineOptions& options) {
   table.words("readers", log.rights.readers, R"(["alice"])");
   table.words("appenders", log.rights.appenders, R"(["alice"])");
   table.words("operators", log.rights.operators, R"(["alice"])");
+  read_history(table, log);
   options.logs.push_back(std::move(log));
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/duration.hpp"
 #include "core/log/entry_format.hpp"
 #include "transport/fabric_traits.hpp"
 
@@ -334,6 +335,45 @@ Found check_log_pace(const LogOptions& log, const std::string& key) {
   return std::nullopt;
 }
 
+Found check_retention(const LogOptions& log, const std::string& key) {
+  const uint64_t most = log.archive.empty() ? log.ring_bytes / 2 : kRetentionBytesMax;
+  if (log.retention_bytes != 0 &&
+      (log.retention_bytes < kRetentionBytesMin || log.retention_bytes > most)) {
+    return violation(
+        key + "retention_bytes",
+        formatted("{} is not allowed: use {} to {}{}", bytes_text(log.retention_bytes),
+                  bytes_text(kRetentionBytesMin), bytes_text(most),
+                  log.archive.empty() ? ", half of the ring, or give the log an archive" : ""));
+  }
+  if (log.retention_age_ms != 0 &&
+      (log.retention_age_ms < kRetentionAgeMsMin || log.retention_age_ms > kDurationMsMax)) {
+    return violation(key + "retention_age",
+                     duration_text(log.retention_age_ms) + " is not allowed: use 1s to 100y");
+  }
+  return std::nullopt;
+}
+
+Found check_archive(const EngineOptions& options, const LogOptions& log, const std::string& key) {
+  if (log.archive_segment_bytes < kArchiveSegmentBytesMin ||
+      log.archive_segment_bytes > kArchiveSegmentBytesMax) {
+    return violation(
+        key + "archive_segment_bytes",
+        formatted("{} is not allowed: use {} to {}", bytes_text(log.archive_segment_bytes),
+                  bytes_text(kArchiveSegmentBytesMin), bytes_text(kArchiveSegmentBytesMax)));
+  }
+  const auto place = [](const LogOptions& of) {
+    return (std::filesystem::path(of.archive) / "").lexically_normal();
+  };
+  for (const LogOptions& earlier : options.logs) {
+    if (&earlier == &log || log.archive.empty()) break;
+    if (place(earlier) != place(log)) continue;
+    return violation(
+        key + "archive",
+        in_quotes(log.archive) + " is also an earlier log's: each needs a directory of its own");
+  }
+  return check_retention(log, key);
+}
+
 Found check_log_quorum(const EngineOptions& options, const LogOptions& log,
                        const std::string& key) {
   const auto founders =
@@ -393,6 +433,7 @@ Found check_logs(const EngineOptions& options) {
     if (auto found = check_log_quorum(options, log, key)) return found;
     if (auto found = check_log_pace(log, key)) return found;
     if (auto found = check_standby_lag(log, key)) return found;
+    if (auto found = check_archive(options, log, key)) return found;
   }
   return std::nullopt;
 }

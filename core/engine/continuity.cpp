@@ -15,7 +15,7 @@ constexpr uint64_t kEndQuestionNs = 250'000'000;
 // Term and position identify an entry, and all entries before it (P14).
 Code Continuity::examine(LogImpl& log) {
   Term held;
-  const Code code = log.state().committed_term(seen_.position, held);
+  const Code code = log.committed_term(seen_.position, held);
   if (code == Code::not_yet) return ask_for_the_end(log);
   // A reader that needs trimmed entries gets `trimmed` from its read.
   if (code == Code::trimmed) return verdict_ = Code::ok;

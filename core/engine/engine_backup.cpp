@@ -186,6 +186,19 @@ bool CopiedLog::for_each(const Visit& visit) const {
   return source.passed() == tail.position;
 }
 
+std::optional<log::TimeMark> CopiedLog::archive_mark() const {
+  log::TimeMark last;
+  for (const archive::Segment& segment :
+       archive ? std::span(archive->segments()) : std::span<const archive::Segment>()) {
+    if (segment.summary.mark.position != Position{}) last = segment.summary.mark.mark;
+  }
+  for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
+    if (header.position <= report.through.value)
+      last = log::time_mark_of(header, payload).value_or(last);
+  });
+  return last.archived != 0 ? std::optional(last) : std::nullopt;
+}
+
 bool CopiedLog::has_stream(uint64_t client) const {
   const replication::ReplicaOptions usual;
   log::StreamTable carried(usual.streams_max, usual.stream_window);
@@ -256,6 +269,10 @@ Result<BackupReport> BackupDraft::finish(Position through) {
   return log_.report;
 }
 
+std::string archive_beside(const std::string& file) {
+  return fs::path(file).replace_filename("archive");
+}
+
 Result<OpenBackup> open_backup(const std::string& file) {
   auto region = pmem::FileRegion::open_read_only(file);
   if (!region && region.error().code == Code::damaged) {  // its remedy is that for a replica
@@ -281,6 +298,11 @@ Result<OpenBackup> open_backup(const std::string& file) {
   }
   run.tail = run.end;
   CopiedLog log = copied_log(*superblock, **region, run);
+  if (const std::string directory = archive_beside(file); may_exist(directory)) {
+    auto stored = archive::StoredArchive::open(directory, log.report.original, superblock->trim);
+    if (!stored) return fail(Code::damaged, stored.error().message);
+    if (!stored->segments().empty()) log.archive = std::move(*stored);
+  }
   return OpenBackup{std::move(*region), std::move(log)};
 }
 

@@ -15,6 +15,7 @@
 #include "caisson/options.hpp"
 #include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
+#include "core/archive/stored.hpp"
 #include "core/log/log_state.hpp"
 #include "core/log/quorum.hpp"
 #include "core/log/superblock_format.hpp"
@@ -39,12 +40,15 @@ struct CopiedLog {
   std::shared_ptr<const log::LogState> state;
   log::Cursor tail;  // in a draft, entries that are not known to be committed may follow
   BackupReport report;
+  std::optional<archive::StoredArchive> archive{};  // the entries before these (R53)
 
   using Visit = std::function<void(const log::EntryHeader&, std::span<const std::byte> payload)>;
   // Visits all entries through the tail. False: the file has changed since it was verified.
   bool for_each(const Visit& visit) const;
   // 0: it lies below the trim point, or beyond the tail.
   Term term_at(Position position) const { return state->term_at(position); }
+  // The last time mark through `report.through`, if it says that the log has archives.
+  std::optional<log::TimeMark> archive_mark() const;
   bool has_stream(uint64_t client) const;  // also if all entries of the client are trimmed
 };
 
@@ -75,6 +79,7 @@ class BackupDraft {
   BackupDraft& operator=(const BackupDraft&) = delete;
 
   const CopiedLog& log() const { return log_; }
+  void set_archive(archive::StoredArchive archive) { log_.archive = std::move(archive); }
   // Makes the backup, which ends with the last whole batch through `through`. Every entry up to
   // there has to be committed.
   Result<BackupReport> finish(Position through);
@@ -96,5 +101,7 @@ struct OpenBackup {
 };
 // Reads a whole backup. damaged: it has changed since it was written · invalid: it is no backup.
 Result<OpenBackup> open_backup(const std::string& file);
+// Where the segments of the backup in `file` lie, if it has any.
+std::string archive_beside(const std::string& file);
 
 }  // namespace caisson::engine

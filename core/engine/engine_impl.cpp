@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/node_settings.hpp"
 #include "core/links/open_files.hpp"
@@ -226,6 +227,9 @@ void EngineImpl::close() {
   if (forwarding_ != nullptr) forwarding_->close();
   server_.reset();
   if (courier_ != nullptr) courier_->stop();
+  for (const HostedLog* const each : logs_.all()) {
+    if (const auto& archivist = each->log.parts().archivist) archivist->stop();
+  }
   for (const auto& poller : pollers_) poller->stop();
   if (router_ != nullptr) router_->send_by(nullptr);
   if (links_ != nullptr) links_->stop();

@@ -5,12 +5,15 @@
 #include <filesystem>
 
 #include "base/chance.hpp"
+#include "base/clock.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/peer_regions.hpp"
+#include "core/links/greeting.hpp"
 #include "core/replication/context.hpp"
 
 namespace caisson::engine {
@@ -57,6 +60,18 @@ void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOp
   }
 }
 
+// Segments end at marks, so there has to be one in each.
+void set_marks(replication::ReplicaOptions& replica, const LogOptions& log) {
+  constexpr uint64_t kIdleMarkMaxNs = uint64_t{3600} * 1'000'000'000;
+  const archive::Cuts cuts = cuts_of(log);
+  replica.archives = !log.archive.empty();
+  replica.marks_time = log.retention_bytes != 0 || log.retention_age_ms != 0;
+  replica.wall_clock_ns = wall_clock_ns;
+  replica.mark_after_bytes = std::min(replica.mark_after_bytes, cuts.bytes / 2);
+  if (log.retention_age_ms != 0)
+    replica.idle_mark_after_ns = std::min(cuts.age_ns / 2, kIdleMarkMaxNs);
+}
+
 replication::ReplicaOptions replica_options(const EngineOptions& options, const LogOptions& log,
                                             const Poller& poller) {
   replication::ReplicaOptions replica;
@@ -68,6 +83,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.stall_patience_ns = std::max(kStallPatienceMinNs, 5 * replica.quorum_patience_ns);
   replica.own_copy_patience_ns = std::max(replica.own_copy_patience_ns, replica.quorum_patience_ns);
   suit_fabric_and_medium(replica, options);
+  set_marks(replica, log);
   // After a borrowed turn, the next one may be a millisecond away.
   if (poller.thrifty()) replica.commit_idle_ns = 0;
   replica.auto_apply = log.auto_apply;
@@ -189,7 +205,24 @@ Result<void> EngineImpl::add_log(const LogOptions& log) {
   return host(completed(std::move(with_it)).logs.back());
 }
 
+Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& log) {
+  const auto send = [this](ReplicaId to, std::string frame) {
+    Links* const links = router_->links();
+    if (links == nullptr || !links->up(to) || links->version(to) < kLinkVersionArchives)
+      return false;
+    links->send(to, std::move(frame));
+    return true;
+  };
+  const auto say = [keeper = housekeeper_.get()](bool warning, const std::string& text) {
+    keeper->say(warning, text);
+  };
+  return Archivist::open(options_, log, {send, say});
+}
+
 Result<void> EngineImpl::host(const LogOptions& log) {
+  auto opened = open_archivist(log);
+  if (!opened) return tl::unexpected(opened.error());
+  const std::shared_ptr<Archivist> archivist = std::move(*opened);
   Poller& poller = poller_for_next_log();
   Result<void> hosted = fail(Code::closed, "the engine is closed");
   poller.call([&](uint64_t) {
@@ -198,6 +231,7 @@ Result<void> EngineImpl::host(const LogOptions& log) {
       hosted = tl::unexpected(parts.error());
       return;
     }
+    parts->archivist = archivist;
     auto made = std::make_unique<HostedLog>(log, poller, std::move(*parts), *forwarding_);
     made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
     made->handle.reset(new Log(&made->log, &made->at_leader));
@@ -207,6 +241,9 @@ Result<void> EngineImpl::host(const LogOptions& log) {
     logs_.add(std::move(made));
     hosted = {};
   });
+  if (hosted && archivist != nullptr)
+    hosted =
+        archivist->start(logs_.find(log.id)->log.state(), [&poller] { poller.wake_sleeper(); });
   return hosted.and_then([&] { return courier_->add(logs_.find(log.id)->log); });
 }
 
@@ -230,6 +267,7 @@ Result<void> EngineImpl::remove_log(std::string_view name) {
   }
   logs_.remove(*hosted);
   courier_->remove(log);
+  if (const auto& archivist = log.parts().archivist) archivist->stop();
   {
     const std::lock_guard marks(marks_mutex_);
     (void)log.keep_mark(true);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/config/config.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
@@ -21,8 +22,8 @@ namespace {
 // The entries of a backup, chained anew under another identity.
 class Rewriter {
  public:
-  Rewriter(const LogIdentity& identity, const log::Superblock& from, pmem::Region& to)
-      : to_(to), cursor_(from.trim) {
+  Rewriter(const LogIdentity& identity, const log::Cursor& before, pmem::Region& to)
+      : to_(to), lacks_through_(before.position), cursor_(before) {
     // If the first entries of the log were trimmed, their chain values cannot be computed for the
     // new identity. The position of the trim point then stands in for them.
     cursor_.chain = log::chain_seed(identity);
@@ -31,7 +32,20 @@ class Rewriter {
     }
   }
 
+  // The entries go there in place of the ring, until it is null again.
+  void divert(archive::Packer* packer) { packer_ = packer; }
+
   void put(log::EntryHeader header, std::span<const std::byte> payload) {
+    // No replica of the new log can fetch what the backup lacks, so that counts as trimmed.
+    auto mark = log::time_mark_of(header, payload);
+    if (mark && mark->archived != 0 && mark->trimmed < lacks_through_.value) {
+      mark->trimmed = lacks_through_.value;
+      patched_.assign(payload.begin(), payload.end());
+      std::memcpy(patched_.data(), &*mark, sizeof *mark);
+      payload = patched_;
+    }
+    view_ = header.view;
+    ring_has_mark_ = ring_has_mark_ || (mark && packer_ == nullptr);
     log::finish_header(header, cursor_.chain,
                        log::crc32c(log::kCrcSeed, payload.data(), payload.size()));
     const uint64_t bytes = log::entry_bytes(payload.size());
@@ -43,30 +57,88 @@ class Rewriter {
     store(entry_,
           {Position{header.position}, cursor_.end + bytes, Term{header.term}, header.chain});
   }
+  // Repeats a time mark, because the first leader looks for the last one in its ring. The term is
+  // a new one, so that no reader takes this entry for one that the backup lacks (R66).
+  void put(const log::TimeMark& mark, const log::Membership& founders) {
+    log::EntryHeader header{};
+    header.position = cursor_.position.value + 1;
+    header.term = next_term(founders).value;
+    header.view = view_;
+    header.offset_line = log::offset_line(cursor_.end);
+    header.payload_bytes = sizeof mark;
+    header.kind = static_cast<uint8_t>(log::Kind::noop);
+    header.flags = log::kFlagBatchEnd;
+    header.format = log::kEntryFormat;
+    header.commit_lag = log::kCommitLagUnknown;
+    put(header, std::as_bytes(std::span(&mark, 1)));
+  }
   // Appends the view of the founders of the new cluster. It is the same on each of them.
   void put(const log::Membership& founders) {
-    const ReplicaId first{static_cast<uint8_t>(__builtin_ctzll(founders.voters.bits))};
-    const Term term = replication::term_above(cursor_.term, first);
-    const log::ViewEntry entry = log::view_entry(cursor_, founders, term);
+    const log::ViewEntry entry = log::view_entry(cursor_, founders, next_term(founders));
     store(entry.bytes, entry.behind);
   }
   const log::Cursor& cursor() const { return cursor_; }
+  bool ring_has_mark() const { return ring_has_mark_; }
 
  private:
+  Term next_term(const log::Membership& founders) const {
+    const ReplicaId first{static_cast<uint8_t>(__builtin_ctzll(founders.voters.bits))};
+    return replication::term_above(cursor_.term, first);
+  }
   void store(std::span<const std::byte> entry, const log::Cursor& behind) {
-    to_.store_ring(cursor_.end, entry.data(), entry.size());
+    if (packer_ != nullptr) {
+      packer_->add(entry);
+    } else {
+      to_.store_ring(cursor_.end, entry.data(), entry.size());
+    }
     cursor_ = behind;
   }
 
   pmem::Region& to_;
+  archive::Packer* packer_ = nullptr;
+  const Position lacks_through_;
   log::Cursor cursor_;
+  uint32_t view_ = 0;  // of the last entry
+  bool ring_has_mark_ = false;
   std::vector<std::byte> entry_;
+  std::vector<std::byte> patched_;
 };
+
+Result<void> restore_archive(const LogIdentity& identity, const LogOptions& log,
+                             const archive::StoredArchive& from, Rewriter& rewriter) {
+  const auto folder = archive::folder_at(log.archive);
+  archive::Packer packer(*folder, identity, rewriter.cursor(), cuts_of(log));
+  rewriter.divert(&packer);
+  const auto read =
+      from.for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
+        rewriter.put(header, payload);
+      });
+  rewriter.divert(nullptr);
+  return read.and_then([&] { return packer.finish(); });
+}
+
+std::vector<std::string> segments_of(const LogOptions& log) {
+  if (log.archive.empty()) return {};
+  auto names = archive::folder_at(log.archive)->names().value_or(std::vector<std::string>());
+  std::erase_if(names, [](const std::string& name) { return !archive::position_before(name); });
+  return names;
+}
+
+// Only for segments that a restore has made.
+void remove_segments(const LogOptions& log) {
+  for (const std::string& name : segments_of(log))
+    (void)archive::folder_at(log.archive)->remove(name);
+}
 
 Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
                             const CopiedLog& backup, Term promised, pmem::Region& region) {
   const LogIdentity identity{options.cluster, log.id};
-  Rewriter rewriter(identity, backup.superblock, region);
+  Rewriter rewriter(identity, backup.archive ? backup.archive->before() : backup.superblock.trim,
+                    region);
+  if (backup.archive) {
+    if (auto restored = restore_archive(identity, log, *backup.archive, rewriter); !restored)
+      return restored;
+  }
   log::Superblock next = backup.superblock;
   next.trim.chain = rewriter.cursor().chain;
   View last = next.membership.view;
@@ -78,10 +150,13 @@ Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
         rewriter.put(header, payload);
       });
   if (!whole) return fail(Code::damaged, "the backup has changed");
+
   log::Membership founders;
   founders.view = replication::decreed_after(last);
   founders.voters = voters_of(options);
   founders.quorum = backup.report.quorum;
+  if (const auto mark = backup.archive_mark(); mark && !rewriter.ring_has_mark())
+    rewriter.put(*mark, founders);
   rewriter.put(founders);
   next.identity = identity;
   next.replica = options.replica;
@@ -116,6 +191,10 @@ Result<void> expect_quorum_of(const BackupReport& backup, const LogOptions& log,
 
 Result<void> expect_nothing(const EngineOptions& options, const LogOptions& log) {
   const std::string path = region_path(options.directory, log.name);
+  if (!may_exist(path) && !segments_of(log).empty())
+    return fail(
+        Code::exists,
+        log.archive + " has segments: move them away, because a log is restored into nothing");
   if (!may_exist(path)) return expect_never_ran(options, log);
   return fail(Code::exists, path + " is there: a log is restored into nothing");
 }
@@ -144,6 +223,11 @@ Result<void> expect_restorable(const EngineOptions& options, const LogOptions& n
                 "clone must never pose as the original. Choose another one");
   }
   if (const auto same = expect_quorum_of(report, *log, file); !same) return same;
+  if (log->archive.empty() && may_exist(archive_beside(file))) {
+    return fail(Code::invalid, "log '" + log->name +
+                                   "': the backup has an archive, and this node has none: add the "
+                                   "key archive to its [[log]]");
+  }
   if (log->ring_bytes < ring_bytes_for(report)) {
     return fail(Code::too_large, "log '" + log->name + "': a ring of " +
                                      bytes_text(log->ring_bytes) + " is too small for " +
@@ -177,13 +261,14 @@ Result<BackupReport> restore_log(const EngineOptions& wanted, const LogOptions& 
   const auto made = create_log_backend_with(options, log, [&](pmem::Region& region) {
     return write_restored(options, log, backup->log, promised, region);
   });
-  if (!made) return tl::unexpected(made.error());
-  return backup->log.report;
+  if (!made) remove_segments(log);
+  return made.map([&] { return backup->log.report; });
 }
 
 Result<void> undo_restore(const EngineOptions& options, const LogOptions& log) {
   const auto lock = NodeLock::take(options.directory);
   if (!lock) return tl::unexpected(lock.error());
+  remove_segments(log);
   return remove_log_backend(completed(options), log);
 }
 

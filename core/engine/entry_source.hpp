@@ -5,7 +5,9 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 
+#include "core/engine/log_past.hpp"
 #include "core/log/log_state.hpp"
 #include "pmem/region.hpp"
 
@@ -13,27 +15,25 @@ namespace caisson::engine {
 
 class EntrySource {
  public:
-  // `state` and `region` are of one log, and outlive this object.
-  EntrySource(const log::LogState& state, const pmem::Region& region, Position from)
-      : state_(&state), region_(&region), passed_{Position{from.value - 1}, Offset{}, Term{}, 0} {}
+  // `state`, `region` and `past` are of one log, and outlive this object.
+  EntrySource(const log::LogState& state, const pmem::Region& region, Position from,
+              const LogPast* past = nullptr)
+      : state_(&state),
+        region_(&region),
+        past_(past != nullptr && past->archive() != nullptr ? past : nullptr),
+        passed_{Position{from.value - 1}, Offset{}, Term{}, 0} {}
 
-  // The next entry, in place. It stays the next one until pass(). not_yet · trimmed · damaged.
-  Code peek(log::EntryView& out) const {
-    const Code code =
-        placed_ ? state_->read_next(passed_, out) : state_->read(passed_.position + 1, out);
-    return region_->poisoned() ? Code::damaged : code;
-  }
+  // The next entry, in place. It stays the next one until pass(). not_yet · trimmed · damaged. With
+  // an archive, readers hold nothing in the ring, so the entry is a copy, valid until the next
+  // call.
+  Code peek(log::EntryView& out) { return past_ != nullptr ? copy_next(out) : peek_in_ring(out); }
   void pass(const log::EntryView& entry) {
     passed_ = entry.cursor;
     placed_ = true;
   }
   // For a reader without a hold, after it has copied the entry. ok: the copy has the entry's bytes.
   Code confirm_copy(const log::EntryView& entry) const {
-    // Orders the copy before the look at the trim point. Bytes are reused only after the trim point
-    // has moved.
-    std::atomic_thread_fence(std::memory_order_acquire);
-    if (state_->trimmed() >= entry.cursor.position) return Code::trimmed;
-    return region_->poisoned() ? Code::damaged : Code::ok;  // a lost page reads as zeros
+    return past_ != nullptr ? Code::ok : confirm_in_ring(entry);
   }
 
   // The position before the next entry.
@@ -46,8 +46,26 @@ class EntrySource {
   }
 
  private:
+  struct Copies;
+
+  Code peek_in_ring(log::EntryView& out) const {
+    const Code code =
+        placed_ ? state_->read_next(passed_, out) : state_->read(passed_.position + 1, out);
+    return region_->poisoned() ? Code::damaged : code;
+  }
+  Code confirm_in_ring(const log::EntryView& entry) const {
+    // Orders the copy before the look at the trim point. Bytes are reused only after the trim point
+    // has moved.
+    std::atomic_thread_fence(std::memory_order_acquire);
+    if (state_->trimmed() >= entry.cursor.position) return Code::trimmed;
+    return region_->poisoned() ? Code::damaged : Code::ok;  // a lost page reads as zeros
+  }
+  Code copy_next(log::EntryView& out);
+
   const log::LogState* state_;
   const pmem::Region* region_;
+  const LogPast* past_;  // null: there is no archive
+  std::shared_ptr<Copies> copies_;
   log::Cursor passed_;
   bool placed_ = false;  // false: only the position of passed_ is known
 };

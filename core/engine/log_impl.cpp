@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/engine/archivist.hpp"
 #include "core/engine/poller.hpp"
 
 namespace caisson::engine {
@@ -23,6 +24,7 @@ LogImpl::LogImpl(const LogOptions& options, Poller& poller, LogParts parts)
       parts_(std::move(parts)),
       replica_(parts_.replica.get()),
       state_(replica_->log()),
+      past_(state_, options_.archive.empty() ? nullptr : &parts_.archivist->catalog()),
       openings_(*replica_, poller.waiting_room()),
       reporter_(options_, *replica_, *parts_.upkeep, poller) {}
 
@@ -39,6 +41,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   if (now_ns - holds_ns_ >= kHoldsNs) {
     holds_ns_ = now_ns;
     push_holds(now_ns);
+    if (parts_.archivist != nullptr) retain(now_ns);
   }
   work += intake_.serve(now_ns);
   work += replica_->poll(now_ns);
@@ -77,8 +80,8 @@ bool LogImpl::take_news() {
 
 bool LogImpl::calm() {
   if (closed_.load(std::memory_order_relaxed)) return true;
-  return reading_.empty() && replica_->calm() && openings_.calm(leading() != Term{}) &&
-         intake_.calm();
+  return reading_.empty() && !retention_trim_ && replica_->calm() &&
+         openings_.calm(leading() != Term{}) && intake_.calm();
 }
 
 bool LogImpl::can_pause(uint64_t now_ns, uint64_t span_ns) {
@@ -123,9 +126,14 @@ void LogImpl::open_stream(Opening opening) {
 // ---- Holds, publication, end ----
 
 Position LogImpl::push_holds(uint64_t now_ns) {
-  const Position lowest = holds_.lowest(now_ns);
-  replica().set_reader_hold(lowest);
-  return lowest;
+  const ReaderHolds::Lowest lowest = holds_.lowest(now_ns);
+  const bool marked = past_.follow(lowest.anywhere);
+  const bool archives = past_.archive() != nullptr;
+  // Until a mark says that the log has archives, a trim of the ring is the user's trim.
+  replica().set_reader_hold(archives && marked ? lowest.in_ring : lowest.anywhere);
+  if (archives) replica().set_archive(parts_.archivist->hold(), lowest.anywhere);
+  if (parts_.archivist != nullptr) parts_.archivist->tell({trimmed(), marked}, state_.committed());
+  return lowest.anywhere;
 }
 
 Code LogImpl::push_holds_and_wait() {

@@ -29,6 +29,7 @@
 
 namespace caisson::engine {
 
+class Archivist;
 class Poller;
 
 // The parts that a log stands on. The last one is destroyed first.
@@ -39,6 +40,7 @@ struct LogParts {
   std::unique_ptr<control::Outbox> outbox;
   std::unique_ptr<replication::Replica> replica;
   std::unique_ptr<MemoryMark> mark;
+  std::shared_ptr<Archivist> archivist;  // null: the log has neither an archive nor retention
   // As read when the log was opened.
   log::Recovered recovered;
   Position founded_at;  // its first view; 0: this replica was no founder
@@ -86,9 +88,15 @@ class LogImpl {
   Result<monitoring::LogStatus> status() const;  // log_status.cpp; never fails
   std::string status_json() const;
 
-  EntrySource entries(Position from) const { return {state_, *parts_.region, from}; }
+  // Readers get `trimmed` through here. With archives, the ring may begin later.
+  Position trimmed() const { return past_.trimmed(); }
+  EntrySource entries(Position from) const { return {state_, *parts_.region, from, &past_}; }
   Code read(Position position, std::vector<std::byte>& out, Token* token) const;
   Code wait_for(Position position, uint64_t timeout_ns) const;
+  // ---- log_impl_past.cpp ----
+  Code committed_term(Position position, Term& out) const;  // as LogState's, also from the archive
+  Result<Position> position_at(int64_t wall_ns) const;      // see Log; not_yet: ask again soon
+  Result<Position> position_at_and_wait(int64_t wall_ns) const;
   // ---- log_impl_reads.cpp ----
   Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
                      Token* token) const;
@@ -202,6 +210,7 @@ class LogImpl {
   void read_point_here(ReadPath path, uint64_t timeout_ns, uint64_t now_ns, OnReadPoint done);
   uint32_t answer_reads();
   Position push_holds(uint64_t now_ns);  // the lowest of them
+  void retain(uint64_t now_ns);
   void look_after(uint64_t now_ns, uint32_t work);
   void publish_lead(uint64_t now_ns);
   void publish_now(uint64_t now_ns);
@@ -216,6 +225,7 @@ class LogImpl {
   replication::Replica* const replica_;
   const log::LogState& state_;
   std::function<monitoring::StateTransferStatus()> state_status_;
+  LogPast past_;  // but for its trim point, which the poller moves
 
   // Used by the poller only.
   mutable InlineRun run_{*replica_};
@@ -224,7 +234,9 @@ class LogImpl {
   std::vector<ReadingPoint> reading_;
   uint64_t read_tag_ = 0;
   uint64_t holds_ns_ = 0;
-  uint64_t upkeep_due_ns_ = 0;  // kNever: no upkeep is due
+  uint64_t retain_ns_ = 0;                  // when the retention may try its next trim
+  std::optional<Position> retention_trim_;  // is under way
+  uint64_t upkeep_due_ns_ = 0;              // kNever: no upkeep is due
   uint64_t applied_seen_ = 0;
   Offset filled_to_;  // at the last call of can_pause()
   uint64_t filled_ns_ = 0;

@@ -30,7 +30,7 @@ std::string LogImpl::why_refused(Code code) const {
 Marks LogImpl::marks() const {
   Marks marks = replica_status().marks;
   marks.committed = state_.committed();
-  marks.trimmed = state_.trimmed();
+  marks.trimmed = trimmed();
   for (Position* const mark : {&marks.submitted, &marks.replicated, &marks.persisted})
     *mark = std::max(*mark, marks.committed);
   return marks;
@@ -39,7 +39,7 @@ Marks LogImpl::marks() const {
 Code LogImpl::read(Position position, std::vector<std::byte>& out, Token* token) const {
   if (closed()) return Code::closed;
   if (position == Position{}) return Code::not_found;
-  const EntrySource source = entries(position);
+  EntrySource source = entries(position);
   log::EntryView view;
   if (const Code code = source.peek(view); code != Code::ok) return code;
   if (view.header.kind != static_cast<uint8_t>(log::Kind::data)) return Code::not_found;
@@ -59,6 +59,8 @@ Code LogImpl::await_leader(uint64_t deadline_ns) const {
 }
 
 Position LogImpl::trimmable() {
+  // The cells of followers with an archive do not show the holds of their readers. This asks them.
+  if (TrimHolder none; state_.time_marks().trimmed()) (void)trim(Position{}, none);
   Position through;
   (void)poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
@@ -93,7 +95,7 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
     if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
-    (void)await([&] { return state_.trimmed() >= position; }, look_again_ns);
+    (void)await([&] { return position != Position{} && trimmed() >= position; }, look_again_ns);
   } while (poller_.clock().now_ns() < deadline_ns);
   if (code != Code::held) return code;
   if (!held_here) {

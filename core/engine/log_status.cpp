@@ -4,6 +4,7 @@
 
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/poller.hpp"
 #include "pmem/disk_file.hpp"
@@ -155,6 +156,8 @@ Result<monitoring::LogStatus> LogImpl::status() const {
   for (const auto& [what, often] : parts_.endpoint->counters()) status.fabric.emplace(what, often);
   status.poller = poller_.options().index;
   status.numa_node = parts_.numa_node;
+  if (state_.time_marks().trimmed()) status.ring_trimmed = state_.trimmed();
+  if (parts_.archivist != nullptr) parts_.archivist->describe(status);
   return status;
 }
 

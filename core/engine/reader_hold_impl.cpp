@@ -21,7 +21,7 @@ Result<ReaderHolds::Seat*> take_seat(LogImpl& log, Position& from, std::string_v
     log.holds().give_back(*seat);
     return fail(Code::closed, "the engine is closed");
   }
-  const Position trimmed = log.state().trimmed();
+  const Position trimmed = log.trimmed();
   if (from.value == 0) from = trimmed + 1;
   if (from > trimmed) return seat;
   log.holds().give_back(*seat);

@@ -39,12 +39,13 @@ ReaderHolds::Seat* ReaderHolds::take(Position nothing_above, std::string_view na
 
 // The position comes last, because the seat may belong to another reader from then on.
 void ReaderHolds::give_back(Seat& seat) {
+  seat.keep_in_ring(false);
   seat.expires_ns_.store(kNone, std::memory_order_release);
   seat.nothing_above_.store(kNone, std::memory_order_release);
 }
 
-Position ReaderHolds::lowest(uint64_t now_ns) {
-  uint64_t lowest = kNone;
+ReaderHolds::Lowest ReaderHolds::lowest(uint64_t now_ns) {
+  Lowest lowest;
   const uint32_t used = used_.load(std::memory_order_acquire);
   for (uint32_t i = 0; i < used; ++i) {
     Seat& seat = seats_[i];
@@ -54,9 +55,12 @@ Position ReaderHolds::lowest(uint64_t now_ns) {
         seat.expires_ns_.compare_exchange_strong(expires_ns, kExpired, std::memory_order_acq_rel)) {
       continue;
     }
-    lowest = std::min(lowest, seat.nothing_above_.load(std::memory_order_acquire));
+    const Position held = seat.nothing_above();
+    lowest.anywhere = std::min(lowest.anywhere, held);
+    if (seat.in_ring_.load(std::memory_order_acquire))
+      lowest.in_ring = std::min(lowest.in_ring, held);
   }
-  return Position{lowest};
+  return lowest;
 }
 
 std::vector<ReaderHolds::Reader> ReaderHolds::readers() const {

@@ -32,6 +32,8 @@ class ReaderHolds {
     void move(Position nothing_above) {
       nothing_above_.store(nothing_above.value, std::memory_order_release);
     }
+    // True: the reader cannot take its entries from an archive.
+    void keep_in_ring(bool in_ring) { in_ring_.store(in_ring, std::memory_order_release); }
     // False: the seat has expired, and holds nothing any more.
     bool renew(uint64_t expires_ns);
     bool expired() const { return expires_ns_.load(std::memory_order_acquire) == kExpired; }
@@ -42,6 +44,7 @@ class ReaderHolds {
     // Only the poller sets it to kExpired, and it stays so while the seat is taken. A reader that
     // has renewed it in time therefore knows that nothing was trimmed.
     std::atomic<uint64_t> expires_ns_{kNone};
+    std::atomic<bool> in_ring_{false};
   };
   struct Reader {
     std::string name;
@@ -58,8 +61,13 @@ class ReaderHolds {
   std::optional<Reader> reader_that_holds(Position position) const;
 
   // ---- Poller ----
-  // The lowest position above which a reader holds entries. Ends the holds that have expired.
-  Position lowest(uint64_t now_ns);
+  // The lowest positions above which readers hold entries.
+  struct Lowest {
+    Position anywhere{kNone};
+    Position in_ring{kNone};
+  };
+  // Ends the holds that have expired.
+  Lowest lowest(uint64_t now_ns);
 
  private:
   static constexpr uint64_t kExpired = 0;

@@ -5,6 +5,7 @@
 
 #include "core/control/batch_format.hpp"
 #include "core/control/introduction_format.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/links/greeting.hpp"
@@ -128,6 +129,7 @@ void Router::on_frame(ReplicaId from, std::string frame) {
   if (control::is_state_frame(std::as_bytes(std::span(frame)))) {
     return courier_.on_frame(from, std::move(frame));
   }
+  if (archive::is_piece_frame(frame)) return take_piece(from, std::move(frame));
   const auto bytes = std::as_bytes(std::span(frame));
   if (control::is_introduction_frame(bytes)) return take_introduction(from, frame);
   if (!control::is_batch_frame(bytes)) return take(from, bytes);
@@ -142,6 +144,17 @@ void Router::take(ReplicaId from, std::span<const std::byte> message) {
   LogImpl* const found = addressee(from, *envelope);
   if (found == nullptr) return housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
   mail(*found, from, std::move(envelope->message));
+}
+
+void Router::take_piece(ReplicaId from, std::string frame) {
+  auto piece = archive::decode_piece(frame);
+  if (!piece) return housekeeper_.problem(piece.error());
+  const HostedLog* const hosted =
+      piece->log.cluster == options_.cluster ? logs_.find(piece->log.log) : nullptr;
+  if (hosted != nullptr && hosted->log.parts().archivist != nullptr)
+    return hosted->log.parts().archivist->on_frame(from, std::move(frame));
+  if (std::exchange(piece->kind, archive::Piece::Kind::lack) == archive::Piece::Kind::ask)
+    send_by_link(from, archive::encode(*piece));
 }
 
 void Router::take_introduction(ReplicaId from, const std::string& frame) {

@@ -65,6 +65,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
 
   void take(ReplicaId from, std::span<const std::byte> message);
   void take_introduction(ReplicaId from, const std::string& frame);
+  void take_piece(ReplicaId from, std::string frame);
   void take_direct_message(ReplicaId from, std::span<const std::byte> message, Poller& here,
                            uint64_t now_ns);
   // The log that a control message is for. Null if this node has no such log, or if the message

@@ -51,6 +51,7 @@ class LogOfCourier final : public StateLog {
     } else if (hold_ == nullptr) {
       // If every seat is taken, a trim may overtake the transfer, which then begins anew.
       hold_ = log_.holds().take(*p, "state transfer");
+      if (hold_ != nullptr) hold_->keep_in_ring(true);
     } else {
       hold_->move(*p);
     }

@@ -47,6 +47,8 @@ Code SubscriptionImpl::next(Entry& out) {
     return Code::trimmed;
   if (const Code code = continuity_.check(log_); code != Code::ok) [[unlikely]]
     return code;
+  if (options_.speculative && !speculative_) [[unlikely]]
+    speculate_once_in_ring();
   if (speculative_) return next_speculative(out);
   for (;;) {
     // The entry that was handed out last is released only now.
@@ -60,6 +62,19 @@ Code SubscriptionImpl::next(Entry& out) {
     // The hold stays below this entry until the next call.
     hand_out(view.header, view.payload, true, out);
     return Code::ok;
+  }
+}
+
+// The entries of an archive are committed, so a speculative subscription reads them as any other.
+void SubscriptionImpl::speculate_once_in_ring() {
+  const auto in_ring = [&] { return source_.passed() >= log_.state().trimmed(); };
+  if (!in_ring()) return;
+  hold_.move(source_.passed());
+  hold_.keep_in_ring(true);
+  if (log_.push_holds_and_wait() == Code::ok && in_ring()) {
+    speculative_.emplace(log_, source_.passed());
+  } else {
+    hold_.keep_in_ring(false);
   }
 }
 

@@ -38,8 +38,10 @@ class SubscriptionImpl final : public AnySubscription {
         leased_(options.hold_ttl_ns != kNoDeadline),
         continuity_(options.seen),
         source_(log.entries(from)) {
-    if (options.speculative) speculative_.emplace(log, source_.passed());
+    if (options.speculative && log.options().archive.empty())
+      speculative_.emplace(log, source_.passed());
   }
+  void speculate_once_in_ring();
   bool shown(const log::EntryHeader& header, std::span<const std::byte> payload, bool committed);
   void hand_out(const log::EntryHeader& header, std::span<const std::byte> payload, bool committed,
                 Entry& out) const;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A client's reads. They copy committed entries straight from the ring, without asking the poller.
+// A client's reads. They copy committed entries from the ring or the archive, without asking the
+// poller.
 #include <algorithm>
 
 #include "base/text.hpp"
@@ -52,6 +53,13 @@ bool ServerSession::check_tails() {
            }
            return true;
          }) != 0;
+}
+
+void ServerSession::find_time(uint64_t id, int64_t wall_ns, const LogImpl& log) {
+  const auto first = log.position_at(wall_ns);
+  if (!first) return caller_->fail(id, first.error().code, first.error().message);
+  caller_->reply(id, client::TailIs{log.options().id, Position{first->value - 1},
+                                    log.leadership().term, false, true});
 }
 
 // Adds the committed entries to the reply, as far as they fit. ok: the reply is full, or `to` is
@@ -118,8 +126,7 @@ bool ServerSession::advance(Reading& reading) {
     std::string message = formatted("log '{}', position {}: {}", reading.log->name(),
                                     reading.next(), caisson::name(code));
     if (code == Code::trimmed) {
-      message +=
-          formatted("; the oldest entry held is {}", reading.log->state().trimmed().value + 1);
+      message += formatted("; the oldest entry held is {}", reading.log->trimmed().value + 1);
     }
     if (code == Code::set_back) message += "; " + why_set_back(reading.asked.seen);
     if (code == Code::damaged) {
@@ -127,7 +134,7 @@ bool ServerSession::advance(Reading& reading) {
           reading.log->poisoned()
               ? "; this replica's region, or a page of it, is gone: read another one, and look "
                 "at the status of this one"
-              : "; this replica's copy of the entry is corrupt: read another replica";
+              : "; this replica's copy of the entry is corrupt or missing: read another replica";
     }
     caller_->fail(reading.request, code, std::move(message));
     reading.done = true;

@@ -140,8 +140,8 @@ client::LogOpened ServerSession::describe(const LogImpl& log) const {
       {},   log.conditions().present()};
   for (const PeerOptions& peer : engine_.peers())
     details.nodes.push_back({peer.id, {}, peer.host, peer.port});
-  return {log.options().id, log.entry_bytes_max(),   kOutstandingMax,       leadership.leader,
-          leadership.term,  log.state().committed(), log.state().trimmed(), std::move(details)};
+  return {log.options().id, log.entry_bytes_max(),   kOutstandingMax, leadership.leader,
+          leadership.term,  log.state().committed(), log.trimmed(),   std::move(details)};
 }
 
 bool ServerSession::check_watches() {
@@ -255,7 +255,7 @@ bool ServerSession::try_trim(const Wait& trim) {
     return true;
   }
   caller_->reply(trim.request,
-                 client::Trimmed{log.options().id, code, holder.replica, log.state().trimmed(),
+                 client::Trimmed{log.options().id, code, holder.replica, log.trimmed(),
                                  holder.reader, holder.expires_in_ns,
                                  trim.position == Position{} ? log.trimmable() : Position{}});
   return true;
@@ -346,8 +346,10 @@ bool ServerSession::check_waits() {
 }
 
 void ServerSession::handle(uint64_t id, const client::Tail& request) {
-  LogImpl* const log = caller_->find_log(id, request.log, Right::any);
+  LogImpl* const log =
+      caller_->find_log(id, request.log, request.wall_ns ? Right::read : Right::any);
   if (log == nullptr) return;
+  if (request.wall_ns) return find_time(id, *request.wall_ns, *log);
   if (request.path != 0) return make_sure(id, request, *log);
   caller_->reply(
       id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});

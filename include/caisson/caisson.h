@@ -136,6 +136,8 @@ caisson_code caisson_log_read(caisson_log* log, uint64_t position, caisson_bytes
                               uint64_t* term);
 caisson_code caisson_log_read_point(caisson_log* log, uint32_t path, uint64_t timeout_ns,
                                     uint64_t* position);
+/* unix_ns: nanoseconds since 1970. */
+caisson_code caisson_log_position_at(caisson_log* log, int64_t unix_ns, uint64_t* position);
 caisson_code caisson_log_wait_for(caisson_log* log, uint64_t position, uint64_t timeout_ns);
 caisson_code caisson_log_leadership(caisson_log* log, caisson_leadership* out);
 caisson_code caisson_log_marks(caisson_log* log, caisson_marks* out);

@@ -3,6 +3,7 @@
 // the log of a client.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -49,7 +50,8 @@ class Log {
 
   // Copies the payload of a committed entry into `out`, which is resized. Errors: not_yet: the
   // entry is not committed here · trimmed: it was dropped · damaged: it is corrupt · not_found:
-  // caisson wrote this entry for itself; skip it.
+  // caisson wrote this entry for itself; skip it. With an archive, not_yet also means that the
+  // entry is being fetched from a peer, and damaged that no peer has given it.
   [[nodiscard]] Code read(Position position, std::vector<std::byte>& out,
                           Token* token = nullptr) const;
   // A session read: first waits until this replica has committed options.minimum. not_yet: it had
@@ -70,6 +72,12 @@ class Log {
   // holds exist already.
   Result<std::unique_ptr<Subscription>> subscribe(Position from,
                                                   const SubscribeOptions& options = {});
+
+  // The position of the first entry from this time on, by the clocks of the leaders (R53). Entries
+  // of up to 0.1 s before it may follow, too. All earlier entries lie below that position. It is
+  // never a trimmed one, and is tail() + 1 for a time in the future. unsupported: this replica has
+  // neither an archive nor retention · not_yet, damaged: its archive lacks that time · closed.
+  Result<Position> position_at(std::chrono::system_clock::time_point time) const;
 
   // Reports changes of the leader, the view, and the health of the replicas. closed.
   Result<std::unique_ptr<Events>> events();

@@ -169,7 +169,7 @@ struct LogOptions {
   uint32_t voters_min = 0;
   // The total rate at which the leader copies old entries to replicas that were away. If appends
   // arrive at more than half of this rate, the leader copies at twice their rate, so that the
-  // replicas still catch up.
+  // replicas still catch up. An archive fetches segments at this rate at most.
   uint64_t catch_up_bytes_per_s = 1'000'000'000;
   // The rate at which a replica reads its entries again and verifies them (R44), mostly while it
   // has nothing else to do. It repairs corrupt ones from a peer. 0: never.
@@ -184,6 +184,15 @@ struct LogOptions {
   uint64_t name_entries = 0;
   LogRights rights{};
   AbsentPolicy absent = AbsentPolicy::wait;
+  // The directory of this replica's archive (R53), on an ordinary disk; empty: it has none. Once
+  // every voter has one, entries leave the rings by themselves, and readers find them there.
+  std::string archive{};
+  // The size of its files, 64 KiB to 1 GiB. Space is freed in whole files.
+  uint64_t archive_segment_bytes = 64ull << 20;
+  // The leader trims the entries that so many newer bytes follow, and those that are older than
+  // this. It obeys all holds. 0: no such limit.
+  uint64_t retention_bytes = 0;
+  uint64_t retention_age_ms = 0;
 };
 
 struct EngineOptions {

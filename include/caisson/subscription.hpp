@@ -62,7 +62,8 @@ class Subscription {
   // views if SubscribeOptions::views is set. not_yet: no new entry · timed_out · trimmed: the log
   // was trimmed beyond the next entry · set_back: the log has lost an entry that this reader has
   // seen · damaged · closed. If a page of the memory is lost while a payload is read, the page
-  // reads as zeros, and the next call returns damaged (R44).
+  // reads as zeros, and the next call returns damaged (R44). On a replica with an archive, the
+  // payload is a copy, and not_yet and damaged mean as much as for Log::read().
   [[nodiscard]] Code next(Entry& out);
   [[nodiscard]] Code next_wait(Entry& out, uint64_t timeout_ns);
 

@@ -91,6 +91,11 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
                                          "of RocksDB. Set it to {} or more",
                                          log->name, rocks::kEntryBytesMin));
   }
+  if (log->retention_bytes != 0 || log->retention_age_ms != 0) {
+    return fail(Code::invalid, "the retention of log '" + log->name +
+                                   "' would drop entries that RocksDB needs. Remove "
+                                   "retention_bytes and retention_age from the configuration");
+  }
   auto store = absolute_directory(options.directory).and_then([&](const std::string& directory) {
     return rocks::take_restored(engine, log->name, directory).and_then([&] {
       return rocks::CheckpointStore::open(directory, {engine.cluster, log->id});

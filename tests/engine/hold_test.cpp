@@ -116,21 +116,21 @@ INSTANTIATE_TEST_SUITE_P(Pollers, Holds, testing::Bool(), poller_kind);
 
 TEST(ReaderHolds, SeatsAreGivenBackAndTakenAgain) {
   const auto holds = std::make_unique<ReaderHolds>();
-  EXPECT_EQ(holds->lowest(1), Position{ReaderHolds::kNone});
+  EXPECT_EQ(holds->lowest(1).anywhere, Position{ReaderHolds::kNone});
   ReaderHolds::Seat* const first = holds->take(Position{5}, "first", 100);
   ReaderHolds::Seat* const second = holds->take(Position{7}, "second");
-  EXPECT_EQ(holds->lowest(1), Position{5});
+  EXPECT_EQ(holds->lowest(1).anywhere, Position{5});
   EXPECT_EQ(holds->reader_that_holds(Position{6})->name, "first");
   EXPECT_EQ(holds->reader_that_holds(Position{8})->name, "second") << "for ever is longest";
   EXPECT_FALSE(holds->reader_that_holds(Position{5}));
-  EXPECT_EQ(holds->lowest(100), Position{7}) << "expired";
+  EXPECT_EQ(holds->lowest(100).anywhere, Position{7}) << "expired";
   EXPECT_TRUE(first->expired());
   EXPECT_FALSE(first->renew(1000)) << "for good";
   holds->give_back(*first);
   EXPECT_EQ(holds->take(Position{9}, "third", 1), first);
-  EXPECT_EQ(holds->lowest(0), Position{7});
+  EXPECT_EQ(holds->lowest(0).anywhere, Position{7});
   holds->give_back(*second);
-  EXPECT_EQ(holds->lowest(0), Position{9});
+  EXPECT_EQ(holds->lowest(0).anywhere, Position{9});
 }
 
 TEST(ReaderHolds, NoMoreReadersThanSeats) {

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/archivist.hpp"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <system_error>
+
+#include "base/chance.hpp"
+#include "base/errors.hpp"
+#include "base/own_thread.hpp"
+#include "base/text.hpp"
+#include "core/config/config.hpp"
+#include "core/engine/log_backend.hpp"
+#include "core/threads/clock.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kMsNs = 1'000'000;
+// Entries gather for so long before they are copied, unless there are many.
+constexpr uint64_t kGatherNs = 10 * kMsNs;
+constexpr uint64_t kManyBytes = 256 * kKiB;
+constexpr uint64_t kReportEveryNs = 50 * kMsNs;
+// More are dropped, as on a lossy link, because every question is asked again.
+constexpr size_t kFramesMax = 64;
+// Retention drops whole segments, so it keeps about one of these parts more than its limit.
+constexpr uint64_t kPartsOfRetention = 8;
+
+constexpr char kRefused[] =
+    "its retention trims nothing, because the log belongs to a recipe or to RocksDB, whose only "
+    "snapshot might be dropped: remove retention_bytes and retention_age from the configuration";
+
+}  // namespace
+
+archive::Cuts cuts_of(const LogOptions& log) {
+  archive::Cuts cuts{.bytes = log.archive.empty() ? log.ring_bytes / kPartsOfRetention
+                                                  : log.archive_segment_bytes};
+  if (log.retention_bytes != 0)
+    cuts.bytes = std::min(cuts.bytes, log.retention_bytes / kPartsOfRetention);
+  if (log.retention_age_ms != 0) cuts.age_ns = log.retention_age_ms * kMsNs / kPartsOfRetention;
+  return cuts;
+}
+
+Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
+                                                   const LogOptions& log, Hooks hooks) {
+  archive::ArchiveOptions wanted;
+  wanted.retention = {log.retention_bytes, log.retention_age_ms * kMsNs};
+  if (log.archive.empty() && !wanted.retention.any()) return nullptr;
+  wanted.log = {options.cluster, log.id};
+  wanted.cuts = cuts_of(log);
+  wanted.mending = {options.replica, others_of(options), log.catch_up_bytes_per_s};
+  wanted.mending.answer_within_ns += 10 * options.round_trip_us * 1000;
+  wanted.scrub_bytes_per_s = log.scrub_bytes_per_s;
+  wanted.seed = random_word();
+  auto made = std::make_unique<Archivist>(log, std::move(hooks));
+  Archivist* const self = made.get();
+  auto opened = self->lock_directory().and_then([&] {
+    return archive::Archive::open(
+        wanted, log.archive.empty() ? archive::no_folder() : archive::folder_at(log.archive),
+        {self->hooks_.send, [self](const std::string& text) { self->say_change("", text, ""); },
+         [self] { self->ring(); }},
+        Clock::instance().now_ns());
+  });
+  if (!opened) {
+    return fail(opened.error().code,
+                formatted("the archive of log '{}': {}", log.name, opened.error().message));
+  }
+  made->archive_ = std::move(*opened);
+  made->report();
+  return made;
+}
+
+// The lock belongs to the process, so the child of a fork does not keep it.
+Result<void> Archivist::lock_directory() {
+  if (log_.archive.empty()) return {};
+  int number = make_path(log_.archive);
+  if (number == 0 && !lock_.emplace(log_.archive + "/lock", O_RDWR | O_CREAT)) number = errno;
+  if (number != 0) {
+    return fail(code_of_errno(number),
+                formatted("cannot write to {}: {}; correct that, or the key archive", log_.archive,
+                          std::generic_category().message(number)));
+  }
+  struct flock whole {};
+  whole.l_type = F_WRLCK;
+  if (fcntl(lock_->fd(), F_SETLK, &whole) == 0 || (errno != EAGAIN && errno != EACCES)) return {};
+  return fail(Code::busy,
+              "another node uses " + log_.archive + ": give each replica a directory of its own");
+}
+
+Result<void> Archivist::start(const log::LogState& state, std::function<void()> on_news) {
+  tell({state.time_marks().trimmed().value_or(state.trimmed()), false}, state.committed());
+  try {
+    thread_ = own_thread("caisson-archive",
+                         [this, &state, on_news = std::move(on_news)] { run(state, on_news); });
+  } catch (const std::system_error& error) {
+    return fail(Code::io, std::string("cannot start the thread of an archive: ") + error.what() +
+                              "; raise the limit on threads (ulimit -u)");
+  }
+  return {};
+}
+
+void Archivist::stop() {
+  stop_.store(true);
+  ring();
+  if (thread_.joinable()) thread_.join();
+  lock_.reset();
+}
+
+void Archivist::ring() {
+  rung_.store(true);
+  place_.wake();
+}
+
+void Archivist::tell(archive::Dropped dropped, Position committed) {
+  const uint64_t word = 2 * dropped.through.value + (dropped.marked ? 1 : 0);
+  const bool moved = dropped_.exchange(word) != word;
+  if (resting_.load() && (moved || committed.value != seen_.load()) && resting_.exchange(false))
+    ring();
+}
+
+void Archivist::on_frame(ReplicaId from, std::string frame) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (arrived_.size() < kFramesMax) arrived_.emplace_back(from, std::move(frame));
+  }
+  ring();
+}
+
+void Archivist::take_frames(const log::LogState& state) {
+  std::unique_lock lock(mutex_);
+  const auto arrived = std::exchange(arrived_, {});
+  lock.unlock();
+  for (const auto& [from, frame] : arrived) {
+    if (const auto piece = archive::decode_piece(frame))
+      archive_->take(from, *piece, state, Clock::instance().now_ns());
+  }
+}
+
+void Archivist::run(const log::LogState& state, const std::function<void()>& on_news) {
+  const Clock& clock = Clock::instance();
+  for (uint64_t reported_ns = 0; !stop_.load();) {
+    rung_.store(false);
+    resting_.store(false);
+    take_frames(state);
+    const uint64_t committed = state.committed().value;
+    const bool appends = seen_.exchange(committed) != committed;
+    const uint64_t dropped = dropped_.load();
+    const auto turn =
+        archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
+    const uint64_t hold = archive_->hold().value;
+    const uint64_t expired = archive_->expiry().through.value;
+    const bool held = hold_.exchange(hold) != hold;
+    if (expired_.exchange(expired) != expired || held) on_news();
+
+    const uint64_t now_ns = clock.now_ns();
+    const bool rests = !appends && turn.copied_bytes == 0;
+    if ((rests && turn.due_ns > now_ns + kGatherNs) || now_ns - reported_ns >= kReportEveryNs) {
+      reported_ns = now_ns;
+      report();
+    }
+    if (turn.copied_bytes >= std::min(kManyBytes, log_.ring_bytes / 16) || turn.due_ns <= now_ns)
+      continue;
+    resting_.store(rests);
+    place_.sleep(std::min(turn.due_ns - now_ns, rests ? 1000 * kGatherNs : kGatherNs),
+                 [&] { return !rung_.load() && !stop_.load() && dropped_.load() == dropped; });
+  }
+}
+
+void Archivist::say_change(const std::string& before, const std::string& now,
+                           const char* cured) const {
+  if (before != now)
+    hooks_.say(!now.empty(), formatted("log {}: {}", log_.name, now.empty() ? cured : now));
+}
+
+void Archivist::report() {
+  monitoring::ArchiveStatus status = archive_->status(log_.ring_bytes);
+  std::string refused = archive_->expiry().refused ? kRefused : "";
+  say_change(status_.fault, status.fault, "its archive works again");
+  say_change(status_.warning, status.warning, "the disk of its archive has room again");
+  say_change(refused_, refused, "its retention trims again");
+  const std::lock_guard lock(mutex_);
+  status_ = std::move(status);
+  refused_ = std::move(refused);
+}
+
+void Archivist::describe(monitoring::LogStatus& status) const {
+  const auto limit = [](uint64_t value) {
+    return value != 0 ? std::optional(value) : std::nullopt;
+  };
+  const std::lock_guard lock(mutex_);
+  if (!log_.archive.empty()) status.archive = status_;
+  if (log_.retention_bytes != 0 || log_.retention_age_ms != 0)
+    status.retention = {limit(log_.retention_bytes), limit(log_.retention_age_ms), refused_};
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The part of a log that knows times, and trims by them (R53).
+#include "base/clock.hpp"
+#include "base/text.hpp"
+#include "core/engine/archivist.hpp"
+#include "core/engine/log_impl_await.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+constexpr uint64_t kTimeWithinNs = 10'000'000'000;
+// After a trim that a hold has refused or shortened.
+constexpr uint64_t kRetainPauseNs = 100'000'000;
+
+}  // namespace
+
+Code LogImpl::committed_term(Position position, Term& out) const {
+  Code code = state_.committed_term(position, out);
+  if (code != Code::trimmed) return code;
+  log::EntryView entry;
+  EntrySource source = entries(position);
+  code = position != Position{} ? source.peek(entry) : code;
+  if (code == Code::ok) out = entry.cursor.term;
+  return code;
+}
+
+Result<Position> LogImpl::position_at(int64_t wall_ns) const {
+  const auto refuse = [&](Code code, const std::string& why) {
+    return fail(code, formatted("log '{}' at replica {}: {}", name(), self_, why));
+  };
+  if (closed()) return fail(Code::closed, "the engine is closed");
+  const log::PlacedMark latest = state_.time_marks().committed();
+  if (parts_.archivist == nullptr) {
+    return refuse(Code::unsupported,
+                  "it knows no times: give it an archive, or retention_age or retention_bytes");
+  }
+  if (latest.position == Position{}) {
+    return refuse(Code::not_yet, "no leader has marked the time yet: give every voter an archive");
+  }
+  if (wall_ns > wall_clock_ns()) return state_.committed() + 1;
+  const Position floor = trimmed();
+  const auto mark = parts_.archivist->catalog().mark_before(wall_ns, floor);
+  if (mark) return *mark + 1;
+  if (mark.error().code != Code::not_found) return refuse(mark.error().code, mark.error().message);
+  if (latest.mark.wall_ns < wall_ns || latest.position <= floor)
+    return std::max(latest.position, floor) + 1;
+  return refuse(Code::not_yet, "its archive has not reached that time: see caisson status");
+}
+
+Result<Position> LogImpl::position_at_and_wait(int64_t wall_ns) const {
+  Result<Position> found;
+  const auto known = [&] {
+    found = position_at(wall_ns);
+    return found || found.error().code != Code::not_yet;
+  };
+  (void)await(known, poller_.clock().deadline_ns(kTimeWithinNs));
+  return found;
+}
+
+void LogImpl::retain(uint64_t now_ns) {
+  const Position expired = parts_.archivist->expired();
+  const Position through = std::exchange(retention_trim_, std::nullopt).value_or(expired);
+  if (through <= trimmed() || leading() == Term{} || now_ns < retain_ns_) return;
+  const Code code = replica().trim(through, nullptr);
+  if (code == Code::again) {
+    retention_trim_ = through;
+  } else if (const Position free = replica().trimmable();
+             code == Code::held && trimmed() < free && free < through) {
+    retention_trim_ = free;
+  } else if (code != Code::ok || through < expired) {
+    retain_ns_ = now_ns + kRetainPauseNs;
+  }
+}
+
+}  // namespace caisson::engine

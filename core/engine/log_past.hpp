@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The entries of a log that have left the ring of this replica: those that its archive has, and
+// those that the user has dropped.
+#pragma once
+
+#include <atomic>
+
+#include "core/log/log_state.hpp"
+
+namespace caisson::archive {
+class Catalog;
+}  // namespace caisson::archive
+
+namespace caisson::engine {
+
+class LogPast {
+ public:
+  // `archive` is null if the replica has none.
+  LogPast(const log::LogState& state, const archive::Catalog* archive)
+      : state_(state), archive_(archive) {}
+
+  // ---- [any thread] ----
+  const archive::Catalog* archive() const { return archive_; }
+  // Readers get `trimmed` through here.
+  Position trimmed() const {
+    const Position ring = state_.trimmed();
+    const auto marked = state_.time_marks().trimmed();
+    if (!marked) return ring;
+    const uint64_t followed = dropped_.load(std::memory_order_acquire);
+    const Position dropped = followed != kNotMarked ? Position{followed} : *marked;
+    return archive_ != nullptr ? dropped : std::max(dropped, ring);
+  }
+
+  // ---- Poller ----
+  // Follows the user's trim point as far as the readers allow, which hold all above `held`. False:
+  // the log has no archives.
+  bool follow(Position held) {
+    const auto marked = state_.time_marks().trimmed();
+    if (!marked) return false;
+    const uint64_t followed = dropped_.load(std::memory_order_relaxed);
+    const Position before =
+        followed != kNotMarked ? Position{followed} : std::min(*marked, state_.trimmed());
+    dropped_.store(std::max(before, std::min(*marked, held)).value, std::memory_order_release);
+    return true;
+  }
+
+ private:
+  static constexpr uint64_t kNotMarked = UINT64_MAX;
+
+  const log::LogState& state_;
+  const archive::Catalog* const archive_;
+  std::atomic<uint64_t> dropped_{kNotMarked};
+};
+
+}  // namespace caisson::engine
