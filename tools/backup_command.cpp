@@ -62,6 +62,7 @@ void add_backup(Commands& commands) {
   CLI::App* command = commands.add(
       *group, "make", "copy a replica's logs up to a consistent cut, with their RocksDB files",
       "  caisson backup make --dir D --to B\n"
+      "  caisson backup make --dir D --to TUESDAY --base MONDAY\n"
       "  caisson backup make --config node.toml --log main --to B\n\n"
       "Run it on the replica's machine. The replica may run meanwhile. Without --replica it "
       "copies\n"
@@ -69,6 +70,14 @@ void add_backup(Commands& commands) {
       make, run_backup_make);
   add_backup_source(command, make->source, "only this one; else every log");
   command->add_option("--to", make->to, "a new directory")->required();
+  CLI::Option* const base =
+      command->add_option("--base", make->source.base,
+                          "an earlier backup on the same file system; its segments are linked, and "
+                          "only new ones are copied");
+  command
+      ->add_flag("--without-archive", make->source.without_archive,
+                 "copy only the entries in the ring")
+      ->excludes(base);
 
   auto verify = std::make_shared<BackupVerifyOptions>();
   command =
@@ -77,8 +86,9 @@ void add_backup(Commands& commands) {
                    "Exit code 0: sound. 3: damaged.\n",
                    verify, run_backup_verify);
   command->add_option("--from", verify->from, "the backup's directory")->required();
-  command->add_flag("--strict", verify->strict,
-                    "exit code 24 if the backup splits an atomic commit, or lacks a RocksDB");
+  command->add_flag(
+      "--strict", verify->strict,
+      "exit code 24 if the backup splits an atomic commit, or lacks a RocksDB or an archive");
 }
 
 }  // namespace caisson::tools

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <set>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "tools/backup_cut.hpp"
@@ -16,7 +17,9 @@ namespace {
 
 using engine::BackupReport;
 
-constexpr int kBackupFormat = 1;
+constexpr int kBackupFormat = 2;
+// Earlier releases read a backup without an archive. One with an archive they have to refuse.
+constexpr int kFormatWithoutArchives = 1;
 
 // A row of backup.json. The rows must never change their form, because `verify` compares them.
 // Further facts are in the copy itself.
@@ -74,6 +77,27 @@ Result<recipes::rocks::Listing> read_rocksdb(const std::filesystem::path& backup
   return listing;
 }
 
+// `listed` is the position before the first entry of the archive, or null.
+Result<void> read_archive(const std::filesystem::path& backup, const Json& listed,
+                          const engine::CopiedLog& log, Backup& found) {
+  BackedUpLog& row = found.logs.back();
+  const std::string directory = engine::archive_beside(backup_file(backup, row.name));
+  if (listed != (log.archive ? Json(log.archive->before().position.value) : Json())) {
+    return fail(Code::damaged, directory + " lacks segments that " + backup_list(backup).string() +
+                                   " names, or has others: use another backup");
+  }
+  const auto mark = log.archive_mark();
+  row.archive = log.archive;
+  row.had_archives = mark.has_value();
+  if (log.archive) return log.archive->for_each([](const auto& /*header*/, auto /*payload*/) {});
+  if (mark && mark->trimmed < log.report.trimmed.value) {
+    found.warnings.push_back(
+        formatted("this backup lacks the archive of log '{}', which has the entries {} to {}",
+                  row.name, mark->trimmed + 1, log.report.trimmed));
+  }
+  return {};
+}
+
 // Releases up to 9bd5b93 copied one log after the other, and do not say that they made a cut.
 void judge_cut(const std::vector<LogTies>& ties, bool made_as_a_cut, Backup& backup) {
   const std::vector<std::string> splits = splits_of(ties);
@@ -93,6 +117,12 @@ void judge_cut(const std::vector<LogTies>& ties, bool made_as_a_cut, Backup& bac
 Json shown_row_of(const BackedUpLog& log) {
   Json row = row_of(log.name, log.report);
   row["quorum"] = quorum_word(log.report.quorum);
+  row["archive"] = nullptr;
+  if (log.archive) {
+    row["archive"] = {{"from", log.archive->before().position.value + 1},
+                      {"segments", log.archive->segments().size()},
+                      {"bytes", log.archive->bytes()}};
+  }
   row["rocksdb"] = nullptr;
   if (log.rocksdb) {
     row["rocksdb"] = {{"position", log.rocksdb->position.value},
@@ -108,6 +138,11 @@ void print_row(const char* verb, const BackedUpLog& log) {
       "log %s: %s positions %" PRIu64 " to %" PRIu64 " (%" PRIu64 " entries, %s, quorum %s)\n",
       log.name.c_str(), verb, report.trimmed.value + 1, report.through.value, report.entries,
       human_bytes(static_cast<double>(report.bytes)).c_str(), quorum_word(report.quorum).c_str());
+  if (log.archive) {
+    std::printf("  with its archive, from position %" PRIu64 " on (%zu segments, %s)\n",
+                log.archive->before().position.value + 1, log.archive->segments().size(),
+                human_bytes(static_cast<double>(log.archive->bytes())).c_str());
+  }
   if (!log.rocksdb) return;
   std::printf("  with its RocksDB (%zu files, %s)\n", log.rocksdb->files.size(),
               human_bytes(static_cast<double>(log.rocksdb->bytes())).c_str());
@@ -144,13 +179,16 @@ bool continues(const engine::CopiedLog& log, const recipes::rocks::Listing& chec
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
                                const std::vector<BackedUpLog>& logs) {
-  Json whole{{"format", kBackupFormat},
+  Json whole{{"format", kFormatWithoutArchives},
              {"logs", Json::array()},
              {"cut", true},
              {"rocksdb", Json::array()}};
   for (const BackedUpLog& log : logs) {
     whole["logs"].push_back(row_of(log.name, log.report));
     if (log.rocksdb) whole["rocksdb"].push_back(log.name);
+    if (!log.archive) continue;
+    whole["format"] = kBackupFormat;
+    whole["archives"][log.name] = log.archive->before().position.value;
   }
   return write_text(backup_list(backup), whole.dump(2) + "\n");
 }
@@ -160,6 +198,7 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
   if (!list) return tl::unexpected(list.error());
   const Json with_rocksdb = (*list)["rocksdb"];
   const bool made_as_a_cut = (*list)["cut"] == true;
+  Json archives = (*list)["archives"].is_object() ? (*list)["archives"] : Json::object();
   Backup found;
   std::vector<LogTies> ties;
   for (const Json& row : (*list)["logs"]) {
@@ -177,6 +216,8 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
       return of_another_backup(backup, backup_file(backup, name));
     }
     found.logs.push_back({name, log.report, log.tail.term, std::nullopt});
+    if (auto read = read_archive(backup, archives[name], log, found); !read)
+      return tl::unexpected(read.error());
     ties.push_back(read_ties(name, log));
     if (std::count(with_rocksdb.begin(), with_rocksdb.end(), Json(name)) != 0) {
       auto listing = read_rocksdb(backup, name, log);

@@ -3,6 +3,7 @@
 //
 //   backup.json     the list of logs; written last, so a directory without it is no backup
 //   LOG/backup      the entries
+//   LOG/archive/    the segments with the entries before them
 //   LOG/rocksdb/    the checkpoint of a RocksDB on that log
 //   restored-term   the term of the last restore, if that could write here
 #pragma once
@@ -23,6 +24,8 @@ struct BackedUpLog {
   engine::BackupReport report;
   Term term;  // of the last entry
   std::optional<recipes::rocks::Listing> rocksdb;
+  std::optional<archive::StoredArchive> archive{};
+  bool had_archives = false;  // the original
 };
 
 struct Backup {

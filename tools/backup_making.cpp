@@ -12,6 +12,7 @@
 #include "core/engine/peer_regions.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
+#include "tools/backup_archive.hpp"
 #include "tools/backup_cut.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/shared/cluster.hpp"
@@ -31,6 +32,8 @@ struct CopyJob {
   EngineOptions node;
   LogOptions log;
   std::vector<std::string> lost_sources;  // not empty: the log is copied from these instead
+  std::string archive;                    // its directory; empty: none is copied
+  std::string base_archive;               // in an earlier backup
   std::string rocksdb_directory;
   std::optional<recipes::rocks::CheckpointCopy> rocksdb;
   std::optional<log::Superblock> start;  // of the region, before any log was copied
@@ -96,6 +99,10 @@ Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vect
     job.name = log.name;
     job.node = farthest(*nodes, log);
     job.log = log;
+    const auto own = std::ranges::find(job.node.logs, log.name, &LogOptions::name);
+    if (!source.without_archive && own != job.node.logs.end()) job.archive = own->archive;
+    if (!source.base.empty())
+      job.base_archive = engine::archive_beside(backup_file(source.base, log.name));
   }
   for (const LostLog& log : lost) {
     const auto known = std::ranges::find(jobs, log.name, &CopyJob::name);
@@ -171,6 +178,16 @@ Result<void> expect_rocksdb_to_fit(const CopyJob& job) {
                                        name_the_directory(job));
 }
 
+Result<void> find_archive(CopyJob& job) {
+  if (job.archive.empty()) return {};
+  auto found = archive_before(job.draft->log(), job.archive);
+  if (found && *found) job.draft->set_archive(std::move(**found));
+  if (found) return {};
+  job.archive.clear();
+  // The last copy of a log is saved in any case.
+  return job.lost_sources.empty() ? Result<void>(tl::unexpected(found.error())) : Result<void>();
+}
+
 // All trim points and first commit marks are read before the pause, and all ends after it. A moment
 // in between is then a consistent cut that every copy reaches, and that no copy has trimmed.
 Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
@@ -192,6 +209,7 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
             : engine::BackupDraft::copy(job.node, job.log, file, job.start ? &*job.start : nullptr);
     if (!draft) return tl::unexpected(draft.error());
     job.draft = std::move(*draft);
+    if (auto found = find_archive(job); !found) return found;
     if (auto fits = expect_rocksdb_to_fit(job); !fits) return fits;
   }
   return {};
@@ -231,6 +249,13 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
     const auto report = job.draft->finish(std::max(ends[logs.size()], checkpoint));
     if (!report) return tl::unexpected(report.error());
     logs.push_back({job.name, *report, job.draft->log().tail.term, std::nullopt});
+    if (!job.archive.empty()) {
+      auto copied =
+          copy_archive(job.draft->log(), job.archive,
+                       engine::archive_beside(backup_file(to, job.name)), job.base_archive);
+      if (!copied) return tl::unexpected(copied.error());
+      logs.back().archive = std::move(*copied);
+    }
     if (!job.rocksdb) continue;
     if (auto finished = job.rocksdb->finish(report->original); !finished) return finished;
     logs.back().rocksdb = job.rocksdb->listing();
@@ -241,7 +266,8 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
 Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
   std::vector<std::filesystem::path> parts{backup_list(to)};
   for (const CopyJob& job : jobs) {
-    parts.insert(parts.end(), {backup_file(to, job.name), backup_rocksdb(to, job.name)});
+    const std::filesystem::path file = backup_file(to, job.name);
+    parts.insert(parts.end(), {file, engine::archive_beside(file), backup_rocksdb(to, job.name)});
   }
   for (const std::filesystem::path& part : parts) {
     if (!engine::may_exist(part.string())) continue;
@@ -254,6 +280,7 @@ void remove_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path
   std::error_code ignored;
   for (const CopyJob& job : jobs) {
     std::filesystem::remove(backup_file(to, job.name), ignored);
+    std::filesystem::remove_all(engine::archive_beside(backup_file(to, job.name)), ignored);
     std::filesystem::remove_all(backup_rocksdb(to, job.name), ignored);
     std::filesystem::remove(to / job.name, ignored);  // if the directory is empty
   }
@@ -309,6 +336,9 @@ std::vector<LostLog> lost_of(const BackupSource& source) {
 
 Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>& lost,
                          const std::filesystem::path& to) {
+  if (!source.base.empty() && !engine::may_exist(backup_list(source.base).string()))
+    return fail(Code::not_found,
+                "--base: '" + source.base + "' is no backup: name the directory of an earlier one");
   auto jobs = jobs_of(source, lost);
   if (!jobs) return tl::unexpected(jobs.error());
   if (auto found = find_rocksdb(source, to, *jobs); !found) return found;

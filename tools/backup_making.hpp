@@ -20,6 +20,8 @@ struct BackupSource {
   LogChoice choice;
   unsigned replica = 0;              // 0: for each log, the one that has got farthest
   std::vector<std::string> rocksdb;  // the values of --rocksdb
+  bool without_archive = false;
+  std::string base;  // an earlier backup, whose segments need not be copied again
 };
 // --dir, --config, --replica and --log.
 void add_backup_source(CLI::App* command, BackupSource& source, const std::string& of_log);

@@ -44,6 +44,7 @@ struct StartOptions {
   std::string idle = "adaptive";
   unsigned replica = 0;
   bool join = false;
+  bool archive = false;
   double timeout_s = 60;
   // Options given on the command line, which have to agree with an existing cluster.
   CLI::Option* replicas_given = nullptr;
@@ -53,6 +54,7 @@ struct StartOptions {
   CLI::Option* ring_given = nullptr;
   CLI::Option* persistence_given = nullptr;
   CLI::Option* idle_given = nullptr;
+  CLI::Option* archive_given = nullptr;
 };
 
 struct DirectoryOptions {
@@ -82,6 +84,16 @@ Result<void> check_idle(const StartOptions& options, const Cluster& cluster) {
                                   "\": change it there, or leave the option out");
   }
   return {};
+}
+
+Result<void> check_archive(const StartOptions& options, const Cluster& cluster) {
+  const auto node = engine::load_config(cluster.configuration(cluster.replicas.front().id));
+  if (!node || node->logs.front().archive.empty() != options.archive) return {};
+  return fail(Code::exists,
+              "the cluster in '" + cluster.directory.string() + "' was made " +
+                  (options.archive
+                       ? "without an archive: " + archive_advice(cluster, cluster.logs.front().name)
+                       : "with an archive: leave --no-archive out"));
 }
 
 // The shape of a cluster never changes, so the command line has to agree with it.
@@ -116,6 +128,9 @@ Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
   const std::string persistence(engine::name(cluster.persistence));
   if (*options.persistence_given && options.persistence != persistence) {
     return differs("persistence " + persistence);
+  }
+  if (*options.archive_given) {
+    if (auto same = check_archive(options, cluster); !same) return same;
   }
   return *options.idle_given ? check_idle(options, cluster) : Result<void>{};
 }
@@ -160,6 +175,8 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
   shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
+  shape.archive =
+      *options.archive_given ? options.archive : shape.persistence == PersistenceMode::disk;
   shape.idle = options.idle == "busy"    ? Idle::busy
                : options.idle == "yield" ? Idle::yield
                                          : Idle::adaptive;
@@ -499,6 +516,9 @@ void add_start(Commands& commands, CLI::App& group) {
                        "power; emulated: only the death of processes")
           ->check(CLI::IsMember({"emulated", "real", "disk"}))
           ->capture_default_str();
+  options->archive_given = command->add_flag("--archive,!--no-archive", options->archive,
+                                             "keep the entries that do not fit into the ring in "
+                                             "files; the default with --persistence disk");
   options->idle_given = command->add_option("--idle", options->idle, "how pollers wait")
                             ->check(CLI::IsMember({"busy", "yield", "adaptive"}))
                             ->capture_default_str();

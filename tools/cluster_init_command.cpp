@@ -28,6 +28,8 @@ struct InitOptions {
   std::string directory;
   uint16_t port = 7711;
   std::string data = "data";
+  std::string archive;  // empty: in `data`
+  bool no_archive = false;
   std::vector<std::string> logs{"main"};
   uint64_t ring_bytes = uint64_t{256} << 20;
   std::string fabric = "tcp";
@@ -97,6 +99,9 @@ Result<EngineOptions> common_options(const InitOptions& options) {
     log.id = node.logs.size();
     log.ring_bytes = options.ring_bytes;
     log.absent = AbsentPolicy::demote;
+    const fs::path archives =
+        options.archive.empty() ? fs::path(options.data) / "archive" : fs::path(options.archive);
+    if (!options.no_archive) log.archive = archives / name;
   }
   return node;
 }
@@ -206,6 +211,7 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
       "  caisson cluster init --dir D alpha beta gamma\n"
       "  caisson cluster init --dir D 10.0.0.1:7001 10.0.0.2:7002 [fd00::3]:7003\n"
       "  caisson cluster init --dir D --fabric verbs --persistence real --data /mnt/pmem0/caisson "
+      "--archive /var/lib/caisson "
       "--fabric-addresses 10.1.0.1,10.1.0.2,10.1.0.3 a b c\n",
       options, run_init);
   command->add_option("hosts", options->hosts, "NAME or NAME:PORT, as all machines reach it")
@@ -218,6 +224,12 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
       ->add_option("--data", options->data,
                    "the directory of the regions; a relative path starts at node.toml")
       ->capture_default_str();
+  CLI::Option* const archive =
+      command->add_option("--archive", options->archive,
+                          "the directory for the entries that do not fit into the rings; "
+                          "DATA/archive unless it is given");
+  command->add_flag("--no-archive", options->no_archive, "the rings hold all entries")
+      ->excludes(archive);
   command->add_option("--logs", options->logs, "names, with commas")
       ->delimiter(',')
       ->allow_extra_args(false);

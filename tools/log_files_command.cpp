@@ -9,6 +9,7 @@
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/verify.hpp"
+#include "tools/verify_segments.hpp"
 
 namespace caisson::tools {
 
@@ -135,7 +136,41 @@ void print_report(const std::string& file, const LogReport& report) {
               report.reason.empty() ? "" : ": ", report.reason.c_str());
 }
 
+Exit verify_segments(const std::string& path, bool json) {
+  const auto found = examine_segments(path);
+  if (!found) return report(found.error(), json);
+  const std::string cluster = engine::to_hex(found->log.cluster);
+  if (json) {
+    print_json({{"ok", found->verdict == Verdict::sound},
+                {"verdict", verdict_name(found->verdict)},
+                {"file", path},
+                {"cluster", cluster},
+                {"log", found->log.log},
+                {"segments", found->segments},
+                {"first", found->first.value},
+                {"tail", found->last.value},
+                {"entries", found->entries},
+                {"data_entries", found->data_entries},
+                {"payload_bytes", found->payload_bytes},
+                {"findings", found->findings},
+                {"exit_code", static_cast<int>(exit_of(found->verdict))}});
+    return exit_of(found->verdict);
+  }
+  std::string text = formatted(
+      "{}\n  segments           {} of log {}, cluster {}\n  entries            {} to {}, {} of "
+      "them data ({})\n",
+      path, found->segments, found->log.log, cluster, found->first, found->last,
+      found->data_entries, human_bytes(static_cast<double>(found->payload_bytes)));
+  for (const std::string& finding : found->findings) text += "  " + finding + "\n";
+  std::printf("%s%s%s\n", text.c_str(), std::string(verdict_name(found->verdict)).c_str(),
+              found->verdict == Verdict::damaged
+                  ? ": a running node fetches such entries from its peers"
+                  : "");
+  return exit_of(found->verdict);
+}
+
 Exit run_log_verify(const LogVerifyOptions& options, bool json) {
+  if (names_segments(options.path)) return verify_segments(options.path, json);
   const auto file = find_region_file(options.path);
   if (!file) return report(file.error(), json);
   const auto region = open_offline(*file);
@@ -180,16 +215,27 @@ void dump_entry(const log::EntryHeader& header, std::span<const std::byte> paylo
               printable(payload, static_cast<size_t>(options.preview_bytes)).c_str());
 }
 
+Exit dump_segments(const DumpOptions& options, const Visit& dump, bool json) {
+  const auto found = examine_segments(options.path, Position{options.from}, dump);
+  if (!found) return report(found.error(), json);
+  std::fflush(stdout);
+  for (const std::string& finding : found->findings)
+    std::fprintf(stderr, "caisson: %s\n", finding.c_str());
+  return exit_of(found->verdict);
+}
+
 Exit run_dump(const DumpOptions& options, bool json) {
+  const Visit dump = [&](const log::EntryHeader& header, auto payload) {
+    if (header.position > options.to) return false;
+    if (header.position >= options.from) dump_entry(header, payload, options, json);
+    return true;
+  };
+  if (names_segments(options.path)) return dump_segments(options, dump, json);
   const auto file = find_region_file(options.path);
   if (!file) return report(file.error(), json);
   const auto region = open_offline(*file);
   if (!region) return report(region.error(), json);
-  const auto judged = examine_log(**region, [&](const log::EntryHeader& header, auto payload) {
-    if (header.position > options.to) return false;
-    if (header.position >= options.from) dump_entry(header, payload, options, json);
-    return true;
-  });
+  const auto judged = examine_log(**region, dump);
   if (!judged) return report(judged.error(), json);
   if (judged->verdict != Verdict::sound) {
     std::fflush(stdout);
@@ -210,21 +256,23 @@ void add_log_files(Commands& commands) {
       *group, "verify",
       "check superblocks, chain, terms and positions; print how far it is committed",
       "  caisson log verify D/replica-2/data\n"
+      "  caisson log verify D/replica-2/archive/main\n"
       "  caisson log verify D/replica-2/data/logs/main/region --json\n\n"
       "Exit code 0: sound. 2: a torn or unfinished tail, normal after a crash. 3: damaged.\n",
       verify, run_log_verify);
-  command->add_option("path", verify->path, "region file, or a directory that holds one")
+  command->add_option("path", verify->path, "a region or a segment, or a directory that holds them")
       ->required();
 
   auto dump = std::make_shared<DumpOptions>();
-  command = commands.add(*group, "dump", "print the entries that a region holds",
+  command = commands.add(*group, "dump", "print the entries of a region, or of an archive",
                          "  caisson log dump D/replica-2/data --from 100 --to 120\n"
                          "  caisson log dump D/replica-2/data --json | jq .kind\n\n"
                          "With --json: one object a line. A payload that is UTF-8 stands in "
                          "\"payload\", any other in\n"
                          "\"payload_base64\".\n",
                          dump, run_dump);
-  command->add_option("path", dump->path, "region file, or a directory that holds one")->required();
+  command->add_option("path", dump->path, "a region or a segment, or a directory that holds them")
+      ->required();
   command->add_option("--from", dump->from, "first position");
   command->add_option("--to", dump->to, "last position");
   command->add_option("--preview", dump->preview_bytes, "payload bytes shown for people")

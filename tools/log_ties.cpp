@@ -2,6 +2,7 @@
 #include "tools/log_ties.hpp"
 
 #include "caisson/recipes/stamps.hpp"
+#include "core/archive/retention.hpp"
 #include "recipes/rules/replay.hpp"
 #include "recipes/rules/resilient_rules.hpp"
 #include "recipes/rules/transaction_rules.hpp"
@@ -124,16 +125,23 @@ LogTies read_ties(const std::string& name, const engine::CopiedLog& log) {
   LogTies ties;
   ties.name = name;
   // The first entry of a log is its founding view.
-  ties.trimmed = log.report.trimmed > Position{1};
-  ties.least = std::max(log.report.trimmed, Position{1});
+  // The last snapshot of a recipe may have left the ring for the archive.
+  const bool with_archive = log.archive && archive::holds_state(log.archive->segments());
+  const Position trimmed = with_archive ? log.archive->before().position : log.report.trimmed;
+  ties.trimmed = trimmed > Position{1};
+  ties.least = std::max(trimmed, Position{1});
   ties.tail = log.tail.position;
   ties.terms.insert(log.superblock.trim.term);
   TieReader reader(ties);
-  log.for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
+  const auto take = [&](const log::EntryHeader& header, std::span<const std::byte> payload) {
     ties.terms.insert(Term{header.term});
     if (static_cast<log::Kind>(header.kind) != log::Kind::data) return;
     reader.take(engine::entry_of(header, payload));
-  });
+  };
+  if (with_archive)
+    (void)log.archive->for_each(take);  // its copy, and read_backup(), report damage
+  log.for_each(take);
+  ties.least = std::max(ties.least, log.report.trimmed);
   // A recipe trims its log only up to a snapshot that is committed.
   ties.committed = std::max(log.report.through, ties.least);
   return ties;

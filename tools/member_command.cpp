@@ -341,6 +341,31 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
   return view;
 }
 
+// held: the replicas to be removed may have the only copy of a part of the archive.
+Result<void> expect_history_to_stay(const Cluster& cluster, const std::string& log,
+                                    const std::vector<Goal>& goals) {
+  ReplicaSet leaving;
+  for (const Goal& goal : goals) leaving = leaving | (goal.change.remove - goal.change.add);
+  if (leaving.empty()) return {};
+  const auto reports = ask_cluster(cluster);
+  const ViewStatus view = newest_view(reports, log);
+  std::array<uint64_t, 2> fewest_missing{UINT64_MAX, UINT64_MAX};  // of those who stay, and leave
+  for (const ReplicaReport& report : reports) {
+    const LogStatus* const status = report.log(log);
+    const bool member = std::ranges::count(view.members, report.id, &MemberStatus::replica) != 0;
+    if (status == nullptr || !status->archive || !member) continue;
+    if (leaving.has(report.id) && status->ring_trimmed <= status->marks.trimmed) continue;
+    uint64_t& fewest = fewest_missing[leaving.has(report.id) ? 1 : 0];
+    fewest = std::min(fewest, status->archive->missing_entries);
+  }
+  if (fewest_missing[0] <= fewest_missing[1]) return {};
+  return fail(
+      Code::held,
+      formatted("log '{}': the replica to be removed may have the only copy of old entries. Wait "
+                "until {} shows another member with an archive and no entries to fetch",
+                log, command_on(cluster, "status")));
+}
+
 // Reaches every goal in turn, in every chosen log; `only`, unless null, names the logs to change.
 Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& goals, bool json,
             const std::set<std::string>* only = nullptr) {
@@ -354,6 +379,8 @@ Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& 
           return tl::unexpected(known.error());
         }
         const bool chosen = only == nullptr || only->contains(log);
+        if (const auto safe = expect_history_to_stay(cluster, log, goals); chosen && !safe)
+          return tl::unexpected(safe.error());
         const auto view =
             reach_in_turn(cluster, log, chosen ? goals : std::vector<Goal>(1), deadline, progress);
         if (!view) return tl::unexpected(view.error());

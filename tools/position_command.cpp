@@ -162,7 +162,12 @@ Exit run_status(const StatusOptions& options, bool json) {
   const bool whole = std::ranges::none_of(cluster->logs, [&](const ClusterLog& log) {
     return std::ranges::any_of(newest_view(reports, log.name).members, &MemberStatus::away);
   });
-  return answered && ((led && alike && whole) || !options.strict) ? Exit::ok : Exit::unreachable;
+  const bool archiving = std::ranges::all_of(reports, [](const ReplicaReport& one) {
+    return std::ranges::all_of(
+        one.logs, [](const LogStatus& log) { return !log.archive || log.archive->fault.empty(); });
+  });
+  return answered && ((led && alike && whole && archiving) || !options.strict) ? Exit::ok
+                                                                               : Exit::unreachable;
 }
 
 }  // namespace

@@ -8,10 +8,12 @@
 #include <cstdio>
 #include <optional>
 
+#include "base/clock.hpp"
 #include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
+#include "tools/shared/moment.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/read_session.hpp"
 #include "tools/shared/status.hpp"
@@ -26,6 +28,8 @@ struct ReadOptions {
   uint64_t from = 0;
   Token after;
   uint64_t to = UINT64_MAX;
+  std::optional<std::string> since;
+  std::optional<std::string> until;
   uint64_t wait_for = 0;
   uint64_t minimum = 0;
   std::string linearizable;
@@ -91,17 +95,38 @@ void warn_of_a_gap(const Cluster& cluster, const std::string& log, Position from
                from.value, log.c_str(), last.value);
 }
 
+// Returns the mistake in --since and --until; empty: there is none.
+std::string take_times(const ReadOptions& options, ReadSessionOptions& session) {
+  const int64_t now_ns = wall_clock_ns();
+  for (const auto& [option, text, ns] :
+       {std::tuple("--since", &options.since, &session.since_ns),
+        std::tuple("--until", &options.until, &session.until_ns)}) {
+    if (!*text) continue;
+    const auto moment = parse_moment(**text, now_ns);
+    if (!moment) return formatted("{}: {}", option, moment.error().message);
+    if (options.follow && *moment > now_ns)
+      return formatted("{}: '{}' lies in the future: name an earlier time, or leave out --follow",
+                       option, **text);
+    *ns = *moment;
+  }
+  const bool reversed =
+      session.since_ns && session.until_ns && *session.since_ns > *session.until_ns;
+  return reversed ? "--since names a later time than --until: exchange them" : "";
+}
+
 Exit run_read(const ReadOptions& options, bool json) {
   if (options.positions && options.framing == Framing::length32) {
     return report_usage(
         "--positions works only with --frame lines: use --json to get positions with length32",
         json);
   }
+  ReadSessionOptions session_options;
+  if (const std::string bad = take_times(options, session_options); !bad.empty())
+    return report_usage(bad, json);
   const auto cluster = chosen_cluster(options.choice);
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
-  ReadSessionOptions session_options;
   session_options.log = (*log)->name;
   session_options.replica = ReplicaId{static_cast<uint8_t>(options.replica)};
   session_options.seen = options.after;
@@ -159,6 +184,7 @@ void add_read(Commands& commands) {
       "  caisson read --dir D > FILE\n"
       "  caisson read --dir D --replica 3 --wait-for 50000 --to 50000\n"
       "  caisson read --dir D --follow --positions\n"
+      "  caisson read --dir D --since '2 hours ago' --until 14:30\n"
       "  caisson read --dir D --json --after 8403713:50000\n"
       "  caisson read --dir D --linearizable leader\n"
       "  caisson read --dir D --replica 2 --linearizable proof\n"
@@ -183,9 +209,16 @@ void add_read(Commands& commands) {
   CLI::Option* const from =
       add_position(command, "--from", options->from,
                    "first position; the first one that the log holds if not given");
+  CLI::Option* const since =
+      command
+          ->add_option("--since", options->since,
+                       "begin at this time: 2026-03-01, '2026-03-01 14:30', 14:30, yesterday, 90m; "
+                       "local unless it ends in Z or +01:00")
+          ->excludes(from);
+  command->add_option("--until", options->until, "end before this time");
   add_token(command, "--after", options->after,
             "go on after this entry of an earlier read; exit code 27 if the log has lost it")
-      ->excludes(from);
+      ->excludes(from, since);
   add_position(command, "--to", options->to, "last position");
   add_position(command, "--wait-for", options->wait_for, "wait until this position is committed");
   add_position(command, "--min-position", options->minimum,

@@ -170,6 +170,7 @@ Result<ClusterShape> shape_for(const RestoreOptions& options, const Backup& back
   if (options.replicas != 0) shape.replicas = options.replicas;
   for (const BackedUpLog& log : backup.logs) {
     shape.logs.push_back(log.name);
+    shape.archive = shape.archive || log.had_archives;
     shape.ring_bytes =
         std::max({shape.ring_bytes, log.report.ring_bytes, engine::ring_bytes_for(log.report)});
     shape.quorum_of[log.name] = quorum_word(log.report.quorum);

@@ -58,6 +58,7 @@ std::string configuration(int n, const GuestShape& shape) {
       << "[[log]]\nname = \"main\"\nid = 1\nring_bytes = " << shape.ring_bytes
       << "\nsalvage_bytes = \"16 MiB\"\n"
       << (guests_have_disks() ? "absent = \"demote\"\n" : "device = \"/dev/dax0.0\"\n")
+      << (shape.archive ? "archive = \"/disk/archive\"\narchive_segment_bytes = \"64 KiB\"\n" : "")
       << "[failure_detection]\nsuspect_after_us = 2000000\nlink_hint_us = 1000000\n"
       << "round_trip_us = 30000\n";
   return out.str();

@@ -30,6 +30,7 @@ struct GuestShape {
   std::string file_system = "ext4";  // of disks
   // The lines of an hour fit into 128 MiB.
   uint64_t ring_bytes = uint64_t{128} << 20;
+  bool archive = false;  // on the disk, in small segments
 };
 
 class GuestCluster {

@@ -171,8 +171,41 @@ TEST_P(PowerCutsInATrim_R61, CutWithAFullRingLosesNothing) {
   }
 }
 
+class PowerCutsOfArchives_R53 : public PowerCuts {
+ protected:
+  void SetUp() override {
+    start_with_disks({.file_system = GetParam(), .ring_bytes = 1 << 20, .archive = true});
+  }
+
+  uint64_t left_the_ring() const {
+    return cluster_->log_at(cluster_->await_leader()).value("ring_trimmed", uint64_t{0});
+  }
+};
+
+// The first cut follows a trim of the rings, whose entries are then only in archives. The second
+// one follows the user's trim, for which the archives delete segments.
+TEST_P(PowerCutsOfArchives_R53, CutsAfterTrimsAndDeletionsLoseNothing) {
+  for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
+    uint64_t early = 0;
+    ASSERT_TRUE(eventually([&] { return (early = load_->release_entries()) > round * 1'000; },
+                           kGuestPatienceMs));
+    ASSERT_TRUE(eventually([&] { return left_the_ring() > early + 1'000; }, kGuestPatienceMs));
+    cut_power_under_load(kAllGuests, round % 2 == 1 ? Keeps::nothing : Keeps::some_sectors);
+    restore_power(kAllGuests);
+    const Outcome trimmed = (*cluster_)({"trim", "--through", std::to_string(early)});
+    EXPECT_EQ(trimmed.exit, 0) << trimmed.errors;
+    cut_power_under_load(kAllGuests, Keeps::some_sectors);
+    restore_power(kAllGuests);
+    for (const int n : kAllGuests)
+      EXPECT_EQ(cluster_->log_at(n)["archive"].value("fetched_bytes", -1), 0)
+          << "replica " << n << " had a gap";
+  }
+}
+
 std::string name_of(const testing::TestParamInfo<const char*>& info) { return info.param; }
 INSTANTIATE_TEST_SUITE_P(FileSystems, PowerCuts_R61, testing::Values("ext4", "xfs"), name_of);
+INSTANTIATE_TEST_SUITE_P(FileSystems, PowerCutsOfArchives_R53, testing::Values("ext4", "xfs"),
+                         name_of);
 INSTANTIATE_TEST_SUITE_P(FileSystems, PowerCutsInATrim_R61, testing::Values("ext4", "xfs"),
                          name_of);
 

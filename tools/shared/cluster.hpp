@@ -80,6 +80,7 @@ struct ClusterShape {
   std::map<std::string, std::string> quorum_of;  // of single logs, if it differs
   Idle idle = Idle::adaptive;
   PersistenceMode persistence = PersistenceMode::emulated;  // disk implies TCP
+  bool archive = false;
   FabricKind fabric = FabricKind::shm;
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default

@@ -231,6 +231,7 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
     log_options.id = log.id;
     log_options.ring_bytes = log.ring_bytes;
     log_options.absent = AbsentPolicy::demote;
+    if (shape.archive) log_options.archive = cluster.home(self.id) / "archive" / log.name;
     if (log.quorum == "all") {
       log_options.quorum = Quorums::all;
     } else if (log.quorum != "majority") {
@@ -254,6 +255,7 @@ EngineOptions written_options(const Cluster& cluster, EngineOptions options) {
   from_home(options.tls.certificate_file);
   from_home(options.tls.key_file);
   for (PeerOptions& peer : options.peers) from_home(peer.directory);
+  for (LogOptions& log : options.logs) from_home(log.archive);
   return options;
 }
 

@@ -2,6 +2,7 @@
 #include "tools/shared/read_session.hpp"
 
 #include <algorithm>
+#include <thread>
 
 #include "base/clock.hpp"
 #include "base/text.hpp"
@@ -29,6 +30,28 @@ bool passing(Code code) {
 Result<NodeLink*> ReadSession::connect() {
   if (options_.replica.value != 0) return links_.node(options_.replica, kCallTimeout);
   return links_.leader(Clock::now() + options_.timeout);
+}
+
+Result<Position> ReadSession::last_before(NodeLink& link, int64_t wall_ns) const {
+  for (const auto deadline = Clock::now() + options_.timeout;;
+       std::this_thread::sleep_for(milliseconds(10))) {
+    const auto last =
+        link.call<protocol::TailIs>(protocol::Tail{link.log(), 0, 0, wall_ns}, kCallTimeout);
+    if (last && last->by_time) return last->position;
+    if (last) return fail(Code::unsupported, link.who() + " cannot read by time: upgrade it");
+    if (last.error().code != Code::not_yet || Clock::now() >= deadline)
+      return tl::unexpected(last.error());
+  }
+}
+
+Result<void> ReadSession::apply_times(NodeLink& link) {
+  Result<void> done;
+  if (options_.since_ns)
+    done = last_before(link, *options_.since_ns).map([&](Position p) { next_ = p + 1; });
+  if (!done || !options_.until_ns) return done;
+  return last_before(link, *options_.until_ns).map([&](Position p) {
+    limit_ = std::min(limit_, p);
+  });
 }
 
 // Fixes the last position to read, once. A read that moves to another node then still ends at the
@@ -70,6 +93,7 @@ Result<void> ReadSession::begin(NodeLink& link) {
   }
   if (options_.history && tail->linearizable) options_.history->read(tail->position, since_ns);
   limit_ = options_.follow ? options_.to : std::min(options_.to, tail->position);
+  if (auto timed = apply_times(link); !timed) return timed;
   begun_ = true;
   return {};
 }

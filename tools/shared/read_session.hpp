@@ -20,6 +20,8 @@ struct ReadSessionOptions {
   Position from;      // 0: the first one that the log still holds
   Token seen;         // as SubscribeOptions::seen
   Position to{UINT64_MAX};
+  std::optional<int64_t> since_ns;       // since 1970; in place of `from`
+  std::optional<int64_t> until_ns;       // ends the read before the entries from this time on
   Position wait_for;                     // 0: do not wait
   std::optional<ReadPath> linearizable;  // include every entry acknowledged before the read
   bool follow = false;
@@ -43,6 +45,8 @@ class ReadSession {
  private:
   Result<NodeLink*> connect();
   Result<void> begin(NodeLink& link);
+  Result<Position> last_before(NodeLink& link, int64_t wall_ns) const;
+  Result<void> apply_times(NodeLink& link);
   Result<void> confirm_seen(NodeLink& link);
   // False: the read has ended. True: it continues at another node.
   Result<bool> read_from(NodeLink& link, const TakeEntry& take, const Pause& pause);

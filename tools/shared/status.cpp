@@ -228,7 +228,39 @@ Holder holder_of(const std::vector<ReplicaReport>& reports, const std::string& l
   return holder;
 }
 
+// Why no entries leave the ring. Empty: no replica has an archive.
+std::string archive_trouble(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
+                            const std::string& log, const LogStatus& leads) {
+  std::string lacking;
+  std::optional<std::pair<Position, ReplicaId>> slowest;
+  for (const ReplicaReport& report : reports) {
+    const LogStatus* const status = report.log(log);
+    const auto member = std::ranges::find(leads.members.members, report.id, &MemberStatus::replica);
+    if (status == nullptr || member == leads.members.members.end() || member->part == "learner")
+      continue;
+    if (status->archive && !status->archive->fault.empty())
+      return formatted("replica {} says: {}", report.id, status->archive->fault);
+    if (!status->archive && member->part != "standby") lacking = formatted("replica {}", report.id);
+    if (status->archive && (!slowest || status->archive->through < slowest->first))
+      slowest = {status->archive->through, report.id};
+  }
+  if (!slowest) return "";
+  if (!lacking.empty()) return lacking + " has no archive yet: " + archive_advice(cluster, log);
+  return formatted(
+      "the archive of replica {} takes entries more slowly than they come: look at its disk",
+      slowest->second);
+}
+
 }  // namespace
+
+std::string archive_advice(const Cluster& cluster, const std::string& log) {
+  const std::string files =
+      cluster.node ? "the file of each node" : (cluster.directory / "replica-*/node.toml").string();
+  return formatted(
+      "add the line archive = \"archive/{}\" to the [[log]] in {}, and restart the nodes one by "
+      "one",
+      log, files);
+}
 
 std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t payload_bytes) {
   const auto reports = ask_cluster(cluster);
@@ -239,7 +271,7 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   const uint64_t reserve_bytes = (64 << 10) + status->ring_bytes / (status->has_names ? 8 : 16);
   if (status->ring_bytes >= status->used_bytes + payload_bytes + reserve_bytes) return "";
   const Holder holder = holder_of(reports, log, *status);
-  const bool held = holder.free <= status->marks.trimmed;
+  const bool held = holder.free <= status->ring_trimmed.value_or(status->marks.trimmed);
   const Position through = held ? status->marks.committed : holder.free;
   const std::string forget = formatted("trim the log with {} --log {} --through {}",
                                        command_on(cluster, "trim"), log, through);
@@ -256,9 +288,10 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
     return full + ", and " + holder.who +
            " still needs its oldest entries. Once it has applied or read them, " + forget;
   }
-  return full + ": " + forget +
-         ", or a lower position if later entries are still needed, or make a cluster with larger "
-         "--ring-bytes";
+  if (const std::string stuck = archive_trouble(cluster, reports, log, *status); !stuck.empty())
+    return full + ", and " + stuck;
+  return full + ". To keep all entries, " + archive_advice(cluster, log) + ". To drop old ones, " +
+         forget + ", or a lower position if later entries are still needed";
 }
 
 std::string why_full(const Cluster& cluster, const std::string& log, uint64_t payload_bytes) {
@@ -346,6 +379,24 @@ void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& repor
   std::printf("  admit the new region:\n%s", command_lines(commands).c_str());
 }
 
+void print_archive(const ReplicaReport& report, const LogStatus& status) {
+  const auto say = [&](const std::string& text) {
+    if (!text.empty()) std::printf("  replica %u: %s\n", unsigned{report.id.value}, text.c_str());
+  };
+  if (status.retention) say(status.retention->refused);
+  if (!status.archive) return;
+  const monitoring::ArchiveStatus& archive = *status.archive;
+  say(formatted(
+      "archive through {}, {} in {} segments{}{}", archive.through,
+      human_bytes(static_cast<double>(archive.bytes)), archive.segments,
+      archive.free_bytes ? ", " + human_bytes(static_cast<double>(*archive.free_bytes)) + " free"
+                         : "",
+      archive.missing_entries != 0 ? formatted(", {} entries to fetch", archive.missing_entries)
+                                   : ""));
+  say(archive.warning);
+  say(archive.fault);
+}
+
 }  // namespace
 
 void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& reports) {
@@ -395,6 +446,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     for (const ReplicaReport& report : reports) {
       if (const LogStatus* status = report.log(log.name)) print_orphans(cluster, report, *status);
       if (const LogStatus* status = report.log(log.name)) print_scrub(report, *status);
+      if (const LogStatus* status = report.log(log.name)) print_archive(report, *status);
     }
     print_memory(cluster, reports, log.name);
     print_damage(cluster, reports, log.name);
