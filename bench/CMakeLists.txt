@@ -5,7 +5,7 @@ add_subdirectory(verbs)
 file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop load_run paced_load
+set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop history_run load_run paced_load
   reads_run recipes_run samples scan_run tcp_floor)
 list(TRANSFORM timed APPEND .cpp)
 list(REMOVE_ITEM benchmarks main.cpp ${timed})

@@ -50,7 +50,8 @@ Error Load::failure(Code code) const {
 
 bool Load::trim_behind(uint64_t kept_bytes) {
   const uint64_t kept = kept_bytes / entry_bytes_;
-  if (last_.value <= kept || Position{last_.value - kept} <= trimmed_) return false;
+  if (!options_.trims || last_.value <= kept || Position{last_.value - kept} <= trimmed_)
+    return false;
   if (log_.trim(Position{last_.value - kept}) != Code::ok)
     return false;  // held: the next trim covers it
   trimmed_ = Position{last_.value - kept};
@@ -60,7 +61,7 @@ bool Load::trim_behind(uint64_t kept_bytes) {
 // Never lets the ring fill up, because a synchronous append would then wait for a trim that only
 // this thread makes.
 Result<void> Load::trim_if_due() {
-  if (acknowledged_ < trim_at_) return {};
+  if (acknowledged_ < trim_at_ || !options_.trims) return {};
   trim_at_ = acknowledged_ + trim_every_;
   if (trim_behind(options_.ring_bytes * kKeptEighths / 8)) return {};
   if ((last_ - trimmed_) * entry_bytes_ < options_.ring_bytes * kFullEighths / 8) return {};

@@ -30,6 +30,7 @@ struct LoadOptions {
   uint64_t ring_bytes = 0;
   uint64_t verification_patience_ns = kVerificationPatienceNs;
   uint64_t trims_per_lap = kTrimsPerLap;  // 4 at least, or the ring fills up between two trims
+  bool trims = true;                      // false: an archive makes the room
 };
 
 class Load {

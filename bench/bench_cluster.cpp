@@ -73,6 +73,8 @@ Result<void> BenchCluster::build() {
   shape.replicas = options_.replicas;
   shape.spares = options_.spares;
   shape.ring_bytes = options_.ring_bytes;
+  shape.archive = !options_.archives.empty();
+  shape.archives_in = options_.archives;
   options_.media.choose_for(shape);
   if (is_inline()) {
     shape.suspect_after_us = options_.suspect_after_us;

@@ -33,6 +33,7 @@ struct BenchClusterOptions {
   uint64_t suspect_after_us = 2'000'000;
   Media media{};
   bool tls = true;
+  std::filesystem::path archives{};  // empty: the replicas have none
 };
 
 class BenchCluster {

@@ -270,6 +270,7 @@ void add_bench(Commands& commands) {
   CLI::App* group = add_bench_group(commands);
   add_bench_append(commands, *group);
   add_bench_tcp(commands, *group);
+  add_bench_archive(commands, *group);
   add_bench_client(commands, *group);
   add_bench_cluster(commands, *group);
   add_bench_failover(commands, *group);

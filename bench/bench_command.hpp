@@ -48,6 +48,7 @@ void add_priority(CLI::App* command, std::optional<uint32_t>& priority);
 void add_samples(CLI::App* command, std::string& samples);
 
 void add_bench(Commands& commands);  // all of them
+void add_bench_archive(Commands& commands, CLI::App& group);
 void add_bench_client(Commands& commands, CLI::App& group);
 void add_bench_cluster(Commands& commands, CLI::App& group);
 void add_bench_features(Commands& commands, CLI::App& group);

@@ -42,6 +42,21 @@ TEST(BenchTcp, EachLoadOnDisksIsMeasuredBesideItsFloor) {
   EXPECT_TRUE(std::filesystem::is_empty(disk.path()));
 }
 
+TEST(BenchArchive, AppendsAndBothHistoriesAreMeasuredBesideTheirFloors) {
+  bench::ScratchDirectory disk("/var/tmp", "caisson-bench-test");
+  ASSERT_TRUE(disk.make());
+  const Outcome outcome = run({"bench", "archive", "--dir", disk.path(), "--ring-bytes", "4MiB",
+                               "--history", "32MiB", "--seconds", "0.05", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  const Json result = outcome.json();
+  EXPECT_GT(result["ratio_p50"], 0);
+  EXPECT_GT(result["ratio_rate"], 0);
+  ASSERT_EQ(result["history"].size(), 2U);
+  EXPECT_GE(result["history"][1]["history_bytes"], 32 << 20);
+  EXPECT_GT(result["history"][1]["ratio_read"], 0);
+  EXPECT_TRUE(std::filesystem::is_empty(disk.path()));
+}
+
 TEST(BenchTcp, EachLoadWithoutTlsAndDisksIsMeasuredBesideItsFloor) {
   const Outcome outcome =
       run({"bench", "tcp", "--plain", "--ring-bytes", "16MiB", "--seconds", "0.05", "--json"});

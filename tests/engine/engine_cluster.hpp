@@ -152,6 +152,8 @@ class Cluster {
           static_cast<uint32_t>(std::min<uint64_t>(256 << 10, shape_.ring_bytes / 16));
       log.outstanding_max = shape_.outstanding_max;
       log.auto_apply = shape_.auto_apply;
+      if (getenv("CAISSON_TEST_ARCHIVE") != nullptr)
+        log.archive = home(id) + "/archive/" + log.name;
       options.logs.push_back(log);
     }
     options.inline_poller = shape_.runs_inline;

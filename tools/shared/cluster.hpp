@@ -81,6 +81,7 @@ struct ClusterShape {
   Idle idle = Idle::adaptive;
   PersistenceMode persistence = PersistenceMode::emulated;  // disk implies TCP
   bool archive = false;
+  std::filesystem::path archives_in;  // empty: in the directory of each replica
   FabricKind fabric = FabricKind::shm;
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default

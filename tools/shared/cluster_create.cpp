@@ -231,7 +231,10 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
     log_options.id = log.id;
     log_options.ring_bytes = log.ring_bytes;
     log_options.absent = AbsentPolicy::demote;
-    if (shape.archive) log_options.archive = cluster.home(self.id) / "archive" / log.name;
+    const fs::path archives = shape.archives_in.empty()
+                                  ? cluster.home(self.id) / "archive"
+                                  : fs::absolute(shape.archives_in) / std::to_string(self.id.value);
+    if (shape.archive) log_options.archive = archives / log.name;
     if (log.quorum == "all") {
       log_options.quorum = Quorums::all;
     } else if (log.quorum != "majority") {
