@@ -82,10 +82,13 @@ Result<void> read_archive(const std::filesystem::path& backup, const Json& liste
                           const engine::CopiedLog& log, Backup& found) {
   BackedUpLog& row = found.logs.back();
   const std::string directory = engine::archive_beside(backup_file(backup, row.name));
-  if (listed != (log.archive ? Json(log.archive->before().position.value) : Json())) {
-    return fail(Code::damaged, directory + " lacks segments that " + backup_list(backup).string() +
-                                   " names, or has others: use another backup");
+  const Position before = log.archive ? log.archive->before().position : log.report.trimmed;
+  if (listed.is_number_unsigned() && listed < before.value) {
+    return fail(Code::damaged, formatted("{} lacks the segment with entry {}: use another backup",
+                                         directory, before));
   }
+  if (listed != (log.archive ? Json(before.value) : Json()))
+    return of_another_backup(backup, directory);
   const auto mark = log.archive_mark();
   row.archive = log.archive;
   row.had_archives = mark.has_value();

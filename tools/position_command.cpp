@@ -4,6 +4,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <optional>
+#include <thread>
 
 #include "base/text.hpp"
 #include "tools/commands.hpp"
@@ -97,6 +98,17 @@ std::string holder_text(const Cluster& cluster, const std::string& log, ReplicaI
   return holder.value == 0 ? "a reader at " + replica : replica;
 }
 
+// A sound follower holds the latest entries until it has saved that it applied them.
+Result<protocol::Trimmed> trim_at(NodeLink& link, const TrimOptions& options) {
+  constexpr std::chrono::milliseconds kSavedWithin{400};
+  const auto deadline = Clock::now() + std::min(kSavedWithin, milliseconds_of(options.timeout_s));
+  for (;; std::this_thread::sleep_for(kSavedWithin / 20)) {
+    auto trimmed = link.call<protocol::Trimmed>(
+        protocol::Trim{link.log(), Position{options.through}}, kCallTimeout);
+    if (!trimmed || trimmed->code != Code::held || Clock::now() >= deadline) return trimmed;
+  }
+}
+
 Exit run_trim(const TrimOptions& options, bool json) {
   const auto cluster = chosen_cluster(options.choice);
   if (!cluster) return report(cluster.error(), json);
@@ -105,8 +117,7 @@ Exit run_trim(const TrimOptions& options, bool json) {
   NodeLinks links(*cluster, (*log)->name);
   const auto link = connect(links, 0, options.timeout_s);
   if (!link) return report(link.error(), json);
-  const auto trimmed = (*link)->call<protocol::Trimmed>(
-      protocol::Trim{(*link)->log(), Position{options.through}}, kCallTimeout);
+  const auto trimmed = trim_at(**link, options);
   if (!trimmed) return report(trimmed.error(), json);
   if (trimmed->code == Code::held) {
     return report({Code::held, formatted("{} still needs entries at or below {}; trimmed up to {}",

@@ -21,12 +21,13 @@ class SegmentJudge {
     report.findings.push_back(std::move(finding));
   }
   // False: `visit` has ended the reading.
-  bool read(const archive::Segment& segment, bool is_last);
+  bool read(const archive::Segment& segment, const std::string& name, bool is_last);
 
   SegmentsReport report;
 
  private:
-  void judge_file(const archive::File& file, const archive::Segment& segment, bool is_last);
+  void judge_file(const archive::File& file, const archive::Segment& segment,
+                  const std::string& name, bool is_last);
 
   archive::Folder& folder_;
   const Position from_;
@@ -34,26 +35,26 @@ class SegmentJudge {
 };
 
 void SegmentJudge::judge_file(const archive::File& file, const archive::Segment& segment,
-                              bool is_last) {
+                              const std::string& name, bool is_last) {
   const uint64_t beyond_bytes =
       file.bytes().value_or(0) - segment.summary.place_of(segment.summary.last.end);
   if (segment.damaged || !archive::points_of(file, segment)) {
-    note(Verdict::damaged, segment.name() + ": its label or its index is corrupt");
+    note(Verdict::damaged, name + ": its label or its index is corrupt");
   } else if (!segment.finished && beyond_bytes != 0) {
     const bool torn = is_last && beyond_bytes <= archive::kUnflushedBytesMax;
     note(torn ? Verdict::unfinished : Verdict::damaged,
-         formatted("{}: the {} bytes after entry {} are {}", segment.name(), beyond_bytes,
+         formatted("{}: the {} bytes after entry {} are {}", name, beyond_bytes,
                    segment.summary.last.position, torn ? "no whole entry" : "corrupt"));
   }
 }
 
-bool SegmentJudge::read(const archive::Segment& segment, bool is_last) {
-  auto file = folder_.open(segment.name(), archive::Folder::Use::read);
+bool SegmentJudge::read(const archive::Segment& segment, const std::string& name, bool is_last) {
+  auto file = folder_.open(name, archive::Folder::Use::read);
   if (!file) {
     note(Verdict::damaged, file.error().message);
     return true;
   }
-  judge_file(**file, segment, is_last);
+  judge_file(**file, segment, name, is_last);
   archive::SegmentReader reader(std::move(*file), segment);
   Code code = reader.seek(Position{std::max(segment.before() + 1, from_).value - 1});
   for (log::EntryView entry; code == Code::ok && (code = reader.next(entry)) == Code::ok;) {
@@ -65,14 +66,41 @@ bool SegmentJudge::read(const archive::Segment& segment, bool is_last) {
   }
   if (code == Code::damaged)
     note(Verdict::damaged,
-         formatted("{}: entry {} is corrupt", segment.name(), reader.cursor().position + 1));
+         formatted("{}: entry {} is corrupt", name, reader.cursor().position + 1));
   return true;
+}
+
+// Also one that was set aside, whose name goes on after that of the segment.
+bool names_one_segment(const std::filesystem::path& path) {
+  const std::string name = path.filename();
+  return archive::position_before(name.substr(0, archive::segment_name({}).size())).has_value();
+}
+
+Result<SegmentsReport> examine_one(const std::filesystem::path& path, Position from,
+                                   const Visit& visit) {
+  const std::string name = path.filename();
+  const auto folder = archive::folder_at(std::filesystem::absolute(path).parent_path());
+  const auto file = folder->open(name, archive::Folder::Use::read);
+  if (!file) return tl::unexpected(file.error());
+  const auto found = archive::examine(**file);
+  if (!found && found.error().code != Code::damaged) return tl::unexpected(found.error());
+  SegmentJudge judge(*folder, from, visit);
+  if (!found) {
+    judge.note(Verdict::damaged, name + ": " + found.error().message);
+    return judge.report;
+  }
+  judge.report.log = found->log;
+  judge.report.segments = 1;
+  judge.report.first = found->segment.before() + 1;
+  judge.report.last = found->segment.end.position;
+  if (judge.report.last >= from) (void)judge.read(found->segment, name, true);
+  return judge.report;
 }
 
 }  // namespace
 
 bool names_segments(const std::filesystem::path& path) {
-  if (archive::position_before(path.filename().string())) return true;
+  if (names_one_segment(path)) return true;
   const auto names = archive::folder_at(path)->names().value_or(std::vector<std::string>());
   return std::ranges::any_of(
       names, [](const std::string& name) { return archive::position_before(name).has_value(); });
@@ -80,24 +108,14 @@ bool names_segments(const std::filesystem::path& path) {
 
 Result<SegmentsReport> examine_segments(const std::filesystem::path& path, Position from,
                                         const Visit& visit) {
-  const bool one = archive::position_before(path.filename().string()).has_value();
-  const auto folder =
-      archive::folder_at(one ? std::filesystem::absolute(path).parent_path() : path);
-  auto inventory = archive::take_inventory(*folder, std::nullopt);
+  if (names_one_segment(path)) return examine_one(path, from, visit);
+  const auto folder = archive::folder_at(path);
+  const auto inventory = archive::take_inventory(*folder, std::nullopt);
   if (!inventory) return tl::unexpected(inventory.error());
-  const auto named = [&](const std::string& name) { return !one || name == path.filename(); };
   SegmentJudge judge(*folder, from, visit);
-  for (const auto& [name, why] : inventory->unreadable) {
-    if (named(name)) judge.note(Verdict::damaged, name + ": " + why.message);
-  }
-  archive::Segments all = inventory->segments;
-  const Position newest = all.empty() ? Position{} : all.back().before();
-  std::erase_if(all, [&](const archive::Segment& each) { return !named(each.name()); });
-  if (all.empty() && judge.report.findings.empty())
-    return fail(
-        Code::not_found,
-        path.string() +
-            " is missing, or has no entries: name an archive's directory, or one of its segments");
+  for (const auto& [name, why] : inventory->unreadable)
+    judge.note(Verdict::damaged, name + ": " + why.message);
+  const archive::Segments& all = inventory->segments;
   if (all.empty()) return judge.report;
 
   const archive::Segments proven = archive::trace(*folder, all, all.back().end).proven;
@@ -114,7 +132,9 @@ Result<SegmentsReport> examine_segments(const std::filesystem::path& path, Posit
                                            gap.last.position));
   }
   for (const archive::Segment& segment : proven) {
-    if (segment.end.position >= from && !judge.read(segment, segment.before() == newest)) break;
+    if (segment.end.position >= from &&
+        !judge.read(segment, segment.name(), &segment == &proven.back()))
+      break;
   }
   return judge.report;
 }

@@ -16,6 +16,12 @@ std::optional<Segment> Catalog::find(Position p) const {
   return *found;
 }
 
+std::optional<Position> Catalog::first_after(Position p) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = std::ranges::lower_bound(segments_, p, {}, &Segment::before);
+  return found != segments_.end() ? std::optional(found->before() + 1) : std::nullopt;
+}
+
 void Catalog::report_damage(const Segment& segment) const {
   if (segment.damaged) return;
   {

@@ -20,6 +20,8 @@ class Catalog {
   // ---- Readers ----
   Folder& folder() const { return *folder_; }
   std::optional<Segment> find(Position p) const;
+  // The first entry of the next segment that begins after p.
+  std::optional<Position> first_after(Position p) const;
   void report_damage(const Segment& segment) const;
   // The answer for an entry that is missing or damaged. not_yet: it may be fetched soon · damaged.
   Code lack() const { return hopeless_.load() ? Code::damaged : Code::not_yet; }

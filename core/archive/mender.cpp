@@ -56,7 +56,7 @@ void Mender::next_source(uint64_t now_ns) {
 void Mender::give_up(std::string why, uint64_t now_ns) {
   discard_copy();
   job_.reset();
-  trouble_ = std::move(why);
+  if (failed_ == 0) trouble_ = std::move(why);
   ++failed_;
   due_ns_ = now_ns;
 }

@@ -28,7 +28,7 @@ class Mender {
   uint64_t poll(Position floor, uint64_t now_ns);
   void take(ReplicaId from, const Piece& piece, uint64_t now_ns);
 
-  // Why a gap stays. Empty: there is none, or it is being filled.
+  // Why the latest gap stays. Empty: there is none, or it is being filled.
   std::string trouble() const { return failed_rounds_ >= kRoundsOfPatience ? trouble_ : ""; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
 

@@ -45,7 +45,7 @@ class Rewriter {
       payload = patched_;
     }
     view_ = header.view;
-    ring_has_mark_ = ring_has_mark_ || (mark && packer_ == nullptr);
+
     log::finish_header(header, cursor_.chain,
                        log::crc32c(log::kCrcSeed, payload.data(), payload.size()));
     const uint64_t bytes = log::entry_bytes(payload.size());
@@ -57,9 +57,11 @@ class Rewriter {
     store(entry_,
           {Position{header.position}, cursor_.end + bytes, Term{header.term}, header.chain});
   }
-  // Repeats a time mark, because the first leader looks for the last one in its ring. The term is
-  // a new one, so that no reader takes this entry for one that the backup lacks (R66).
-  void put(const log::TimeMark& mark, const log::Membership& founders) {
+  // Appends the time mark that would have followed `mark`. It gives the last entries their time,
+  // and the first leader the user's trim point. Its term is a new one, so that no reader takes it
+  // for an entry that the backup lacks (R66).
+  void put_after(log::TimeMark mark, const log::Membership& founders) {
+    mark.wall_ns += static_cast<int64_t>(replication::ReplicaOptions().mark_after_ns);
     log::EntryHeader header{};
     header.position = cursor_.position.value + 1;
     header.term = next_term(founders).value;
@@ -78,7 +80,6 @@ class Rewriter {
     store(entry.bytes, entry.behind);
   }
   const log::Cursor& cursor() const { return cursor_; }
-  bool ring_has_mark() const { return ring_has_mark_; }
 
  private:
   Term next_term(const log::Membership& founders) const {
@@ -99,7 +100,7 @@ class Rewriter {
   const Position lacks_through_;
   log::Cursor cursor_;
   uint32_t view_ = 0;  // of the last entry
-  bool ring_has_mark_ = false;
+
   std::vector<std::byte> entry_;
   std::vector<std::byte> patched_;
 };
@@ -155,8 +156,7 @@ Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
   founders.view = replication::decreed_after(last);
   founders.voters = voters_of(options);
   founders.quorum = backup.report.quorum;
-  if (const auto mark = backup.archive_mark(); mark && !rewriter.ring_has_mark())
-    rewriter.put(*mark, founders);
+  if (const auto mark = backup.archive_mark(); mark) rewriter.put_after(*mark, founders);
   rewriter.put(founders);
   next.identity = identity;
   next.replica = options.replica;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/server/node_server_session.hpp"
 
@@ -23,6 +24,20 @@ bool wanted(const client::Read& asked, const log::EntryView& entry) {
   if (kind != log::Kind::view || !asked.views) return kind == log::Kind::data;
   const auto view = log::decode_view(entry.payload);
   return view && !log::names_regions(entry.header, *view);
+}
+
+std::string why_damaged(const LogImpl& log, Position p) {
+  if (log.poisoned()) {
+    return "this replica's region, or a page of it, is gone: read another one, and look at the "
+           "status of this one";
+  }
+  const Position ring_trimmed = log.state().trimmed();
+  if (p > ring_trimmed || log.options().archive.empty())
+    return "this replica's copy of the entry is corrupt: read another replica";
+  return formatted(
+      "its segment is corrupt or missing, and no replica that answers has it: start one that has "
+      "it, or read on from position {}",
+      log.parts().archivist->catalog().first_after(p).value_or(ring_trimmed + 1));
 }
 
 }  // namespace
@@ -129,13 +144,7 @@ bool ServerSession::advance(Reading& reading) {
       message += formatted("; the oldest entry held is {}", reading.log->trimmed().value + 1);
     }
     if (code == Code::set_back) message += "; " + why_set_back(reading.asked.seen);
-    if (code == Code::damaged) {
-      message +=
-          reading.log->poisoned()
-              ? "; this replica's region, or a page of it, is gone: read another one, and look "
-                "at the status of this one"
-              : "; this replica's copy of the entry is corrupt or missing: read another replica";
-    }
+    if (code == Code::damaged) message += "; " + why_damaged(*reading.log, reading.next());
     caller_->fail(reading.request, code, std::move(message));
     reading.done = true;
     return true;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <csignal>
 #include <fstream>
 
 #include "tests/cli/advice.hpp"
@@ -75,6 +76,11 @@ TEST_F(ArchivedLog_R53, VerifyNamesDamageAndAReadMendsIt) {
   const std::vector<fs::path> files = segments(archive(2));
   ASSERT_GE(files.size(), 5U);
   EXPECT_EQ(run({"log", "verify", files[1]}).exit, 0);
+  const fs::path aside = replicas_.scratch() / (files[1].filename().string() + ".aside");
+  fs::copy(files[1], aside);
+  EXPECT_EQ(run({"log", "verify", aside}).exit, 0);
+  fs::resize_file(aside, 0);
+  EXPECT_EQ(run({"log", "verify", aside}).exit, code(Exit::damaged));
   EXPECT_THAT(
       run({"log", "dump", archive(2), "--from", "500", "--to", "500", "--json"}).json()["position"],
       500);
@@ -107,6 +113,8 @@ TEST_F(ArchivedLog_R53, MemberWithTheOnlyCopyIsNotRemoved) {
   EXPECT_THAT(removal.errors, HasSubstr("only copy"));
   const Outcome read = replicas_({"read", "--replica", "1"});
   EXPECT_EQ(read.exit, code(Exit::damaged));
+  const std::string next = std::to_string(std::stoull(segments(archive(1))[1].filename()));
+  EXPECT_THAT(read.errors, HasSubstr("read on from position " + next));
   EXPECT_TRUE(lines_.starts_with(read.output)) << "a gap was skipped";
 }
 
@@ -144,6 +152,26 @@ TEST_F(ArchivedLog_R53, BackupHasTheArchiveAndALaterOneLinksIt) {
 
   fs::remove(segments(second / "main/archive")[0]);
   EXPECT_EQ(run({"backup", "verify", "--from", second}).exit, code(Exit::damaged));
+}
+
+TEST_F(ArchivedLog_R53, RestoredEntriesKeepTheirTime) {
+  const fs::path backup = replicas_.scratch() / "backup";
+  const fs::path restored = replicas_.scratch() / "restored";
+  const std::string more = some_lines(400'000, 2);
+  write_file(replicas_.scratch() / "in", more);
+  Background append({"append", "--dir", replicas_.directory()}, replicas_.scratch() / "in",
+                    replicas_.scratch() / "out");
+  pause_ms(200);
+  ASSERT_EQ(replicas_({"backup", "make", "--to", backup}).exit, 0);
+  append.signal(SIGKILL);
+  ASSERT_EQ(run({"restore", "--from", backup, "--dir", restored}).exit, 0);
+  pause_ms(1'200);
+  const std::string started = "@" + std::to_string(std::time(nullptr));
+  ASSERT_EQ(run({"cluster", "start", "--dir", restored}).exit, 0);
+  EXPECT_EQ(run({"read", "--dir", restored, "--since", started}).output.size(), 0U);
+  const std::string all = run({"read", "--dir", restored}).output;
+  EXPECT_TRUE(all.starts_with(lines_) && more.starts_with(all.substr(lines_.size())));
+  EXPECT_EQ(run({"cluster", "stop", "--dir", restored}).exit, 0);
 }
 
 TEST_F(ArchivedLog_R53, BackupWithoutTheArchiveSaysSoAndRestoresTheRing) {

@@ -177,6 +177,22 @@ TEST(ArchiveFiles_R53, ReaderStopsAtAGapAndReadsTheEntriesOnBothSides) {
       Code::damaged);
 }
 
+TEST(ArchiveFiles_R53, FaultStaysTheSameWhileSeveralGapsCannotBeFilled) {
+  NodeByHand node;
+  node.log->append_through(200, kLost);
+  node.start();
+  node.log->trim(190);
+  const std::vector<std::string> names = node.disk->segments();
+  ASSERT_TRUE(node.disk->remove(names[1]) && node.disk->remove(names[3]));
+  node.start();
+  std::set<std::string> faults;
+  for (int turn = 0; turn < 20; ++turn) {
+    node.archive->poll(node.log->state, {Position{}, true}, node.now_ns += kStepNs);
+    faults.insert(node.archive->status(0).fault);
+  }
+  EXPECT_THAT(faults, testing::ElementsAre(testing::HasSubstr("lacks entries")));
+}
+
 TEST(ArchiveFiles_R53, EveryFlippedByteIsFoundOrHarmless) {
   NodeByHand node;
   node.log->append_through(100, kLost, 100);
