@@ -221,8 +221,8 @@ void add_status(Commands& commands) {
           ->check(CLI::Range(1, 63));
   command
       ->add_flag("--strict", options->strict,
-                 "exit code 16 also if a log has no leader, a voter is away without its vote, or "
-                 "the settings of two nodes differ")
+                 "exit code 16 also if a log has no leader, a voter is away without its vote, "
+                 "an archive has a fault, or the settings of two nodes differ")
       ->excludes(one);
 }
 

@@ -68,7 +68,7 @@ static_assert(offsetof(LabelLayout, mark) == 112);
 static_assert(offsetof(LabelLayout, points) == 168);
 inline constexpr uint64_t kLabelBytes = sizeof(LabelLayout);
 
-// What a segment holds.
+// Describes the entries of a segment.
 struct Summary {
   log::Cursor before;  // its first entry
   log::Cursor last;

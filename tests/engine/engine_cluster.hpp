@@ -30,7 +30,6 @@ namespace caisson::engine_test {
 
 inline constexpr uint64_t kSecondNs = 1'000'000'000;
 inline constexpr uint64_t kPatienceNs = 60 * kSecondNs;  // sanitizers and a loaded machine
-
 inline constexpr uint64_t kClient = 7;
 
 inline std::span<const std::byte> bytes_of(std::string_view text) {
@@ -152,8 +151,7 @@ class Cluster {
           static_cast<uint32_t>(std::min<uint64_t>(256 << 10, shape_.ring_bytes / 16));
       log.outstanding_max = shape_.outstanding_max;
       log.auto_apply = shape_.auto_apply;
-      if (getenv("CAISSON_TEST_ARCHIVE") != nullptr)
-        log.archive = home(id) + "/archive/" + log.name;
+      if (getenv("CAISSON_TEST_ARCHIVE") != nullptr) log.archive = home(id) + "/past/" + log.name;
       options.logs.push_back(log);
     }
     options.inline_poller = shape_.runs_inline;
