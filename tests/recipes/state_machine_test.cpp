@@ -88,9 +88,12 @@ TEST(StateMachine, CommandsStopAtHalfTheRingWhileAVoterIsAwayAndThenGoOn) {
   EXPECT_EQ(later.count(), taken + 2000);
 }
 
-TEST(StateMachine, AbsentVoterThatMayBeDemotedStopsNoCommand) {
+void expect_commands_without_a_voter(bool archives) {
   engine_test::Shape shape = site_shape();
-  shape.adjust = [](EngineOptions& options) { options.logs[0].absent = AbsentPolicy::demote; };
+  shape.adjust = [archives](EngineOptions& options) {
+    options.logs[0].absent = AbsentPolicy::demote;
+    if (archives) options.logs[0].archive = options.directory + "/archive";
+  };
   Site site(shape);
   const int first = site.leader(), away = first % 3 + 1, other = away % 3 + 1;
   site.close(away);
@@ -105,6 +108,22 @@ TEST(StateMachine, AbsentVoterThatMayBeDemotedStopsNoCommand) {
     return members.settled() && members.voters.count() == 3;
   }));
   EXPECT_EQ(Tallied(site.log(away)).count(), 10'000u);
+}
+
+TEST(StateMachine, AbsentVoterThatMayBeDemotedStopsNoCommand) {
+  expect_commands_without_a_voter(false);
+}
+TEST(StateMachine, AbsentVoterStopsNoCommandOfALogWithArchives) {
+  expect_commands_without_a_voter(true);
+}
+
+TEST(StateMachine, LogWithRetentionIsRefused) {
+  engine_test::Shape shape = site_shape();
+  shape.adjust = [](EngineOptions& options) { options.logs[0].retention_age_ms = 60'000; };
+  Site site(shape);
+  const auto opened = open_tally(site.at_leader());
+  ASSERT_FALSE(opened);
+  EXPECT_NE(opened.error().message.find("its retention would drop"), std::string::npos);
 }
 
 TEST(StateMachine, CommandThatTimesOutIsAppliedOnceAndItsAnswerCanBeFetched) {

@@ -191,6 +191,8 @@ TEST_F(RocksCluster, ReplicaThatCannotBeOpenedNamesTheCause) {
   };
   EXPECT_TRUE(is(refusal({scratch.path, "other"}), Code::not_found, "no log 'other'"));
   EXPECT_TRUE(is(refusal({""}), Code::invalid, "Name a directory"));
+  engine.logs[0].retention_age_ms = 60'000;
+  EXPECT_TRUE(is(refusal({scratch.path}), Code::invalid, "retention"));
   engine.logs[0].entry_bytes_max = 256;
   EXPECT_TRUE(is(refusal({scratch.path}), Code::invalid, "entry_bytes_max"));
   engine.inline_poller = true;

@@ -49,6 +49,7 @@ Code HistoryTrimmer::trim(Position p, ReplicaId* held_by) {
   asking_ = Asking::no;
   if (p > c_.durable.superblock().applied && p <= c_.applied) return Code::again;
   if (const Trimmer::Holder holding = holder(); holding.applied < p) {
+    trimmer_.note_limit(holding.id);
     if (held_by != nullptr) *held_by = holding.id;
     return Code::held;
   }

@@ -31,6 +31,7 @@ class Trimmer {
   Position trim_to() const { return trim_to_; }
   // The replica that limited the last trim; 0: none.
   ReplicaId limited_by() const { return limited_by_; }
+  void note_limit(ReplicaId id) { limited_by_ = id; }  // of a trim that is a time mark
 
   // The other replicas that no trim may pass.
   ReplicaSet waited_for() const;
