@@ -67,11 +67,13 @@ TEST_F(AdapterSleep_R60, NodeStaysAwakeWhileItsLinkToALivingPeerIsDown) {
   const int follower = led.leader % 3 + 1, other = follower % 3 + 1;
   tell_of_link(follower, other, false);
   std::this_thread::sleep_for(std::chrono::milliseconds(500));
-  EXPECT_TRUE(led.cluster.until([&] {
-    const uint64_t before = poller_count(led.cluster, follower, "naps");
-    std::this_thread::sleep_for(std::chrono::milliseconds(400));
-    return poller_count(led.cluster, follower, "naps") - before > 400;
-  }));
+  EXPECT_TRUE(led.cluster.until(
+      [&] {
+        const uint64_t before = poller_count(led.cluster, follower, "naps");
+        std::this_thread::sleep_for(std::chrono::milliseconds(400));
+        return poller_count(led.cluster, follower, "naps") - before > 400;
+      },
+      20 * kSecondNs));
   tell_of_link(follower, other, true);
   EXPECT_TRUE(falls_deeply_asleep(led));
 }

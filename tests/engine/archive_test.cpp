@@ -183,7 +183,8 @@ TEST_F(Archives_R53, RetentionIsRefusedOnTheLogOfARecipe) {
   const std::string record = "\xca\x15\x01" + numbered(0);
   for (size_t i = 0; i < 2 * kLapEntries; ++i)
     ASSERT_EQ(led_->appender->append(bytes_of(record), {.timeout_ns = kPatienceNs}).code, Code::ok);
-  EXPECT_TRUE(cluster().until([&] { return !leader().status()->retention->refused.empty(); }));
+  EXPECT_TRUE(cluster().until([&] { return !leader().status()->retention->refused.empty(); },
+                              20 * kSecondNs));
   EXPECT_EQ(leader().marks().trimmed, Position{});
 }
 

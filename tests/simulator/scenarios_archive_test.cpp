@@ -150,6 +150,10 @@ TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
     ASSERT_TRUE(archived.await_laps(2));
     world.power_cut_all();
     world.heal();
+    // The rings fill up, and can then be trimmed as far as their last entry.
+    archived.late = just(ReplicaId{2});
+    world.run_for(30 * kMs);
+    archived.late = {};
   }
   expect_sound(archived.conclude(), 1);
   EXPECT_EQ(archived.trimmed(), Position{30});
