@@ -102,9 +102,11 @@ TEST_F(Archives_R53, TrimOfTheUserHoldsOnEveryReplicaAndFreesTheFiles) {
   auto hold =
       cluster().log(follower()).hold(positions_[2], {.name = "slow", .ttl_ns = kPatienceNs});
   ASSERT_TRUE(hold);
-  EXPECT_EQ(trim(through, holder), Code::held);
-  EXPECT_EQ(holder.replica.value, follower());
-  EXPECT_EQ(leader().trimmable().value, positions_[2].value - 1);
+  ASSERT_TRUE(cluster().until([&] { return leader().trimmable() + 1 >= positions_[2]; }));
+  EXPECT_LT(leader().trimmable(), positions_[2]);
+  ASSERT_EQ(trim(through, holder), Code::held);
+  EXPECT_TRUE(cluster().until(
+      [&] { return trim(through, holder) == Code::held && holder.replica.value == follower(); }));
   hold->reset();
   ASSERT_TRUE(cluster().until([&] { return trim(through, holder) == Code::ok; }));
   EXPECT_EQ(leader().marks().trimmed, through);

@@ -35,7 +35,7 @@ WorldOptions ArchivedWorld::with_archives(WorldOptions options) {
     replica.wall_clock_ns = [this, id = replica.self.value] {
       return static_cast<int64_t>(world_.now()) + wall_offset_ns[id];
     };
-    replica.mark_after_ns = 300 * kUs;
+    replica.mark_after_ns = options_.mark_after_ns;
     if (options_.retention.age_ns != 0) replica.idle_mark_after_ns = options_.retention.age_ns / 16;
   };
   return options;

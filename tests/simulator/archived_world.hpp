@@ -15,6 +15,7 @@ struct ArchivedOptions {
   ReplicaSet without{};  // these machines have no archive
   bool fetches = true;  // false: no piece reaches a peer, so each archive has to be whole by itself
   archive::Retention retention{};
+  uint64_t mark_after_ns = 300 * kUs;
 };
 
 class ArchivedWorld {

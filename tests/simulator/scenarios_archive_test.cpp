@@ -133,7 +133,7 @@ TEST(Archive_R53, NewMemberGetsTheHistory) { over_seeds(1, 2, new_member); }
 
 // Each leader follows a restart of all, so it knows only what its ring has.
 TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
-  ArchivedWorld archived(quiet_world(1), {});
+  ArchivedWorld archived(quiet_world(1), {.mark_after_ns = 1000 * kMs});
   World& world = archived.world();
   add_writers(world);
   ASSERT_TRUE(archived.await_laps(2));
@@ -151,9 +151,9 @@ TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
     world.power_cut_all();
     world.heal();
     // The rings fill up, and can then be trimmed as far as their last entry.
-    archived.late = just(ReplicaId{2});
+    world.machine(2).replica->set_reader_hold(Position{});
     world.run_for(30 * kMs);
-    archived.late = {};
+    world.machine(2).replica->set_reader_hold(Position{UINT64_MAX});
   }
   expect_sound(archived.conclude(), 1);
   EXPECT_EQ(archived.trimmed(), Position{30});
@@ -172,6 +172,21 @@ TEST(Archive_R53, NoEntryLeavesTheRingsWhileAVoterHasNoArchive) {
   archived.trim(half);
   world.run_for(10 * kMs);
   EXPECT_EQ(world.machine(3).replica->log().trimmed(), half);
+}
+
+TEST(Archive_R53, VoterThatDoesNotAnswerHoldsTheTrimOfTheUser) {
+  ArchivedWorld archived(quiet_world(1), {});
+  World& world = archived.world();
+  add_writers(world);
+  ASSERT_TRUE(archived.await_laps(2));
+  const uint8_t leader = world.leader();
+  const auto silent = static_cast<uint8_t>(leader % 3 + 1);
+  world.cut(silent, leader, false, true);
+  archived.trim(Position{30});
+  world.run_for(10 * kMs);
+  EXPECT_EQ(archived.trimmed(), Position{});
+  world.mend(silent, leader);
+  EXPECT_TRUE(world.run_until([&] { return archived.trimmed() == Position{30}; }, 20 * kMs));
 }
 
 TEST(Archive_R53, FullDiskStopsTheTrimsUntilTheUserTrims) {

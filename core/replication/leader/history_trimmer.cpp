@@ -22,12 +22,17 @@ HistoryTrimmer::HistoryTrimmer(Context& context, Term term, Follower& own,
       trimmer_(trimmer),
       marker_(marker) {}
 
-// A follower that has not answered counts with its cell. If that one has a reader, it keeps the
-// entries for the reader by itself.
+// A follower that does not answer may have a reader anywhere in its archive. The cell of one
+// without an archive shows all of its holds.
 Trimmer::Holder HistoryTrimmer::holder() const {
   Trimmer::Holder holding = trimmer_.holder(c_.history_free(), answered_);
   for_each(answered_ & trimmer_.waited_for(), [&](ReplicaId id) {
     if (free_[id.value] < holding.applied) holding = {id, free_[id.value]};
+  });
+  const ReplicaSet detached =
+      trimmer_.waited_for() - followers_.attached() - c_.membership().joining;
+  for_each(detached | (silent_ & trimmer_.waited_for()), [&](ReplicaId id) {
+    if (marker_.trimmed() < holding.applied) holding = {id, marker_.trimmed()};
   });
   return holding;
 }
