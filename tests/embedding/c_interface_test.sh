@@ -29,7 +29,9 @@ cc -std=c11 -Wall -Wextra -Wpedantic -Werror -I"$CAISSON_SOURCE_DIR/include" "$s
 "$CAISSON_PROGRAM" cluster start --dir one --replicas 1 --ring-bytes 4MiB >/dev/null
 "$CAISSON_PROGRAM" cluster stop --dir one >/dev/null
 printf '[server]\nenabled = true\n' >>one/replica-1/node.toml
-./a.out one/replica-1/node.toml one/client.toml
+"$CAISSON_PROGRAM" cluster start --dir past --replicas 1 --ring-bytes 4MiB --archive >/dev/null
+"$CAISSON_PROGRAM" cluster stop --dir past >/dev/null
+./a.out one/replica-1/node.toml one/client.toml past/replica-1/node.toml
 
 echo '== Python, before and after a failover'
 "$CAISSON_PROGRAM" cluster start --dir three --ring-bytes 4MiB >/dev/null

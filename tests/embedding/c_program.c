@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* c_program NODE.toml CLIENT.toml: runs the only replica of a new cluster, and uses it directly and
- * as a client. The sizes and numbers here are those of libcaisson-c.so.1, and must never change. */
+/* c_program NODE.toml CLIENT.toml ARCHIVING.toml: runs the only replica of a new cluster, and uses
+ * it directly and as a client; then one that has an archive. The sizes and numbers here are those
+ * of libcaisson-c.so.1, and must never change. */
 #include <assert.h>
 #include <string.h>
 
@@ -54,6 +55,22 @@ static void append(caisson_log* log, caisson_completion* last) {
   caisson_appender_free(appender);
 }
 
+static void read_by_time(const char* config) {
+  caisson_engine* engine = NULL;
+  caisson_log* log = NULL;
+  caisson_completion last;
+  uint64_t first = 0;
+  assert(caisson_engine_open(config, &engine) == CAISSON_OK);
+  assert(caisson_engine_wait_ready(engine, PATIENCE_NS) == CAISSON_OK);
+  assert(caisson_engine_open_log(engine, "main", &log) == CAISSON_OK);
+  append(log, &last);
+  assert(caisson_log_position_at(log, 0, &first) == CAISSON_OK && first != 0 &&
+         first < last.position);
+  assert(caisson_log_position_at(log, INT64_MAX, &first) == CAISSON_OK && first > last.position);
+  assert(caisson_engine_close(engine) == CAISSON_OK);
+  caisson_engine_free(engine);
+}
+
 static void use(caisson_log* log) {
   caisson_completion last;
   append(log, &last);
@@ -63,6 +80,7 @@ static void use(caisson_log* log) {
   assert(caisson_log_read_point(log, CAISSON_READ_LEADER, PATIENCE_NS, &number) == CAISSON_OK &&
          number == last.position);
   assert(caisson_log_read_point(log, 257, PATIENCE_NS, &number) == CAISSON_INVALID);
+  assert(caisson_log_position_at(log, 0, &number) == CAISSON_UNSUPPORTED);
   assert(caisson_log_read(log, last.position, &payload, &number) == CAISSON_OK &&
          number == last.term && memcmp(payload.data, "z", 1) == 0);
 
@@ -109,7 +127,7 @@ static void use(caisson_log* log) {
 }
 
 int main(int argc, char** argv) {
-  assert(argc == 3 && strlen(caisson_version()) != 0);
+  assert(argc == 4 && strlen(caisson_version()) != 0);
   caisson_engine* engine = NULL;
   caisson_client* client = NULL;
   caisson_log* log = NULL;
@@ -145,5 +163,6 @@ int main(int argc, char** argv) {
   assert(strcmp(caisson_code_name(caisson_log_wait_for(log, 1, 0)), "closed") == 0);
   caisson_client_free(client);
   caisson_engine_free(engine);
+  read_by_time(argv[3]);
   return 0;
 }
