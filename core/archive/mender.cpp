@@ -45,9 +45,7 @@ void Mender::next_source(uint64_t now_ns) {
     return give_up(formatted("no replica that answers has entry {}", job_->gap.last.position),
                    now_ns);
   }
-  job_->source = job_->untried.has(options_.self)
-                     ? options_.self
-                     : ReplicaId{static_cast<uint8_t>(__builtin_ctzll(job_->untried.bits))};
+  job_->source = job_->untried.has(options_.self) ? options_.self : job_->untried.lowest();
   job_->untried.remove(job_->source);
   job_->pending.clear();
   ask(now_ns);

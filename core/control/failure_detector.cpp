@@ -24,8 +24,7 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
   const bool slept = polled_ns_ == 0 || now_ns - polled_ns_ > options_.suspect_after_ns / 2;
   polled_ns_ = now_ns;
   uint32_t changes = 0;
-  for (uint64_t bits = members_.bits; bits != 0; bits &= bits - 1) {
-    const ReplicaId id{static_cast<uint8_t>(__builtin_ctzll(bits))};
+  for_each(members_, [&](ReplicaId id) {
     Peer& peer = peers_[id.value];
     const transport::Beat beat = heartbeats_.read(id);
     if (slept) peer.heard_ns = now_ns;
@@ -56,7 +55,7 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
       ++changes;
     }
     peer.evidence = evidence;  // a death notice may follow the silence
-  }
+  });
   return changes;
 }
 

@@ -83,8 +83,7 @@ class Rewriter {
 
  private:
   Term next_term(const log::Membership& founders) const {
-    const ReplicaId first{static_cast<uint8_t>(__builtin_ctzll(founders.voters.bits))};
-    return replication::term_above(cursor_.term, first);
+    return replication::term_above(cursor_.term, founders.voters.lowest());
   }
   void store(std::span<const std::byte> entry, const log::Cursor& behind) {
     if (packer_ != nullptr) {

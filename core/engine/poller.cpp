@@ -192,11 +192,10 @@ uint32_t Poller::take_direct_messages(uint64_t now_ns) {
 }
 
 void Poller::report_suspicions() {
-  for (uint64_t bits = options_.peers.bits; bits != 0; bits &= bits - 1) {
-    const ReplicaId peer{static_cast<uint8_t>(__builtin_ctzll(bits))};
+  for_each(options_.peers, [&](ReplicaId peer) {
     const uint64_t bit = uint64_t{1} << peer.value;
     const bool suspected = detector_.suspected(peer);
-    if (suspected == ((suspected_bits_ & bit) != 0)) continue;
+    if (suspected == ((suspected_bits_ & bit) != 0)) return;
     suspected_bits_ ^= bit;
     if (suspected) {
       // The kernel may have woken only this node to report a death, so wake the others.
@@ -214,7 +213,7 @@ void Poller::report_suspicions() {
     event.replica = peer;
     event.evidence = detector_.evidence(peer);
     events_.put(event);
-  }
+  });
   for (LogImpl* const log : logs_) log->note_condition();
 }
 

@@ -93,7 +93,7 @@ void StateTarget::next_source(uint64_t now_ns, const Error& why) {
   }
   const ReplicaSet others = untried_ - just(log_.leader());
   const uint64_t bits = others.empty() ? untried_.bits : others.bits;
-  report_.peer = ReplicaId{static_cast<uint8_t>(__builtin_ctzll(bits))};
+  report_.peer = ReplicaSet{bits}.lowest();
   untried_.remove(report_.peer);
   if (pace_.due(now_ns)) ask(now_ns);
 }

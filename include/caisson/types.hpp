@@ -65,6 +65,10 @@ struct ReplicaSet {
   constexpr void remove(ReplicaId id) { bits &= ~(uint64_t{1} << id.value); }
   constexpr int count() const { return __builtin_popcountll(bits); }
   constexpr bool empty() const { return bits == 0; }
+  // The member with the lowest id; 0 if the set is empty.
+  constexpr ReplicaId lowest() const {
+    return ReplicaId{static_cast<uint8_t>(empty() ? 0 : __builtin_ctzll(bits))};
+  }
   constexpr bool operator==(const ReplicaSet&) const = default;
 };
 constexpr ReplicaSet operator|(ReplicaSet a, ReplicaSet b) { return {a.bits | b.bits}; }

@@ -17,7 +17,7 @@ void HandOver::retire(uint64_t now_ns) {
   const ReplicaSet voters = c_.membership().voters;
   const ReplicaSet in_step = voters & followers_.in_step();
   const ReplicaSet ready = in_step.empty() ? voters : in_step;
-  ReplicaId next{static_cast<uint8_t>(__builtin_ctzll(ready.bits))};
+  ReplicaId next = ready.lowest();
   for_each(ready, [&](ReplicaId id) {
     if (next <= retired_to_ && id > retired_to_) next = id;
   });
