@@ -111,6 +111,7 @@ class LogImpl {
   // committed in time.
   Code trim(Position position, TrimHolder& holder, uint64_t patience_ns = kTrimPatienceNs);
   static constexpr uint64_t kTrimPatienceNs = 1'000'000'000;
+  Code ask_for_holds();  // see Replica
   Position trimmable();
   Code mark_applied(Position position);
   // See Replica::mark_installed.

@@ -58,9 +58,20 @@ Code LogImpl::await_leader(uint64_t deadline_ns) const {
   return await([&] { return leadership().leader.value != 0; }, deadline_ns);
 }
 
+Code LogImpl::ask_for_holds() {
+  Code code = Code::closed;
+  (void)poller_.call([&](uint64_t) {
+    if (!closed()) code = replica().ask_for_holds();
+  });
+  return code;
+}
+
 Position LogImpl::trimmable() {
-  // The cells of followers with an archive do not show the holds of their readers. This asks them.
-  if (TrimHolder none; state_.time_marks().trimmed()) (void)trim(Position{}, none);
+  // The cells of followers with an archive do not show the holds of their readers.
+  const uint64_t deadline_ns = poller_.clock().deadline_ns(kTrimPatienceNs);
+  while (state_.time_marks().trimmed() && ask_for_holds() == Code::again &&
+         poller_.clock().now_ns() < deadline_ns)
+    (void)await([] { return false; }, poller_.clock().deadline_ns(kTrimLookNs));
   Position through;
   (void)poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
@@ -95,7 +106,7 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
     if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
-    (void)await([&] { return position != Position{} && trimmed() >= position; }, look_again_ns);
+    (void)await([&] { return trimmed() >= position; }, look_again_ns);
   } while (poller_.clock().now_ns() < deadline_ns);
   if (code != Code::held) return code;
   if (!held_here) {

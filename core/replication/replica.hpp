@@ -230,8 +230,10 @@ class Replica {
 
   // Leader only: trims through p (R8). held: `holder` still needs entries at or below p.
   // again: the trim is under way. On a log with archives, it is a time mark, and the leader asks
-  // the followers for their holds first. For p = 0 it only asks, so that trimmable() is up to date.
+  // the followers for their holds first.
   [[nodiscard]] virtual Code trim(Position p, ReplicaId* holder) = 0;
+  // Leader only: brings trimmable() up to date. again: the followers are being asked.
+  [[nodiscard]] virtual Code ask_for_holds() = 0;
   // The highest position that trim() would take now; 0 unless this replica leads.
   virtual Position trimmable() = 0;
 

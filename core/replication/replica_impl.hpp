@@ -98,6 +98,7 @@ class ReplicaImpl final : public Replica {
   Code trim(Position p, ReplicaId* holder) override {
     return serving() ? leader_->trim(p, holder) : Code::not_leader;
   }
+  Code ask_for_holds() override { return serving() ? leader_->ask_for_holds() : Code::not_leader; }
   Position trimmable() override { return serving() ? leader_->trimmable() : Position{}; }
 
   void mark_applied(Position p) override {

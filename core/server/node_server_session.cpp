@@ -248,16 +248,17 @@ void ServerSession::handle(uint64_t id, const client::Trim& request) {
 bool ServerSession::try_trim(const Wait& trim) {
   LogImpl& log = *trim.log;
   TrimHolder holder;
-  const Code code = log.trim(trim.position, holder, 0);
+  // On the wire, a trim through 0 is the question how far the log can be trimmed.
+  const bool asks = trim.position == Position{};
+  const Code code = asks ? log.ask_for_holds() : log.trim(trim.position, holder, 0);
   if (code == Code::again && Clock::instance().now_ns() < trim.deadline_ns) return false;
   if (code == Code::not_leader) {
     caller_->fail(trim.request, code, "only the leader trims", caller_->hint_of(log));
     return true;
   }
-  caller_->reply(trim.request,
-                 client::Trimmed{log.options().id, code, holder.replica, log.trimmed(),
-                                 holder.reader, holder.expires_in_ns,
-                                 trim.position == Position{} ? log.trimmable() : Position{}});
+  caller_->reply(trim.request, client::Trimmed{log.options().id, code, holder.replica,
+                                               log.trimmed(), holder.reader, holder.expires_in_ns,
+                                               asks ? log.trimmable() : Position{}});
   return true;
 }
 

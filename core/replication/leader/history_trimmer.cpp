@@ -41,16 +41,19 @@ Position HistoryTrimmer::trimmable() const {
   return std::max(marker_.trimmed(), std::min(c_.state.committed(), holder().applied));
 }
 
-Code HistoryTrimmer::trim(Position p, ReplicaId* held_by) {
-  if (p > c_.state.committed()) return Code::not_yet;
-  if (p.value != 0 && p <= std::max(wish_, marker_.trimmed())) {
-    return p <= c_.state.time_marks().trimmed().value_or(Position{}) ? Code::ok : Code::again;
-  }
+Code HistoryTrimmer::ask_for_holds() {
   const bool unsaved = c_.durable.superblock().applied < c_.applied;
   if (asking_ == Asking::no && unsaved) (void)own_.save_progress(Follower::Wait::never);
   if (asking_ == Asking::no) asking_ = Asking::due;
-  if (asking_ != Asking::over) return Code::again;
-  if (p.value == 0) return Code::ok;
+  return asking_ == Asking::over ? Code::ok : Code::again;
+}
+
+Code HistoryTrimmer::trim(Position p, ReplicaId* held_by) {
+  if (p > c_.state.committed()) return Code::not_yet;
+  if (p <= std::max(wish_, marker_.trimmed())) {
+    return p <= c_.state.time_marks().trimmed().value_or(Position{}) ? Code::ok : Code::again;
+  }
+  if (const Code code = ask_for_holds(); code != Code::ok) return code;
   asking_ = Asking::no;
   if (p > c_.durable.superblock().applied && p <= c_.applied) return Code::again;
   if (const Trimmer::Holder holding = holder(); holding.applied < p) {

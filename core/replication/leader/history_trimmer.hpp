@@ -18,6 +18,7 @@ class HistoryTrimmer {
 
   // See Replica.
   [[nodiscard]] Code trim(Position p, ReplicaId* held_by);
+  [[nodiscard]] Code ask_for_holds();
   Position trimmable() const;
 
   void on_answer(ReplicaId from, const control::Holds& answer);

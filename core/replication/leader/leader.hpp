@@ -74,6 +74,9 @@ class Leader {
   [[nodiscard]] Code trim(Position p, ReplicaId* holder) {
     return marker_.archived() ? history_.trim(p, holder) : trimmer_.trim(p, holder);
   }
+  [[nodiscard]] Code ask_for_holds() {
+    return marker_.archived() ? history_.ask_for_holds() : Code::ok;
+  }
   Position trimmable() { return marker_.archived() ? history_.trimmable() : trimmer_.trimmable(); }
   size_t peers(std::span<PeerStatus> out) const;
 
