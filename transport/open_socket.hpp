@@ -18,12 +18,14 @@ class Cipher {
   static constexpr size_t kRecordBytesMax = 16384;  // of plain bytes
 
   virtual ~Cipher() = default;
-  // Both calls append the bytes for the other end to `output`.
+  // All calls append the bytes for the other end to `output`.
   [[nodiscard]] virtual bool encrypt(std::span<const std::byte> plain, std::string& output) = 0;
   // Takes all of `received`, and adds its plain bytes to `plain`, which shrinks by as many. It
   // needs room for two records more than `received` has bytes.
   [[nodiscard]] virtual bool decrypt(std::span<const std::byte> received,
                                      std::span<std::byte>& plain, std::string& output) = 0;
+  // Appends the bytes that tell the other end that no more will come.
+  virtual void end(std::string& output) = 0;
 };
 
 struct OpenSocket {

@@ -76,9 +76,10 @@ bool FrameStream::meets_other_kind() {
   return tls() ? plain : !plain && first[0] == 22 && first[1] == 3;
 }
 
-void FrameStream::handshake(Side side, std::function<void(Result<void>)> done) {
+void FrameStream::handshake(Side side, std::function<void(Result<void>)> done,
+                            uint64_t records_per_key) {
   if (!tls()) return done({});
-  tls_ = std::make_unique<TlsSession>(tls_context_, side, output_);
+  tls_ = std::make_unique<TlsSession>(tls_context_, side, output_, records_per_key);
   records_ = std::make_unique_for_overwrite<char[]>(kInputBytes);
   asio::post(io_, [self = shared_from_this(), done = std::move(done)] { self->shake(done); });
 }
@@ -291,10 +292,18 @@ void FrameStream::drive(uint64_t timeout_ns) {
 
 // ---- The end -----------------------------------------------------------------------------------
 
+// would_block: the kernel has not taken the end yet, so call it again.
+asio::error_code FrameStream::end_session() {
+  if (!tls_) return {};
+  tls_->end();
+  return send();
+}
+
 void FrameStream::close() {
   if (closed_) return;
   closed_ = true;
-  asio::error_code ignored;  // no remedy exists for a socket that does not close
+  if (socket_.is_open()) (void)end_session();  // otherwise release() has given the session away
+  asio::error_code ignored;                    // no remedy exists for a socket that does not close
   socket_.close(ignored);
   if (write_) write_->queue->written(write_->bytes);
   write_.reset();
@@ -333,12 +342,22 @@ void FrameStream::close_gently() {
 void FrameStream::linger() {
   last_words_ = false;
   lingering_ = true;
-  asio::error_code error;
-  socket_.shutdown(Socket::shutdown_send, error);
-  if (error) return close();
   const auto timer = std::make_shared<asio::steady_timer>(io_, kLinger);
   timer->async_wait([self = shared_from_this(), timer](const asio::error_code&) { self->close(); });
   if (!awaits_input_) drain_input();
+  stop_sending();
+}
+
+void FrameStream::stop_sending() {
+  if (closed_) return;
+  asio::error_code error = end_session();
+  if (error == asio::error::would_block) {
+    return socket_.async_wait(
+        Socket::wait_write,
+        [self = shared_from_this()](const asio::error_code&) { self->stop_sending(); });
+  }
+  if (!error) socket_.shutdown(Socket::shutdown_send, error);
+  if (error) close();
 }
 
 void FrameStream::drain_input() {

@@ -45,7 +45,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // reverse. Leaves them unread.
   bool meets_other_kind();
   // Calls `done` at once without TLS, and never after close().
-  void handshake(Side side, std::function<void(Result<void>)> done);
+  void handshake(Side side, std::function<void(Result<void>)> done,
+                 uint64_t records_per_key = TlsSession::kRecordsPerKey);
   Result<Identity> proven() { return proven_identity(tls_->native()); }
   // After the handshake. Nothing without TLS.
   std::optional<LinkKey> key() { return tls_ ? derive_key(tls_->native()) : std::nullopt; }
@@ -69,7 +70,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Sends and receives. Returns when bytes have moved, or after `timeout_ns`.
   void drive(uint64_t timeout_ns);
 
-  // Closes at once, without a call to the owner. Queued bytes are lost.
+  // Closes at once, without a call to the owner. Queued bytes are lost. TLS announces the end, if
+  // the kernel has room for that.
   void close();
   // Sends all queued frames and then the end, and gives the other side a second to read them.
   // Closing with unread input would reset the connection, and could destroy the last frames.
@@ -96,7 +98,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void await_output();
   Error explain(const asio::error_code& error) const;
   void fail_with(const Error& why);
+  asio::error_code end_session();
   void linger();
+  void stop_sending();
   void drain_input();
 
   asio::io_context& io_;

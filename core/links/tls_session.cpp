@@ -58,8 +58,11 @@ const BIO_METHOD* TlsSession::method() {
   return made;
 }
 
-TlsSession::TlsSession(TlsContext context, Side side, std::string& output)
-    : context_(std::move(context)), output_(&output), ssl_(new_session(*context_), &free_session) {
+TlsSession::TlsSession(TlsContext context, Side side, std::string& output, uint64_t records_per_key)
+    : context_(std::move(context)),
+      records_per_key_(records_per_key),
+      output_(&output),
+      ssl_(new_session(*context_), &free_session) {
   const transport::OpenSslUse use;
   BIO* const bio = use && ssl_ ? BIO_new(method()) : nullptr;
   if (bio == nullptr) return;  // handshake() reports it
@@ -77,7 +80,10 @@ asio::error_code TlsSession::failure() const {
   if (starved) return asio::error::would_block;
   const unsigned long reason = ERR_peek_last_error();
   ERR_clear_error();
-  if (reason == 0) return asio::error::eof;  // the other end has closed the session in order
+  // After an orderly end, `reason` can only be one that the application has left on this thread.
+  const bool in_order =
+      (SSL_get_shutdown(native()) & SSL_RECEIVED_SHUTDOWN) != 0 && SSL_in_init(native()) == 0;
+  if (in_order || reason == 0) return asio::error::eof;
   return {static_cast<int>(reason), asio::error::get_ssl_category()};
 }
 
@@ -110,9 +116,23 @@ size_t TlsSession::decrypt(std::span<char> out, asio::error_code& error) {
 asio::error_code TlsSession::encrypt(std::string_view bytes) {
   const transport::OpenSslUse use;
   if (!use) return asio::error::shut_down;
+  // OpenSSL refuses a new key while it has half a message of the handshake protocol.
+  if (records_ >= records_per_key_ && SSL_is_init_finished(native()) == 1) {
+    if (SSL_key_update(native(), SSL_KEY_UPDATE_NOT_REQUESTED) != 1) return failure();
+    records_ = 0;
+  }
+  records_ += (bytes.size() + kRecordBytesMax - 1) / kRecordBytesMax;
   size_t written = 0;
   return SSL_write_ex(native(), bytes.data(), bytes.size(), &written) == 1 ? asio::error_code()
                                                                            : failure();
+}
+
+void TlsSession::end() {
+  const transport::OpenSslUse use;
+  if (!use || !ssl_ || SSL_is_init_finished(native()) != 1) return;
+  // A second call would read, to wait for the answer.
+  if ((SSL_get_shutdown(native()) & SSL_SENT_SHUTDOWN) != 0) return;
+  if (SSL_shutdown(native()) < 0) ERR_clear_error();
 }
 
 }  // namespace caisson::engine

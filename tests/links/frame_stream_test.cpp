@@ -3,6 +3,8 @@
 // split and change them.
 #include "core/links/frame_stream.hpp"
 
+#include <openssl/err.h>
+
 #include "tests/links/cluster_fixture.hpp"
 
 namespace caisson::tests {
@@ -13,6 +15,8 @@ using engine::FrameStream;
 
 class FrameStreams : public LinksTest {
  protected:
+  static constexpr uint64_t kRecordsPerKey = 4;
+
   struct End final : FrameStream::Owner {
     explicit End(asio::io_context& io) : wire(io) {}
     void on_stream_frame(std::string frame) override { frames.push_back(std::move(frame)); }
@@ -28,6 +32,8 @@ class FrameStreams : public LinksTest {
     std::string under_way;  // to the other end
     std::vector<std::string> frames;
     std::optional<Error> ended;
+    int new_keys = 0;        // that the other end has announced
+    int close_notifies = 0;  // of the other end
   };
 
   void SetUp() override {
@@ -65,15 +71,25 @@ class FrameStreams : public LinksTest {
     end->wire.connect(acceptor.local_endpoint());
     end->wire.non_blocking(true);
     end->wire.set_option(asio::ip::tcp::no_delay(true));
-    end->stream = std::make_shared<FrameStream>(io_, acceptor.accept(),
-                                                *engine::make_tls_context(tls(identity)), "peer");
+    const engine::TlsContext context = *engine::make_tls_context(tls(identity));
+    SSL_CTX_set_msg_callback(context->native_handle(), count_message);
+    SSL_CTX_set_msg_callback_arg(context->native_handle(), end.get());
+    end->stream = std::make_shared<FrameStream>(io_, acceptor.accept(), context, "peer");
     end->stream->configure(0);
-    end->stream->handshake(side, [this, end](const Result<void>& shaken) {
+    const auto open = [this, end](const Result<void>& shaken) {
       ASSERT_TRUE(shaken.has_value()) << shaken.error().message;
       ++shaken_;
       end->stream->open(end, end->queue, engine::kFrameBytesMax);
       end->stream->pump();
-    });
+    };
+    end->stream->handshake(side, open, kRecordsPerKey);
+  }
+  static void count_message(int sent, int, int type, const void* message, size_t, SSL*, void* of) {
+    if (sent != 0) return;
+    const auto* const bytes = static_cast<const uint8_t*>(message);
+    End& end = *static_cast<End*>(of);
+    if (type == SSL3_RT_HANDSHAKE && bytes[0] == SSL3_MT_KEY_UPDATE) ++end.new_keys;
+    if (type == SSL3_RT_ALERT && bytes[1] == SSL_AD_CLOSE_NOTIFY) ++end.close_notifies;
   }
   static void carry(End& from, End& to, size_t step) {
     asio::error_code ignored;  // a full or empty connection; the test's deadline covers the rest
@@ -137,6 +153,39 @@ TEST_F(FrameStreams, ChangedRecordEndsTheStreamAfterTheFramesBeforeIt) {
   EXPECT_EQ(node_->ended->code, Code::invalid) << node_->ended->message;
   ASSERT_TRUE(run_until([&] { return client_->ended.has_value(); }));
   EXPECT_EQ(client_->ended->code, Code::invalid) << client_->ended->message;
+}
+
+TEST_F(FrameStreams, BothEndsRenewTheirKeysAfterSoManyRecords) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  std::vector<std::string> sent;
+  while (sent.size() <= 5 * kRecordsPerKey) {
+    sent.push_back(std::to_string(sent.size()));
+    client_->send(sent.back());
+    node_->send(sent.back());
+    ASSERT_TRUE(run_until([&] { return client_->frames == sent && node_->frames == sent; }, 7));
+  }
+  EXPECT_EQ(client_->new_keys, 5);
+  EXPECT_EQ(node_->new_keys, 5);
+}
+
+TEST_F(FrameStreams, CloseSendsCloseNotifyWhichTheOtherEndTakesAsAHangUp) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  node_->stream->close();
+  ERR_raise(ERR_LIB_USER, 1);  // as an application may leave it on its thread
+  ASSERT_TRUE(run_until([&] { return client_->ended.has_value(); }));
+  EXPECT_EQ(client_->close_notifies, 1);
+  EXPECT_EQ(client_->ended->code, Code::closed) << client_->ended->message;
+}
+
+TEST_F(FrameStreams, GentleCloseSendsCloseNotifyAfterTheLastFrame) {
+  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
+  const std::vector<std::string> sent(8, std::string(engine::kFrameBytesMax, 'x'));
+  for (const std::string& frame : sent) node_->send(frame);
+  node_->stream->close_gently();
+  ASSERT_TRUE(run_until([&] { return client_->ended.has_value(); }));
+  EXPECT_TRUE(client_->frames == sent);
+  EXPECT_EQ(client_->close_notifies, 1);
+  EXPECT_EQ(client_->ended->code, Code::closed) << client_->ended->message;
 }
 
 }  // namespace

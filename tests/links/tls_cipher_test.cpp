@@ -2,7 +2,10 @@
 // The two ciphers of one connection of the TCP fabric. The test carries the bytes between them.
 #include "core/links/tls_cipher.hpp"
 
+#include <sys/socket.h>
+
 #include "tests/links/cluster_fixture.hpp"
+#include "transport/tcp/frame_socket.hpp"
 
 namespace caisson::tests {
 namespace {
@@ -16,7 +19,8 @@ class TlsCipher_R55 : public LinksTest {
     const auto context = [&](ReplicaId id) {
       return *engine::make_tls_context(tls(engine::Identity::of_node(cluster_, id)));
     };
-    auto dialled = std::make_unique<TlsSession>(context(one_), TlsSession::Side::dialled, there_);
+    auto dialled = std::make_unique<TlsSession>(context(one_), TlsSession::Side::dialled, there_,
+                                                kRecordsPerKey);
     auto accepted = std::make_unique<TlsSession>(context(two_), TlsSession::Side::accepted, back_);
     const auto step = [](TlsSession& session, std::string& wire) {
       const std::string received = std::exchange(wire, {});
@@ -34,8 +38,9 @@ class TlsCipher_R55 : public LinksTest {
           *static_cast<const uint8_t*>(message) == SSL3_MT_KEY_UPDATE)
         ++*static_cast<int*>(count);
     });
-    sender_.emplace(std::move(dialled), kRecordsPerKey);
-    receiver_.emplace(std::move(accepted), kRecordsPerKey);
+    receiving_ = accepted->native();
+    sender_ = std::make_unique<engine::TlsCipher>(std::move(dialled));
+    receiver_ = std::make_unique<engine::TlsCipher>(std::move(accepted));
   }
   std::string encrypted(const std::string& plain) {
     EXPECT_TRUE(sender_->encrypt(std::as_bytes(std::span(plain)), there_));
@@ -49,7 +54,8 @@ class TlsCipher_R55 : public LinksTest {
   }
 
   std::string there_, back_;
-  std::optional<engine::TlsCipher> sender_, receiver_;
+  std::unique_ptr<engine::TlsCipher> sender_, receiver_;
+  const SSL* receiving_ = nullptr;
   int new_keys_ = 0;
 };
 
@@ -75,6 +81,27 @@ TEST_F(TlsCipher_R55, KeyIsRenewedAfterSoManyRecords) {
   for (uint64_t i = 0; i <= 5 * kRecordsPerKey; ++i)
     ASSERT_EQ(decrypted(encrypted(std::to_string(i))), std::to_string(i));
   EXPECT_EQ(new_keys_, 5);
+}
+
+TEST_F(TlsCipher_R55, BytesThatArriveWithTheEndOfTheSessionCount) {
+  std::string wire = encrypted("the last frame");
+  sender_->end(wire);
+  EXPECT_EQ(decrypted(wire), "the last frame");
+  EXPECT_EQ(decrypted("more"), std::nullopt);
+}
+
+TEST_F(TlsCipher_R55, ConnectionOfTheFabricEndsWithCloseNotify) {
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()), 0);
+  const transport::OpenSocket theirs(ends[1]);
+  auto ours = std::make_unique<transport::OpenSocket>(ends[0]);
+  ours->cipher = std::move(sender_);
+  { const transport::tcp::FrameSocket closed_at_once(std::move(ours), two_); }
+  std::array<char, 100> wire{};
+  const ssize_t bytes = ::recv(theirs.fd, wire.data(), wire.size(), 0);
+  ASSERT_GT(bytes, 0);
+  EXPECT_EQ(decrypted({wire.data(), static_cast<size_t>(bytes)}), "");
+  EXPECT_EQ(SSL_get_shutdown(receiving_), SSL_RECEIVED_SHUTDOWN);
 }
 
 }  // namespace

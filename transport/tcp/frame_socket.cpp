@@ -52,8 +52,12 @@ FrameSocket::FrameSocket(std::unique_ptr<OpenSocket> socket, ReplicaId peer)
   std::memcpy(input_.get(), socket_->input.data(), end_);
 }
 
-// A child of fork() may still have the descriptor, and the peer has to see the end all the same.
-FrameSocket::~FrameSocket() { ::shutdown(fd(), SHUT_RDWR); }
+FrameSocket::~FrameSocket() {
+  if (socket_->cipher != nullptr) socket_->cipher->end(output_);
+  if (has_output()) send();
+  // A child of fork() may still have the descriptor, and the peer has to see the end all the same.
+  ::shutdown(fd(), SHUT_RDWR);
+}
 
 // ---- Output ----
 
