@@ -6,7 +6,6 @@
 // only while a thread or a peer waits for it.
 #include <sched.h>
 #include <sys/eventfd.h>
-#include <sys/prctl.h>
 
 #include <algorithm>
 #include <bit>
@@ -291,8 +290,7 @@ bool Poller::may_lend_soon(uint64_t& until_ns) {
 }
 
 void Poller::run() {
-  // Waits end on time. By default they may end 50 us late.
-  prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
+  end_waits_on_time();
   if (options_.priority == 0) prefer_short_turns();
   RealTimeShare share(options_.priority, throttling());
   Idler idler(*this, share);

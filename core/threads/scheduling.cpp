@@ -2,6 +2,7 @@
 #include "core/threads/scheduling.hpp"
 
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -79,6 +80,7 @@ void RealTimeShare::change(uint64_t now_ns) {
     const sched_param none{};
     (void)pthread_setschedparam(pthread_self(), SCHED_OTHER, &none);
     prefer_short_turns();
+    end_waits_on_time();
   } else {
     (void)set_priority(pthread_self(), priority_);
   }
@@ -108,6 +110,8 @@ void prefer_short_turns() {
   // A failure is ignored: without short turns everything works, but with more delay.
   (void)syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
+
+void end_waits_on_time() { (void)prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL); }
 
 int set_priority(pthread_t thread, uint32_t priority) {
   sched_param parameter{};

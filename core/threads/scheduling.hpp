@@ -14,6 +14,10 @@ namespace caisson::engine {
 // a processor alone.
 void prefer_short_turns();
 
+// Makes the timed waits of the calling thread end on time. By default they may end 50 us late. The
+// kernel forgets this when the thread returns from a real-time priority.
+void end_waits_on_time();
+
 // Gives `thread` a real-time priority (SCHED_FIFO, 1 to 99). Returns an errno; EPERM: it needs the
 // right to, RLIMIT_RTPRIO or CAP_SYS_NICE.
 int set_priority(pthread_t thread, uint32_t priority);

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 #include <sched.h>
+#include <sys/prctl.h>
 
 #include <thread>
 
@@ -54,6 +55,18 @@ TEST(RealTimeShare, ThreadSleepsWithItsPriorityAndThenBeginsANewRound) {
     EXPECT_EQ(sched_getscheduler(0), SCHED_FIFO);
     share.keep(2'009'000'000);
     EXPECT_EQ(sched_getscheduler(0), SCHED_OTHER);
+  }).join();
+}
+
+TEST(RealTimeShare, WaitsEndOnTimeWhileTheThreadIsAnOrdinaryOne) {
+  if (!priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  std::thread([] {
+    end_waits_on_time();
+    ASSERT_EQ(set_priority(pthread_self(), 1), 0);
+    RealTimeShare share(1, {950'000, 1'000'000});
+    share.keep(1'000'000'000);
+    ASSERT_EQ(sched_getscheduler(0), SCHED_OTHER);
+    EXPECT_EQ(prctl(PR_GET_TIMERSLACK), 1);
   }).join();
 }
 
