@@ -73,6 +73,8 @@ struct Beat {
   bool known = false;  // false: the peer's cell cannot be reached
   // An open connection carries the beats, so the end of a control link is no hint of a death.
   bool connected = false;
+  // The peer has lately got small frames, but no full-sized probe.
+  bool loses_full_frames = false;
 };
 
 struct Completion {

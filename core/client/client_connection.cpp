@@ -102,6 +102,7 @@ Result<void> ClientConnection::Impl::connect(const ClientConnectionOptions& opti
   dial.expected_node = options.expected_node;
   dial.timeout = options.timeout;
   dial.no_clients = options.no_clients;
+  dial.brief = options.brief;
   dial.self = Identity::of_client(options.cluster, options.name);
   if (*context) {
     auto own = own_identity(options.tls, **context);

@@ -25,6 +25,7 @@ struct ClientConnectionOptions {
   // Set to true if the node refuses because it serves no clients, as a node that is embedded in an
   // application.
   bool* no_clients = nullptr;
+  bool brief = false;  // a command that asks a few questions; a node that is full still takes it
 };
 
 // For one thread at a time, except wake(). Nothing runs in the background, so frames leave and

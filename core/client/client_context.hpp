@@ -56,6 +56,11 @@ class ClientContext {
   // Returns only once `pumped` is no longer being called.
   void stop_pumping(Pumped& pumped);
 
+  // For a command that asks a few questions: a node that has its most clients still takes it. Comes
+  // before the first call.
+  void stay_briefly() { brief_ = true; }
+  bool brief() const { return brief_; }
+
   uint64_t timeout_ns() const { return options_.timeout_ns; }
   const std::function<void()>& meanwhile() const { return meanwhile_; }
   void close() { closed_.store(true); }
@@ -72,6 +77,7 @@ class ClientContext {
 
   ClientOptions options_;
   const std::function<void()> meanwhile_;
+  bool brief_ = false;
   std::atomic<bool> closed_{false};
   ProcessMark process_;
   PendingAppends pending_;

@@ -222,6 +222,7 @@ void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
   options.port = node->known.address.port;
   options.tls = credentials->tls;
   options.self = credentials->self;
+  options.brief = context.brief();
   options.timeout = std::chrono::milliseconds(kUnansweredNs / 1'000'000);
   node->asked_ns = link_now_ns();
   node->dial = Dial::start(io, std::move(options), [this, node](Result<Dialled> dialled) {

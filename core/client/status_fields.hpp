@@ -35,6 +35,15 @@ void fields(Of<PeerStatus> /*type*/, Visit&& field) {
   field("host", &S::host, kAlways, "as configured");
   field("port", &S::port, kAlways, "as configured");
   field("spare", &S::spare, kAlways, "true: it is no founder");
+  field("unheard_ms", &S::unheard_ms, kIfSet,
+        "the time since its last report, which comes each second; left out for a node of 0.1.1");
+  field("suspected_ms", &S::suspected_ms, kIfSet,
+        "how long it has been suspected; 0: its heartbeats arrive");
+  field("loses_full_frames", &S::loses_full_frames, kIfSet,
+        "true: small frames reach it, and full-sized probes do not");
+  field("link_problem", &S::link_problem, kIfSet, "why the control link to it is down");
+  field("twin", &S::twin, kIfSet,
+        "the address of a second process that runs as this replica, and is refused");
 }
 
 template <class Visit>
@@ -43,6 +52,8 @@ void fields(Of<CertificateStatus> /*type*/, Visit&& field) {
   field("ends", &S::ends, kAlways, "when the node's certificate ends, in UTC");
   field("authority_ends", &S::authority_ends, kAlways, "when the authority's ends");
   field("warning", &S::warning, kIfSet, "one of them ends within 30 days");
+  field("left_s", &S::left_s, kIfSet,
+        "the seconds until the first of them ends; negative afterwards");
 }
 
 template <class Visit>
@@ -61,6 +72,45 @@ void fields(Of<DirectMessageStatus> /*type*/, Visit&& field) {
   field("received", &S::received, kAlways, "by this node");
   field("refused", &S::refused, kAlways,
         "those of an earlier link, or of a sender without the key");
+}
+
+template <class Visit>
+void fields(Of<ClientsStatus> /*type*/, Visit&& field) {
+  using S = ClientsStatus;
+  field("connected", &S::connected, kAlways, "now");
+  field("max", &S::max, kAlways,
+        "the most that it takes, apart from a reserve for commands and nodes");
+  field("refused", &S::refused, kAlways, "connections that were refused at this limit");
+}
+
+template <class Visit>
+void fields(Of<Trouble> /*type*/, Visit&& field) {
+  using S = Trouble;
+  field("cause", &S::cause, kAlways, "one of [these words](health.md#causes)");
+  field("replica", &S::replica, kAlways, "the node that has it; 0: a whole log");
+  field("log", &S::log, kAlways, "the log that has it; empty: a whole node");
+  field("what", &S::what, kAlways, "what is wrong, for people");
+  field("cure", &S::cure, kAlways, "what to do; empty: `what` says it");
+}
+
+template <class Visit>
+void fields(Of<LogHealth> /*type*/, Visit&& field) {
+  using S = LogHealth;
+  field("name", &S::name, kAlways, "of the log");
+  field("level", &S::level, kAlways, "`green`, `amber` or `red`");
+  field("leader", &S::leader, kAlways, "0: none");
+  field("takes_appends", &S::takes_appends, kAlways, "false: the level is red");
+  field("survives", &S::survives, kAlways, "so many more voters may fail, and the log goes on");
+  field("in_step", &S::in_step, kAlways, "the members that take entries, and could vote");
+  field("awaited", &S::awaited, kAlways, "the other members");
+}
+
+template <class Visit>
+void fields(Of<Health> /*type*/, Visit&& field) {
+  using S = Health;
+  field("level", &S::level, kAlways, "`green`, `amber` or `red`: the worst of the logs and nodes");
+  field("logs", &S::logs, kAlways, "each log");
+  field("troubles", &S::troubles, kAlways, "why the level is not green");
 }
 
 template <class Visit>
@@ -92,6 +142,13 @@ void fields(Of<NodeStatus> /*type*/, Visit&& field) {
         "the [settings that differ](operations.md#the-settings-of-nodes-differ) from those of "
         "another node");
   field("express", &S::express, kAlways, "control messages that went through shared memory");
+  field("fabric_address", &S::fabric_address, kIfSet, "its `dpdk.address`, without the prefix");
+  field("clients", &S::clients, kIfSet, "the connections of clients");
+  field("health", &S::health, kIfSet,
+        "the [health](health.md) of the cluster, as this node judges it");
+  field(
+      "ready", &S::ready, kIfSet,
+      "true: each log has a leader, and this node is in step in each log of which it is a member");
   field("logs", &S::logs, kAlways, "its replicas");
 }
 

@@ -62,7 +62,15 @@ void fields(Of<MemberStatus> /*type*/, Visit&& field) {
         "`voter`, `learner` or `standby`; during a change `joining`, `leaving` or `outgoing`");
   field("replaced", &S::replaced, kIfSet, "true: its region has replaced a lost one");
   field("away", &S::away, kIfSet, "true: it was absent, and gets its vote back by itself");
-  field("state", &S::state, kIfSet, "at the leader: `in_sync`, `catching_up` or `detached`");
+  field("demoted", &S::demoted, kIfSet,
+        "true: a founder is a learner, and the log has `slow = \"demote\"`");
+  field("state", &S::state, kIfSet,
+        "at the leader: `in_sync`, `catching_up`, `detached`, or `stalled` if it has a grant, but "
+        "has taken no entries or heartbeats for 2 s");
+  field("out_of_step_ms", &S::out_of_step_ms, kIfSet,
+        "at the leader: the time since it was last in step; left out if it never was in this term");
+  field("new_region", &S::new_region, kIfSet,
+        "at the leader: true if it runs with a new region, which waits for its admission");
   field("suspected", &S::suspected, kIfSet, "at the leader: true if its node seems dead");
   field("slow", &S::slow, kIfSet, "at the leader: true if it has long been far behind");
   field("behind_bytes", &S::behind_bytes, kIfSet,
@@ -200,6 +208,14 @@ void fields(Of<RetentionStatus> /*type*/, Visit&& field) {
 }
 
 template <class Visit>
+void fields(Of<HolderStatus> /*type*/, Visit&& field) {
+  using S = HolderStatus;
+  field("replica", &S::replica, kAlways, "the replica, or the one at which the reader is");
+  field("reader", &S::reader, kIfSet, "the name of a reader at the leader");
+  field("free_through", &S::free_through, kAlways, "it needs no entry through this one");
+}
+
+template <class Visit>
 void fields(Of<LogStatus> /*type*/, Visit&& field) {
   using S = LogStatus;
   field("name", &S::name, kAlways, "of the log");
@@ -220,6 +236,13 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("members", &S::members, kAlways, "the view in force");
   field("used_bytes", &S::used_bytes, kAlways, "of the ring");
   field("ring_bytes", &S::ring_bytes, kAlways, "the size of the ring");
+  field("room_bytes", &S::room_bytes, kIfSet,
+        "at the leader: the part of the ring that appends can still use");
+  field("blocked_ms", &S::blocked_ms, kIfSet,
+        "at the leader: how long appends have waited, or the ring has been full, while nothing was "
+        "committed");
+  field("trim_holder", &S::trim_holder, kIfSet,
+        "at the leader: the replica or reader that needs the oldest entries of the ring");
   field("tail_end_bytes", &S::tail_end_bytes, kAlways, "all bytes that the log has ever taken");
   field("entry_bytes_max", &S::entry_bytes_max, kAlways, "the largest payload");
   field("outstanding_max", &S::outstanding_max, kAlways, "the most appends that may be unresolved");
@@ -238,6 +261,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field(
       "stuck", &S::stuck, kAlways,
       "true: the replica cannot end the write access of other nodes, and has no vote until it can");
+  field("stuck_because", &S::stuck_because, kIfSet, "why, and the cure");
   field("forgot", &S::forgot, kAlways,
         "true: the region is an older copy, so the replica takes part in nothing");
   field("replaced", &S::replaced, kAlways,

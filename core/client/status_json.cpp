@@ -79,6 +79,10 @@ std::string json_of(const monitoring::LogStatus& status) {
   return status_table::text_of(status_table::encoded(status));
 }
 
+std::string json_of(const monitoring::Health& health) {
+  return status_table::text_of(status_table::encoded(health));
+}
+
 Result<monitoring::NodeStatus> decode_status(std::string_view json) try {
   monitoring::NodeStatus status;
   status_table::decode(nlohmann::json::parse(json), status);

@@ -11,6 +11,7 @@ namespace caisson::engine {
 
 std::string json_of(const monitoring::NodeStatus& status);
 std::string json_of(const monitoring::LogStatus& status);
+std::string json_of(const monitoring::Health& health);
 
 // The answer of a node of any release. A field that it lacks stays empty, and an unknown one is
 // ignored. invalid: this is no status.

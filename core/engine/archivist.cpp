@@ -59,7 +59,10 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   auto opened = self->lock_directory().and_then([&] {
     return archive::Archive::open(
         wanted, log.archive.empty() ? archive::no_folder() : archive::folder_at(log.archive),
-        {self->hooks_.send, [self](const std::string& text) { self->say_change("", text, ""); },
+        {self->hooks_.send,
+         [self](const std::string& text) {
+           self->hooks_.say(true, formatted("log {}: {}", self->log_.name, text));
+         },
          [self] { self->ring(); }},
         Clock::instance().now_ns());
   });
@@ -168,18 +171,9 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
   }
 }
 
-void Archivist::say_change(const std::string& before, const std::string& now,
-                           const char* cured) const {
-  if (before != now)
-    hooks_.say(!now.empty(), formatted("log {}: {}", log_.name, now.empty() ? cured : now));
-}
-
 void Archivist::report() {
   monitoring::ArchiveStatus status = archive_->status(log_.ring_bytes);
   std::string refused = archive_->expiry().refused ? kRefused : "";
-  say_change(status_.fault, status.fault, "its archive works again");
-  say_change(status_.warning, status.warning, "the disk of its archive has room again");
-  say_change(refused_, refused, "its retention trims again");
   const std::lock_guard lock(mutex_);
   status_ = std::move(status);
   refused_ = std::move(refused);

@@ -53,7 +53,6 @@ class Archivist {
   void run(const log::LogState& state, const std::function<void()>& on_news);
   void take_frames(const log::LogState& state);
   void report();
-  void say_change(const std::string& before, const std::string& now, const char* cured) const;
   void ring();
 
   const LogOptions log_;

@@ -16,48 +16,29 @@
 namespace caisson::engine {
 
 struct Event {
+  // A state that lasts is no event: HealthKeeper reports it.
   enum class Kind : uint8_t {
     role,
     leader,
     repair,
-    replaced,
     fault,
     suspect,
     recovered,
     stray,
-    no_room,
-    slow,
-    keeps_pace,
-    demoted,
-    away,
-    returned,
     stalled,
-    disk_failed,
-    poison,
-    deleted,
     corrupt,
     repaired,
-    stranger,
-    stuck,
-    unstuck,
-    parted,
-    written_to,
-    forgot,
-    contradicts,     // this replica holds committed entries that the leader's log lacks
-    contradicted_by  // a follower holds committed entries that this leader's log lacks
+    stranger
   };
   Kind kind = Kind::role;
   replication::Role role = replication::Role::follower;
   control::Evidence evidence = control::Evidence::none;
   ReplicaId replica;                // the replica concerned, if it is another one
-  Code code = Code::ok;             // stranger: of its introduction · stuck: of the revocation
+  Code code = Code::ok;             // stranger: of its introduction
   const LogOptions* log = nullptr;  // outlives the housekeeper; null: it concerns the node
   Term term;
   Position committed;
-  // disk_failed: the errno · poison: byte of the region · corrupt, repaired: how many so far ·
-  // parted, written_to: ns without our writes · contradicts, contradicted_by: the last position;
-  // `committed` is the first
-  uint64_t at = 0;
+  uint64_t at = 0;  // corrupt, repaired: how many so far
 };
 
 // One producer, one consumer. A full ring drops the newest event and counts it.

@@ -12,10 +12,7 @@
 
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
-#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/patient_sink.hpp"
-#include "core/replication/salvage.hpp"
-#include "pmem/lost_memory.hpp"
 
 namespace caisson::engine {
 
@@ -61,10 +58,8 @@ class Housekeeper::LogFile final : public spdlog::sinks::base_sink<std::mutex> {
   std::unique_ptr<File> file_;  // guarded by mutex_
 };
 
-Housekeeper::Housekeeper(const EngineOptions& options) : fabric_(options.fabric) {}
-
 Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& options) {
-  std::unique_ptr<Housekeeper> keeper(new Housekeeper(options));
+  std::unique_ptr<Housekeeper> keeper(new Housekeeper);
   try {
     spdlog::sink_ptr sink;
     if (options.log_file.empty()) {
@@ -116,6 +111,8 @@ void Housekeeper::set_chore(std::function<void()> chore, Paths paths) {
 void Housekeeper::say(bool warning, const std::string& text) {
   logger_->log(warning ? spdlog::level::warn : spdlog::level::info, text);
 }
+
+void Housekeeper::say_error(const std::string& text) { logger_->error(text); }
 
 std::string stray_message(ReplicaId from) {
   return formatted(
@@ -224,13 +221,6 @@ void Housekeeper::tell_stranger(const Event& event) {
                 event.replica.value, caisson::name(event.code), cure);
 }
 
-void Housekeeper::tell_stuck(const Event& event) {
-  logger_->error(
-      "log {}: the write access of other nodes cannot be revoked, and this replica has no vote "
-      "until it is: {}",
-      event.log->name, Fabric::stuck_reason(fabric_, event.code));
-}
-
 void Housekeeper::tell(const Event& event) {
   const std::string log = event.log != nullptr ? event.log->name : "";
   switch (event.kind) {
@@ -246,24 +236,10 @@ void Housekeeper::tell(const Event& event) {
           "log {}: orphans were moved to the salvage area (term {}): look at them with caisson "
           "salvage list, then resubmit or discard them",
           log, event.term.value);
-    case Event::Kind::no_room:
-      return logger_->error(
-          "log {}: the salvage area is full, so this replica stops following the leader: {}", log,
-          replication::kFullAreaCure);
     case Event::Kind::fault:
       return logger_->error(
           "log {}: persisted entries are corrupt after position {}; they are being repaired", log,
           event.committed.value);
-    case Event::Kind::poison:
-      return logger_->error(
-          "log {}: the page at byte {} of its region cannot be read any more (memory poison, or "
-          "the file was cut short): {}",
-          log, event.at, pmem::kLostMemoryCure);
-    case Event::Kind::deleted:
-      return logger_->error(
-          "log {}: the file of its region was deleted while it is in use, so its entries end with "
-          "this process (a login manager deletes files in /dev/shm, see caisson doctor): {}",
-          log, pmem::kLostMemoryCure);
     case Event::Kind::corrupt:
       return logger_->error(
           "log {}: {} entries have become corrupt since the start. They are copied from a peer "
@@ -271,75 +247,16 @@ void Housekeeper::tell(const Event& event) {
           log, event.at);
     case Event::Kind::repaired:
       return logger_->warn("log {}: {} corrupt entries are repaired", log, event.at);
-    case Event::Kind::stuck: return tell_stuck(event);
-    case Event::Kind::unstuck:
-      return logger_->info(
-          "log {}: the write access of other nodes is revoked, and this replica votes again", log);
-    case Event::Kind::written_to:
-      return logger_->info(
-          "log {}: replica {} takes the writes of this leader again, after {} ms (term {})", log,
-          event.replica.value, event.at / 1'000'000, event.term.value);
-    case Event::Kind::forgot:
-      return logger_->error(
-          "log {}: its region went back in time. Another replica remembers what this one has "
-          "forgotten (were its machine or its data put back from an older copy?). It takes part in "
-          "nothing: have it come back empty (caisson node --create --join), and admit it anew "
-          "(caisson member replace; if it had no vote, caisson member add)",
-          log);
-    case Event::Kind::contradicts:
-      return logger_->error(
-          "log {}: acknowledged entries {} to {} are only here, because the other replicas go on "
-          "without them. Save them (caisson read --replica) before this replica comes back empty "
-          "(caisson node --create --join, caisson member replace)",
-          log, event.committed.value, event.at);
-    case Event::Kind::contradicted_by:
-      return logger_->error(
-          "log {}: acknowledged entries {} to {} are only at replica {}, because a replica that "
-          "had forgotten them voted. Save them (caisson read --replica {}) before that replica "
-          "comes back empty",
-          log, event.committed.value, event.at, event.replica.value, event.replica.value);
-    case Event::Kind::parted:
-      return logger_->warn(
-          "log {}: replica {} is alive, but has taken no writes of this leader for {} ms (term "
-          "{}): check its log, its fabric and its salvage area (caisson status)",
-          log, event.replica.value, event.at / 1'000'000, event.term.value);
     case Event::Kind::suspect:
       return logger_->warn("replica {} is suspected: {}", event.replica.value,
                            control::name(event.evidence));
     case Event::Kind::recovered:
       return logger_->info("replica {} is no longer suspected", event.replica.value);
-    case Event::Kind::replaced:
-      return logger_->error(
-          "log {}: this replica's place belongs to another region, which may have acknowledged "
-          "entries; this one was made anew, and has no vote (amnesia). Stop this node, move its "
-          "data directory away, have the replica come back empty (caisson node --create --join), "
-          "and be admitted anew (caisson member replace)",
-          log);
-    case Event::Kind::slow:
-      return logger_->warn(
-          "log {}: replica {} is slow, because it validates entries far behind the leader", log,
-          event.replica.value);
-    case Event::Kind::keeps_pace:
-      return logger_->info("log {}: replica {} keeps pace again", log, event.replica.value);
-    case Event::Kind::demoted:
-      return logger_->warn(
-          "log {}: replica {} was slow, and is a learner without a vote now; caisson member add "
-          "makes it a voter again",
-          log, event.replica.value);
-    case Event::Kind::away:
-      return logger_->warn(
-          "log {}: replica {} is away, and has no vote until it has caught up. Until then the log "
-          "survives one failure less",
-          log, event.replica.value);
-    case Event::Kind::returned:
-      return logger_->info("log {}: replica {} is back, and votes again", log, event.replica.value);
     case Event::Kind::stalled:
       return logger_->error(
           "log {}: this replica gives up the lead, because no follower takes its entries. Check "
           "its network for large packets (MTU), and the disks of the others",
           log);
-    case Event::Kind::disk_failed:
-      return logger_->error("log {}: {}", log, pmem::disk_fault_text(static_cast<int>(event.at)));
     case Event::Kind::stranger: return tell_stranger(event);
     case Event::Kind::stray: return problem({Code::wrong_cluster, stray_message(event.replica)});
   }

@@ -42,6 +42,7 @@ class Housekeeper {
 
   // Any thread but a poller's.
   void say(bool warning, const std::string& text);
+  void say_error(const std::string& text);
   void problem(const Error& error);
 
   // Reopens the log file under its name, because the old one may have been moved away.
@@ -49,7 +50,7 @@ class Housekeeper {
 
  private:
   class LogFile;
-  explicit Housekeeper(const EngineOptions& options);
+  Housekeeper() = default;
   void run();
   bool pollers_sleep() const;
   std::unique_ptr<FileWatch> swap_watch(std::unique_ptr<FileWatch> watch);
@@ -58,7 +59,6 @@ class Housekeeper {
   void tell(const Event& event);
   void tell_role(const Event& event);
   void tell_stranger(const Event& event);
-  void tell_stuck(const Event& event);
 
   // The last report on each log. A replica that seeks a quorum in vain changes its role again and
   // again, which is not worth a line each time.
@@ -68,7 +68,6 @@ class Housekeeper {
     bool operator==(const Said&) const = default;
   };
 
-  const FabricKind fabric_;
   std::map<const LogOptions*, Said> said_;  // for thread_ only
   std::shared_ptr<LogFile> file_;           // null: standard error
   std::shared_ptr<spdlog::logger> logger_;

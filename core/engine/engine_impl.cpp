@@ -8,6 +8,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/health_keeper.hpp"
 #include "core/engine/node_settings.hpp"
 #include "core/links/open_files.hpp"
 #include "pmem/lost_memory.hpp"
@@ -61,7 +62,9 @@ Result<void> EngineImpl::start() {
       options_,
       [this](ReplicaId to, std::string frame) { router_->send_by_link(to, std::move(frame)); },
       [this](const Error& error) { housekeeper_->problem(error); });
-  router_ = std::make_unique<Router>(options_, *fabric_, pollers_, logs_, *courier_, *housekeeper_);
+  health_ = std::make_unique<HealthKeeper>([this] { return published_status(); }, *housekeeper_);
+  router_ = std::make_unique<Router>(options_, *fabric_, pollers_, logs_, *courier_, *health_,
+                                     *housekeeper_);
   const std::function<void()> turn = [this] {
     if (poll() == 0) give_way();
   };
@@ -87,6 +90,7 @@ Result<void> EngineImpl::start() {
   for (const auto& poller : pollers_) {
     if (const auto started = poller->start(); !started) return started;
   }
+  health_->start(*links_);
   if (const OpenFiles files = open_files(); files.left < kFilesForClients) {
     housekeeper_->say(true, formatted("this process may have {} open files, but only {} more can "
                                       "be opened, so clients may be refused; {}",

@@ -23,6 +23,8 @@
 
 namespace caisson::engine {
 
+class HealthKeeper;
+
 using Creation = Engine::Creation;
 
 class EngineImpl {
@@ -37,6 +39,11 @@ class EngineImpl {
   uint32_t poll();
   Code wait_ready(uint64_t timeout_ns);
   monitoring::NodeStatus status() const;
+  // The same, as the pollers last published it. Any thread, also with an inline poller.
+  monitoring::NodeStatus published_status() const;
+  // Gives the lead of each log to a voter that is in step, and waits for that. Any thread but a
+  // poller's.
+  void hand_over_all(uint64_t timeout_ns);
   // Takes new certificate files at once, and reopens the log file, which may have been moved away.
   // Any thread.
   void refresh();
@@ -79,6 +86,8 @@ class EngineImpl {
   Result<void> start_links();
   tl::unexpected<Error> no_such_log(std::string_view name) const;
 
+  monitoring::NodeStatus status_with(std::vector<monitoring::LogStatus> logs) const;
+
   // engine_logs.cpp
   Result<void> host(const LogOptions& log);
   Result<std::unique_ptr<Archivist>> open_archivist(const LogOptions& log);
@@ -101,6 +110,7 @@ class EngineImpl {
   std::unique_ptr<Fabric> fabric_;
   std::atomic<uint64_t> beats_arrived_{0};
   std::vector<std::unique_ptr<Poller>> pollers_;
+  std::unique_ptr<HealthKeeper> health_;
   std::unique_ptr<Router> router_;
   std::unique_ptr<Links> links_;
   std::unique_ptr<ClientContext> forwarding_;

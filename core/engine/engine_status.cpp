@@ -2,6 +2,7 @@
 // The status of a node.
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/health_keeper.hpp"
 #include "core/links/utc.hpp"
 
 namespace caisson::engine {
@@ -28,9 +29,12 @@ monitoring::PollerStatus poller_status(const Poller& poller, const PollerSeat& s
 }
 
 void describe_links(const Links& links, monitoring::NodeStatus& status) {
+  status.clients = links.clients();
   if (const auto ends = links.certificate_ends()) {
+    const auto now = std::chrono::system_clock::now();
     status.certificates = {utc_text(ends->own), utc_text(ends->authority),
-                           ending_text(ends->first(), std::chrono::system_clock::now())};
+                           ending_text(ends->first(), now),
+                           std::chrono::floor<std::chrono::seconds>(ends->first() - now).count()};
   }
   for (const Difference& each : links.differences()) {
     status.problems.push_back(describe(each, status.replica));
@@ -38,9 +42,43 @@ void describe_links(const Links& links, monitoring::NodeStatus& status) {
   }
 }
 
+void describe_way(const Links& links, const Fabric& fabric, const Poller& poller,
+                  monitoring::PeerStatus& peer) {
+  const uint64_t since_ns = poller.suspects_since_ns(peer.id);
+  const uint64_t now_ns = std::max(poller.clock().now_ns(), since_ns);
+  peer.suspected_ms = since_ns == 0 ? 0 : (now_ns - since_ns) / 1'000'000 + 1;
+  peer.loses_full_frames = fabric.loses_full_frames().has(peer.id);
+  peer.link_problem = links.problem(peer.id);
+  peer.twin = links.twin(peer.id);
+}
+
+// Adds what only the configuration of the node explains.
+void explain(const EngineOptions& options, const LogImpl& log, monitoring::LogStatus& status) {
+  if (status.stuck)
+    status.stuck_because = Fabric::stuck_reason(options.fabric, log.published().stuck_by);
+  for (monitoring::MemberStatus& member : status.members.members) {
+    member.demoted = log.options().slow == SlowPolicy::demote && member.part == "learner" &&
+                     !member.away && voters_of(options).has(member.replica);
+  }
+}
+
 }  // namespace
 
 monitoring::NodeStatus EngineImpl::status() const {
+  std::vector<monitoring::LogStatus> logs;
+  for (const HostedLog* const each : logs_.all())
+    explain(options_, each->log, logs.emplace_back(*each->log.status()));
+  return status_with(std::move(logs));
+}
+
+monitoring::NodeStatus EngineImpl::published_status() const {
+  std::vector<monitoring::LogStatus> logs;
+  for (const HostedLog* const each : logs_.all())
+    explain(options_, each->log, logs.emplace_back(each->log.published_status()));
+  return status_with(std::move(logs));
+}
+
+monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus> logs) const {
   monitoring::NodeStatus status;
   status.version = version();
   status.cluster = to_hex(options_.cluster);
@@ -64,12 +102,16 @@ monitoring::NodeStatus EngineImpl::status() const {
     status.peers.push_back({peer.id, peer.host, peer.port, peer.spare});
     if (peer.id == options_.replica) continue;
     status.links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";
+    if (!closed()) describe_way(*links_, *fabric_, first_poller(), status.peers.back());
   }
   status.problems = fabric_->problems();
   if (!closed()) describe_links(*links_, status);
   const DirectMessages& direct = router_->direct_messages();
   status.express = {direct.sent(), direct.received(), direct.refused()};
-  for (const HostedLog* const each : logs_.all()) status.logs.push_back(*each->log.status());
+  status.logs = std::move(logs);
+  if (options_.fabric == FabricKind::dpdk)
+    status.fabric_address = options_.dpdk.address.substr(0, options_.dpdk.address.find('/'));
+  health_->describe(status);
   return status;
 }
 

@@ -26,7 +26,7 @@ LogImpl::LogImpl(const LogOptions& options, Poller& poller, LogParts parts)
       state_(replica_->log()),
       past_(state_, options_.archive.empty() ? nullptr : &parts_.archivist->catalog()),
       openings_(*replica_, poller.waiting_room()),
-      reporter_(options_, *replica_, *parts_.upkeep, poller) {}
+      reporter_(options_, *replica_, poller) {}
 
 uint32_t LogImpl::turn(uint64_t now_ns) {
   if (closed_.load(std::memory_order_relaxed)) return 0;
@@ -145,7 +145,7 @@ Code LogImpl::push_holds_and_wait() {
 }
 
 void LogImpl::publish_now(uint64_t now_ns) {
-  const Reporter::Changes changes = reporter_.publish(now_ns);
+  const Reporter::Changes changes = reporter_.publish(now_ns, intake_.held_back());
   // The seal has revoked grants, here and at the peers.
   if (changes.new_term) upkeep_due_ns_ = now_ns + kUpkeepDelayNs;
   if (changes.followers && upkeep_due_ns_ == kNever && parts_.upkeep->outdated())

@@ -84,8 +84,9 @@ class LogImpl {
   Position tail() const { return state_.committed(); }
   const ConditionJournal& conditions() const { return reporter_.conditions(); }
   Result<std::unique_ptr<EventSource>> events() const;
-  std::string why_refused(Code code) const;      // an append
-  Result<monitoring::LogStatus> status() const;  // log_status.cpp; never fails
+  std::string why_refused(Code code) const;        // an append
+  Result<monitoring::LogStatus> status() const;    // log_status.cpp; never fails
+  monitoring::LogStatus published_status() const;  // for threads other than the application's
   std::string status_json() const;
 
   // Readers get `trimmed` through here. With archives, the ring may begin later.
@@ -216,6 +217,10 @@ class LogImpl {
   void publish_lead(uint64_t now_ns);
   void publish_now(uint64_t now_ns);
   Followers followers() const;
+  Leadership leadership(Term led, const replication::ReplicaStatus& now) const;
+  Marks completed(Marks marks) const;
+  monitoring::LogStatus status_of(const replication::ReplicaStatus& now, Term led,
+                                  Followers known) const;
 
   // Constant after construction.
   const LogOptions options_;

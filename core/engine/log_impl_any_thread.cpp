@@ -17,7 +17,11 @@ replication::ReplicaStatus LogImpl::replica_status() const {
 Leadership LogImpl::leadership() const {
   const Term led = poller_.runs_inline() ? replica_->leading() : leading();
   if (led != Term{} && !closed()) return {self_, led, true};
-  const replication::ReplicaStatus now = replica_status();
+  return leadership(Term{}, replica_status());
+}
+
+Leadership LogImpl::leadership(Term led, const replication::ReplicaStatus& now) const {
+  if (led != Term{} && !closed()) return {self_, led, true};
   // The status also names this replica when it is elected but does not serve yet, or no longer
   // serves.
   return {now.leader == self_ ? ReplicaId{} : now.leader, now.term, false};
@@ -27,8 +31,9 @@ std::string LogImpl::why_refused(Code code) const {
   return engine::why_refused(name(), code, entry_bytes_max(), published().without_names);
 }
 
-Marks LogImpl::marks() const {
-  Marks marks = replica_status().marks;
+Marks LogImpl::marks() const { return completed(replica_status().marks); }
+
+Marks LogImpl::completed(Marks marks) const {
   marks.committed = state_.committed();
   marks.trimmed = trimmed();
   for (Position* const mark : {&marks.submitted, &marks.replicated, &marks.persisted})
@@ -129,9 +134,9 @@ Members LogImpl::members() const {
 }
 
 Followers LogImpl::followers() const {
-  if (!poller_.runs_inline()) return reporter_.followers();
-  Followers followers;
-  followers.count = static_cast<uint32_t>(replica().peers(followers.all));
+  Followers followers = reporter_.followers();
+  if (poller_.runs_inline())
+    followers.count = static_cast<uint32_t>(replica().peers(followers.all));
   return followers;
 }
 

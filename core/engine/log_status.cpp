@@ -7,6 +7,9 @@
 #include "core/engine/archivist.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/poller.hpp"
+#include "core/health/report.hpp"
+#include "core/log/view_entry.hpp"
+#include "core/replication/leader/ring_room.hpp"
 #include "pmem/disk_file.hpp"
 
 namespace caisson::engine {
@@ -21,7 +24,7 @@ std::optional<uint64_t> unless(uint64_t none, uint64_t value) {
   return value != none ? std::optional(value) : std::nullopt;
 }
 
-std::optional<monitoring::ContradictionStatus> status_of(
+std::optional<monitoring::ContradictionStatus> contradiction_of(
     const control::Contradiction& contradiction) {
   if (contradiction.through.value == 0) return std::nullopt;
   return monitoring::ContradictionStatus{contradiction.from, contradiction.through};
@@ -36,14 +39,18 @@ const char* part_of(const Members& view, ReplicaId id) {
 }
 
 // Adds what a leader knows of its follower.
-void describe_follower(const replication::PeerStatus& peer, Offset tail_end,
+void describe_follower(const replication::PeerStatus& peer, const Steps& steps, Offset tail_end,
                        monitoring::MemberStatus& member) {
-  member.state = !peer.attached ? "detached" : peer.in_sync ? "in_sync" : "catching_up";
+  const uint64_t out_of_step_ms = steps.out_of_step_ns[peer.id.value] / kNsPerMs;
+  if (steps.ever_in_step.has(peer.id)) member.out_of_step_ms = out_of_step_ms;
+  const char* const granted = out_of_step_ms < health::kLatelyMs ? "in_sync" : "stalled";
+  member.state = !peer.attached ? "detached" : peer.in_sync ? granted : "catching_up";
+  member.new_region = peer.new_region;
   member.suspected = peer.suspected;
   member.slow = peer.slow;
-  member.behind_bytes = distance(peer.validated_end, tail_end);
+  member.behind_bytes = distance(peer.new_region ? Offset{} : peer.validated_end, tail_end);
   if (!peer.attached && peer.refused != Code::ok) member.refused = caisson::name(peer.refused);
-  member.contradiction = status_of(peer.contradiction);
+  member.contradiction = contradiction_of(peer.contradiction);
   if (peer.attached && !peer.in_sync) {
     member.caught_up_bytes = peer.written_end - peer.caught_from;
     member.to_go_bytes = distance(peer.written_end, tail_end);
@@ -54,8 +61,8 @@ void describe_follower(const replication::PeerStatus& peer, Offset tail_end,
   member.lag = {lag.held, lag.entries, lag.bytes, ms, lag.at_bound};
 }
 
-monitoring::ViewStatus status_of(const Members& view, const Followers& followers, Offset tail_end,
-                                 StandbyPolicy policy) {
+monitoring::ViewStatus view_status(const Members& view, const Followers& followers, Offset tail_end,
+                                   StandbyPolicy policy) {
   monitoring::ViewStatus status;
   status.view = view.view;
   status.position = view.position;
@@ -69,7 +76,7 @@ monitoring::ViewStatus status_of(const Members& view, const Followers& followers
     member.away = view.away.has(id);
     member.replaced = followers.replaced.has(id);
     for (const auto& peer : std::span(followers.all).first(followers.count)) {
-      if (peer.id == id) describe_follower(peer, tail_end, member);
+      if (peer.id == id) describe_follower(peer, followers.steps, tail_end, member);
     }
   });
   if (view.standbys.empty()) return status;
@@ -107,7 +114,7 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.stuck = now.stuck;
   status.forgot = now.forgot;
   status.replaced = now.replaced;
-  status.contradiction = status_of(now.contradiction);
+  status.contradiction = contradiction_of(now.contradiction);
   status.poison = {now.poisoned, now.poison.pages, now.poison.at, false};
   status.scrub = {now.scrub.through, now.scrub.rounds, now.scrub.findings, now.scrub.repaired,
                   now.scrub.corrupt};
@@ -123,11 +130,45 @@ uint64_t used_bytes(const log::LogState& state, Offset tail_end) {
                   tail_end);
 }
 
+monitoring::HolderStatus holder_of(const monitoring::LogStatus& status,
+                                   const Followers& followers) {
+  monitoring::HolderStatus holder{status.leader, "", status.marks.applied};
+  const auto hold = [&](ReplicaId replica, const std::string& reader, Position free_through) {
+    if (free_through < holder.free_through) holder = {replica, reader, free_through};
+  };
+  if (status.archive) hold(status.leader, "", status.archive->through);
+  for (const monitoring::ReaderStatus& reader : status.readers) {
+    if (!status.archive) hold(status.leader, reader.name, Position{reader.from.value - 1});
+  }
+  for (const auto& peer : std::span(followers.all).first(followers.count))
+    hold(peer.id, "", peer.free_through);
+  return holder;
+}
+
+// Adds what only a leader knows of the log.
+void describe_lead(const Followers& followers, monitoring::LogStatus& status) {
+  const uint64_t taken_bytes =
+      status.used_bytes + replication::headroom_bytes(status.ring_bytes, status.has_names);
+  status.room_bytes = status.ring_bytes - std::min(status.ring_bytes, taken_bytes);
+  status.blocked_ms = followers.steps.blocked_ns / kNsPerMs;
+  status.trim_holder = holder_of(status, followers);
+}
+
 }  // namespace
 
 Result<monitoring::LogStatus> LogImpl::status() const {
-  const replication::ReplicaStatus now = replica_status();
-  const Leadership leads = leadership();
+  const Term led = poller_.runs_inline() ? replica_->leading() : leading();
+  return status_of(replica_status(), led, followers());
+}
+
+monitoring::LogStatus LogImpl::published_status() const {
+  const Term led = leading();
+  return status_of(published(), led, reporter_.followers());
+}
+
+monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, Term led,
+                                         Followers known) const {
+  const Leadership leads = leadership(led, now);
   monitoring::LogStatus status;
   describe_replica(now, status);
   status.name = options_.name;
@@ -136,12 +177,14 @@ Result<monitoring::LogStatus> LogImpl::status() const {
   status.leader = leads.leader;
   status.leads = leads.is_self;
   status.term = leads.term;
-  status.marks = marks();
+  status.marks = completed(now.marks);
   describe_readers(holds_, poller_.clock().now_ns(), status);
-  Followers known = followers();  // published less often than the role
+  // The followers are published less often than the role.
   if (now.role != replication::Role::leader && now.role != replication::Role::attaching)
     known.count = 0;
-  status.members = status_of(members(), known, now.tail_end, options_.standby_policy);
+  const Members view =
+      members_of(now.membership, now.view_position, now.view_position <= state_.committed());
+  status.members = view_status(view, known, now.tail_end, options_.standby_policy);
   status.used_bytes = closed() ? 0 : used_bytes(state_, now.tail_end);
   status.ring_bytes = options_.ring_bytes;
   status.entry_bytes_max = options_.entry_bytes_max;
@@ -158,6 +201,7 @@ Result<monitoring::LogStatus> LogImpl::status() const {
   status.numa_node = parts_.numa_node;
   if (state_.time_marks().trimmed()) status.ring_trimmed = state_.trimmed();
   if (parts_.archivist != nullptr) parts_.archivist->describe(status);
+  if (status.leads) describe_lead(known, status);
   return status;
 }
 

@@ -197,6 +197,7 @@ void Poller::report_suspicions() {
     const bool suspected = detector_.suspected(peer);
     if (suspected == ((suspected_bits_ & bit) != 0)) return;
     suspected_bits_ ^= bit;
+    suspects_since_ns_[peer.value].store(suspected ? now_ns_ : 0);
     if (suspected) {
       // The kernel may have woken only this node to report a death, so wake the others.
       wake_peers(transport::Postbox::News::urgent);

@@ -4,6 +4,7 @@
 // poller's turn counts as the poller's thread meanwhile.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -118,6 +119,8 @@ class Poller {
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
   uint64_t borrowed_turns() const { return borrowed_turns_.load(std::memory_order_relaxed); }
   ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
+  // When this poller began to suspect `peer`; 0: it does not.
+  uint64_t suspects_since_ns(ReplicaId peer) const { return suspects_since_ns_[peer.value].load(); }
   void on_link(ReplicaId peer, bool up);
   // Ends a sleep of the poller, because there is work in memory that it reads in every turn.
   void hint() {
@@ -263,6 +266,7 @@ class Poller {
   std::atomic<bool> stop_{false};
   const Poller* first_ = this;
   std::atomic<uint64_t> suspected_bits_{0};
+  std::array<std::atomic<uint64_t>, kReplicaIdMax + 1> suspects_since_ns_{};
   std::atomic<int> running_on_{-1};
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};

@@ -7,8 +7,9 @@
 #include <atomic>
 #include <cstdint>
 
+#include "caisson/options.hpp"
 #include "core/engine/condition_journal.hpp"
-#include "core/engine/fabrics/fabric.hpp"
+#include "core/engine/step_watch.hpp"
 #include "core/replication/replica.hpp"
 #include "core/threads/published.hpp"
 
@@ -21,13 +22,13 @@ struct Followers {
   uint32_t count = 0;
   std::array<replication::PeerStatus, kReplicaIdMax> all{};
   ReplicaSet replaced;  // voters whose region replaced a lost one
+  Steps steps;
 };
 
 class Reporter {
  public:
   // All arguments outlive it.
-  Reporter(const LogOptions& log, const replication::Replica& replica, const Upkeep& upkeep,
-           Poller& poller);
+  Reporter(const LogOptions& log, const replication::Replica& replica, Poller& poller);
 
   // ---- [any thread], as last published ----
   Term leading() const { return Term{leading_.load(std::memory_order_acquire)}; }
@@ -46,7 +47,7 @@ class Reporter {
     bool new_term;   // the promise or the leader has changed
     bool followers;  // they were looked at, too
   };
-  Changes publish(uint64_t now_ns);
+  Changes publish(uint64_t now_ns, bool appends_held_back);
   void note_condition();
 
  private:
@@ -55,13 +56,12 @@ class Reporter {
 
   void report_changes(const replication::ReplicaStatus& before,
                       const replication::ReplicaStatus& now);
-  void report_pace(const Followers& followers);
-  void report_connections(const Followers& followers, uint64_t now_ns);
+  void publish_followers(const replication::ReplicaStatus& status, bool appends_held_back,
+                         uint64_t now_ns);
 
   const LogOptions& log_;
   const ReplicaId self_;
   const replication::Replica& replica_;
-  const Upkeep& upkeep_;
   Poller& poller_;
 
   // Used by the poller only.
@@ -70,19 +70,9 @@ class Reporter {
   uint64_t published_ns_ = 0;
   uint64_t followers_ns_ = 0;
   replication::ReplicaStatus last_status_;
-  ReplicaSet slow_;                       // as last reported
-  ReplicaSet at_bound_;                   // standbys, as last seen
-  control::Contradiction contradiction_;  // as last reported, of this replica
-  // Whether a follower takes this leader's writes, and since when. Valid for the term that is led.
-  struct Connection {
-    bool attached = false;
-    bool missed = false;  // reported as missing for too long
-    uint64_t since_ns = 0;
-    uint64_t told_ns = 0;
-    control::Contradiction contradiction;  // as last reported
-  };
-  Term connected_term_;
-  std::array<Connection, kReplicaIdMax + 1> connections_{};
+  ReplicaSet slow_;      // as last seen
+  ReplicaSet at_bound_;  // standbys, as last seen
+  StepWatch steps_;
 
   // Written by the poller, read by all.
   alignas(kCacheLineBytes) std::atomic<uint64_t> leading_{0};

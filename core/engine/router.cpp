@@ -7,7 +7,9 @@
 #include "core/control/introduction_format.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/health_keeper.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/health/report_format.hpp"
 #include "core/links/greeting.hpp"
 
 namespace caisson::engine {
@@ -41,12 +43,13 @@ class LinkOutbox final : public control::Outbox {
 
 Router::Router(const EngineOptions& options, Fabric& fabric,
                const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
-               StateCourier& courier, Housekeeper& housekeeper)
+               StateCourier& courier, HealthKeeper& health, Housekeeper& housekeeper)
     : options_(options),
       fabric_(fabric),
       pollers_(pollers),
       logs_(logs),
       courier_(courier),
+      health_(health),
       housekeeper_(housekeeper),
       direct_messages_(fabric.postbox()),
       node_exchange_(exchange_for(fabric.heartbeats(), kLogOfNode)) {
@@ -129,6 +132,7 @@ void Router::on_frame(ReplicaId from, std::string frame) {
   if (control::is_state_frame(std::as_bytes(std::span(frame)))) {
     return courier_.on_frame(from, std::move(frame));
   }
+  if (health::is_report_frame(frame)) return health_.on_frame(from, frame);
   if (archive::is_piece_frame(frame)) return take_piece(from, std::move(frame));
   const auto bytes = std::as_bytes(std::span(frame));
   if (control::is_introduction_frame(bytes)) return take_introduction(from, frame);
@@ -193,6 +197,7 @@ void Router::on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) {
 
 void Router::on_link(ReplicaId peer, bool up) {
   for (const auto& poller : pollers_) poller->on_link(peer, up);
+  if (up) health_.on_link_up(peer);
 }
 
 std::shared_ptr<ClientHandler> Router::on_client(const std::string& name,

@@ -19,6 +19,8 @@
 
 namespace caisson::engine {
 
+class HealthKeeper;
+
 // Serves clients that connect to the engine's port; see NodeServer.
 class ClientAcceptor {
  public:
@@ -33,7 +35,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   // The pollers do not run yet. All arguments stay until pollers and links have stopped.
   Router(const EngineOptions& options, Fabric& fabric,
          const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
-         StateCourier& courier, Housekeeper& housekeeper);
+         StateCourier& courier, HealthKeeper& health, Housekeeper& housekeeper);
 
   // Without links, the messages that would go by them are dropped.
   void send_by(Links* links) { links_.store(links, std::memory_order_release); }
@@ -78,6 +80,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   const std::vector<std::unique_ptr<Poller>>& pollers_;
   const LogTable& logs_;
   StateCourier& courier_;
+  HealthKeeper& health_;
   Housekeeper& housekeeper_;
   std::atomic<Links*> links_{nullptr};
   DirectMessages direct_messages_;

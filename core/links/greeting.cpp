@@ -52,6 +52,8 @@ std::string encode(const Greeting& greeting) {
   out.set_version_max(greeting.version_max);
   out.set_identity(to_uri(greeting.self));
   out.set_expected_node(greeting.expected_node.value);
+  out.set_process(greeting.process);
+  out.set_brief(greeting.brief);
   if (greeting.socket) {
     out.mutable_socket()->set_from(greeting.socket->here);
     out.mutable_socket()->set_to(greeting.socket->there);
@@ -67,6 +69,7 @@ std::string encode(const Welcome& welcome) {
   out.set_message(welcome.message.substr(0, kMessageTextBytesMax));
   out.set_identity(to_uri(welcome.self));
   out.set_no_clients(welcome.no_clients);
+  out.set_process(welcome.process);
   return out.SerializeAsString();
 }
 
@@ -105,9 +108,13 @@ Result<Greeting> decode_greeting(std::span<const std::byte> bytes) try {
   if (in.has_socket() &&
       (identity->role != PeerRole::node || std::max(ends.here, ends.there) > kSocketEndMax))
     return refuse("bad ends of a socket");
-  return Greeting{in.version_min(), in.version_max(), *identity,
+  return Greeting{in.version_min(),
+                  in.version_max(),
+                  *identity,
                   ReplicaId{static_cast<uint8_t>(in.expected_node())},
-                  in.has_socket() ? std::optional(ends) : std::nullopt};
+                  in.has_socket() ? std::optional(ends) : std::nullopt,
+                  in.process(),
+                  in.brief()};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }
@@ -120,7 +127,8 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   if (!code || !identity || identity->role != PeerRole::node) return refuse("bad welcome");
   const bool no_clients =
       *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
-  return Welcome{*code, in.version(), *identity, plain_text(in.message()), no_clients};
+  return Welcome{*code,      in.version(), *identity, plain_text(in.message()),
+                 no_clients, in.process()};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }

@@ -21,12 +21,14 @@ namespace caisson::engine {
 
 // 2: several control messages in a frame (core/control/batch_format.hpp).
 // 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
-//    Pieces of archives (core/archive/piece_format.hpp).
+//    Pieces of archives (core/archive/piece_format.hpp), and reports of health
+//    (core/health/report_format.hpp).
 inline constexpr uint32_t kLinkVersion = 3;     // newest spoken
 inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
 inline constexpr uint32_t kLinkVersionBatches = 2;
 inline constexpr uint32_t kLinkVersionSettings = 3;
 inline constexpr uint32_t kLinkVersionArchives = 3;
+inline constexpr uint32_t kLinkVersionReports = 3;
 inline constexpr size_t kGreetingBytesMax = 4096;
 
 struct Greeting {
@@ -36,6 +38,8 @@ struct Greeting {
   ReplicaId expected_node;  // 0: any
   // As the caller sees them. Empty: a control link, or the connection of a client.
   std::optional<SocketEnds> socket{};
+  uint64_t process = 0;  // of a node: random, and new with each start; 0: not known
+  bool brief = false;    // a command that asks a few questions
 };
 
 struct Welcome {
@@ -44,6 +48,7 @@ struct Welcome {
   Identity self;            // of the accepting node
   std::string message;      // if code is not ok
   bool no_clients = false;  // it refuses because it serves no clients
+  uint64_t process = 0;     // as in the Greeting
 };
 
 std::string encode(const Greeting& greeting);

@@ -21,12 +21,20 @@ std::shared_ptr<Dial> Dial::start(asio::io_context& io, DialOptions options, Don
   auto dial = std::make_shared<Dial>(io, std::move(options), std::move(done));
   dial->timer_.expires_after(dial->options_.timeout);
   dial->timer_.async_wait([dial](const asio::error_code& error) {
-    if (!error) dial->finish(tl::unexpected(explain(asio::error::timed_out, nullptr, dial->who_)));
+    if (!error) dial->finish(tl::unexpected(dial->too_late()));
   });
   dial->stream_ =
       std::make_shared<FrameStream>(io, asio::ip::tcp::socket(io), dial->options_.tls, dial->who_);
   dial->resolve();
   return dial;
+}
+
+Error Dial::too_late() const {
+  if (!connected_) return explain(asio::error::timed_out, nullptr, who_);
+  return {Code::timed_out,
+          who_ +
+              " does not answer, although its machine takes the connection: its process is frozen "
+              "or overloaded, or the network drops large packets"};
 }
 
 void Dial::resolve() {
@@ -63,6 +71,7 @@ void Dial::connect_next(asio::error_code before) {
       endpoint, [self = shared_from_this()](const asio::error_code& refused) {
         if (!self->done_) return;
         if (refused) return self->connect_next(refused);
+        self->connected_ = true;
         self->stream_->configure(0);
         self->stream_->handshake(FrameStream::Side::dialled, [self](Result<void> shaken) {
           if (!self->done_) return;
@@ -99,7 +108,7 @@ void Dial::greet() {
   }
   auto queue = std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse);
   queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
-                              options_.socket}));
+                              options_.socket, options_.process, options_.brief}));
   stream_->open(shared_from_this(), std::move(queue), kGreetingBytesMax);
   stream_->pump();
 }
@@ -127,7 +136,7 @@ void Dial::on_stream_frame(std::string frame) {
             "{} chooses protocol version {}, which this side did not offer: upgrade the older node",
             who_, welcome->version)));
   }
-  finish(Dialled{stream_, node.node, welcome->version});
+  finish(Dialled{stream_, node.node, welcome->version, welcome->process});
 }
 
 void Dial::on_stream_closed(const Error& why) { finish(tl::unexpected(why)); }

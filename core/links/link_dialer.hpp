@@ -24,14 +24,18 @@ struct DialOptions {
   Identity self;
   ReplicaId expected_node;  // 0: any of the cluster
   std::chrono::milliseconds timeout{5'000};
-  bool* no_clients = nullptr;          // set if the node refuses because it serves no clients
-  std::optional<SocketEnds> socket{};  // as in the Greeting
+  bool* no_clients = nullptr;  // set if the node refuses because it serves no clients
+  // As in the Greeting.
+  std::optional<SocketEnds> socket{};
+  uint64_t process = 0;
+  bool brief = false;
 };
 
 struct Dialled {
   std::shared_ptr<FrameStream> stream;  // not opened yet
   ReplicaId node;
   uint32_t version = 0;  // that both speak
+  uint64_t process = 0;  // as in the Welcome
 };
 
 // One attempt. The object exists as long as the attempt is under way.
@@ -50,6 +54,7 @@ class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial
   void connect(const asio::ip::tcp::resolver::results_type& endpoints);
   void connect_next(asio::error_code before);
   void greet();
+  Error too_late() const;
   Result<void> check_certificate();
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
@@ -58,6 +63,7 @@ class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial
   DialOptions options_;
   std::string who_;
   Done done_;
+  bool connected_ = false;
   asio::ip::tcp::resolver resolver_;
   std::deque<asio::ip::tcp::endpoint> endpoints_;  // of the host, not tried yet
   asio::steady_timer timer_;

@@ -175,8 +175,8 @@ void Links::Impl::close_all() {
   for (auto& input : inputs_) {
     if (input) std::exchange(input, nullptr)->stop();
   }
-  while (!sessions.empty()) {
-    const auto session = *sessions.begin();
+  while (!sessions_.empty()) {
+    const auto session = *sessions_.begin();
     session->end(Error{Code::closed, "this node stops"});
   }
   std::array<std::shared_ptr<PeerLink>, kReplicaIdMax + 1> links;
@@ -257,6 +257,35 @@ std::vector<Difference> Links::Impl::differences() const {
   const std::lock_guard lock(mutex_);
   for (const auto& [peer, its] : differences_) all.insert(all.end(), its.begin(), its.end());
   return all;
+}
+
+// ---- Clients ----
+
+std::optional<Seat> Links::Impl::seat_for(bool of_node, bool brief) {
+  const auto free = [this](Seat seat, size_t limit) {
+    return seated_[static_cast<size_t>(seat)].load() < limit;
+  };
+  // A command takes the reserve first, so that it does not fill the last seat, and report that.
+  if (brief && free(Seat::of_command, kReservedConnections)) return Seat::of_command;
+  if (free(Seat::ordinary, options.clients_max)) return Seat::ordinary;
+  if (of_node && free(Seat::of_node, kReservedConnections * static_cast<size_t>(peers().count())))
+    return Seat::of_node;
+  ++clients_refused_;
+  return std::nullopt;
+}
+
+void Links::Impl::add(const std::shared_ptr<ClientSession>& session) {
+  sessions_.insert(session);
+  ++seated_[static_cast<size_t>(session->seat())];
+}
+
+void Links::Impl::forget(const std::shared_ptr<ClientSession>& session) {
+  seated_[static_cast<size_t>(session->seat())] -= sessions_.erase(session);
+}
+
+monitoring::ClientsStatus Links::Impl::clients() const {
+  return {seated_[static_cast<size_t>(Seat::ordinary)].load(), options.clients_max,
+          clients_refused_.load()};
 }
 
 // ---- The port ----------------------------------------------------------------------------------
@@ -376,6 +405,15 @@ uint32_t Links::version(ReplicaId peer) const {
 }
 
 std::vector<Difference> Links::differences() const { return impl_->differences(); }
+std::string Links::problem(ReplicaId peer) const {
+  const auto peer_link = impl_->link(peer);
+  return peer_link ? peer_link->problem() : "";
+}
+std::string Links::twin(ReplicaId peer) const {
+  const auto peer_link = impl_->link(peer);
+  return peer_link ? peer_link->twin() : "";
+}
+monitoring::ClientsStatus Links::clients() const { return impl_->clients(); }
 void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
 void Links::dial_socket(ReplicaId peer, SocketEnds ends) {
   if (const auto to = impl_->link(peer))

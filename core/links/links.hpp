@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "caisson/options.hpp"
+#include "caisson/status.hpp"
 #include "core/links/certs.hpp"
 #include "core/links/identity.hpp"
 #include "core/links/link_key.hpp"
@@ -32,6 +33,10 @@ namespace caisson::engine {
 
 // The longest frame has one largest payload with its envelope.
 inline constexpr size_t kFrameBytesMax = (size_t{1} << 20) + (size_t{64} << 10);
+
+// Beyond clients_max, so many connections are left for brief commands, and as many for each other
+// node.
+inline constexpr size_t kReservedConnections = 16;
 
 struct LinkPeer {
   ReplicaId id;
@@ -130,6 +135,12 @@ class Links {
 
   // The settings in which the peers that are connected now differ from this node. Any thread.
   std::vector<Difference> differences() const;
+
+  // Why the link to `peer` is down; empty: it is not, or that is not known yet. Any thread.
+  std::string problem(ReplicaId peer) const;
+  // The host of a second process that runs as `peer`, and is refused; empty: none. Any thread.
+  std::string twin(ReplicaId peer) const;
+  monitoring::ClientsStatus clients() const;  // any thread
 
   // Adds a peer, or moves it to another address: dials it at once. Any thread.
   void set_peer(const LinkPeer& peer);

@@ -16,13 +16,18 @@
 #include <string>
 #include <thread>
 
+#include "base/chance.hpp"
 #include "core/links/frame_stream.hpp"
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
 #include "core/links/refusals.hpp"
 #include "core/links/socket_dialer.hpp"
+#include "core/links/twins.hpp"
 
 namespace caisson::engine {
+
+// The limit against which the connection of a client counts.
+enum class Seat : uint8_t { ordinary, of_command, of_node };
 
 // The sending half of the link to one peer. It is dialled again and again until it is up.
 class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<PeerLink> {
@@ -33,7 +38,11 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   bool up() const { return up_.load(std::memory_order_acquire); }  // any thread
   // The version that was last agreed on; 0: none so far. Any thread.
   uint32_t version() const { return version_.load(std::memory_order_acquire); }
+  std::string problem() const;  // any thread
+  std::string twin() const;     // any thread
 
+  // False: that process is a twin of the peer, and has to be refused.
+  bool admit(uint64_t process, const std::string& host);
   void dial();
   void move_to(const LinkPeer& peer);
   void dial_now();  // if it is waiting for its back-off to pass
@@ -47,6 +56,7 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
   void lost(const Error& why);
+  bool note_problem(const std::string& problem);
   void tell_down();
 
   Links::Impl& links_;
@@ -57,7 +67,10 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   std::shared_ptr<Dial> dial_;
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
-  std::string last_problem_;
+  uint64_t process_ = 0;  // that the link has last reached
+  mutable std::mutex mutex_;
+  std::string last_problem_;  // guarded by mutex_
+  Twins twins_;               // guarded by mutex_
   SocketDialer sockets_;
   std::atomic<bool> up_{false};
   std::atomic<uint32_t> version_{0};
@@ -74,7 +87,9 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
   void on_first_bytes();
   void refuse_other_kind();
   void on_shaken(Result<void> shaken);
-  bool take_client(const std::string& name, const Welcome& welcome);
+  void answer_node(const Greeting& greeting, Welcome& welcome);
+  void answer_client(const Greeting& greeting, Welcome& welcome);
+  bool take_client(const std::string& name, bool of_node, Seat seat, const Welcome& welcome);
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
   void refuse(const Error& why);
@@ -143,9 +158,10 @@ class ClientChannelImpl : public ClientChannel {
 class ClientSession : public FrameStream::Owner,
                       public std::enable_shared_from_this<ClientSession> {
  public:
-  ClientSession(Links::Impl& links, std::string name, std::shared_ptr<FrameStream> stream,
-                std::shared_ptr<ClientChannelImpl> channel);
+  ClientSession(Links::Impl& links, std::string name, Seat seat,
+                std::shared_ptr<FrameStream> stream, std::shared_ptr<ClientChannelImpl> channel);
   void start(std::shared_ptr<ClientHandler> handler);
+  Seat seat() const { return seat_; }
   void pump() { stream_->pump(); }
   void pause(bool by_owner);
   void pause_until_drained();
@@ -158,6 +174,7 @@ class ClientSession : public FrameStream::Owner,
 
   Links::Impl& links_;
   const std::string name_;
+  const Seat seat_;
   std::shared_ptr<FrameStream> stream_;
   const std::shared_ptr<ClientChannelImpl> channel_;
   std::shared_ptr<ClientHandler> handler_;
@@ -187,12 +204,16 @@ class Links::Impl {
   void forget(const std::shared_ptr<Incoming>& incoming);
   // Reports a refused connection from `who`, or counts it.
   void on_refused(const std::string& who, const Error& why);
-  void forget(const std::shared_ptr<ClientSession>& session) { sessions.erase(session); }
+  // A free seat for a client; none: it has to be refused.
+  std::optional<Seat> seat_for(bool of_node, bool brief);
+  void add(const std::shared_ptr<ClientSession>& session);
+  void forget(const std::shared_ptr<ClientSession>& session);
+  monitoring::ClientsStatus clients() const;  // any thread
 
   const LinksOptions options;
   LinksHandler& handler;
   mutable asio::io_context io{1};
-  std::set<std::shared_ptr<ClientSession>> sessions;
+  const uint64_t process = random_word();
   uint16_t port = 0;
 
  private:
@@ -209,6 +230,9 @@ class Links::Impl {
   asio::steady_timer accept_pause_{io};
   bool told_of_files_ = false;  // a lack of descriptors was reported since the last connection
   std::deque<std::shared_ptr<Incoming>> incoming_;
+  std::set<std::shared_ptr<ClientSession>> sessions_;
+  std::array<std::atomic<uint64_t>, 3> seated_{};  // by Seat
+  std::atomic<uint64_t> clients_refused_{0};
   Refusals refusals_;
   asio::steady_timer refusals_timer_{io};
   bool refusals_counted_ = false;  // the timer runs

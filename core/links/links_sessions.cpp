@@ -52,6 +52,7 @@ DialOptions PeerLink::dial_options() const {
   options.tls = links_.tls();
   options.self = links_.self();
   options.expected_node = peer_.id;
+  options.process = links_.process;
   options.timeout = std::chrono::milliseconds(links_.options.greeting_timeout_ms);
   return options;
 }
@@ -73,7 +74,8 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   stream_ = std::move(dialled->stream);
   stream_->configure(kPeerLostAfterMs);
   backoff_ms_ = links_.options.backoff_min_ms;
-  last_problem_.clear();
+  process_ = dialled->process;
+  (void)note_problem("");
   // The waiting frames were made for the version that was agreed on before. A peer that now speaks
   // an older version could not read them.
   const bool understands = dialled->version >= version();
@@ -103,11 +105,8 @@ void PeerLink::on_stream_closed(const Error& why) { lost(why); }
 void PeerLink::lost(const Error& why) {
   const bool was_up = up_.exchange(false, std::memory_order_acq_rel);
   stream_.reset();
-  const std::string problem = formatted("link to node {}: {}", peer_.id, why.message);
-  if (problem != last_problem_) {
-    last_problem_ = problem;
-    links_.handler.on_problem(Error{why.code, problem});
-  }
+  if (note_problem(why.message))
+    links_.handler.on_problem({why.code, formatted("link to node {}: {}", peer_.id, why.message)});
   waiting_ = true;
   backoff_.expires_after(std::chrono::milliseconds(backoff_ms_));
   backoff_ms_ = std::min(backoff_ms_ * 2, links_.options.backoff_max_ms);
@@ -115,6 +114,27 @@ void PeerLink::lost(const Error& why) {
     if (!error && self->waiting_) self->dial();
   });
   if (was_up) tell_down();
+}
+
+// True: it is another one than before.
+bool PeerLink::note_problem(const std::string& problem) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(last_problem_, problem) != problem;
+}
+
+std::string PeerLink::problem() const {
+  const std::lock_guard lock(mutex_);
+  return last_problem_;
+}
+
+bool PeerLink::admit(uint64_t process, const std::string& host) {
+  const std::lock_guard lock(mutex_);
+  return twins_.admit(process, host, up() ? process_ : 0, std::chrono::steady_clock::now());
+}
+
+std::string PeerLink::twin() const {
+  const std::lock_guard lock(mutex_);
+  return twins_.refused(std::chrono::steady_clock::now());
 }
 
 void PeerLink::hang_up() {
@@ -221,17 +241,9 @@ void Incoming::on_stream_frame(std::string frame) {
   }
   Welcome welcome = judge(*greeting, certificate_, links_.self(), links_.peers());
   const bool client = greeting->self.role == PeerRole::client;
-  if (client && welcome.code == Code::ok && links_.sessions.size() >= links_.options.clients_max) {
-    welcome.code = Code::again;
-    welcome.message =
-        "too many clients are connected: try later, or raise server.clients_max and the limit on "
-        "open files";
-  }
-  if (client && welcome.code == Code::ok && !take_client(greeting->self.client, welcome)) {
-    welcome.code = Code::denied;
-    welcome.message = "this node takes no clients: try another node";
-    welcome.no_clients = true;
-  }
+  welcome.process = links_.process;
+  if (welcome.code == Code::ok)
+    client ? answer_client(*greeting, welcome) : answer_node(*greeting, welcome);
   if (welcome.code != Code::ok) {
     queue_->push(encode(welcome));
     stream_->pump();
@@ -252,13 +264,38 @@ void Incoming::on_stream_frame(std::string frame) {
   links_.on_peer_connected(greeting->self.node, std::move(stream_), welcome.version);
 }
 
-// True: a session has taken over the stream.
-bool Incoming::take_client(const std::string& name, const Welcome& welcome) {
+void Incoming::answer_node(const Greeting& greeting, Welcome& welcome) {
+  if (links_.link(greeting.self.node)->admit(greeting.process, who_.substr(0, who_.rfind(':'))))
+    return;
+  welcome.code = Code::exists;
+  welcome.message = formatted(
+      "another process runs as replica {}, at the address of its [[peer]]: stop this one for good",
+      greeting.self.node);
+}
+
+void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
+  const std::string& name = greeting.self.client;
   const bool of_node =
       certificate_ ? certificate_->role == PeerRole::node : name.starts_with("node-");
+  const auto seat = links_.seat_for(of_node, greeting.brief);
+  if (!seat) {
+    welcome.code = Code::again;
+    welcome.message =
+        "too many clients are connected: try later, or raise server.clients_max and the limit on "
+        "open files";
+  } else if (!take_client(name, of_node, *seat, welcome)) {
+    welcome.code = Code::denied;
+    welcome.message = "this node takes no clients: try another node";
+    welcome.no_clients = true;
+  }
+}
+
+// True: a session has taken over the stream.
+bool Incoming::take_client(const std::string& name, bool of_node, Seat seat,
+                           const Welcome& welcome) {
   const auto channel = std::make_shared<ClientChannelImpl>(
       links_.io, links_.options.client_queue_bytes_max, of_node);
-  const auto session = std::make_shared<ClientSession>(links_, name, stream_, channel);
+  const auto session = std::make_shared<ClientSession>(links_, name, seat, stream_, channel);
   channel->attach(session);
   channel->queue()->push(encode(welcome));
   auto handler = links_.handler.on_client(name, channel);
@@ -372,17 +409,18 @@ void ClientChannelImpl::detach() {
   io_ = nullptr;
 }
 
-ClientSession::ClientSession(Links::Impl& links, std::string name,
+ClientSession::ClientSession(Links::Impl& links, std::string name, Seat seat,
                              std::shared_ptr<FrameStream> stream,
                              std::shared_ptr<ClientChannelImpl> channel)
     : links_(links),
       name_(std::move(name)),
+      seat_(seat),
       stream_(std::move(stream)),
       channel_(std::move(channel)) {}
 
 void ClientSession::start(std::shared_ptr<ClientHandler> handler) {
   handler_ = std::move(handler);
-  links_.sessions.insert(shared_from_this());
+  links_.add(shared_from_this());
   stream_->open(shared_from_this(), channel_->queue(), kFrameBytesMax);
   stream_->pump();
 }

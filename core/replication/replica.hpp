@@ -143,6 +143,9 @@ struct PeerStatus {
   bool standby = false;
   StandbyLag lag{};                        // of a standby
   control::Contradiction contradiction{};  // it holds what this leader's log lacks
+  Offset persisted_end{};
+  bool new_region = false;  // it runs with a region that the view does not name
+  Position free_through{};  // as far as it is concerned, the ring may be trimmed through here
 };
 
 struct Claim {

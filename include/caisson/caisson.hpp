@@ -102,6 +102,9 @@ class Engine {
   Result<monitoring::NodeStatus> status() const;
   // The same as a JSON object; "{}" in place of an error.
   std::string status_json() const;
+  // The metrics of this node in the text format of Prometheus (docs/monitoring.md). Any thread may
+  // call it, also with an inline poller, and it never waits for a poller. closed.
+  Result<std::string> metrics() const;
 
   // Waits up to timeout_ns for the asynchronous appends that are outstanding. Then it stops
   // serving, persists cursors and releases locks. The replica may be opened again, also by another

@@ -143,6 +143,13 @@ struct ServerOptions {
   uint32_t clients_max = 4096;
 };
 
+// Where `caisson node` serves metrics, liveness and readiness over HTTP (R59). An application
+// serves Engine::metrics() by its own means.
+struct MetricsOptions {
+  std::string listen_host = "127.0.0.1";
+  uint16_t port = 0;  // 0: nowhere
+};
+
 struct LogOptions {
   std::string name;                   // [a-z0-9_-]{1,64}
   uint64_t id = 0;                    // the same on every replica; 1 …
@@ -242,6 +249,7 @@ struct EngineOptions {
 
   DpdkOptions dpdk{};  // with FabricKind::dpdk
   ServerOptions server{};
+  MetricsOptions metrics{};
 
   // Sets `fabric`, and the three times of failure detection to the defaults of that fabric and of
   // `persistence`. With TCP one lost packet may cost 200 ms, and a seal waits for disks.

@@ -44,7 +44,7 @@ struct LagStatus {
   bool at_bound = false;
 };
 
-// One member of a log. Only the leader knows more than `replica`, `part`, `replaced` and `away`.
+// One member of a log. docs/status.md says which fields only the leader knows.
 struct MemberStatus {
   ReplicaId replica;
   std::string part;
@@ -59,6 +59,9 @@ struct MemberStatus {
   std::optional<ContradictionStatus> contradiction;
   std::optional<LagStatus> lag;
   bool away = false;
+  bool demoted = false;
+  bool new_region = false;
+  std::optional<uint64_t> out_of_step_ms;
 };
 
 struct StandbyBoundsStatus {
@@ -159,6 +162,13 @@ struct RetentionStatus {
   std::string refused;
 };
 
+// The replica or reader that needs the oldest entries of the ring.
+struct HolderStatus {
+  ReplicaId replica;
+  std::string reader;
+  Position free_through;
+};
+
 // One replica of a log.
 struct LogStatus {
   std::string name;
@@ -204,6 +214,10 @@ struct LogStatus {
   std::optional<Position> ring_trimmed;
   std::optional<ArchiveStatus> archive;
   std::optional<RetentionStatus> retention;
+  std::string stuck_because;
+  std::optional<uint64_t> room_bytes;
+  std::optional<uint64_t> blocked_ms;
+  std::optional<HolderStatus> trim_holder;
 };
 
 struct PollerStatus {
@@ -230,12 +244,18 @@ struct PeerStatus {
   std::string host;
   uint16_t port = 0;
   bool spare = false;
+  std::optional<uint64_t> unheard_ms{};
+  std::optional<uint64_t> suspected_ms{};
+  bool loses_full_frames = false;
+  std::string link_problem{};
+  std::string twin{};
 };
 
 struct CertificateStatus {
   std::string ends;
   std::string authority_ends;
   std::string warning;
+  std::optional<int64_t> left_s{};
 };
 
 // A setting that has to be equal, and differs.
@@ -250,6 +270,41 @@ struct DirectMessageStatus {
   uint64_t sent = 0;
   uint64_t received = 0;
   uint64_t refused = 0;
+};
+
+struct ClientsStatus {
+  uint64_t connected = 0;
+  uint64_t max = 0;
+  uint64_t refused = 0;
+};
+
+// A loss of availability or of redundancy. docs/health.md lists the causes.
+struct Trouble {
+  std::string cause;
+  ReplicaId replica;
+  std::string log;
+  std::string what;
+  std::string cure;
+  bool operator==(const Trouble&) const = default;
+};
+
+struct LogHealth {
+  std::string name;
+  std::string level;
+  ReplicaId leader;
+  bool takes_appends = false;
+  uint32_t survives = 0;
+  std::vector<ReplicaId> in_step;
+  std::vector<ReplicaId> awaited;
+  bool operator==(const LogHealth&) const = default;
+};
+
+// The judgement of a whole cluster (R64).
+struct Health {
+  std::string level;
+  std::vector<LogHealth> logs;
+  std::vector<Trouble> troubles;
+  bool operator==(const Health&) const = default;
 };
 
 // One node, with its replicas.
@@ -278,6 +333,10 @@ struct NodeStatus {
   std::vector<DifferenceStatus> differences;
   DirectMessageStatus express;
   std::vector<LogStatus> logs;
+  std::string fabric_address;
+  std::optional<ClientsStatus> clients;
+  std::optional<Health> health;
+  std::optional<bool> ready;
 };
 
 }  // namespace monitoring

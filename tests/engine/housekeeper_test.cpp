@@ -9,6 +9,7 @@
 
 #include "core/engine/engine_events.hpp"
 #include "core/engine/engine_housekeeper.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -67,25 +68,17 @@ TEST(Housekeeper, SeekingAQuorumInVainIsSaidOnce) {
 }
 
 TEST(Housekeeper, AReplicaThatCannotEndGrantsOnSharedMemoryNamesNoAdapter) {
-  EventRing ring;
-  for (const Code code : {Code::busy, Code::no_space, Code::io}) {
-    Event event = event_of_main();
-    event.kind = Event::Kind::stuck;
-    event.code = code;
-    ring.put(event);
-  }
-  const auto lines = written(ring, "error", "max_map_count");
-  ASSERT_EQ(lines.size(), 3u);
-  EXPECT_THAT(lines[0], ::testing::HasSubstr("wait for processes that may still write"));
-  EXPECT_THAT(lines[1], ::testing::HasSubstr("free some space"));
-  for (const std::string& line : lines) {
-    EXPECT_THAT(line, ::testing::Not(::testing::HasSubstr("adapter")));
-  }
+  const auto reason = [](Code code) { return Fabric::stuck_reason(FabricKind::shm, code); };
+  EXPECT_THAT(reason(Code::busy), ::testing::HasSubstr("wait for processes that may still write"));
+  EXPECT_THAT(reason(Code::no_space), ::testing::HasSubstr("free some space"));
+  EXPECT_THAT(reason(Code::io), ::testing::HasSubstr("max_map_count"));
+  for (const Code code : {Code::busy, Code::no_space, Code::io})
+    EXPECT_THAT(reason(code), ::testing::Not(::testing::HasSubstr("adapter")));
 }
 
 TEST(Housekeeper, EventThatNeedsAnOperatorIsAnErrorThatNamesTheLogAndTheCure) {
   EventRing ring;
-  for (const Event::Kind kind : {Event::Kind::leader, Event::Kind::no_room, Event::Kind::fault,
+  for (const Event::Kind kind : {Event::Kind::leader, Event::Kind::stalled, Event::Kind::fault,
                                  Event::Kind::recovered, Event::Kind::corrupt}) {
     Event event = event_of_main();
     event.kind = kind;
@@ -95,9 +88,8 @@ TEST(Housekeeper, EventThatNeedsAnOperatorIsAnErrorThatNamesTheLogAndTheCure) {
   }
   const auto lines = written(ring, "error", "Look after the memory");
   ASSERT_EQ(lines.size(), 3u) << "the others are no errors";
-  EXPECT_THAT(lines[0], ::testing::HasSubstr("log main: the salvage area is full"));
-  EXPECT_THAT(lines[0], ::testing::HasSubstr("caisson salvage list"));
-  EXPECT_THAT(lines[0], ::testing::HasSubstr("its size cannot change"));
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("log main: this replica gives up the lead"));
+  EXPECT_THAT(lines[0], ::testing::HasSubstr("(MTU)"));
   EXPECT_THAT(lines[1], ::testing::HasSubstr("corrupt after position 41"));
   EXPECT_THAT(lines[2], ::testing::HasSubstr("3 entries have become corrupt"));
 }

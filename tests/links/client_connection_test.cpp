@@ -242,6 +242,23 @@ TEST_F(ClientTest, OnlySoManyClientsAreTaken) {
   }
 }
 
+TEST_F(ClientTest, FullNodeKeepsAReserveForBriefCommands) {
+  options_.clients_max = 1;
+  node_ = start(options_, told_);
+  const auto ordinary = connect();
+  auto brief = client_options(node_->port());
+  brief.brief = true;
+  std::vector<std::unique_ptr<ClientConnection>> commands;
+  for (size_t i = 0; i < engine::kReservedConnections; ++i) {
+    auto command = ClientConnection::connect(brief);
+    ASSERT_TRUE(command) << command.error().message;
+    commands.push_back(std::move(*command));
+  }
+  EXPECT_EQ(connect_error(brief).code, Code::again);
+  EXPECT_EQ(node_->clients().connected, 1U);
+  EXPECT_EQ(node_->clients().refused, 1U);
+}
+
 TEST_F(ClientTest, ANodeMayTakeNoClients) {
   told_.take_clients = false;
   EXPECT_EQ(connect_error(client_options(node_->port())).code, Code::denied);

@@ -58,6 +58,29 @@ TEST_F(LinksTest, NoFrameIsTakenFromAPeerWhoseSettingsDiffer) {
   EXPECT_FALSE(b_told.receiving_keys[one_]) << "nor any direct message";
 }
 
+TEST_F(LinksTest, SecondProcessOfAPeerIsRefusedAndARestartedOneIsNot) {
+  NodeRecorder a_told, b_told, twin_told, restarted_told;
+  auto a = start(node_options(one_, {two_}), a_told);
+  auto b = start(node_options(two_, {one_}), b_told);
+  connect_both(*a, one_, *b, two_);
+  ASSERT_TRUE(a_told.wait_link(two_, true) && b_told.wait_link(one_, true));
+  auto twin = start(node_options(two_, {one_}), twin_told);
+  twin->set_peer({one_, "127.0.0.1", a->port()});
+  ASSERT_TRUE(twin_told.wait_problem("another process runs as replica 2", Code::exists));
+  EXPECT_EQ(a->twin(two_), "127.0.0.1");
+  ASSERT_TRUE(b_told.wait_link(one_, true));
+  const size_t problems = b_told.problem_count();
+  std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  EXPECT_EQ(b_told.problem_count(), problems) << b_told.problems_text();
+
+  // The link to the old process is still up, as after a loss of power.
+  twin.reset();
+  auto restarted = start(node_options(two_, {one_}), restarted_told);
+  restarted->send(one_, "new");
+  restarted->set_peer({one_, "127.0.0.1", a->port()});
+  EXPECT_TRUE(a_told.wait_frames(1));
+}
+
 TEST_F(LinksTest, FramesOfEverySizeUpToTheLimitArriveWhole) {
   NodeRecorder a_told, b_told;
   auto a = start(node_options(one_, {two_}), a_told);

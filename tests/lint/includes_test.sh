@@ -19,7 +19,7 @@ allowed() {
     core/control/*) echo '^((caisson|base|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
     core/replication/*)
       echo '^((caisson|base|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
-    core/archive/* | core/config/* | core/threads/*)
+    core/archive/* | core/health/* | core/config/* | core/threads/*)
       local folder=${1#core/}
       echo "^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
     core/links/*)
@@ -27,9 +27,9 @@ allowed() {
     core/client/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/* | core/engine/peer_regions.cpp)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
     recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;

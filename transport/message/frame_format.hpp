@@ -27,7 +27,9 @@ enum class Kind : uint8_t {
   data,      // the piece at `at`, under the nonce of the read
   ask,       // asks for a `standing`; `sequence` is a nonce
   standing,  // promise and cell, under the nonce of the question; 0: no poller waits for them
-  beat,      // `at` is the number of the newest beat that the sender has received
+  // `at` is the number of the newest beat that the sender has received, and `sequence` that of the
+  // newest full-sized one; 0 from release 0.1.1.
+  beat,
 };
 
 // A frame is a header, the fixed part of its kind, a rest, and a tag over all of these.

@@ -3,6 +3,14 @@
 
 namespace caisson::transport::message {
 
+namespace {
+
+// Six probes in a row have to be lost, while later small beats arrive, before that is reported.
+constexpr uint64_t kProbeEveryNs = 250'000'000;
+constexpr uint64_t kProbesLostAfterNs = 6 * kProbeEveryNs;
+
+}  // namespace
+
 MessageHeartbeats::MessageHeartbeats(Dispatcher& dispatcher, const MessageOptions& options,
                                      uint64_t pause_ns)
     : dispatcher_(dispatcher),
@@ -33,8 +41,8 @@ Code MessageHeartbeats::meet(ReplicaId id, Bytes introduction) {
   const uint64_t before = peer->connection.peer_instance();
   const Code code = peer->connection.meet(introduction);
   if (peer->connection.peer_instance() != before) {
-    peer->newest = 0;
-    unheard_.store((unheard() | just(id)).bits, std::memory_order_relaxed);
+    peer->newest = peer->newest_full = 0;
+    peer->heard = false;
   }
   return code;
 }
@@ -43,13 +51,20 @@ void MessageHeartbeats::beat() {
   if (dispatcher_.carrier().ordered()) note_connections();
   if (dispatcher_.look_at_clock() < beat_at_ns_) return;
   beat_at_ns_ = dispatcher_.now_ns() + pause_ns_;
+  // On an ordered carrier, a lost probe would hold up all later beats.
+  const bool probes = !dispatcher_.carrier().ordered() && dispatcher_.now_ns() >= probe_at_ns_;
+  if (probes) probe_at_ns_ = dispatcher_.now_ns() + kProbeEveryNs;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
     Peer& peer = *peer_of(id);
-    // Beats fill a frame until the first echo. A switch with too small an MTU then shows at the
-    // start, and not with the first large entry.
-    const size_t padding = unheard().has(id) ? peer.connection.piece_bytes() : 0;
-    peer.connection.send(peer.connection.key(), {.kind = Kind::beat, .at = peer.newest}, {},
-                         Bytes(padding_).first(padding));
+    const auto send = [&](size_t padding) {
+      peer.connection.send(peer.connection.key(),
+                           {.kind = Kind::beat, .sequence = peer.newest_full, .at = peer.newest},
+                           {}, Bytes(padding_).first(padding));
+    };
+    // Beats fill a frame until the first echo. A node behind too small an MTU is then suspected
+    // from its start on, and does not become the leader.
+    if (probes || !peer.heard) send(peer.connection.piece_bytes());
+    if (peer.heard) send(0);
   });
   dispatcher_.carrier().flush();
 }
@@ -74,18 +89,24 @@ bool MessageHeartbeats::take(const Frame& frame) {
     return false;
   }
   peer->newest = header.number;
+  if (!frame.rest.empty()) peer->newest_full = header.number;
   if (header.at > peer->echoed.load(std::memory_order_relaxed)) {
     peer->echoed.store(header.at, std::memory_order_relaxed);
-    unheard_.store((unheard() - just(id)).bits, std::memory_order_relaxed);
+    peer->heard = true;
+    // The numbers of frames follow this node's clock.
+    const bool lost = !dispatcher_.carrier().ordered() && header.sequence != 0 &&
+                      header.at > header.sequence + kProbesLostAfterNs;
+    peer->loses_full.store(lost, std::memory_order_relaxed);
   }
   return false;  // no work, so that an idle poller may nap
 }
 
 Beat MessageHeartbeats::read(ReplicaId id) const {
   const Peer* const peer = peer_of(id);
-  const uint64_t echoed = peer != nullptr ? peer->echoed.load(std::memory_order_relaxed) : 0;
-  return {echoed, false, echoed != 0,
-          peer != nullptr && peer->connected.load(std::memory_order_relaxed)};
+  if (peer == nullptr) return {};
+  const uint64_t echoed = peer->echoed.load(std::memory_order_relaxed);
+  return {echoed, false, echoed != 0, peer->connected.load(std::memory_order_relaxed),
+          peer->loses_full.load(std::memory_order_relaxed)};
 }
 
 }  // namespace caisson::transport::message

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Heartbeats as frames. Each beat echoes the newest one from its receiver, and only that echo
 // counts. A peer therefore looks alive only while its pollers run (R27) and frames pass in both
-// directions. A replayed beat proves nothing.
+// directions. A replayed beat proves nothing. Some beats fill a frame, to probe the MTU (R64).
 #pragma once
 
 #include <atomic>
@@ -12,7 +12,7 @@
 
 namespace caisson::transport::message {
 
-// Thread: the first poller's, except for read() and unheard().
+// Thread: the first poller's, except for read().
 class MessageHeartbeats final : public Heartbeats, private Channel {
  public:
   MessageHeartbeats(Dispatcher& dispatcher, const MessageOptions& options, uint64_t pause_ns);
@@ -27,9 +27,6 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
   void beat() override;
   Beat read(ReplicaId peer) const override;
 
-  // The peers that have introduced themselves by the control links, and have echoed no beat since.
-  ReplicaSet unheard() const { return {unheard_.load(std::memory_order_relaxed)}; }
-
  private:
   struct Peer {
     Peer(Dispatcher& dispatcher, const MessageOptions& options, ReplicaId id)
@@ -38,6 +35,9 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
     uint64_t newest = 0;                 // the number of its newest beat
     std::atomic<uint64_t> echoed{0};     // the number of our newest beat that it has echoed
     std::atomic<bool> connected{false};  // by an ordered carrier
+    bool heard = false;                  // its present process has echoed a beat
+    uint64_t newest_full = 0;            // the number of its newest full-sized beat
+    std::atomic<bool> loses_full{false};
   };
   Peer* peer_of(ReplicaId id) const {
     return id.value <= kReplicaIdMax ? peers_[id.value].get() : nullptr;
@@ -51,7 +51,7 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
   const uint32_t channel_;
   const std::vector<std::byte> padding_;
   uint64_t beat_at_ns_ = 0;
-  std::atomic<uint64_t> unheard_{0};
+  uint64_t probe_at_ns_ = 0;
   std::array<std::unique_ptr<Peer>, kReplicaIdMax + 1> peers_;
 };
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The message fabric on the ports of DPDK.
-#include <bit>
 #include <utility>
 
 #include "base/text.hpp"
@@ -20,16 +19,12 @@ class DpdkCarriers final : public Carriers {
     return device_->carrier(index);
   }
 
-  std::string trouble(ReplicaSet unheard) const override {
+  std::string trouble() const override {
     for (const auto& port : device_->ports()) {
       if (!port.up)
         return "the DPDK port " + port.name + " has no link: check its cable, and the other end";
     }
-    if (unheard.empty()) return "";
-    return formatted(
-        "replica {} has answered over its control link, but not over DPDK: check dpdk.address on "
-        "both nodes, and that the network carries UDP packets of dpdk.mtu bytes",
-        std::countr_zero(unheard.bits));
+    return "";
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/log_backend.hpp"
 #include "transport/no_postbox.hpp"
 
 namespace caisson::engine {
@@ -68,6 +69,12 @@ void Fabric::look_after() {
   const bool was_at_home = std::exchange(at_home_, setup_.lock.of(directory));
   if (was_at_home && !at_home_) setup_.tell(directory_replaced(directory));
   look(at_home_);
+  if (traits_.shared_memory) return;
+  ReplicaSet losing;
+  for_each(others_of(setup_.options), [&](ReplicaId peer) {
+    if (heartbeats_->read(peer).loses_full_frames) losing.add(peer);
+  });
+  loses_full_frames_.store(losing.bits);
 }
 
 void Fabric::close() {

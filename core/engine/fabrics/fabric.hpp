@@ -3,6 +3,7 @@
 // fabric is one file in this folder, a row in fabric.cpp, and one in transport/fabric_traits.hpp.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -114,6 +115,8 @@ class Fabric {
   // ---- [any thread] ----
   // Why this process cannot use its adapter; empty: it can.
   virtual std::string fault() const { return {}; }
+  // The peers that get small frames, but no full-sized ones, as of the last look.
+  ReplicaSet loses_full_frames() const { return {loses_full_frames_.load()}; }
   // A sentence for each peer that cannot be reached until an operator acts.
   virtual std::vector<std::string> problems() const { return {}; }
 
@@ -140,7 +143,8 @@ class Fabric {
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   std::unique_ptr<transport::Postbox> postbox_;
   std::vector<std::function<void()>> beat_;  // one for each poller
-  bool at_home_ = true;                      // at the last look
+  std::atomic<uint64_t> loses_full_frames_{0};
+  bool at_home_ = true;  // at the last look
 };
 
 // One row of the table of fabrics.

@@ -19,10 +19,7 @@ namespace {
 
 namespace message = transport::message;
 
-// A trouble is reported when so many looks in a row have found it, because a link takes seconds to
-// come up.
-constexpr std::chrono::seconds kNetworkLookPeriod{1};
-constexpr int kNetworkLooksUntilSure = 4;
+constexpr std::chrono::milliseconds kNetworkLookPeriod{200};
 
 class PollerPlatform final : public message::SystemPlatform {
  public:
@@ -70,7 +67,6 @@ class MessageFabric final : public Fabric {
     auto beats =
         std::make_unique<message::MessageHeartbeats>(*dispatchers_.front(), options_, pause_ns);
     if (auto opened = beats->open(); !opened) return opened;
-    beats_ = beats.get();
     adopt(std::move(beats));
     return {};
   }
@@ -91,10 +87,7 @@ class MessageFabric final : public Fabric {
     const auto now = std::chrono::steady_clock::now();
     if (now < look_at_) return;
     look_at_ = now + kNetworkLookPeriod;
-    const std::string found = carriers_->trouble(beats_->unheard());
-    looks_ = found == std::exchange(found_, found) ? looks_ + 1 : 1;
-    if (!found.empty() && looks_ != kNetworkLooksUntilSure) return;
-    if (!found.empty()) setup().tell({Code::io, found});
+    const std::string found = carriers_->trouble();
     const std::lock_guard lock(mutex_);
     fault_ = found;
   }
@@ -104,10 +97,7 @@ class MessageFabric final : public Fabric {
   std::unique_ptr<Carriers> carriers_;
   PollerPlatform platform_;
   std::vector<std::unique_ptr<message::Dispatcher>> dispatchers_;  // one for each poller
-  const message::MessageHeartbeats* beats_ = nullptr;
   std::chrono::steady_clock::time_point look_at_{};
-  std::string found_;
-  int64_t looks_ = 0;
   mutable std::mutex mutex_;
   std::string fault_;  // guarded by mutex_
 };

@@ -16,9 +16,8 @@ class Carriers {
  public:
   virtual ~Carriers() = default;
   virtual transport::message::Carrier& of_poller(uint32_t index) = 0;
-  // The fault of the network, and its cure; empty: there is none. The peers of `unheard` have
-  // answered over their control links, but sent no frame. Thread: the housekeeper.
-  virtual std::string trouble(ReplicaSet unheard) const = 0;
+  // The fault of the network, and its cure; empty: there is none. Thread: the housekeeper.
+  virtual std::string trouble() const = 0;
 };
 
 // Gives peers access to `region`, which lies in `file`. `disk`: null unless that is on a disk.

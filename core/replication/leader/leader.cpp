@@ -209,18 +209,22 @@ size_t Leader::peers(std::span<PeerStatus> out) const {
     if (count == out.size()) return;
     const FollowerState& peer = followers_[id];
     const bool standby = standbys_.standbys().has(id);
-    out[count++] = {.id = id,
-                    .attached = followers_.attached(id),
-                    .in_sync = followers_.in_step().has(id),
-                    .suspected = c_.detector.suspected(id),
-                    .slow = peer.slow,
-                    .refused = peer.refused,
-                    .validated_end = peer.validated_end,
-                    .caught_from = peer.caught_from,
-                    .written_end = peer.posted,
-                    .standby = standby,
-                    .lag = standby ? standbys_.lag_of(id) : StandbyLag{},
-                    .contradiction = peer.contradiction};
+    out[count++] = {
+        .id = id,
+        .attached = followers_.attached(id),
+        .in_sync = followers_.in_step().has(id),
+        .suspected = c_.detector.suspected(id),
+        .slow = peer.slow,
+        .refused = peer.refused,
+        .validated_end = peer.validated_end,
+        .caught_from = peer.caught_from,
+        .written_end = peer.posted,
+        .standby = standby,
+        .lag = standby ? standbys_.lag_of(id) : StandbyLag{},
+        .contradiction = peer.contradiction,
+        .persisted_end = peer.persisted,
+        .new_region = !followers_.attached(id) && views_.has_new_region(id),
+        .free_through = trimmer_.holder(Position{UINT64_MAX}, followers_.all() - just(id)).applied};
   });
   return count;
 }

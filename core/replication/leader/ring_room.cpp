@@ -8,11 +8,6 @@ namespace caisson::replication {
 RingRoom::RingRoom(const Context& context, Followers& followers, const StandbyLimit& standbys)
     : c_(context), followers_(followers), standbys_(standbys) {}
 
-uint64_t RingRoom::headroom_bytes(bool with_names) const {
-  constexpr uint64_t kForLaterLeaders = uint64_t{32} * 1024;
-  return kForLaterLeaders + checkpoint_bytes_max() * (with_names ? 2 : 1);
-}
-
 void RingRoom::refresh() {
   ring_end_ = c_.state.window_end();
   for_each(followers_.in_step(), [&](ReplicaId id) {

@@ -8,6 +8,15 @@
 
 namespace caisson::replication {
 
+constexpr uint64_t checkpoint_bytes_max(uint64_t ring_bytes) { return ring_bytes / 16; }
+
+// Appends of clients leave this room free for checkpoints, and for the term-start entries of later
+// leaders in a ring that is not trimmed. A log with names needs larger checkpoints.
+constexpr uint64_t headroom_bytes(uint64_t ring_bytes, bool with_names) {
+  constexpr uint64_t kForLaterLeaders = uint64_t{32} * 1024;
+  return kForLaterLeaders + checkpoint_bytes_max(ring_bytes) * (with_names ? 2 : 1);
+}
+
 class RingRoom {
  public:
   RingRoom(const Context& context, Followers& followers, const StandbyLimit& standbys);
@@ -23,11 +32,13 @@ class RingRoom {
   // All rings have room up to `end`, and `spare_bytes` more.
   bool fits(Offset end, uint64_t spare_bytes);
 
-  // Appends of clients leave this room free for checkpoints, and for the term-start entries of
-  // later leaders in a ring that is not trimmed. A log with names needs larger checkpoints.
   uint64_t headroom_bytes() const { return headroom_bytes(c_.state.names().used()); }
-  uint64_t headroom_bytes(bool with_names) const;
-  uint64_t checkpoint_bytes_max() const { return c_.state.ring().bytes() / 16; }
+  uint64_t headroom_bytes(bool with_names) const {
+    return replication::headroom_bytes(c_.state.ring().bytes(), with_names);
+  }
+  uint64_t checkpoint_bytes_max() const {
+    return replication::checkpoint_bytes_max(c_.state.ring().bytes());
+  }
 
  private:
   void refresh();

@@ -35,6 +35,9 @@ class ViewChanger {
   void demote(ReplicaId id, Why why);
   // Notes the region from which a replica has sent `Hello`. True: the view names that region.
   bool note_region(ReplicaId from, uint64_t birth);
+  bool has_new_region(ReplicaId id) const {
+    return unnamed_.has(id) && births_[id.value] != c_.membership().births[id.value];
+  }
 
   // The view has to change further, or this replica has no vote in it.
   bool unsettled() const { return unsettled_; }

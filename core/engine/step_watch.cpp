@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/engine/step_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace caisson::engine {
+
+Steps StepWatch::look(const replication::ReplicaStatus& own,
+                      std::span<const replication::PeerStatus> followers, bool held_back,
+                      uint64_t now_ns) {
+  if (own.term != term_) {
+    *this = {};
+    term_ = own.term;
+  }
+  Steps steps;
+  for (const replication::PeerStatus& peer : followers) {
+    Follower& seen = followers_[peer.id.value];
+    // A new grant alone proves nothing, because it needs only the control link.
+    const bool takes = peer.persisted_end > seen.furthest || peer.persisted_end >= tail_end_;
+    seen.furthest = std::max(seen.furthest, peer.persisted_end);
+    const bool in_step = peer.attached && peer.in_sync && !peer.suspected && takes;
+    if (in_step) ever_in_step_.add(peer.id);
+    if (in_step || seen.in_step_ns == 0) seen.in_step_ns = now_ns;
+    steps.out_of_step_ns[peer.id.value] = now_ns - seen.in_step_ns;
+  }
+  steps.ever_in_step = ever_in_step_;
+  tail_end_ = own.tail_end;
+
+  const bool waits = held_back || own.marks.submitted > own.marks.committed;
+  const bool moved = std::exchange(committed_, own.marks.committed) != own.marks.committed;
+  if (moved || !waits || unblocked_ns_ == 0) unblocked_ns_ = now_ns;
+  steps.blocked_ns = now_ns - unblocked_ns_;
+  return steps;
+}
+
+}  // namespace caisson::engine

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The causes of trouble (R64). Their names are released words of the status and of the metrics.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "caisson/status.hpp"
+
+namespace caisson::health {
+
+using monitoring::Health;
+using monitoring::LogHealth;
+using monitoring::Trouble;
+
+struct Cause {
+  std::string_view name;
+  std::string_view runbook;  // the anchor of its case in docs/operations.md
+  // The replica takes part in nothing, and this does not pass by itself.
+  bool grave = false;
+};
+
+// Of a log.
+inline constexpr Cause kNoLeader{"no_leader", "a-log-has-no-leader"};
+inline constexpr Cause kNoCommit{"no_commit", "a-log-commits-nothing"};
+inline constexpr Cause kRingFull{"ring_full", "the-ring-is-full"};
+// Of the ways between nodes.
+inline constexpr Cause kSilent{"silent", "a-replica-does-not-answer"};
+inline constexpr Cause kCutOff{"cut_off", "a-network-fails"};
+inline constexpr Cause kControlLink{"control_link", "a-network-fails"};
+inline constexpr Cause kDataPath{"data_path", "a-network-fails"};
+inline constexpr Cause kSmallMtu{"small_mtu", "a-network-fails"};
+inline constexpr Cause kSettingsDiffer{"settings_differ", "the-settings-of-nodes-differ"};
+inline constexpr Cause kDuplicateIdentity{"duplicate_identity", "two-nodes-have-one-identity"};
+inline constexpr Cause kDuplicateAddress{"duplicate_address", "two-nodes-have-one-identity"};
+// Of a node.
+inline constexpr Cause kAdapter{"adapter", "a-network-fails"};
+inline constexpr Cause kCertificate{"certificate", "certificates-end"};
+inline constexpr Cause kClientsFull{"clients_full", "a-node-takes-no-more-clients"};
+// Of a member, as its leader sees it.
+inline constexpr Cause kBehind{"behind", "a-replica-is-behind"};
+inline constexpr Cause kAway{"away", "a-replica-is-behind"};
+inline constexpr Cause kSlow{"slow", "a-replica-is-slow"};
+inline constexpr Cause kDemoted{"demoted", "a-replica-is-slow"};
+inline constexpr Cause kStandbyAtBound{"standby_at_bound", "a-standby-stops-the-appends"};
+inline constexpr Cause kNotAdmitted{"not_admitted", "a-replica-has-lost-its-region", true};
+// Of a replica, as it sees itself.
+inline constexpr Cause kDisk{"disk", "a-disk-has-failed", true};
+inline constexpr Cause kPoisoned{"poisoned", "a-replica-is-poisoned", true};
+inline constexpr Cause kDeleted{"deleted", "a-regions-file-is-deleted-while-its-replica-runs",
+                                true};
+inline constexpr Cause kAmnesia{"amnesia", "a-replicas-data-were-put-back-from-an-older-copy",
+                                true};
+inline constexpr Cause kDiverged{"diverged", "acknowledged-entries-are-on-one-replica-only", true};
+inline constexpr Cause kSalvageFull{"salvage_full", "orphans", true};
+inline constexpr Cause kDamaged{"damaged", "a-replica-is-damaged"};
+inline constexpr Cause kStuck{"stuck", "a-network-fails"};
+inline constexpr Cause kCorrupt{"corrupt", "entries-are-corrupt"};
+inline constexpr Cause kArchive{"archive", "an-archive-has-trouble"};
+inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble"};
+inline constexpr Cause kRetention{"retention", "an-archive-has-trouble"};
+
+inline constexpr std::array kCauses{
+    kNoLeader,       kNoCommit,          kRingFull,         kSilent,
+    kCutOff,         kControlLink,       kDataPath,         kSmallMtu,
+    kSettingsDiffer, kDuplicateIdentity, kDuplicateAddress, kAdapter,
+    kCertificate,    kClientsFull,       kBehind,           kAway,
+    kSlow,           kDemoted,           kStandbyAtBound,   kNotAdmitted,
+    kDisk,           kPoisoned,          kDeleted,          kAmnesia,
+    kDiverged,       kSalvageFull,       kDamaged,          kStuck,
+    kCorrupt,        kArchive,           kArchiveSpace,     kRetention};
+
+inline bool has_cause(const Trouble& trouble, const Cause& cause) {
+  return trouble.cause == cause.name;
+}
+
+inline bool is_grave(const Trouble& trouble) {
+  return std::ranges::any_of(
+      kCauses, [&](const Cause& cause) { return cause.grave && has_cause(trouble, cause); });
+}
+
+// One line for people.
+inline std::string text_of(const Trouble& trouble) {
+  return (trouble.log.empty() ? "" : "log " + trouble.log + ": ") + trouble.what +
+         (trouble.cure.empty() ? "" : ": ") + trouble.cure;
+}
+
+}  // namespace caisson::health

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The troubles that the status of one node shows by itself.
+#include "base/text.hpp"
+#include "core/health/report.hpp"
+#include "core/replication/salvage.hpp"
+#include "pmem/lost_memory.hpp"
+
+namespace caisson::health {
+
+namespace {
+
+// The status and the node's log warn earlier, but a certificate that is renewed in time is no
+// trouble.
+constexpr int64_t kCertificateAheadS = int64_t{7} * 24 * 3600;
+
+class Troubles {
+ public:
+  explicit Troubles(ReplicaId replica) : replica_(replica) {}
+  // `what` follows the words "replica N".
+  void add(const Cause& cause, const std::string& log, const std::string& what,
+           std::string cure = "") {
+    all_.push_back({std::string(cause.name), replica_, log,
+                    formatted("replica {}{}", replica_, what), std::move(cure)});
+  }
+  // For a text of the status, which has its cure in it. Empty: no trouble.
+  void add_text(const Cause& cause, const std::string& log, const std::string& text) {
+    if (!text.empty()) add(cause, log, ": " + text);
+  }
+  std::vector<Trouble> take() { return std::move(all_); }
+
+ private:
+  const ReplicaId replica_;
+  std::vector<Trouble> all_;
+};
+
+// The reason for which a replica takes part in nothing. One may look like another, so the order
+// matters.
+void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
+  if (!log.disk_fault.empty()) return troubles.add_text(kDisk, log.name, log.disk_fault);
+  if (log.forgot) {
+    return troubles.add(kAmnesia, log.name,
+                        " has a region that went back in time, as another replica remembers (were "
+                        "its machine or its data put back from an older copy?)",
+                        pmem::kLostMemoryCure);
+  }
+  if (log.poison.deleted) {
+    return troubles.add(
+        kDeleted, log.name,
+        " has a region whose file was deleted while it is in use, so its entries end with its "
+        "process (a login manager deletes files in /dev/shm, see caisson doctor)",
+        pmem::kLostMemoryCure);
+  }
+  if (log.poison.poisoned) {
+    return troubles.add(kPoisoned, log.name,
+                        formatted(" cannot read the page at byte {} of its region any more (memory "
+                                  "poison, or the file was cut short)",
+                                  log.poison.at_byte),
+                        pmem::kLostMemoryCure);
+  }
+  if (log.replaced) {
+    return troubles.add(
+        kNotAdmitted, log.name,
+        " has a recreated region, which has no vote, because it knows no earlier acknowledgements",
+        "stop the node, move its data directory away, start it empty (caisson node --create "
+        "--join), and admit it (caisson member replace)");
+  }
+  if (log.role == "damaged") {
+    troubles.add(
+        kDamaged, log.name,
+        " lacks entries that it has acknowledged, and has no vote until a leader has repaired it",
+        "start all replicas, and move the lead to a sound voter (caisson leader transfer)");
+  }
+}
+
+void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
+  add_withdrawal(log, troubles);
+  if (log.contradiction) {
+    troubles.add(kDiverged, log.name,
+                 formatted(" is the only one with the acknowledged entries {} to {}, and the log "
+                           "goes on without them",
+                           log.contradiction->from, log.contradiction->through),
+                 "save them (caisson read --replica) before it comes back empty (caisson node "
+                 "--create --join, caisson member replace)");
+  }
+  if (log.orphans.full) {
+    troubles.add(kSalvageFull, log.name, " follows no leader, because its salvage area is full",
+                 replication::kFullAreaCure);
+  }
+  if (log.stuck) {
+    troubles.add(kStuck, log.name,
+                 " cannot revoke the write access of other nodes, and has no vote until it can",
+                 log.stuck_because);
+  }
+  if (log.scrub.rotten != Position{}) {
+    troubles.add(kCorrupt, log.name,
+                 formatted(" has a corrupt entry at position {}, which no peer has repaired yet",
+                           log.scrub.rotten),
+                 "start the other replicas, and look after its memory");
+  }
+  if (log.archive) {
+    troubles.add_text(kArchive, log.name, log.archive->fault);
+    troubles.add_text(kArchiveSpace, log.name, log.archive->warning);
+  }
+  if (log.retention) troubles.add_text(kRetention, log.name, log.retention->refused);
+}
+
+void add_certificates(const monitoring::CertificateStatus& certificates, Troubles& troubles) {
+  const int64_t left_s = certificates.left_s.value_or(INT64_MAX);
+  if (left_s > kCertificateAheadS) return;
+  // These dates sort as texts.
+  const bool own = certificates.ends <= certificates.authority_ends;
+  troubles.add(
+      kCertificate, "",
+      formatted(" has {} certificate that {} on {}, and from then on new connections are refused",
+                own ? "a" : "an authority's", left_s > 0 ? "expires" : "has expired",
+                own ? certificates.ends : certificates.authority_ends),
+      "renew it (caisson cert renew); the node takes the new file by itself");
+}
+
+}  // namespace
+
+bool is_own(const Trouble& trouble) {
+  const auto& causes = {kAdapter, kCertificate, kClientsFull,  kDamaged,  kStuck,
+                        kCorrupt, kArchive,     kArchiveSpace, kRetention};
+  return is_grave(trouble) ||
+         std::ranges::any_of(causes, [&](const Cause& cause) { return has_cause(trouble, cause); });
+}
+
+std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status) {
+  Troubles troubles(status.replica);
+  // The problems of the fabric come before those that repeat a difference.
+  const size_t of_fabric =
+      status.problems.size() - std::min(status.problems.size(), status.differences.size());
+  std::string adapter = status.adapter_fault;
+  for (size_t i = 0; i < of_fabric; ++i)
+    adapter += (adapter.empty() ? "" : "; ") + status.problems[i];
+  troubles.add_text(kAdapter, "", adapter);
+  if (status.certificates) add_certificates(*status.certificates, troubles);
+  if (status.clients && status.clients->connected >= status.clients->max) {
+    troubles.add(kClientsFull, "",
+                 formatted(" has {} clients, and takes no more", status.clients->max),
+                 "raise server.clients_max and the limit on open files, or end some clients");
+  }
+  for (const monitoring::LogStatus& log : status.logs) add_log(log, troubles);
+  return troubles.take();
+}
+
+}  // namespace caisson::health
