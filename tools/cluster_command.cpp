@@ -16,6 +16,7 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
+#include "tools/shared/health.hpp"
 #include "tools/shared/lost_memory.hpp"
 #include "tools/shared/lost_regions.hpp"
 #include "tools/shared/memory_trouble.hpp"
@@ -183,17 +184,23 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   return create_cluster(shape);
 }
 
-// Waits until every log has a leader, by the answer of the leader itself.
+// Waits until every log has a leader, by the answer of the leader itself. Then it gives the other
+// replicas a moment to get in step, so that a sound cluster is green when the command ends.
 Result<std::vector<ReplicaReport>> await_leaders(const Cluster& cluster, uint64_t timeout_ms,
                                                  Progress& progress) {
   const auto since = std::chrono::steady_clock::now();
   const auto until = since + std::chrono::milliseconds(timeout_ms);
-  for (;;) {
+  constexpr int kSettlingLooks = 25;
+  for (int settling = 0;;) {
     auto reports = ask_cluster(cluster);
     const auto waiting = std::find_if(
         cluster.logs.begin(), cluster.logs.end(),
         [&](const ClusterLog& log) { return leader_of(reports, log.name).value == 0; });
-    if (waiting == cluster.logs.end()) return reports;
+    if (waiting == cluster.logs.end()) {
+      if (++settling > kSettlingLooks || !is_settling(health_of(cluster, reports))) return reports;
+      std::this_thread::sleep_for(kClusterLookEvery);
+      continue;
+    }
     if (progress.due()) progress.show("waiting for a leader of log " + waiting->name + " …");
     if (std::chrono::steady_clock::now() >= until) {
       const std::string why = why_no_leader(cluster, reports, waiting->name);

@@ -14,7 +14,8 @@ void add_read(Commands& commands);
 void add_log_position(Commands& commands);  // tail, trim
 void add_status(Commands& commands);
 void add_member(Commands& commands);
-void add_recover(Commands& commands);  // member recover; call add_member first
+void add_recover(Commands& commands);   // member recover; call add_member first
+void add_may_stop(Commands& commands);  // member may-stop; the same
 void add_leader(Commands& commands);
 void add_log_files(Commands& commands);  // log verify, log dump
 void add_salvage(Commands& commands);

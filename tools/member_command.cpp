@@ -10,6 +10,7 @@
 #include "tools/commands.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
+#include "tools/shared/health.hpp"
 #include "tools/shared/node_link.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
@@ -454,28 +455,58 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   return change(options.choice, options.timeout_s, {goal}, json, &*lost);
 }
 
+// The part of the judgement that concerns one log.
+health::Health health_of_log(health::Health health, const std::string& log) {
+  std::erase_if(health.logs, [&](const health::LogHealth& each) { return each.name != log; });
+  std::erase_if(health.troubles,
+                [&](const health::Trouble& each) { return !each.log.empty() && each.log != log; });
+  if (!health.logs.empty()) health.level = health.logs.front().level;
+  return health;
+}
+
+// The leader does not know of every trouble, so the judgement has the last word.
+void correct_states(const health::LogHealth& judged, SeenView& view) {
+  for (size_t i = 0; i < view.members.size(); ++i) {
+    MemberStatus& member = view.members[i];
+    if (member.state != "in_sync" || std::ranges::count(judged.awaited, member.replica) == 0)
+      continue;
+    view.json["members"][i]["state"] = member.state = "stalled";
+  }
+}
+
+Result<Json> list_members(const Cluster& cluster, const std::string& log,
+                          std::optional<health::Health>& of_cluster, bool json) {
+  NodeLinks links(cluster, log);
+  const auto link = links.leader(Clock::now() + kCallTimeout);
+  if (!link) return tl::unexpected(link.error());
+  const ReplicaId leader = (*link)->node();
+  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
+  const health::Health health = health_of_log(*of_cluster, log);
+  auto view = view_of(**link, log);
+  if (!view) return tl::unexpected(view.error());
+  add_transfers(links, log, *view);
+  for (const health::LogHealth& judged : health.logs) correct_states(judged, *view);
+  const std::vector<int> outside = outsiders(cluster, *view);
+  view->json["outside"] = outside;
+  view->json["leader"] = leader.value;
+  view->json["health"] = health_object(health);
+  if (json) return view->json;
+  print_view(log, *view);
+  for (const int id : outside) {
+    std::printf("  replica %-3d outside   is no member; to admit it: %s\n", id,
+                command_on(cluster, "member add", id_of(static_cast<unsigned>(id))).c_str());
+  }
+  for (const health::LogHealth& judged : health.logs)
+    std::printf("  health %s\n", verdict_text(judged).c_str());
+  print_troubles(health.troubles, false);
+  return view->json;
+}
+
 Exit run_list(const LogChoice& choice, bool json) {
-  return over_logs(choice, json,
-                   [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     NodeLinks links(cluster, log);
-                     const auto link = links.leader(Clock::now() + kCallTimeout);
-                     if (!link) return tl::unexpected(link.error());
-                     const ReplicaId leader = (*link)->node();
-                     auto view = view_of(**link, log);
-                     if (!view) return tl::unexpected(view.error());
-                     add_transfers(links, log, *view);
-                     const std::vector<int> outside = outsiders(cluster, *view);
-                     view->json["outside"] = outside;
-                     if (!json) print_view(log, *view);
-                     for (size_t i = 0; !json && i < outside.size(); ++i) {
-                       const auto id = id_of(static_cast<unsigned>(outside[i]));
-                       std::printf("  replica %-3d outside   is no member; to admit it: %s\n",
-                                   outside[i], command_on(cluster, "member add", id).c_str());
-                     }
-                     Json one = view->json;
-                     one["leader"] = leader.value;
-                     return one;
-                   });
+  std::optional<health::Health> health;
+  return over_logs(choice, json, [&](const Cluster& cluster, const std::string& log) {
+    return list_members(cluster, log, health, json);
+  });
 }
 
 Exit run_show(const LogChoice& choice, bool json) {

@@ -21,6 +21,10 @@ namespace caisson::tools {
 
 namespace {
 
+// A hand-over takes about as long as an election. A node that stops waits no longer than this for
+// it.
+constexpr uint64_t kHandOverWithinNs = 2'000'000'000;
+
 struct NodeOptions {
   std::string configuration;
   bool create = false;
@@ -127,8 +131,10 @@ Exit run_node(const NodeOptions& options, bool json) {
     engine.error().message += ". The regions are made: start the node again without --create";
   if (!engine) return report(with_missing_right(engine.error(), data, Right::write), json);
   say_ready(*engine_options, json);
-  await_end(signals, options.with_parent,
-            [&] { refresh(engine::EngineAccess::of(**engine), options.configuration); });
+  const bool hands_over = await_end(signals, options.with_parent, [&] {
+    refresh(engine::EngineAccess::of(**engine), options.configuration);
+  });
+  if (hands_over) engine::EngineAccess::of(**engine).hand_over_all(kHandOverWithinNs);
   (*engine)->close();
   return Exit::ok;
 }
@@ -146,7 +152,8 @@ void add_node(Commands& commands) {
       "  caisson node --config node.toml --create --join      the replica has lost its "
       "regions: make empty ones\n\n"
       "Prints one line once the replica takes part; with --json an object.\n"
-      "SIGTERM and SIGINT close the replica cleanly. After SIGHUP it reopens its log "
+      "SIGTERM and SIGINT close the replica cleanly; after SIGTERM a leader hands over first. "
+      "After SIGHUP it reopens its log "
       "file, and takes new certificates and new addresses of its peers at once.\n"
       "After --join, admit the replica with caisson member replace, or without a vote with "
       "caisson member add.\n",

@@ -9,6 +9,7 @@
 #include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
+#include "tools/shared/health.hpp"
 #include "tools/shared/node_link.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
@@ -165,20 +166,8 @@ Exit run_status(const StatusOptions& options, bool json) {
   }
   const bool answered =
       std::ranges::any_of(reports, [](const ReplicaReport& one) { return !one.logs.empty(); });
-  const bool led = std::ranges::all_of(cluster->logs, [&](const ClusterLog& log) {
-    return leader_of(reports, log.name).value != 0;
-  });
-  const bool alike = std::ranges::all_of(
-      reports, [](const ReplicaReport& one) { return one.node.differences.empty(); });
-  const bool whole = std::ranges::none_of(cluster->logs, [&](const ClusterLog& log) {
-    return std::ranges::any_of(newest_view(reports, log.name).members, &MemberStatus::away);
-  });
-  const bool archiving = std::ranges::all_of(reports, [](const ReplicaReport& one) {
-    return std::ranges::all_of(
-        one.logs, [](const LogStatus& log) { return !log.archive || log.archive->fault.empty(); });
-  });
-  return answered && ((led && alike && whole && archiving) || !options.strict) ? Exit::ok
-                                                                               : Exit::unreachable;
+  const bool good = !options.strict || health_of(*cluster, reports).level == health::kGreen;
+  return answered && good ? Exit::ok : Exit::unreachable;
 }
 
 }  // namespace
@@ -208,21 +197,19 @@ void add_log_position(Commands& commands) {
 
 void add_status(Commands& commands) {
   auto options = std::make_shared<StatusOptions>();
-  CLI::App* command = commands.add(
-      commands.app, "status", "print the state of each replica, and the commands that mend it",
-      "  caisson status --dir D\n"
-      "  caisson status --dir D --replica 2 --json\n"
-      "  caisson status --dir D --strict >/dev/null || echo 'does not serve'\n\n"
-      "Exit code 16 if no node answers.\n",
-      options, run_status);
+  CLI::App* command =
+      commands.add(commands.app, "status",
+                   "print the health, the state of each replica, and the commands that mend it",
+                   "  caisson status --dir D\n"
+                   "  caisson status --dir D --replica 2 --json\n"
+                   "  caisson status --dir D --strict >/dev/null || echo 'needs attention'\n\n"
+                   "Exit code 16 if no node answers.\n",
+                   options, run_status);
   add_cluster_choice(command, options->choice);
   CLI::Option* const one =
       command->add_option("--replica", options->replica, "ask only this replica")
           ->check(CLI::Range(1, 63));
-  command
-      ->add_flag("--strict", options->strict,
-                 "exit code 16 also if a log has no leader, a voter is away without its vote, "
-                 "an archive has a fault, or the settings of two nodes differ")
+  command->add_flag("--strict", options->strict, "exit code 16 also unless the health is green")
       ->excludes(one);
 }
 

@@ -40,6 +40,7 @@ void add_commands(Commands& commands) {
   add_log_position(commands);
   add_status(commands);
   add_member(commands);
+  add_may_stop(commands);
   add_recover(commands);
   add_leader(commands);
   add_node(commands);

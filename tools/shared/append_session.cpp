@@ -38,7 +38,7 @@ constexpr milliseconds kLastAnswers{1'000};  // to wait for the last answers of 
 }  // namespace
 
 AppendSession::AppendSession(const Cluster& cluster, const AppendSessionOptions& options)
-    : options_(options), links_(cluster, options.log) {
+    : options_(options), links_(cluster, options.log, Stay::lasting) {
   if (options_.client == 0) options_.client = log::anonymous_client(random_word());
 }
 

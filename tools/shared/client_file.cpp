@@ -42,6 +42,7 @@ Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
   const auto options = engine::parse_client_config(*text, file.string(), engine::base_of(file));
   if (!options) return tl::unexpected(options.error());
   engine::ClientContext context(*options);
+  context.stay_briefly();
   const auto credentials = context.credentials();
   if (!credentials) return tl::unexpected(credentials.error());
   Cluster cluster;

@@ -310,9 +310,10 @@ Result<ProcessId> start_replica(const Cluster& cluster, ReplicaId id, const Star
 Result<void> stop_replica(const Cluster& cluster, ReplicaId id, uint64_t timeout_ms) {
   const auto process = running(cluster, id);
   if (process) {
-    // A process that a signal has stopped does not react to SIGTERM before it continues.
+    // A process that a signal has stopped does not react before it continues.
     if (stopped(*process)) (void)send_signal(*process, SIGCONT);
-    const auto asked = send_signal(*process, SIGTERM);
+    // After SIGTERM a leader would hand over to a node that is being stopped, too.
+    const auto asked = send_signal(*process, SIGINT);
     if (!asked && asked.error().code != Code::not_found) return asked;
     if (!wait_gone(*process, timeout_ms)) {
       (void)send_signal(*process, SIGKILL);

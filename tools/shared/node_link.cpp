@@ -35,7 +35,8 @@ Result<void> check_client_files(const Cluster& cluster) {
 }
 
 Result<std::unique_ptr<NodeLink>> NodeLink::connect(const Cluster& cluster, ReplicaId id,
-                                                    milliseconds timeout, bool* no_clients) {
+                                                    milliseconds timeout, bool* no_clients,
+                                                    Stay stay) {
   const auto replica = cluster.replica(id);
   if (!replica) return tl::unexpected(replica.error());
   engine::ClientConnectionOptions options;
@@ -48,6 +49,7 @@ Result<std::unique_ptr<NodeLink>> NodeLink::connect(const Cluster& cluster, Repl
   options.beside_node = cluster.node.has_value();
   options.timeout = timeout;
   options.no_clients = no_clients;
+  options.brief = stay == Stay::brief;
   auto connection = engine::ClientConnection::connect(options);
   if (!connection) return tl::unexpected(connection.error());
   return std::unique_ptr<NodeLink>(new NodeLink(id, std::move(*connection)));
@@ -97,8 +99,8 @@ Result<protocol::LogOpened> NodeLink::open_log(const std::string& name, millisec
   return opened;
 }
 
-NodeLinks::NodeLinks(const Cluster& cluster, std::string log_name)
-    : cluster_(cluster), log_name_(std::move(log_name)) {
+NodeLinks::NodeLinks(const Cluster& cluster, std::string log_name, Stay stay)
+    : cluster_(cluster), log_name_(std::move(log_name)), stay_(stay) {
   for (const ClusterReplica& replica : cluster.replicas)
     slots_.push_back({replica.id, nullptr, "", std::nullopt});
 }
@@ -113,7 +115,7 @@ Result<NodeLink*> NodeLinks::node(ReplicaId id, milliseconds timeout) {
   Slot* const place = slot(id);
   if (place == nullptr) return tl::unexpected(cluster_.replica(id).error());
   if (!place->link) {
-    auto link = NodeLink::connect(cluster_, id, timeout);
+    auto link = NodeLink::connect(cluster_, id, timeout, nullptr, stay_);
     if (!link) {
       place->problem = link.error().message;
       return tl::unexpected(link.error());

@@ -29,12 +29,16 @@ inline constexpr Position kCommittedAtFounding{1};
 inline constexpr const char* kFoundingRule =
     "The first leader of a log needs all founding replicas at once; later ones do not.";
 
+// A node that has its most clients still takes a few brief connections.
+enum class Stay : uint8_t { brief, lasting };
+
 class NodeLink {
  public:
   // `no_clients`, if given, is set if the node refuses because it serves no clients.
   static Result<std::unique_ptr<NodeLink>> connect(const Cluster& cluster, ReplicaId id,
                                                    std::chrono::milliseconds timeout,
-                                                   bool* no_clients = nullptr);
+                                                   bool* no_clients = nullptr,
+                                                   Stay stay = Stay::brief);
   ReplicaId node() const { return id_; }
 
   // Queues a request. Its replies carry the returned id. 0: the connection is gone.
@@ -82,7 +86,7 @@ Result<void> check_client_files(const Cluster& cluster);
 // The links to all nodes of a cluster. They are made when needed, and kept until they break.
 class NodeLinks {
  public:
-  NodeLinks(const Cluster& cluster, std::string log_name);
+  NodeLinks(const Cluster& cluster, std::string log_name, Stay stay = Stay::brief);
 
   // A link to the leader, with the log opened. no_quorum: not found before the deadline; the
   // message has each node's answer. denied, not_found, invalid, wrong_cluster: returned at once if
@@ -115,6 +119,7 @@ class NodeLinks {
 
   const Cluster& cluster_;
   const std::string log_name_;
+  const Stay stay_;
   std::vector<Slot> slots_;
   ReplicaId suggested_;
   Position committed_;  // the highest that a node has named

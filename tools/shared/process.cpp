@@ -171,14 +171,14 @@ bool alive(const ProcessId& process) {
   return !error && std::distance(begin(tasks), end(tasks)) > 1;
 }
 
-void await_end(const sigset_t& signals, bool with_parent, const std::function<void()>& on_hangup) {
+bool await_end(const sigset_t& signals, bool with_parent, const std::function<void()>& on_hangup) {
   const pid_t parent = getppid();
   const int fd = signalfd(-1, &signals, SFD_CLOEXEC);
+  sigset_t pending;
   for (;;) {
     // Without a descriptor (fd is -1), signals are noticed once a second.
     pollfd waiting{fd, POLLIN, 0};
     (void)::poll(&waiting, 1, kParentLookMs);
-    sigset_t pending;
     sigpending(&pending);
     if (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1) break;
     if (sigismember(&pending, SIGHUP) == 1) {
@@ -193,6 +193,7 @@ void await_end(const sigset_t& signals, bool with_parent, const std::function<vo
     if (with_parent && getppid() != parent) break;
   }
   if (fd >= 0) close(fd);
+  return sigismember(&pending, SIGTERM) == 1;
 }
 
 bool ending(const ProcessId& process) {

@@ -25,8 +25,9 @@ struct ProcessId {
 
 // Waits for SIGTERM or SIGINT, which `signals` blocks. with_parent: also for the end of the process
 // that started this one. SIGHUP, if blocked, too, calls on_hangup. The signal that ends the wait
-// stays pending, so that ending() shows it to others until the process is gone.
-void await_end(const sigset_t& signals, bool with_parent,
+// stays pending, so that ending() shows it to others until the process is gone. True: it was
+// SIGTERM.
+bool await_end(const sigset_t& signals, bool with_parent,
                const std::function<void()>& on_hangup = nullptr);
 
 // R running, S sleeping, T stopped by a signal, Z zombie …; '-': this process is gone.

@@ -36,7 +36,7 @@ using Pause = std::function<Result<bool>()>;
 class ReadSession {
  public:
   ReadSession(const Cluster& cluster, const ReadSessionOptions& options)
-      : options_(options), links_(cluster, options.log), seen_(options.seen) {}
+      : options_(options), links_(cluster, options.log, Stay::lasting), seen_(options.seen) {}
 
   // Calls `take` for each entry in order, and `pause` whenever there is no further entry for now.
   // Both end the read by returning false.

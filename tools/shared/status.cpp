@@ -11,6 +11,7 @@
 #include "core/config/address.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
+#include "tools/shared/health.hpp"
 #include "tools/shared/lost_memory.hpp"
 #include "tools/shared/memory_trouble.hpp"
 #include "tools/shared/node_link.hpp"
@@ -133,6 +134,7 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
       }
       const auto owner = answer ? std::nullopt : foreign_owner(cluster, replica.id);
       report.id = replica.id;
+      report.serves_no_clients = no_clients;
       report.address = engine::address_text(replica.host, replica.port);
       report.process = running(cluster, replica.id);
       if (report.process && stopped(*report.process)) {
@@ -348,7 +350,8 @@ Json status_object(const Cluster& cluster, const std::vector<ReplicaReport>& rep
           {"persistence", engine::name(cluster.persistence)},
           {"replicas", replicas},
           {"logs", logs},
-          {"ending_certificates", ending}};
+          {"ending_certificates", ending},
+          {"health", health_object(health_of(cluster, reports))}};
 }
 
 namespace {
@@ -363,7 +366,15 @@ bool waits_for_founders(const std::vector<ReplicaReport>& reports, const std::st
 // Prints what to do about a recreated region. A founder's vote belongs to its first region (P17).
 void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
                  const ReplicaReport& report, const LogStatus& status) {
-  if (!status.replaced) return;
+  if (!status.replaced) {
+    const auto members = view_of_leader(reports, status.name).members;
+    const auto member = std::ranges::find(members, report.id, &MemberStatus::replica);
+    if (member == members.end() || !member->new_region) return;
+    std::printf("  replica %u runs with a new, empty region; admit it:\n%s",
+                unsigned{report.id.value},
+                command_lines(admit_commands(cluster, reports, report.id, status.name)).c_str());
+    return;
+  }
   const std::string id = std::to_string(report.id.value);
   std::printf(
       "  replica %s has a recreated region, which has no vote, because it knows no earlier "
@@ -380,21 +391,16 @@ void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& repor
 }
 
 void print_archive(const ReplicaReport& report, const LogStatus& status) {
-  const auto say = [&](const std::string& text) {
-    if (!text.empty()) std::printf("  replica %u: %s\n", unsigned{report.id.value}, text.c_str());
-  };
-  if (status.retention) say(status.retention->refused);
   if (!status.archive) return;
   const monitoring::ArchiveStatus& archive = *status.archive;
-  say(formatted(
+  const std::string text = formatted(
       "archive through {}, {} in {} segments{}{}", archive.through,
       human_bytes(static_cast<double>(archive.bytes)), archive.segments,
       archive.free_bytes ? ", " + human_bytes(static_cast<double>(*archive.free_bytes)) + " free"
                          : "",
       archive.missing_entries != 0 ? formatted(", {} entries to fetch", archive.missing_entries)
-                                   : ""));
-  say(archive.warning);
-  say(archive.fault);
+                                   : "");
+  std::printf("  replica %u: %s\n", unsigned{report.id.value}, text.c_str());
 }
 
 }  // namespace
@@ -413,14 +419,6 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                 report.state.c_str(),
                 report.process ? std::to_string(report.process->pid).c_str() : "-",
                 report.address.c_str(), report.problem.empty() ? "" : "  ", report.problem.c_str());
-    const std::string& fault = report.node.adapter_fault;
-    if (!fault.empty()) std::printf("    its adapter: %s\n", fault.c_str());
-    for (const LogStatus& log : report.logs) {
-      if (!log.disk_fault.empty())
-        std::printf("    log %s: %s\n", log.name.c_str(), log.disk_fault.c_str());
-    }
-    for (const std::string& problem : report.node.problems)
-      std::printf("    %s\n", problem.c_str());
   }
   const std::string ending = ending_advice(cluster, ending_certificates(cluster, reports));
   if (!ending.empty()) std::printf("  %s\n", ending.c_str());
@@ -451,24 +449,6 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     print_memory(cluster, reports, log.name);
     print_damage(cluster, reports, log.name);
     const ViewStatus view = view_of_leader(reports, log.name);
-    for (const MemberStatus& member : view.members) {
-      const bool answers = std::ranges::any_of(reports, [&](const ReplicaReport& one) {
-        return one.id == member.replica && one.state == "running";
-      });
-      if (answers && member.suspected.value_or(false)) {
-        std::printf(
-            "  replica %u runs, but the leader does not hear it: check the network between the "
-            "two, in both directions\n",
-            unsigned{member.replica.value});
-      }
-      if (member.away) {
-        std::printf("  replica %u is away, and votes again once it is back and in step\n",
-                    unsigned{member.replica.value});
-      }
-      if (!member.slow.value_or(false)) continue;
-      std::printf("  replica %u is slow, as the leader sees it: see %s\n",
-                  unsigned{member.replica.value}, command_on(cluster, "member list").c_str());
-    }
     for (const ReplicaReport& report : reports) {
       if (const LogStatus* status = report.log(log.name)) {
         print_place(cluster, reports, report, *status);
@@ -480,6 +460,11 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                   lag_text(view, *member.lag).c_str());
     }
   }
+  const health::Health health = health_of(cluster, reports);
+  std::printf("health: %s\n", health.level.c_str());
+  for (const health::LogHealth& log : health.logs)
+    std::printf("  log %s is %s\n", log.name.c_str(), verdict_text(log).c_str());
+  print_troubles(health.troubles, true);
 }
 
 }  // namespace caisson::tools

@@ -24,7 +24,8 @@ struct ReplicaReport {
   std::string state;
   std::optional<ProcessId> process;
   std::string address;
-  std::string problem;  // why it does not answer, or take part
+  std::string problem;             // why it does not answer, or take part
+  bool serves_no_clients = false;  // it has said so
   std::vector<LogStatus> logs;
   monitoring::NodeStatus node;  // without its logs
   // The node's answer, for --json. It may have fields of a later release. Null: there is none.
