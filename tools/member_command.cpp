@@ -8,9 +8,9 @@
 
 #include "base/text.hpp"
 #include "tools/commands.hpp"
+#include "tools/member_view.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/health.hpp"
 #include "tools/shared/node_link.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
@@ -20,7 +20,6 @@ namespace caisson::tools {
 
 namespace {
 
-constexpr std::chrono::milliseconds kTransferTimeout{500};
 constexpr std::chrono::milliseconds kLookEvery{20};
 constexpr std::chrono::milliseconds kLookEveryMax{500};
 // A request is repeated after this time, because a leader may die before it has acted on it.
@@ -41,93 +40,6 @@ struct TransferOptions {
   unsigned to = 0;
   double timeout_s = 10;
 };
-
-// The log with the given name, or all logs.
-Result<std::vector<std::string>> chosen_logs(const Cluster& cluster, const std::string& name) {
-  std::vector<std::string> names;
-  if (name.empty()) {
-    for (const ClusterLog& log : cluster.logs) names.push_back(log.name);
-    return names;
-  }
-  const auto log = cluster.log(name);
-  if (!log) return tl::unexpected(log.error());
-  names.push_back((*log)->name);
-  return names;
-}
-
-// A log's view, as its leader knows it.
-struct SeenView : ViewStatus {
-  Json json;                               // as the node has sent it, for --json
-  std::map<ReplicaId, LogStatus> waiting;  // members that wait for their application's state
-  // Empty: the replica is no member.
-  MemberStatus of(ReplicaId id) const {
-    const auto found = std::ranges::find(members, id, &MemberStatus::replica);
-    return found != members.end() ? *found : MemberStatus{};
-  }
-  std::string part(ReplicaId id) const { return of(id).part; }
-  std::string state(ReplicaId id) const { return of(id).state; }
-};
-
-struct SeenLog {
-  LogStatus status;
-  Json json;
-};
-
-Result<SeenLog> log_of(NodeLink& link, const std::string& log) {
-  const auto report = link.call<protocol::StatusIs>(protocol::Status{}, kCallTimeout)
-                          .and_then([&](const protocol::StatusIs& said) {
-                            return report_of(said.json, link.who());
-                          });
-  if (!report) return tl::unexpected(report.error());
-  for (size_t i = 0; i < report->logs.size(); ++i) {
-    if (report->logs[i].name == log) return SeenLog{report->logs[i], report->answer["logs"][i]};
-  }
-  return fail(Code::not_found, link.who() + " has no log '" + log + "'");
-}
-
-Result<SeenView> view_of(NodeLink& link, const std::string& log) {
-  return log_of(link, log).map([](const SeenLog& seen) {
-    return SeenView{seen.status.members, seen.json.value("members", Json::object()), {}};
-  });
-}
-
-// Adds which replicas wait for their application's state. Only such a replica itself reports this,
-// so each one that lags is asked. A replica that does not answer adds nothing.
-void add_transfers(NodeLinks& links, const std::string& log, SeenView& view) {
-  for (size_t i = 0; i < view.members.size(); ++i) {
-    const MemberStatus& member = view.members[i];
-    if (member.state.empty() || member.state == "in_sync") continue;
-    const auto link = links.node(member.replica, kTransferTimeout);
-    if (!link) continue;
-    const auto own = log_of(**link, log);
-    if (!own || own->status.base_wanted == Position{}) continue;
-    view.waiting[member.replica] = own->status;
-    view.json["members"][i]["base_wanted"] = own->status.base_wanted.value;
-    view.json["members"][i]["state_transfer"] = own->json.value("state_transfer", Json::object());
-  }
-}
-
-std::string transfer_text(const LogStatus& member) {
-  const monitoring::StateTransferStatus& transfer = member.state_transfer;
-  const auto bytes = [](uint64_t count) { return human_bytes(static_cast<double>(count)); };
-  std::string text = formatted(", needs the application's state through {}", member.base_wanted);
-  if (transfer.phase == "copying") {
-    text += ": " + bytes(transfer.bytes_done);
-    if (transfer.bytes_of) text += " of " + bytes(*transfer.bytes_of);
-    text += formatted(" from replica {}, {}/s", transfer.replica, bytes(transfer.bytes_per_s));
-  }
-  if (transfer.error) text += ", " + transfer.error->message;
-  return text;
-}
-
-// Nodes of the cluster that are no members of the log, for example spares and removed replicas.
-std::vector<int> outsiders(const Cluster& cluster, const SeenView& view) {
-  std::vector<int> outside;
-  for (const ClusterReplica& replica : cluster.replicas) {
-    if (view.part(replica.id).empty()) outside.push_back(replica.id.value);
-  }
-  return outside;
-}
 
 // The change of members that a command asks for, and the test whether a view has it.
 struct Goal {
@@ -263,50 +175,6 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
   }
   last.code = Code::timed_out;
   return tl::unexpected(last);
-}
-
-void print_view(const std::string& log, const SeenView& view) {
-  std::printf("log %s, view %s%s, %u copies commit, %u votes elect\n", log.c_str(),
-              std::to_string(view.view.value).c_str(), view.settled ? "" : " (changing)",
-              view.commit_quorum, view.election_quorum);
-  for (const MemberStatus& member : view.members) {
-    std::printf("  replica %-3d %-9s %s", member.replica.value, member.part.c_str(),
-                member.state.c_str());
-    if (member.behind_bytes) {
-      std::printf(", %s behind%s%s", engine::bytes_text(*member.behind_bytes).c_str(),
-                  member.suspected.value_or(false) ? ", suspected" : "",
-                  member.slow.value_or(false) ? ", slow" : "");
-    }
-    if (member.to_go_bytes) {
-      std::printf(", %s caught up, %s to go",
-                  engine::bytes_text(member.caught_up_bytes.value_or(0)).c_str(),
-                  engine::bytes_text(*member.to_go_bytes).c_str());
-    }
-    if (member.away) std::printf("; away: votes again once it is back and in step");
-    if (member.lag) std::printf("; %s", lag_text(view, *member.lag).c_str());
-    if (const auto own = view.waiting.find(member.replica); own != view.waiting.end())
-      std::printf("%s", transfer_text(own->second).c_str());
-    std::printf("\n");
-  }
-}
-
-// Calls visit(cluster, log) for the chosen log, or for all. `visit` returns an object with the
-// result, or an error that ends the loop.
-template <class Visit>
-Exit over_logs(const LogChoice& choice, bool json, Visit&& visit) {
-  const auto cluster = chosen_cluster(choice);
-  if (!cluster) return report(cluster.error(), json);
-  const auto logs = chosen_logs(*cluster, choice.log);
-  if (!logs) return report(logs.error(), json);
-  Json all = Json::array();
-  for (const std::string& log : *logs) {
-    Result<Json> one = visit(*cluster, log);
-    if (!one) return report(one.error(), json);
-    (*one)["log"] = log;
-    all.push_back(std::move(*one));
-  }
-  if (json) print_json({{"ok", true}, {"logs", std::move(all)}});
-  return Exit::ok;
 }
 
 Result<void> expect_known(const Cluster& cluster, const std::vector<Goal>& goals) {
@@ -455,60 +323,6 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   return change(options.choice, options.timeout_s, {goal}, json, &*lost);
 }
 
-// The part of the judgement that concerns one log.
-health::Health health_of_log(health::Health health, const std::string& log) {
-  std::erase_if(health.logs, [&](const health::LogHealth& each) { return each.name != log; });
-  std::erase_if(health.troubles,
-                [&](const health::Trouble& each) { return !each.log.empty() && each.log != log; });
-  if (!health.logs.empty()) health.level = health.logs.front().level;
-  return health;
-}
-
-// The leader does not know of every trouble, so the judgement has the last word.
-void correct_states(const health::LogHealth& judged, SeenView& view) {
-  for (size_t i = 0; i < view.members.size(); ++i) {
-    MemberStatus& member = view.members[i];
-    if (member.state != "in_sync" || std::ranges::count(judged.awaited, member.replica) == 0)
-      continue;
-    view.json["members"][i]["state"] = member.state = "stalled";
-  }
-}
-
-Result<Json> list_members(const Cluster& cluster, const std::string& log,
-                          std::optional<health::Health>& of_cluster, bool json) {
-  NodeLinks links(cluster, log);
-  const auto link = links.leader(Clock::now() + kCallTimeout);
-  if (!link) return tl::unexpected(link.error());
-  const ReplicaId leader = (*link)->node();
-  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
-  const health::Health health = health_of_log(*of_cluster, log);
-  auto view = view_of(**link, log);
-  if (!view) return tl::unexpected(view.error());
-  add_transfers(links, log, *view);
-  for (const health::LogHealth& judged : health.logs) correct_states(judged, *view);
-  const std::vector<int> outside = outsiders(cluster, *view);
-  view->json["outside"] = outside;
-  view->json["leader"] = leader.value;
-  view->json["health"] = health_object(health);
-  if (json) return view->json;
-  print_view(log, *view);
-  for (const int id : outside) {
-    std::printf("  replica %-3d outside   is no member; to admit it: %s\n", id,
-                command_on(cluster, "member add", id_of(static_cast<unsigned>(id))).c_str());
-  }
-  for (const health::LogHealth& judged : health.logs)
-    std::printf("  health %s\n", verdict_text(judged).c_str());
-  print_troubles(health.troubles, false);
-  return view->json;
-}
-
-Exit run_list(const LogChoice& choice, bool json) {
-  std::optional<health::Health> health;
-  return over_logs(choice, json, [&](const Cluster& cluster, const std::string& log) {
-    return list_members(cluster, log, health, json);
-  });
-}
-
 Exit run_show(const LogChoice& choice, bool json) {
   return over_logs(choice, json,
                    [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
@@ -600,7 +414,7 @@ void add_member(Commands& commands) {
 
   auto list = std::make_shared<LogChoice>();
   CLI::App* command = commands.add(*group, "list", "print the members, as the leader knows them",
-                                   "  caisson member list --dir D\n", list, run_list);
+                                   "  caisson member list --dir D\n", list, run_member_list);
   add_choice(command, *list);
 
   auto admit = std::make_shared<ChangeOptions>();

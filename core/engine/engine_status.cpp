@@ -109,7 +109,8 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   const DirectMessages& direct = router_->direct_messages();
   status.express = {direct.sent(), direct.received(), direct.refused()};
   status.logs = std::move(logs);
-  if (options_.fabric == FabricKind::dpdk)
+  // Only frames that bypass the kernel need an address of their own.
+  if (fabric_->traits().needs_peers_poller && !fabric_->traits().sockets)
     status.fabric_address = options_.dpdk.address.substr(0, options_.dpdk.address.find('/'));
   health_->describe(status);
   return status;

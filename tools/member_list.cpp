@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// `member list`: the members of each log, and its health.
+#include <cstdio>
+
+#include "tools/member_view.hpp"
+#include "tools/shared/advice.hpp"
+#include "tools/shared/health.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+constexpr std::chrono::milliseconds kTransferTimeout{500};
+
+// Adds which replicas wait for their application's state. Only such a replica itself reports this,
+// so each one that lags is asked. A replica that does not answer adds nothing.
+void add_transfers(NodeLinks& links, const std::string& log, SeenView& view) {
+  for (size_t i = 0; i < view.members.size(); ++i) {
+    const MemberStatus& member = view.members[i];
+    if (member.state.empty() || member.state == "in_sync") continue;
+    const auto link = links.node(member.replica, kTransferTimeout);
+    if (!link) continue;
+    const auto own = log_of(**link, log);
+    if (!own || own->status.base_wanted == Position{}) continue;
+    view.waiting[member.replica] = own->status;
+    view.json["members"][i]["base_wanted"] = own->status.base_wanted.value;
+    view.json["members"][i]["state_transfer"] = own->json.value("state_transfer", Json::object());
+  }
+}
+
+// Nodes of the cluster that are no members of the log, for example spares and removed replicas.
+std::vector<int> outsiders(const Cluster& cluster, const SeenView& view) {
+  std::vector<int> outside;
+  for (const ClusterReplica& replica : cluster.replicas) {
+    if (view.part(replica.id).empty()) outside.push_back(replica.id.value);
+  }
+  return outside;
+}
+
+// The part of the judgement that concerns one log.
+health::Health health_of_log(health::Health health, const std::string& log) {
+  std::erase_if(health.logs, [&](const health::LogHealth& each) { return each.name != log; });
+  std::erase_if(health.troubles,
+                [&](const health::Trouble& each) { return !each.log.empty() && each.log != log; });
+  if (!health.logs.empty()) health.level = health.logs.front().level;
+  return health;
+}
+
+// The leader does not know of every trouble, so the judgement has the last word.
+void correct_states(const health::LogHealth& judged, SeenView& view) {
+  for (size_t i = 0; i < view.members.size(); ++i) {
+    MemberStatus& member = view.members[i];
+    if (member.state != "in_sync" || std::ranges::count(judged.awaited, member.replica) == 0)
+      continue;
+    view.json["members"][i]["state"] = member.state = "stalled";
+  }
+}
+
+Result<Json> list_members(const Cluster& cluster, const std::string& log,
+                          std::optional<health::Health>& of_cluster, bool json) {
+  NodeLinks links(cluster, log);
+  const auto link = links.leader(Clock::now() + kCallTimeout);
+  if (!link) return tl::unexpected(link.error());
+  const ReplicaId leader = (*link)->node();
+  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
+  const health::Health health = health_of_log(*of_cluster, log);
+  auto view = view_of(**link, log);
+  if (!view) return tl::unexpected(view.error());
+  add_transfers(links, log, *view);
+  for (const health::LogHealth& judged : health.logs) correct_states(judged, *view);
+  const std::vector<int> outside = outsiders(cluster, *view);
+  view->json["outside"] = outside;
+  view->json["leader"] = leader.value;
+  view->json["health"] = health_object(health);
+  if (json) return view->json;
+  print_view(log, *view);
+  for (const int id : outside) {
+    std::printf("  replica %-3d outside   is no member; to admit it: %s\n", id,
+                command_on(cluster, "member add", ReplicaId{static_cast<uint8_t>(id)}).c_str());
+  }
+  for (const health::LogHealth& judged : health.logs)
+    std::printf("  health %s\n", verdict_text(judged).c_str());
+  print_troubles(health.troubles, false);
+  return view->json;
+}
+
+}  // namespace
+
+Exit run_member_list(const LogChoice& choice, bool json) {
+  std::optional<health::Health> health;
+  return over_logs(choice, json, [&](const Cluster& cluster, const std::string& log) {
+    return list_members(cluster, log, health, json);
+  });
+}
+
+}  // namespace caisson::tools
