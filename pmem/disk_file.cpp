@@ -151,7 +151,8 @@ void DiskFile::run() {
     begun_.wait(lock, [this] { return stop_ || busy(); });
     if (!busy()) return;
     lock.unlock();
-    if (const int error = write_and_flush(writes_); error != 0) fail_with(error);
+    const int error = hooks_.flushes->time([this] { return write_and_flush(writes_); });
+    if (error != 0) fail_with(error);
     lock.lock();
     busy_.store(false, std::memory_order_release);
     const bool told = !stop_;

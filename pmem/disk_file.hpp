@@ -10,6 +10,7 @@
 #include <string>
 #include <thread>
 
+#include "base/time_histogram.hpp"
 #include "pmem/disk.hpp"
 #include "pmem/disk_region.hpp"
 #include "pmem/file_region.hpp"
@@ -25,6 +26,8 @@ class DiskFile final : public Disk {
     std::function<void()> flush_ended = [] {};  // called on the disk's thread
     // Called every millisecond while the owner waits, with the time that it has waited.
     std::function<void(uint64_t waited_ns)> while_waiting = [](uint64_t) {};
+    // Times each flush together with its writes.
+    std::shared_ptr<FlushTimer> flushes = std::make_shared<FlushTimer>();
   };
   struct Limits {
     uint64_t hangs_after_ns = 1'000'000'000;

@@ -11,6 +11,7 @@
 #include "base/errors.hpp"
 #include "base/files.hpp"
 #include "base/text.hpp"
+#include "base/time_histogram.hpp"
 #include "core/archive/folder.hpp"
 
 namespace caisson::archive {
@@ -29,8 +30,8 @@ Result<void> outcome(const char* verb, const std::string& path, int number) {
 
 class SegmentOnDisk final : public File {
  public:
-  SegmentOnDisk(Descriptor file, std::string path)
-      : file_(std::move(file)), path_(std::move(path)) {}
+  SegmentOnDisk(Descriptor file, std::string path, std::shared_ptr<FlushTimer> flushes)
+      : file_(std::move(file)), path_(std::move(path)), flushes_(std::move(flushes)) {}
 
   Result<void> read(uint64_t at_bytes, std::span<std::byte> out) const override {
     while (!out.empty()) {
@@ -60,8 +61,9 @@ class SegmentOnDisk final : public File {
   }
   Result<void> flush() override {
     struct stat about {};
-    if (fdatasync(file_.fd()) != 0 || fstat(file_.fd(), &about) != 0)
-      return file_error("flush", path_, errno);
+    const int number = flushes_->time(
+        [&] { return fdatasync(file_.fd()) == 0 && fstat(file_.fd(), &about) == 0 ? 0 : errno; });
+    if (number != 0) return file_error("flush", path_, number);
     if (about.st_nlink == 0) return fail(Code::not_found, path_ + " was deleted");
     return {};
   }
@@ -69,11 +71,13 @@ class SegmentOnDisk final : public File {
  private:
   const Descriptor file_;
   const std::string path_;
+  const std::shared_ptr<FlushTimer> flushes_;
 };
 
 class DiskFolder final : public Folder {
  public:
-  explicit DiskFolder(std::string path) : path_(std::move(path)) {}
+  DiskFolder(std::string path, std::shared_ptr<FlushTimer> flushes)
+      : path_(std::move(path)), flushes_(std::move(flushes)) {}
 
   std::string path() const override { return path_; }
   Result<std::vector<std::string>> names() const override {
@@ -97,7 +101,7 @@ class DiskFolder final : public Folder {
     // The chain values in a segment are a secret of the replicas (P14).
     Descriptor file(path_of(name), flags, 0600);
     if (const int number = errno; !file) return file_error("open", path_of(name), number);
-    return std::make_unique<SegmentOnDisk>(std::move(file), path_of(name));
+    return std::make_unique<SegmentOnDisk>(std::move(file), path_of(name), flushes_);
   }
   Result<void> rename(const std::string& from, const std::string& to) override {
     std::error_code error;
@@ -109,7 +113,9 @@ class DiskFolder final : public Folder {
     std::filesystem::remove(path_of(name), error);
     return outcome("remove", path_of(name), error.value());
   }
-  Result<void> flush() override { return outcome("flush", path_, sync_names(path_)); }
+  Result<void> flush() override {
+    return outcome("flush", path_, flushes_->time([&] { return sync_names(path_); }));
+  }
   Room room() const override {
     struct statvfs about {};
     if (statvfs(path_.c_str(), &about) != 0 || about.f_blocks == 0) return {};
@@ -120,12 +126,14 @@ class DiskFolder final : public Folder {
   std::string path_of(const std::string& name) const { return path_ + "/" + name; }
 
   const std::string path_;
+  const std::shared_ptr<FlushTimer> flushes_;
 };
 
 }  // namespace
 
-std::shared_ptr<Folder> folder_at(const std::string& path) {
-  return std::make_shared<DiskFolder>(path);
+std::shared_ptr<Folder> folder_at(const std::string& path, std::shared_ptr<FlushTimer> flushes) {
+  if (flushes == nullptr) flushes = std::make_shared<FlushTimer>();
+  return std::make_shared<DiskFolder>(path, std::move(flushes));
 }
 
 }  // namespace caisson::archive

@@ -12,6 +12,10 @@
 
 #include "caisson/types.hpp"
 
+namespace caisson {
+class FlushTimer;
+}
+
 namespace caisson::archive {
 
 class File {
@@ -56,8 +60,10 @@ class Folder {
   virtual Room room() const = 0;
 };
 
-// The directory is made with the first file.
-std::shared_ptr<Folder> folder_at(const std::string& path);
+// The directory is made with the first file. `flushes`, unless null, times the flushes of the files
+// and of their names.
+std::shared_ptr<Folder> folder_at(const std::string& path,
+                                  std::shared_ptr<FlushTimer> flushes = nullptr);
 // For a log that has retention, but no archive.
 std::shared_ptr<Folder> no_folder();
 

@@ -181,7 +181,7 @@ inline Code AppenderImpl::submit_here(replication::Payload payload, uint64_t tag
     return closed_or(Code::again);
   replication::Submission one = submission({&payload, 1}, how);
   if (now != nullptr) one.waits_since_ns = poller_.now_ns();
-  const replication::Taken taken = log_.replica().submit(one);
+  const replication::Taken taken = log_.submit(one);
   if (taken.code != Code::ok) [[unlikely]]
     return closed_or(taken.code);
   if (now != nullptr && taken.done.position.value != 0) {

@@ -58,7 +58,9 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   Archivist* const self = made.get();
   auto opened = self->lock_directory().and_then([&] {
     return archive::Archive::open(
-        wanted, log.archive.empty() ? archive::no_folder() : archive::folder_at(log.archive),
+        wanted,
+        log.archive.empty() ? archive::no_folder()
+                            : archive::folder_at(log.archive, self->flushes_),
         {self->hooks_.send,
          [self](const std::string& text) {
            self->hooks_.say(true, formatted("log {}: {}", self->log_.name, text));

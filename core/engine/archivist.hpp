@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "base/files.hpp"
+#include "base/time_histogram.hpp"
 #include "caisson/options.hpp"
 #include "core/archive/archive.hpp"
 #include "core/threads/waiting.hpp"
@@ -45,6 +46,7 @@ class Archivist {
 
   // ---- [any thread] ----
   const archive::Catalog& catalog() const { return archive_->catalog(); }
+  const FlushTimer& flushes() const { return *flushes_; }
   void on_frame(ReplicaId from, std::string frame);  // does not block
   void describe(monitoring::LogStatus& status) const;
 
@@ -57,6 +59,7 @@ class Archivist {
 
   const LogOptions log_;
   const Hooks hooks_;
+  const std::shared_ptr<FlushTimer> flushes_ = std::make_shared<FlushTimer>();
   std::optional<Descriptor> lock_;
   std::unique_ptr<archive::Archive> archive_;  // for thread_, but for its catalog
   std::thread thread_;

@@ -105,19 +105,23 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
 
 Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   const uint32_t index = poller.options().index;
-  // A poller that waits for a hung disk falls silent in the end, so that the others go on.
-  const auto while_waiting = [this, index](uint64_t waited_ns) {
+  // A poller that waits for a hung disk falls silent in the end, so that the others go on. It
+  // stays live, because a restart would mend no disk.
+  const auto while_waiting = [this, index, &poller](uint64_t waited_ns) {
+    if (poller.still_ns() != 0) poller.note_alive(poller.clock().now_ns());  // 0: during a scan
     if (waited_ns < options_.suspect_after_us * 1000) fabric_->beat_only(index);
   };
-  auto backend = options_.persistence == PersistenceMode::disk
-                     ? open_disk_backend(options_, log, *fabric_, index,
-                                         {[&poller] { poller.hint(); }, while_waiting})
-                     : open_log_backend(options_, log, fabric_.get(), index);
+  const bool on_disk = options_.persistence == PersistenceMode::disk;
+  const auto flushes = on_disk ? std::make_shared<FlushTimer>() : nullptr;
+  auto backend = on_disk ? open_disk_backend(options_, log, *fabric_, index,
+                                             {[&poller] { poller.hint(); }, while_waiting, flushes})
+                         : open_log_backend(options_, log, fabric_.get(), index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);
   parts.endpoint = std::move(backend->endpoint);
   parts.upkeep = std::move(backend->upkeep);
+  parts.flushes = flushes;
   const LogIdentity identity{options_.cluster, log.id};
   parts.outbox = router_->outbox_for(log.id, poller);
   replication::ReplicaOptions replica = replica_options(options_, log, poller);
@@ -139,6 +143,8 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
     return fail(code, message);
   }
   parts.replica = std::move(*opened);
+  parts.committed_at_open = parts.replica->log().committed();
+  parts.committed_end_at_open = parts.replica->log().committed_end();
   if (const auto bytes = parts.region->read_superblock(); bytes) {
     const auto superblock = log::decode_superblock(*bytes);
     if (superblock) parts.recovered = superblock->recovered;
@@ -226,7 +232,9 @@ Result<void> EngineImpl::host(const LogOptions& log) {
   Poller& poller = poller_for_next_log();
   Result<void> hosted = fail(Code::closed, "the engine is closed");
   poller.call([&](uint64_t) {
+    poller.note_alive(kNever);  // the scan of a ring takes as long as it takes
     auto parts = open_parts(log, poller);
+    poller.note_alive(poller.clock().now_ns());
     if (!parts) {
       hosted = tl::unexpected(parts.error());
       return;

@@ -26,6 +26,7 @@ LogImpl::LogImpl(const LogOptions& options, Poller& poller, LogParts parts)
       state_(replica_->log()),
       past_(state_, options_.archive.empty() ? nullptr : &parts_.archivist->catalog()),
       openings_(*replica_, poller.waiting_room()),
+      stages_(*replica_, poller.clock()),
       reporter_(options_, *replica_, poller) {}
 
 uint32_t LogImpl::turn(uint64_t now_ns) {
@@ -37,6 +38,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   if (applied != applied_seen_) {
     applied_seen_ = applied;
     replica_->mark_applied(Position{applied});
+    stages_.note_applied(Position{applied});
   }
   if (now_ns - holds_ns_ >= kHoldsNs) {
     holds_ns_ = now_ns;
@@ -45,6 +47,7 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   }
   work += intake_.serve(now_ns);
   work += replica_->poll(now_ns);
+  stages_.after_turn(now_ns);
   publish_lead(now_ns);
   uint32_t answers = intake_.resolve();
   if (!reading_.empty()) answers += answer_reads();
@@ -55,6 +58,13 @@ uint32_t LogImpl::turn(uint64_t now_ns) {
   if (now_ns >= upkeep_due_ns_) [[unlikely]]
     look_after(now_ns, work);
   return work;
+}
+
+replication::Taken LogImpl::submit_sampled(const replication::Submission& submission) {
+  const uint64_t taken_ns = poller_.clock().now_ns();
+  const replication::Taken taken = replica().submit(submission);
+  stages_.look(taken_ns);
+  return taken;
 }
 
 void LogImpl::on_message(ReplicaId from, const control::Message& message, uint64_t now_ns) {

@@ -20,6 +20,7 @@
 #include "core/engine/memory_mark.hpp"
 #include "core/engine/reader_holds.hpp"
 #include "core/engine/reporter.hpp"
+#include "core/engine/stage_watch.hpp"
 #include "core/log/superblock_format.hpp"
 #include "core/replication/orphans.hpp"
 #include "core/replication/replica.hpp"
@@ -40,8 +41,11 @@ struct LogParts {
   std::unique_ptr<control::Outbox> outbox;
   std::unique_ptr<replication::Replica> replica;
   std::unique_ptr<MemoryMark> mark;
-  std::shared_ptr<Archivist> archivist;  // null: the log has neither an archive nor retention
+  std::shared_ptr<Archivist> archivist;       // null: the log has neither an archive nor retention
+  std::shared_ptr<const FlushTimer> flushes;  // null: the region is not on a disk
   // As read when the log was opened.
+  Position committed_at_open;
+  Offset committed_end_at_open;
   log::Recovered recovered;
   Position founded_at;  // its first view; 0: this replica was no founder
   int numa_node = -1;   // of the ring; -1: not known
@@ -88,6 +92,7 @@ class LogImpl {
   Result<monitoring::LogStatus> status() const;    // log_status.cpp; never fails
   monitoring::LogStatus published_status() const;  // for threads other than the application's
   std::string status_json() const;
+  const StageTimes& stage_times() const { return stages_.times(); }
 
   // Readers get `trimmed` through here. With archives, the ring may begin later.
   Position trimmed() const { return past_.trimmed(); }
@@ -192,6 +197,12 @@ class LogImpl {
     run_.end();
     return *replica_;
   }
+  // For an append between two turns.
+  replication::Taken submit(const replication::Submission& submission) {
+    if (stages_.wants_sample()) [[unlikely]]
+      return submit_sampled(submission);
+    return replica().submit(submission);
+  }
   InlineRun& inline_run() { return run_; }
   transport::Endpoint& endpoint() { return *parts_.endpoint; }
 
@@ -210,6 +221,7 @@ class LogImpl {
   };
 
   void read_point_here(ReadPath path, uint64_t timeout_ns, uint64_t now_ns, OnReadPoint done);
+  replication::Taken submit_sampled(const replication::Submission& submission);
   uint32_t answer_reads();
   Position push_holds(uint64_t now_ns);  // the lowest of them
   void retain(uint64_t now_ns);
@@ -237,6 +249,7 @@ class LogImpl {
   mutable InlineRun run_{*replica_};
   Openings openings_;
   Intake intake_{*replica_, openings_};
+  StageWatch stages_;  // but for its times, which all read
   std::vector<ReadingPoint> reading_;
   uint64_t read_tag_ = 0;
   uint64_t holds_ns_ = 0;

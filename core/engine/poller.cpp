@@ -78,6 +78,7 @@ Poller::~Poller() {
 }
 
 Result<void> Poller::start() {
+  note_alive(clock_.now_ns());
   if (options_.runs_inline) return {};
   if (needs_bell(fabric_, options_) && bell_ < 0)
     return fail(Code::io, "a poller gets no descriptor: raise the limit on open files (ulimit -n)");
@@ -124,7 +125,8 @@ void Poller::on_link(ReplicaId peer, bool up) {
 uint32_t Poller::turn() {
   if (closed_) [[unlikely]]
     return 0;
-  const uint64_t now_ns = turned_ns_ = look_at_clock();
+  const uint64_t now_ns = look_at_clock();
+  turned_ns_.store(now_ns, std::memory_order_relaxed);
   uint32_t work = fabric_.serve(options_.index);
   // Heartbeats are read before the mail is handled, so that a question about a leader gets the
   // present state.

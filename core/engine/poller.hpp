@@ -4,6 +4,7 @@
 // poller's turn counts as the poller's thread meanwhile.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -118,6 +119,14 @@ class Poller {
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
   uint64_t borrowed_turns() const { return borrowed_turns_.load(std::memory_order_relaxed); }
+  // The time since its last turn began, or since the moment that note_alive() has named.
+  uint64_t still_ns() const {
+    const uint64_t alive_ns =
+        std::max(turned_ns_.load(std::memory_order_relaxed), alive_ns_.load());
+    return std::max(clock_.now_ns(), alive_ns) - alive_ns;
+  }
+  // For work that may hold a sound poller up: it counts as alive through this moment (R59).
+  void note_alive(uint64_t through_ns) { alive_ns_.store(through_ns); }
   ReplicaSet suspected_by_node() const { return {first_->suspected_bits_.load()}; }
   // When this poller began to suspect `peer`; 0: it does not.
   uint64_t suspects_since_ns(ReplicaId peer) const { return suspects_since_ns_[peer.value].load(); }
@@ -203,7 +212,9 @@ class Poller {
            (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
   }
   // For a thread whose appends need no turn: true if the rest of the work has waited long enough.
-  bool turn_due() const { return now_ns_ - turned_ns_ >= kTurnEveryNs; }
+  bool turn_due() const {
+    return now_ns_ - turned_ns_.load(std::memory_order_relaxed) >= kTurnEveryNs;
+  }
   // The time of this turn. It never goes back, even if a processor's counter does.
   uint64_t now_ns() const { return now_ns_; }
   uint64_t look_at_clock() {
@@ -241,7 +252,7 @@ class Poller {
   control::FailureDetector detector_;
   const uint64_t detection_interval_ns_;
   uint64_t now_ns_ = 0;
-  uint64_t turned_ns_ = 0;
+  std::atomic<uint64_t> turned_ns_{0};
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   std::function<void(ReplicaId)> tell_silence_ = [](ReplicaId) {};
@@ -267,6 +278,7 @@ class Poller {
   const Poller* first_ = this;
   std::atomic<uint64_t> suspected_bits_{0};
   std::array<std::atomic<uint64_t>, kReplicaIdMax + 1> suspects_since_ns_{};
+  std::atomic<uint64_t> alive_ns_{0};
   std::atomic<int> running_on_{-1};
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};

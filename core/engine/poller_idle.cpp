@@ -272,7 +272,7 @@ void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
   unannounced_writes_ = true;
   borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
   if (settled && !turn_due()) return log.note_held();
-  turned_ns_ = now_ns_;
+  turned_ns_.store(now_ns_, std::memory_order_relaxed);
   for (int turn = 1; log.turn(now_ns_) >= Intake::kDrainedPerTurn && turn < kBorrowedTurnsMax;
        ++turn)
     look_at_clock();
