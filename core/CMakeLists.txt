@@ -16,7 +16,7 @@ file(GLOB archive_sources CONFIGURE_DEPENDS archive/*.cpp)
 caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_core)
 
 # Everything around the core, in one library. tests/lint/includes_test.sh says which folder may include which.
-set(engine_folders config threads health links client engine engine/fabrics server api)
+set(engine_folders config threads health links client engine engine/fabrics metrics server api)
 list(TRANSFORM engine_folders APPEND /*.proto OUTPUT_VARIABLE engine_messages)
 file(GLOB engine_messages CONFIGURE_DEPENDS ${engine_messages})
 caisson_add_messages(caisson_engine_messages ${engine_messages})

@@ -12,11 +12,17 @@
 #include "core/engine/appender_impl.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/reader_hold_impl.hpp"
+#include "core/metrics/families.hpp"
 #include "core/server/node_server.hpp"
 
 namespace caisson {
 
 namespace {
+
+// No error, because an application may run a replica from the file of a node.
+constexpr char kMetricsNotServed[] =
+    "metrics.port is set, but only `caisson node` listens there: let this application serve "
+    "Engine::metrics() by its own means, and remove [metrics] from the configuration";
 
 // The application may have made `durability` from any number.
 Code check(const AppendOptions& options, bool single) {
@@ -252,6 +258,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const EngineOptions& options) {
     auto impl = engine::EngineImpl::open(options);
     if (!impl) return tl::unexpected(impl.error());
     std::unique_ptr<Engine> opened(new Engine(std::move(*impl)));
+    if (options.metrics.port != 0) opened->impl_->report({Code::unsupported, kMetricsNotServed});
     if (!options.server.enabled) return opened;
     auto server = engine::NodeServer::start(*opened);
     if (!server) return tl::unexpected(server.error());
@@ -282,6 +289,13 @@ Result<monitoring::NodeStatus> Engine::status() const {
 std::string Engine::status_json() const {
   return guarded_value(
       [&] { return is_inherited(*this) ? "{}" : engine::json_of(impl_->status()); }, "{}");
+}
+Result<std::string> Engine::metrics() const {
+  if (is_inherited(*this)) return engine::refuse_inherited();
+  return guarded([&]() -> Result<std::string> {
+    if (impl_->closed()) return fail(Code::closed, "the engine is closed");
+    return metrics::text_of(metrics::reading_of(*impl_));
+  });
 }
 ReplicaSet Engine::suspected() const {
   return is_inherited(*this) ? ReplicaSet{} : impl_->suspected();

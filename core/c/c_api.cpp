@@ -19,6 +19,7 @@ namespace {
 struct ThreadBuffers {
   std::string message;
   std::string json;
+  std::string metrics;
   std::vector<std::byte> payload;
   std::vector<Completion> completions;
 };
@@ -181,6 +182,14 @@ caisson_code caisson_engine_poll(caisson_engine* engine, uint32_t* work) {
 }
 caisson_code caisson_engine_suspected(caisson_engine* engine, uint64_t* replicas) {
   return call({engine, replicas}, [&] { *replicas = of(engine)->suspected().bits; });
+}
+caisson_code caisson_engine_metrics(caisson_engine* engine, const char** out) {
+  return call({engine, out}, [&] {
+    return of(engine)->metrics().map([&](std::string text) {
+      buffers().metrics = std::move(text);
+      *out = buffers().metrics.c_str();
+    });
+  });
 }
 caisson_code caisson_engine_close(caisson_engine* engine) {
   return call({engine}, [&] { return closed_with(of(engine)->close_within(engine::kLingerNs)); });

@@ -339,6 +339,11 @@ std::string to_toml(const EngineOptions& options) {
     out << "\n[server]\nenabled = " << (options.server.enabled ? "true" : "false")
         << "\nclients_max = " << options.server.clients_max << "\n";
   }
+  if (options.metrics.port != 0) {
+    out << "\n[metrics]\n";
+    write_text(out, "listen_host", options.metrics.listen_host);
+    out << "port = " << options.metrics.port << "\n";
+  }
   out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us
       << "\nlink_hint_us = " << options.link_hint_us
       << "\nround_trip_us = " << options.round_trip_us << "\n\n[logging]\n";

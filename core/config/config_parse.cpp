@@ -164,6 +164,18 @@ void read_failure_detection(Table& table, EngineOptions& options) {
   table.number("round_trip_us", options.round_trip_us, kRoundTripUsMin, kRoundTripUsMax);
 }
 
+void read_metrics(Table& table, MetricsOptions& metrics) {
+  table.text("listen_host", metrics.listen_host);
+  metrics.listen_host = plain_host(metrics.listen_host);
+  if (!table.number("port", metrics.port, 1, UINT16_MAX)) {
+    table.missing("port", "write the port for HTTP, for example 9711");
+  } else if (metrics.port == 0) {
+    table.findings().refuse(table.key("port"),
+                            "0 is not allowed: use a whole number from 1 to 65535, or leave "
+                            "[metrics] out to serve none");
+  }
+}
+
 void read_logging(Table& table, EngineOptions& options) {
   table.text("level", options.log_level);
   table.path("file", options.log_file);
@@ -187,6 +199,8 @@ void read_all(Table& root, EngineOptions& options) {
     table.flag("enabled", options.server.enabled);
     table.number("clients_max", options.server.clients_max, 1, kClientsMax);
   });
+  if (root.has("metrics"))
+    with_table(root, "metrics", [&](Table& table) { read_metrics(table, options.metrics); });
   with_table(root, "poller", [&](Table& table) { read_poller(table, options); });
   with_table(root, "failure_detection",
              [&](Table& table) { read_failure_detection(table, options); });

@@ -503,6 +503,16 @@ Found check_state(const EngineOptions& options) {
                                             bytes_text(kStateBytesPerSecondMin));
 }
 
+Found check_metrics(const EngineOptions& options) {
+  if (options.metrics.port == 0) return std::nullopt;
+  if (options.metrics.port == options.listen_port) {
+    return violation("metrics.port",
+                     formatted("{} is also node.listen_port: give the metrics a port of their own",
+                               options.metrics.port));
+  }
+  return check_host("metrics.listen_host", options.metrics.listen_host);
+}
+
 Found check_service(const EngineOptions& options) {
   if (options.server.clients_max == 0 || options.server.clients_max > kClientsMax) {
     return violation("server.clients_max", formatted("{} is not allowed: use 1 to {}",
@@ -561,6 +571,7 @@ std::optional<Violation> find_violation(const EngineOptions& options) {
   if (auto found = check_failure_detection(options)) return found;
   if (auto found = check_state(options)) return found;
   if (auto found = check_service(options)) return found;
+  if (auto found = check_metrics(options)) return found;
   return check_logging(options);
 }
 

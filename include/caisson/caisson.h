@@ -98,6 +98,8 @@ caisson_code caisson_engine_wait_ready(caisson_engine* engine, uint64_t timeout_
 caisson_code caisson_engine_open_log(caisson_engine* engine, const char* name, caisson_log** out);
 caisson_code caisson_engine_poll(caisson_engine* engine, uint32_t* work);
 caisson_code caisson_engine_suspected(caisson_engine* engine, uint64_t* replicas);
+/* In the text format of Prometheus. The text is valid until this thread asks for metrics again. */
+caisson_code caisson_engine_metrics(caisson_engine* engine, const char** out);
 caisson_code caisson_engine_close(caisson_engine* engine);
 void caisson_engine_free(caisson_engine* engine);
 

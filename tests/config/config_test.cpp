@@ -87,6 +87,29 @@ TEST(Config, ASmallFileIsEnough) {
   EXPECT_FALSE(options.tls.enabled);
 }
 
+TEST(Config, MetricsAreOffOrOnLoopbackUnlessTheFileSaysOtherwise) {
+  EXPECT_EQ(parsed(file_with()).metrics.port, 0);
+  EXPECT_EQ(to_toml(parsed(file_with())).find("metrics"), std::string::npos);
+  EXPECT_EQ(parsed(file_with() + "[metrics]\nport = 9711\n").metrics.listen_host, "127.0.0.1");
+  const MetricsOptions again =
+      parsed(to_toml(parsed(file_with() + "[metrics]\nport = 9711\nlisten_host = \"[::1]\"\n")))
+          .metrics;
+  EXPECT_EQ(again.listen_host, "::1");
+  EXPECT_EQ(again.port, 9711);
+}
+
+TEST(Config, WrongMetricsAreRefused) {
+  const auto with = [](const std::string& keys) {
+    return std::pair<std::string, std::string>{"[tls]\n", "[metrics]\n" + keys + "[tls]\n"};
+  };
+  expect_refused({with("")}, 7, "metrics.port");
+  expect_refused({with("port = 0\n")}, 8, "leave [metrics] out");
+  expect_refused({with("port = 65536\n")}, 8, "65535");
+  expect_refused({with("port = 7712\n")}, 8, "is also node.listen_port");
+  expect_refused({with("port = 9711\nlisten_host = \"\"\n")}, 9, "is no host");
+  expect_refused({with("port = 9711\npath = \"/m\"\n")}, 9, "metrics.path");
+}
+
 TEST(Config, EveryKeyIsRead) {
   const EngineOptions options = parsed(file_with(
       {{"persistence = \"emulated\"",
@@ -362,7 +385,7 @@ TEST(Config, DpdkTableIsReadAndWrittenAgain) {
   const EngineOptions first =
       parsed(file_with({{"persistence", "fabric = \"dpdk\"\npersistence"}, {"[[peer]]\n", R"([dpdk]
 ports = ["3b:00.0", "net_af_packet0,iface=eth1"]
-address = "10.0.1.1/24"
+address = "10.0.1.1/32"
 gateway = "10.0.1.254"
 udp_port = 9000
 mtu = 9000
@@ -377,7 +400,7 @@ module = "/opt/libcaisson-dpdk.so"
   EXPECT_EQ(options.fabric, FabricKind::dpdk);
   EXPECT_EQ(dpdk.ports, (std::vector<std::string>{"3b:00.0", "net_af_packet0,iface=eth1"}));
   EXPECT_EQ(std::tie(dpdk.address, dpdk.gateway, dpdk.module),
-            std::tuple("10.0.1.1/24", "10.0.1.254", "/opt/libcaisson-dpdk.so"));
+            std::tuple("10.0.1.1/32", "10.0.1.254", "/opt/libcaisson-dpdk.so"));
   EXPECT_EQ(std::tie(dpdk.udp_port, dpdk.mtu, dpdk.traffic_class, dpdk.huge_pages),
             std::tuple(9000, 9000u, 104u, false));
   EXPECT_EQ(dpdk.eal, std::vector<std::string>{"--iova-mode=va"});
@@ -396,7 +419,8 @@ TEST(Config, WrongDpdkKeyIsRefusedWithItsLine) {
        {"node-1", "10.0.1", "10.0.1.1/33", "10.0.1.1/", "224.0.0.1", "0.0.0.0", "::1"}) {
     with("address = \"" + std::string(address) + '"' + ports, "needs an IPv4 address");
   }
-  with("gateway = \"10.0.2.254\"" + both, "is no router in the subnet");
+  with("gateway = \"10.0.1.1\"" + both, "needs the address of a router");
+  with("gateway = \"10.0.1.254\"\naddress = \"10.0.1.1\"" + ports, "a prefix length");
   with("mtu = 9001" + both, "use 576 to 9000");
   with("udp_port = 65535" + both, "use 1 to 65472");
   expect_refused({{"[cluster]\n", "[dpdk]" + both + "\n[cluster]\n"}}, 1, "choose that fabric");

@@ -141,6 +141,9 @@ int main(int argc, char** argv) {
   assert(caisson_engine_suspected(engine, &suspected) == CAISSON_OK && suspected == 0);
   assert(caisson_engine_open_log(engine, "main", &log) == CAISSON_OK);
   use(log);
+  const char* metrics = NULL;
+  assert(caisson_engine_metrics(engine, &metrics) == CAISSON_OK &&
+         strstr(metrics, "\ncaisson_log_leads{") != NULL);
   const char* const address = "no port";
   assert(caisson_client_connect_to(&address, 1, "a", "b", "c", &client) == CAISSON_INVALID &&
          strstr(caisson_message(), address) != NULL);
@@ -152,6 +155,7 @@ int main(int argc, char** argv) {
   size_t count = 0;
   assert(caisson_log_appender(log, NULL, &too_late) == CAISSON_OK);
   assert(caisson_engine_close(engine) == CAISSON_OK);
+  assert(caisson_engine_metrics(engine, &metrics) == CAISSON_CLOSED);
   assert(caisson_append_async(too_late, "x", 1, 0, NULL) == CAISSON_OK);
   assert(caisson_client_close(client) == CAISSON_TIMED_OUT &&
          strstr(caisson_message(), "dropped") != NULL);

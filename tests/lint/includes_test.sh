@@ -30,6 +30,7 @@ allowed() {
       echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
       echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
+    core/metrics/*) echo '^(caisson|base|core/(health|config|engine|metrics))/' ;;
     core/server/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
     recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
@@ -92,6 +93,8 @@ caught '^core/engine/a.cpp: '
 sample core/engine/a.cpp <<<'#include "core/server/node_server.hpp"'
 caught '^core/engine/a.cpp: '
 sample core/engine/a.cpp <<<'#include "transport/verbs/device.hpp"'
+caught '^core/engine/a.cpp: '
+sample core/engine/a.cpp <<<'#include "core/metrics/reading.hpp"'
 caught '^core/engine/a.cpp: '
 sample core/config/a.cpp <<<'#include "core/threads/clock.hpp"'
 caught '^core/config/a.cpp: '
