@@ -7,7 +7,10 @@ file(GLOB commands CONFIGURE_DEPENDS *.cpp)
 list(FILTER commands EXCLUDE REGEX "/main\\.cpp$|/processor\\.cpp$")
 caisson_add_library(caisson_shared SOURCES ${shared}
   PUBLIC caisson_recipes CLI11::CLI11 nlohmann_json::nlohmann_json)
-caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_shared caisson_rocksdb_rules)
+# Only the program serves HTTP, so users of the library do not need this one.
+pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
+caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_shared caisson_rocksdb_rules
+  PRIVATE PkgConfig::libmicrohttpd)
 set_target_properties(caisson_shared caisson_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
 foreach(library caisson_shared caisson_tools)
   target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1>)

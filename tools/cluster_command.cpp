@@ -46,6 +46,7 @@ struct StartOptions {
   unsigned replica = 0;
   bool join = false;
   bool archive = false;
+  uint16_t metrics_port = 0;  // 0: not given
   double timeout_s = 60;
   // Options given on the command line, which have to agree with an existing cluster.
   CLI::Option* replicas_given = nullptr;
@@ -97,6 +98,17 @@ Result<void> check_archive(const StartOptions& options, const Cluster& cluster) 
                        : "with an archive: leave --no-archive out"));
 }
 
+Result<void> check_metrics_port(const StartOptions& options, const Cluster& cluster) {
+  const auto file = cluster.configuration(cluster.replicas.front().id);
+  const auto node = engine::load_config(file);
+  if (!node || node->metrics.port == options.metrics_port) return {};
+  return fail(Code::exists,
+              formatted("--metrics-port {}: '{}' has {}: write [metrics] with a port of its own "
+                        "into the file of each replica, or leave the option out",
+                        options.metrics_port, file.string(),
+                        node->metrics.port == 0 ? "no [metrics]" : "another metrics.port"));
+}
+
 // The shape of a cluster never changes, so the command line has to agree with it.
 Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
   const auto differs = [&](const std::string& what) -> Result<void> {
@@ -132,6 +144,9 @@ Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
   }
   if (*options.archive_given) {
     if (auto same = check_archive(options, cluster); !same) return same;
+  }
+  if (options.metrics_port != 0) {
+    if (auto same = check_metrics_port(options, cluster); !same) return same;
   }
   return *options.idle_given ? check_idle(options, cluster) : Result<void>{};
 }
@@ -175,6 +190,7 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   shape.logs = options.logs;
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
+  shape.metrics_port = options.metrics_port;
   shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
   shape.archive =
       *options.archive_given ? options.archive : shape.persistence == PersistenceMode::disk;
@@ -526,6 +542,10 @@ void add_start(Commands& commands, CLI::App& group) {
   options->archive_given = command->add_flag("--archive,!--no-archive", options->archive,
                                              "keep the entries that do not fit into the ring in "
                                              "files; the default with --persistence disk");
+  command
+      ->add_option("--metrics-port", options->metrics_port,
+                   "replica 1 serves metrics on this port of 127.0.0.1, replica 2 on the next …")
+      ->check(CLI::Range(1, 65535));
   options->idle_given = command->add_option("--idle", options->idle, "how pollers wait")
                             ->check(CLI::IsMember({"busy", "yield", "adaptive"}))
                             ->capture_default_str();

@@ -6,6 +6,7 @@
 //   client/        client.toml, client.crt, client.key, authority.crt
 #include <algorithm>
 #include <cstdio>
+#include <span>
 
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
@@ -36,6 +37,7 @@ struct InitOptions {
   std::string persistence;
   std::vector<std::string> fabric_addresses;
   std::vector<std::string> dpdk_ports;
+  MetricsOptions metrics;
 };
 
 // The mistake in the arguments; empty: there is none.
@@ -88,6 +90,7 @@ Result<EngineOptions> common_options(const InitOptions& options) {
   node.choose_fabric(engine::fabric_named(options.fabric).value_or(FabricKind::tcp));
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
   node.dpdk.ports = options.dpdk_ports;
+  node.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
   for (const std::string& host : options.hosts) {
     const auto peer = peer_named(host, node.peers.size(), options.port);
     if (!peer) return tl::unexpected(peer.error());
@@ -137,6 +140,11 @@ Result<void> write_homes(const InitOptions& options, const EngineOptions& common
     EngineOptions node = common;
     node.replica = peer.id;
     node.listen_port = peer.port;
+    // Nodes on one host get ports in a row.
+    const auto before =
+        std::ranges::count(std::span(common.peers).first(i), peer.host, &PeerOptions::host);
+    if (node.metrics.port != 0)
+      node.metrics.port = static_cast<uint16_t>(node.metrics.port + before);
     if (!options.fabric_addresses.empty())
       (options.fabric == "dpdk" ? node.dpdk.address : node.verbs.address) =
           options.fabric_addresses[i];
@@ -244,6 +252,14 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
                    "verbs.address or dpdk.address of each host, with commas")
       ->delimiter(',')
       ->allow_extra_args(false);
+  CLI::Option* const metrics =
+      command->add_option("--metrics-port", options->metrics.port, "serve metrics over HTTP there")
+          ->check(CLI::Range(1, static_cast<int>(UINT16_MAX + 1 - engine::kVotersMax)));
+  command
+      ->add_option("--metrics-host", options->metrics.listen_host,
+                   "the address for the metrics; :: is every one, without authentication")
+      ->needs(metrics)
+      ->capture_default_str();
   command->add_option("--dpdk-ports", options->dpdk_ports, "dpdk.ports of all hosts")
       ->allow_extra_args(false);
 }

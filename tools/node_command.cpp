@@ -13,6 +13,7 @@
 #include "core/links/links.hpp"
 #include "core/links/open_files.hpp"
 #include "tools/commands.hpp"
+#include "tools/node_monitor.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/process.hpp"
@@ -114,6 +115,10 @@ Exit run_node(const NodeOptions& options, bool json) {
                    "an inline poller needs an application that runs it: set poller.inline = false"},
                   json);
   engine_options->server.enabled = true;
+  if (options.no_start) engine_options->metrics.port = 0;
+  const auto monitor = NodeMonitor::start(*engine_options);
+  if (!monitor) return report(monitor.error(), json);
+  engine_options->metrics.port = 0;  // the engine would warn that it does not serve this port
   const std::filesystem::path data = engine_options->directory;
   if (options.create) {
     // Checked before anything is made, because --create is refused once regions exist.
@@ -130,11 +135,13 @@ Exit run_node(const NodeOptions& options, bool json) {
   if (!engine && options.create)
     engine.error().message += ". The regions are made: start the node again without --create";
   if (!engine) return report(with_missing_right(engine.error(), data, Right::write), json);
+  auto watch = std::make_optional<NodeMonitor::Watch>(**monitor, **engine);
   say_ready(*engine_options, json);
   const bool hands_over = await_end(signals, options.with_parent, [&] {
     refresh(engine::EngineAccess::of(**engine), options.configuration);
   });
   if (hands_over) engine::EngineAccess::of(**engine).hand_over_all(kHandOverWithinNs);
+  watch.reset();
   (*engine)->close();
   return Exit::ok;
 }

@@ -86,6 +86,7 @@ struct ClusterShape {
   std::vector<std::vector<int>> cores;  // of each replica's pollers; empty: chosen by the engine
   uint64_t suspect_after_us = 0;        // 0: the default
   uint32_t poller_priority = 0;
+  uint16_t metrics_port = 0;  // of replica 1, and the others have those after it; 0: none
   // Makes a replica's regions. Empty function: they are created empty.
   std::function<Result<void>(const EngineOptions&)> make_regions;
 };
@@ -100,6 +101,8 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file);
 Result<Cluster> load_cluster_of_file(const std::filesystem::path& file);
 Result<void> write_client_file(const Cluster& cluster);
 Result<engine::ClusterUuid> random_uuid();
+// The first of `count` ports in a row that are free on 127.0.0.1 just now. busy: none were found.
+Result<uint16_t> free_ports_in_a_row(uint32_t count);
 // Makes directories, certificates, configurations and regions, and starts nothing. exists,
 // no_space, denied, invalid, io: everything made before the failure is removed again.
 Result<Cluster> create_cluster(const ClusterShape& shape);

@@ -156,12 +156,17 @@ class HeldPort {
   bool held_ = false;
 };
 
-Result<std::vector<uint16_t>> free_ports(size_t count) {
+uint16_t random_port() {
+  return static_cast<uint16_t>(kPortFirst + random_word() % (kPortLast - kPortFirst + 1));
+}
+
+// As many ports from `metrics_port` on are left to the metrics.
+Result<std::vector<uint16_t>> free_ports(size_t count, uint16_t metrics_port) {
   std::vector<uint16_t> ports;
   std::vector<HeldPort> held;
   for (int attempt = 0; attempt < kPortAttempts && ports.size() < count; ++attempt) {
-    const auto port =
-        static_cast<uint16_t>(kPortFirst + random_word() % (kPortLast - kPortFirst + 1));
+    const uint16_t port = random_port();
+    if (port >= metrics_port && port < metrics_port + count) continue;
     HeldPort candidate(port);
     if (!candidate.held()) continue;
     ports.push_back(port);
@@ -182,6 +187,12 @@ Result<void> check_shape(const ClusterShape& shape) {
     return fail(Code::invalid,
                 formatted("--spares {} is not possible: a cluster has at most {} nodes",
                           shape.spares, engine::kPeersMax));
+  }
+  if (const uint32_t most = UINT16_MAX + 1 - shape.replicas - shape.spares;
+      shape.metrics_port > most) {
+    return fail(Code::invalid,
+                formatted("--metrics-port {} leaves no port for each replica: use at most {}",
+                          shape.metrics_port, most));
   }
   for (const std::string& part : parts_of(shape)) {
     std::error_code error;
@@ -214,6 +225,8 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.persistence = cluster.persistence;
   options.choose_fabric(cluster.fabric);
   options.idle = shape.idle;
+  if (shape.metrics_port != 0)
+    options.metrics.port = static_cast<uint16_t>(shape.metrics_port + index);
   options.poller_priority = shape.poller_priority;
   if (index < shape.cores.size()) options.poller_cores = shape.cores[index];
   if (shape.suspect_after_us != 0) options.suspect_after_us = shape.suspect_after_us;
@@ -323,7 +336,7 @@ Result<Cluster> plan(const ClusterShape& shape) {
     return tl::unexpected(system_error("'" + shape.directory.string() + "'", error.value()));
   const auto uuid = random_uuid();
   if (!uuid) return tl::unexpected(uuid.error());
-  const auto ports = free_ports(shape.replicas + shape.spares);
+  const auto ports = free_ports(shape.replicas + shape.spares, shape.metrics_port);
   if (!ports) return tl::unexpected(ports.error());
   cluster.uuid = *uuid;
   cluster.persistence = shape.persistence;
@@ -349,6 +362,16 @@ Result<engine::ClusterUuid> random_uuid() {
   const auto drawn = random_bytes(std::as_writable_bytes(std::span(uuid)));
   if (!drawn) return tl::unexpected(drawn.error());
   return uuid;
+}
+
+Result<uint16_t> free_ports_in_a_row(uint32_t count) {
+  for (int attempt = 0; attempt < kPortAttempts; ++attempt) {
+    const uint16_t first = random_port();
+    uint32_t found = 0;
+    while (found < count && HeldPort(static_cast<uint16_t>(first + found)).held()) ++found;
+    if (found == count) return first;
+  }
+  return fail(Code::busy, "too few free ports on 127.0.0.1 between 20000 and 32000");
 }
 
 Result<Cluster> create_cluster(const ClusterShape& shape) {
