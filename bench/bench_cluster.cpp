@@ -75,6 +75,9 @@ Result<void> BenchCluster::build() {
   shape.ring_bytes = options_.ring_bytes;
   shape.archive = !options_.archives.empty();
   shape.archives_in = options_.archives;
+  shape.metrics_port = options_.metrics_port;
+  while (shape.logs.size() < options_.logs)
+    shape.logs.push_back("log-" + std::to_string(shape.logs.size() + 1));
   options_.media.choose_for(shape);
   if (is_inline()) {
     shape.suspect_after_us = options_.suspect_after_us;

@@ -34,6 +34,8 @@ struct BenchClusterOptions {
   Media media{};
   bool tls = true;
   std::filesystem::path archives{};  // empty: the replicas have none
+  uint32_t logs = 1;                 // this process leads the first one
+  uint16_t metrics_port = 0;         // as in ClusterShape; this process serves none
 };
 
 class BenchCluster {
