@@ -17,6 +17,7 @@ add_subdirectory(fault_points)
 set(layers_base caisson_base)
 set(layers_pmem caisson_shadow_region)
 set(layers_transport caisson_transport caisson_sim caisson_verbs OpenSSL::Crypto)
+set(layers_dpdk caisson_message_fabric caisson_mock_dpdk)
 set(layers_shm caisson_transport)
 set(layers_log caisson_log)
 set(layers_replication caisson_test_support)
@@ -32,11 +33,12 @@ set(layers_client caisson_engine)
 set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_recipes caisson_c)
 set(layers_rocksdb caisson_rocksdb)
+set(layers_monitoring caisson_test_support caisson_tools caisson_benchmarks)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_benchmarks)  # which holds bench/allocations.cpp
 
 # These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
-set(areas_alone engine client recipes rocksdb embedding cli process allocations)
+set(areas_alone engine client recipes rocksdb embedding monitoring cli process allocations)
 
 set(areas_with_loops simulator shm allocations)
 
@@ -49,7 +51,7 @@ file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT
 foreach(area IN LISTS areas)
   file(GLOB tests CONFIGURE_DEPENDS ${area}/*_test.cpp)
   file(GLOB sources CONFIGURE_DEPENDS ${area}/*.cpp)
-  if(area STREQUAL "rocksdb" AND NOT TARGET caisson_rocksdb)
+  if(area MATCHES "^(rocksdb|dpdk)$" AND NOT TARGET caisson_${area})
     set(tests "")  # the script of this area reports the skip
   endif()
   if(tests)
@@ -66,11 +68,11 @@ foreach(area IN LISTS areas)
     endif()
     target_link_libraries(test_${area} PRIVATE
       caisson_flags GTest::gtest_main GTest::gmock rapidcheck)
-    # The sanitizer builds leave out the tests of this area that run the program.
-    if(area STREQUAL "rocksdb" AND TARGET caisson_cli AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    # The sanitizer builds leave out the tests of these areas that run the program.
+    if(area MATCHES "^(rocksdb|monitoring)$" AND TARGET caisson_cli AND CMAKE_BUILD_TYPE STREQUAL "Release")
       add_dependencies(test_${area} caisson_cli)
     endif()
-    if(TARGET caisson_dpdk AND area MATCHES "^(transport|engine|cli|process|allocations|vm)$")
+    if(TARGET caisson_dpdk AND area MATCHES "^(dpdk|transport|engine|cli|process|allocations|vm)$")
       add_dependencies(test_${area} caisson_dpdk)
     endif()
     if(area MATCHES "^(transport|engine)$" AND TARGET caisson_mock_verbs)

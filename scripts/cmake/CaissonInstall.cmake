@@ -48,6 +48,8 @@ endif()
 if(TARGET caisson_cli)
   install(TARGETS caisson_cli caisson_bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
+install(FILES scripts/monitoring/alerts.yml scripts/monitoring/dashboard.json
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/caisson/monitoring)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)
 install(EXPORT CaissonTargets NAMESPACE caisson:: DESTINATION ${package_dir})
