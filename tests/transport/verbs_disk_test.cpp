@@ -56,6 +56,14 @@ TEST_F(VerbsDisk_R61, RevocationFlushesAWindowAsLargeAsTheRing) {
   EXPECT_TRUE(disk_has_all());
 }
 
+TEST_F(VerbsDisk_R61, FirstRevocationOnANewDeviceFlushesWhatCameByTheOldOne) {
+  ASSERT_NO_FATAL_FAILURE(write_unheard(true));
+  target().leave_device();
+  ASSERT_NO_FATAL_FAILURE(resume(kB));
+  ASSERT_EQ(target().revoke_all(), Code::ok);
+  EXPECT_TRUE(disk_has_all());
+}
+
 // A follower validates entries as soon as they lie in its memory.
 TEST_F(VerbsDisk_R61, CursorIsSavedAfterTheBytesThatItNames) {
   for (const bool after_a_flush : {false, true}) {

@@ -34,6 +34,14 @@ class VerbsWriter : public ::testing::Test {
     return dynamic_cast<verbs::VerbsEndpoint&>(bench_->endpoint(kB));
   }
 
+  // Gives the replica a device that is opened anew, after its endpoint has left the old one.
+  void resume(ReplicaId id) {
+    const auto device = verbs::Device::open({});
+    ASSERT_TRUE(device) << device.error().message;
+    ASSERT_TRUE(bench_->wake_channel(id).resume_on(*device));
+    ASSERT_TRUE((id == kA ? writer() : target()).resume_on(*device));
+  }
+
   void write(size_t bytes) {
     writer().fan_out(set_of({kB}), end_, filled(bytes, end_.value).data(), bytes);
     end_ = end_ + bytes;

@@ -4,6 +4,7 @@
 #include "tests/vm/guests.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "tests/vm/guest_connections.hpp"
 
@@ -166,6 +167,57 @@ TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
     cluster_->start_node(leader);
     load_->await_progress();
   }
+}
+
+// The kernel finishes a deletion only once the node has closed the adapter.
+class Guests_R64 : public Guests {
+ protected:
+  void SetUp() override {
+    if (guest_fabric() != "verbs") GTEST_SKIP() << "needs RDMA adapters";
+    Guests::SetUp();
+  }
+  // `meanwhile` runs while machine n has no adapter.
+  void reset_adapter(int n, const std::function<void()>& meanwhile) {
+    pause_ms(random_() % 500);
+    cluster_->shell(n, "rdma link delete rxe0");
+    EXPECT_TRUE(
+        eventually([&] { return fault_of(n).find("has no RDMA device") != std::string::npos; },
+                   kGuestPatienceMs));
+    std::printf("machine %d: %s\n", n, fault_of(n).c_str());
+    meanwhile();
+    cluster_->shell(n, "rdma link add rxe0 type rxe netdev eth0");
+    await_return(n);
+  }
+  void await_return(int n) {
+    EXPECT_TRUE(eventually([&] { return fault_of(n).empty(); }, kGuestPatienceMs)) << fault_of(n);
+    load_->await_progress();
+    cluster_->await_all_in_step();
+  }
+  std::string fault_of(int n) { return cluster_->node_at(n).value("adapter_fault", "no answer"); }
+};
+
+TEST_F(Guests_R64, NodeUsesAnAdapterThatWasDeletedAndAddedAgain) {
+  for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
+    const int leader = cluster_->await_leader();
+    SCOPED_TRACE("round " + std::to_string(round) + ", machine " + of(leader) + " leads");
+    reset_adapter(any_but(leader), [&] { load_->await_progress(); });
+    const int old = cluster_->await_leader();
+    reset_adapter(old, [&] {
+      cluster_->await_leader_but(old);
+      load_->await_progress();
+    });
+  }
+}
+
+// The address is also that of the control links, so the node cannot be asked meanwhile.
+TEST_F(Guests_R64, NodeUsesItsAddressAgainUnderAnotherGidIndex) {
+  const int leader = cluster_->await_leader();
+  const std::string address = " 10.77.0." + of(leader) + "/24 dev eth0";
+  cluster_->shell(leader,
+                  "ip address delete" + address + " && ip address add 10.79.0.1/24 dev eth0");
+  cluster_->await_leader_but(leader);
+  cluster_->shell(leader, "ip address add" + address);
+  await_return(leader);
 }
 
 // Packets are lost, and the adapters send them again.

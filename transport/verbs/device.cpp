@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <netdb.h>
 #include <rdma/rdma_cma.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -50,9 +51,27 @@ constexpr size_t kGidsMin = 256;
 constexpr size_t kGidsMax = size_t{1} << 16;
 constexpr uint16_t kFullMember = 0x8000;  // of a partition key
 
-constexpr const char* kMoved =
-    "peers cannot reach it, because its address (GID or LID) has changed since the node started; "
-    "restart the node, with the address in verbs.address restored or corrected";
+bool same_gid(const ibv_gid& one, const ibv_gid& other) {
+  return std::memcmp(one.raw, other.raw, sizeof one.raw) == 0;
+}
+
+// The GIDs of all ports.
+Result<std::vector<ibv_gid_entry>> gids_of(ibv_context& context) {
+  // If the table does not fit, the call fails as a whole, and is repeated with more room.
+  std::vector<ibv_gid_entry> entries(kGidsMin);
+  ssize_t count = 0;
+  for (;; entries.resize(2 * entries.size())) {
+    count = ::ibv_query_gid_table(&context, entries.data(), entries.size(), 0);
+    if (count >= 0 || entries.size() >= kGidsMax) break;
+  }
+  if (count < 0) {
+    return fail(Code::io, formatted("the GIDs of {} cannot be read: {}",
+                                    ::ibv_get_device_name(context.device),
+                                    std::strerror(static_cast<int>(-count))));
+  }
+  entries.resize(static_cast<size_t>(count));
+  return entries;
+}
 
 struct Found {
   std::string device;
@@ -60,14 +79,19 @@ struct Found {
   ibv_gid gid{};
 };
 
-Result<Found> device_of(const std::string& address) {
-  addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST;
-  addrinfo* list = nullptr;
-  if (::getaddrinfo(address.c_str(), nullptr, &hints, &list) != 0) {
-    return fail(Code::invalid, "verbs.address = \"" + address + "\" is no IP address");
-  }
-  const Until<addrinfo> freed(list);
+tl::unexpected<Error> no_device() {
+  return fail(Code::not_found,
+              "this machine has no RDMA device: load the driver of its adapter, or make one "
+              "(rdma link add rxe0 type rxe netdev eth0)");
+}
+
+tl::unexpected<Error> no_device_has(const std::string& address) {
+  return fail(Code::not_found, "no RDMA device has the address " + address +
+                                   ": give it to the network interface of the adapter, or name "
+                                   "the device (verbs.device)");
+}
+
+Result<Found> ask_connection_manager(const std::string& address, sockaddr& parsed) {
   const Until<rdma_event_channel> channel(::rdma_create_event_channel());
   if (!channel) {
     return tl::unexpected(
@@ -79,22 +103,45 @@ Result<Found> device_of(const std::string& address) {
     return tl::unexpected(system_error("rdma_create_id"));
   }
   const Until<rdma_cm_id> id(made);
-  if (::rdma_bind_addr(id.get(), list->ai_addr) != 0 || id->verbs == nullptr) {
-    return fail(Code::not_found, "no RDMA device has the address " + address +
-                                     ": give it to the network interface of the adapter, or name "
-                                     "the device (verbs.device)");
+  if (::rdma_bind_addr(id.get(), &parsed) != 0 || id->verbs == nullptr)
+    return no_device_has(address);
+  return Found{::ibv_get_device_name(id->verbs->device), id->port_num, gid_of(parsed)};
+}
+
+// With RoCE an address is a GID. librdmacm is asked only about other adapters, because it keeps a
+// device open for ever, and a software adapter cannot be removed while it is open.
+Result<Found> device_of(const std::string& address) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST;
+  addrinfo* parsed = nullptr;
+  if (::getaddrinfo(address.c_str(), nullptr, &hints, &parsed) != 0) {
+    return fail(Code::invalid, "verbs.address = \"" + address + "\" is no IP address");
   }
-  return Found{::ibv_get_device_name(id->verbs->device), id->port_num, gid_of(*list->ai_addr)};
+  const Until<addrinfo> freed(parsed);
+  const ibv_gid gid = gid_of(*parsed->ai_addr);
+  int count = 0;
+  const Until<ibv_device*> list(::ibv_get_device_list(&count));
+  if (!list || count == 0) return no_device();
+  bool only_roce = true;
+  for (ibv_device* const device : std::span(list.get(), static_cast<size_t>(count))) {
+    const Owned<ibv_context> context(::ibv_open_device(device));
+    const auto entries = context ? gids_of(*context) : no_device();
+    only_roce = only_roce && entries;
+    for (const ibv_gid_entry& entry : entries.value_or(std::vector<ibv_gid_entry>())) {
+      if (entry.gid_type == IBV_GID_TYPE_IB) {
+        only_roce = false;
+      } else if (same_gid(entry.gid, gid)) {
+        return Found{::ibv_get_device_name(device), static_cast<uint8_t>(entry.port_num), gid};
+      }
+    }
+  }
+  return only_roce ? no_device_has(address) : ask_connection_manager(address, *parsed->ai_addr);
 }
 
 Result<Owned<ibv_context>> open_named(const std::string& name) {
   int count = 0;
   const Until<ibv_device*> list(::ibv_get_device_list(&count));
-  if (!list || count == 0) {
-    return fail(Code::not_found,
-                "this machine has no RDMA device: load the driver of its adapter, or make one "
-                "(rdma link add rxe0 type rxe netdev eth0)");
-  }
+  if (!list || count == 0) return no_device();
   std::string known;
   for (int i = 0; i < count; ++i) {
     const std::string each = ::ibv_get_device_name(list.get()[i]);
@@ -144,6 +191,7 @@ Result<void> Device::look_at(const DeviceOptions& options) {
   if (!context) return tl::unexpected(context.error());
   context_ = std::move(*context);
   name_ = ::ibv_get_device_name(context_->device);
+  if (::access(context_->device->dev_path, F_OK) == 0) sysfs_path_ = context_->device->dev_path;
   port_ = found ? found->port : options.port;
   traffic_class_ = options.traffic_class;
 
@@ -188,28 +236,20 @@ Result<void> Device::look_at(const DeviceOptions& options) {
 #ifdef CAISSON_HAVE_RDMA_FLUSH
   limits_.flush = (device.device_cap_flags_ex & IB_UVERBS_DEVICE_FLUSH_PERSISTENT) != 0;
 #endif
-  return choose_gid(options.gid_index, found ? &found->gid : nullptr);
+  return choose_gid(options, found ? &found->gid : nullptr);
 }
 
-Result<void> Device::choose_gid(int wanted, const ibv_gid* of_address) {
-  // If the table does not fit, the call fails as a whole, and is repeated with more room.
-  std::vector<ibv_gid_entry> entries(kGidsMin);
-  ssize_t count = 0;
-  for (;; entries.resize(2 * entries.size())) {
-    count = ::ibv_query_gid_table(context_.get(), entries.data(), entries.size(), 0);
-    if (count >= 0 || entries.size() >= kGidsMax) break;
-  }
-  if (count < 0) {
-    return fail(Code::io, "the GIDs of " + name_ +
-                              " cannot be read: " + std::strerror(static_cast<int>(-count)));
-  }
+Result<void> Device::choose_gid(const DeviceOptions& options, const ibv_gid* of_address) {
+  const int wanted = options.gid_index;
+  const auto entries = gids_of(*context_);
+  if (!entries) return tl::unexpected(entries.error());
   const ibv_gid_entry* best = nullptr;
   int best_score = -1;
-  for (ssize_t i = 0; i < count; ++i) {
-    const ibv_gid_entry& entry = entries[static_cast<size_t>(i)];
+  for (const ibv_gid_entry& entry : *entries) {
     if (entry.port_num != port_ || entry.gid_index > kGidIndexMax) continue;
     if (wanted >= 0 && entry.gid_index != static_cast<uint32_t>(wanted)) continue;
-    const bool same = of_address != nullptr && std::memcmp(entry.gid.raw, of_address->raw, 16) == 0;
+    if (options.gid && !same_gid(entry.gid, *options.gid)) continue;
+    const bool same = of_address != nullptr && same_gid(entry.gid, *of_address);
     // An address that is valid on its own link only is the last resort.
     const bool link_local = entry.gid.raw[0] == 0xfe && entry.gid.raw[1] == 0x80;
     const int score = 4 * same + 2 * (entry.gid_type == IBV_GID_TYPE_ROCE_V2) + !link_local;
@@ -217,6 +257,12 @@ Result<void> Device::choose_gid(int wanted, const ibv_gid* of_address) {
       best_score = score;
       best = &entry;
     }
+  }
+  if (best == nullptr && options.gid) {
+    return fail(Code::unsupported,
+                formatted("{} port {} lacks its GID {}: give that address back to its network "
+                          "interface, or restart the node so that it takes another one",
+                          name_, port_, gid_text({*options.gid})));
   }
   if (best == nullptr) {
     return fail(Code::unsupported,
@@ -266,7 +312,13 @@ bool Device::address_gone() const {
   const bool moved = !ethernet_ && port.lid != address_.lid;
   return moved ||
          (always_global_ && (::ibv_query_gid(context_.get(), port_, gid_index_, &gid) != 0 ||
-                             std::memcmp(gid.raw, address_.gid.raw, sizeof gid.raw) != 0));
+                             !same_gid(gid, address_.gid)));
+}
+
+// A driver that cannot take a device away from its users, such as rxe, reports no event. The kernel
+// removes this entry, and then waits until they have closed the device (ib_uverbs_remove_one).
+bool Device::removed() const {
+  return !sysfs_path_.empty() && ::access(sysfs_path_.c_str(), F_OK) != 0 && errno == ENOENT;
 }
 
 std::vector<Report> Device::take_reports() {
@@ -280,23 +332,13 @@ std::vector<Report> Device::take_reports() {
     any = true;
     if (!report.text.empty()) reports.push_back(std::move(report));
   }
-  if (any || moved_) {
-    const bool moved = address_gone();
-    if (moved && !moved_) reports.push_back({kMoved, false});
-    if (!moved && moved_) reports.push_back({"it has its address again", false});
-    moved_ = moved;
+  if (std::ranges::any_of(reports, &Report::fatal)) return reports;
+  if (removed()) {
+    reports.push_back({"it was removed", true});
+  } else if (any && address_gone()) {
+    reports.push_back({"its address (GID or LID) has changed, so peers cannot reach it", true});
   }
-  for (const Report& report : reports) {
-    if (report.fatal && broken_.empty()) broken_ = report.text + "; restart the node";
-  }
-  const std::lock_guard lock(fault_mutex_);
-  fault_ = !broken_.empty() ? broken_ : moved_ ? kMoved : "";
   return reports;
-}
-
-std::string Device::fault() const {
-  const std::lock_guard lock(fault_mutex_);
-  return fault_;
 }
 
 Result<Owned<ibv_mr>> Device::register_memory(ibv_pd* domain, void* at, size_t bytes,

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,13 +16,14 @@
 namespace caisson::transport::verbs {
 
 struct DeviceOptions {
-  // This node's address on the RDMA network. librdmacm finds its port.
+  // This node's address on the RDMA network, by which its port is found.
   std::string address;
   // The device's name in the list of `ibv_devices`, with its port; used instead of an address.
   std::string name;
   uint8_t port = 1;
   uint8_t traffic_class = 0;
   int gid_index = -1;  // -1: the GID of the address as RoCE v2; without an address, a routable one
+  std::optional<ibv_gid> gid;  // if set, no other one is chosen
   // True if a queue pair can be connected only once, as with irdma. If empty, this is tried out.
   std::optional<bool> connects_once;
 };
@@ -42,7 +42,7 @@ std::string gid_text(const Address& address);
 // An event that an adapter reports beside its completions.
 struct Report {
   std::string text;    // empty: the event does not matter here
-  bool fatal = false;  // this process cannot use the adapter any more
+  bool fatal = false;  // the device has to be closed, and opened again
 };
 Report report_of(ibv_event_type event);
 // Names for some events, for code that does not include libibverbs.
@@ -94,15 +94,14 @@ class Device {
   // Returns the adapter's reports since the last call. Does not wait. One thread at a time, never a
   // poller's.
   std::vector<Report> take_reports();
-  // Says why this process cannot use the adapter, and the remedy; empty: it can. [any thread]
-  std::string fault() const;
 
  private:
   Device() = default;
   Result<void> look_at(const DeviceOptions& options);
-  Result<void> choose_gid(int wanted, const ibv_gid* of_address);
+  Result<void> choose_gid(const DeviceOptions& options, const ibv_gid* of_address);
   void choose_partition(const ibv_port_attr& port);
   bool address_gone() const;
+  bool removed() const;
 
   Owned<ibv_context> context_;
   std::string name_;
@@ -117,10 +116,18 @@ class Device {
   Address address_;
   Limits limits_;
   std::unique_ptr<Paths> paths_;
-  std::string broken_;  // like moved_, only for the thread that takes reports
-  bool moved_ = false;
-  mutable std::mutex fault_mutex_;
-  std::string fault_;  // guarded by fault_mutex_
+  std::string sysfs_path_;  // exists until the adapter is removed; empty: unknown
+};
+
+// Has objects of a device, and can do without them for a time. See Adapter.
+class DeviceUser {
+ public:
+  virtual ~DeviceUser() = default;
+  // Gives back all these objects, and the device. Peers can then no longer be reached.
+  virtual void leave_device() = 0;
+  // Makes them anew. Peers connect to them as to those of a restarted process. After a failure,
+  // call leave_device().
+  virtual Result<void> resume_on(std::shared_ptr<Device> device) = 0;
 };
 
 }  // namespace caisson::transport::verbs

@@ -179,6 +179,7 @@ Code QueuePair::receive(uint64_t id, void* to, uint32_t bytes, uint32_t key) {
 }
 
 void QueuePair::stop() {
+  if (!pair_) return;
   used_ = true;
   ibv_qp_attr attributes{};
   attributes.qp_state = IBV_QPS_ERR;

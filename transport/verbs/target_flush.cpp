@@ -142,7 +142,13 @@ void VerbsEndpoint::look_after_answers(Peer& peer) {
   if (out.waits_since_ns == 0) out.waits_since_ns = now;
   if (now - out.waits_since_ns < options_.read_patience_ns) return;
   out.waits_since_ns = 0;
-  if (out.in_flight + out.loose + 1 > options_.queue_depth) return;
+  probe_grant(peer);
+}
+
+// Posts a read that fails if the grant has ended. A batch under way does the same.
+void VerbsEndpoint::probe_grant(Peer& peer) {
+  Outgoing& out = peer.out;
+  if (out.fenced || out.count != 0 || out.in_flight + out.loose + 1 > options_.queue_depth) return;
   // The read takes the number of the newest batch, because no batch is under way.
   out.requests.begin(work_id(peer.id, out.epoch, out.number));
   look_at_grant(peer, out.number);

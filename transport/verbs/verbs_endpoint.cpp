@@ -21,6 +21,11 @@ constexpr uint32_t kInlineBytes = 64;  // room for one cell
 constexpr uint32_t kInlineMost = 256;  // a small entry alone; more costs room in the send queue
 constexpr uint64_t kLoopPatience_ns = 1'000'000'000;
 
+VerbsOptions without_device(VerbsOptions options) {
+  options.device.reset();
+  return options;
+}
+
 }  // namespace
 
 // A connection of the adapter with itself: two halves that are connected to each other. A read by
@@ -40,7 +45,7 @@ VerbsEndpoint::VerbsEndpoint(pmem::MappableRegion& region, std::string path,
                              const VerbsOptions& options)
     : region_(region),
       path_(std::move(path)),
-      options_(options),
+      options_(without_device(options)),
       device_(options.device),
       persistence_(region.persistence()),
       own_ring_(region.ring_data()),
@@ -53,24 +58,43 @@ VerbsEndpoint::VerbsEndpoint(pmem::MappableRegion& region, std::string path,
       claims_(region) {}
 
 VerbsEndpoint::~VerbsEndpoint() {
-  if (served_ && options_.wake_channel) options_.wake_channel->remove(*served_);
   (void)close();
   claims_.revoke();
 }
 
 Code VerbsEndpoint::close() {
-  Code result = close_grant();
-  if (result == Code::ok) writer_ = ReplicaId{};
+  attached_ = {};
+  leave_device();
+  return left_open_ ? Code::io : Code::ok;
+}
+
+// Keeps the writer and its window, and the memory that the adapter writes to.
+void VerbsEndpoint::leave_device() {
+  (void)close_grant();  // after a failure, its half is still there, and is closed below
+  service_ = {};
   for (const auto& peer : peers_) {
     if (peer == nullptr) continue;
-    attached_.remove(peer->id);
-    for (QueuePair* const half : {&peer->read, &peer->out.pair}) {
-      if (half->get() == nullptr) continue;
-      if (half->close() != Code::ok) result = Code::io;
+    peer->out.fenced = true;
+    for (QueuePair* const half : {&peer->in, &peer->read, &peer->out.pair}) {
+      if (half->get() != nullptr && half->close() != Code::ok) left_open_ = true;
       *half = QueuePair{};
     }
+    for (Owned<ibv_mr>* const memory : {&peer->own, &peer->slot, &peer->told, &peer->ring})
+      memory->reset();
+    peer->domain.reset();
+    peer->handshake = Handshake(random_word());
+    peer->waited_under_way = peer->cell_under_way = false;
   }
-  return result;
+  loop_.reset();
+  if (served_ && options_.wake_channel) options_.wake_channel->remove(*served_);
+  for (Owned<ibv_cq>* const queue : {&served_, &fetched_, &sent_}) queue->reset();
+  device_.reset();
+}
+
+Result<void> VerbsEndpoint::resume_on(std::shared_ptr<Device> device) {
+  device_ = std::move(device);
+  left_open_ = false;
+  return check_limits().and_then([this] { return open_objects(); });
 }
 
 Result<std::unique_ptr<VerbsEndpoint>> VerbsEndpoint::create(pmem::MappableRegion& region,
@@ -81,7 +105,7 @@ Result<std::unique_ptr<VerbsEndpoint>> VerbsEndpoint::create(pmem::MappableRegio
   return endpoint;
 }
 
-Result<void> VerbsEndpoint::open() {
+Result<void> VerbsEndpoint::check_limits() const {
   const Limits& limits = device_->limits();
   if (limits.queue_depth < options_.queue_depth ||
       limits.message_bytes < options_.batch_bytes_max) {
@@ -91,20 +115,29 @@ Result<void> VerbsEndpoint::open() {
             "{} takes {} work requests of {} bytes: lower verbs.queue_depth or verbs.batch_bytes",
             device_->name(), limits.queue_depth, limits.message_bytes));
   }
-  const PersistenceSupport support{limits.flush, persistence_, options_.past_caches};
+  return {};
+}
+
+Result<void> VerbsEndpoint::open() {
+  if (auto enough = check_limits(); !enough) return enough;
+  const PersistenceSupport support{device_->limits().flush, persistence_, options_.past_caches};
   const auto method = choose_method(support, options_.method, device_->name(), path_);
   if (!method) return tl::unexpected(method.error());
   set_method(*method);
   if (method_ == Method::flush && !options_.method && !registers()) {
     set_method(without_flush(support));
   }
+  for_each(options_.peers - just(options_.self),
+           [&](ReplicaId id) { peers_[id.value] = std::make_unique<Peer>(id, life_); });
+  return open_objects();
+}
+
+Result<void> VerbsEndpoint::open_objects() {
   if (auto queues = open_queues(); !queues) return queues;
   if (auto loop = open_loop(); !loop) return loop;
   Result<void> opened;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
-    if (!opened) return;
-    peers_[id.value] = std::make_unique<Peer>(id, life_);
-    opened = open_peer(*peers_[id.value]);
+    if (opened) opened = open_peer(*peers_[id.value]);
   });
   return opened;
 }
@@ -236,7 +269,7 @@ void VerbsEndpoint::renew(Peer& peer) {
 
 std::vector<std::byte> VerbsEndpoint::introduction(ReplicaId id, uint64_t now) {
   Peer* const peer = peer_of(id);
-  if (peer == nullptr) return {};
+  if (peer == nullptr || device_ == nullptr) return {};
   if (peer->out.pair.spent() && !attached_.has(id)) renew(*peer);
   if (!peer->handshake.due(now)) return {};
   Introduction ours;
@@ -257,6 +290,7 @@ Code VerbsEndpoint::meet(ReplicaId id, std::span<const std::byte> introduction) 
   const auto theirs = decode_introduction(introduction);
   if (!theirs) return theirs.error().code;
   if (theirs->ring_bytes != ring_bytes_) return Code::invalid;
+  if (device_ == nullptr) return Code::ok;  // like a lost introduction
   switch (peer->handshake.hear(theirs->acquaintance)) {
     case Handshake::Step::nothing: return Code::ok;
     case Handshake::Step::connect: return connect(*peer);
@@ -271,6 +305,8 @@ Code VerbsEndpoint::meet(ReplicaId id, std::span<const std::byte> introduction) 
   peer->theirs = *theirs;
   peer->cell = {};
   peer->waited_under_way = peer->cell_under_way = false;
+  // The peer's grant has probably ended, and without appends no write would show that.
+  if (attached_.has(id)) probe_grant(*peer);
   return Code::ok;
 }
 
@@ -363,6 +399,7 @@ Code VerbsEndpoint::revoke_all() {
   claims_.revoke();
   if (claims_.stuck()) return Code::io;
 
+  if (device_ == nullptr) return Code::io;
   if (const Code code = close_grant(); code != Code::ok) return code;
   if (const Code code = flush_adapter(); code != Code::ok) return code;
   const bool written = writer_ != ReplicaId{} || !revoked_once_;

@@ -14,8 +14,8 @@
 //
 // Thread: the poller's, for everything. Allocation, system calls and waiting happen only in
 // create(), introduction(), meet(), attach(), detach(), revoke_all(), grant(), revoke_claims(), the
-// first claim() after that, read() and standing_of(); if the provider enters the kernel to post,
-// also in every post.
+// first claim() after that, read(), standing_of(), leave_device() and resume_on(); if the provider
+// enters the kernel to post, also in every post.
 #pragma once
 
 #include <array>
@@ -68,7 +68,7 @@ struct VerbsCounts {
   Count wakes;        // of targets that slept
 };
 
-class VerbsEndpoint final : public Endpoint {
+class VerbsEndpoint final : public Endpoint, public DeviceUser {
  public:
   // no_space: memory cannot be pinned, or the adapter has no room · unsupported: the file system of
   // the region does not allow it to be registered, or the configured persistence method is not
@@ -84,6 +84,11 @@ class VerbsEndpoint final : public Endpoint {
   // connection could not be closed, and a peer may still write. Thread: any, once the poller's
   // thread has ended.
   [[nodiscard]] Code close();
+
+  // Ends the grants in both directions: poll() reports each target as fenced. Without a device,
+  // revoke_all() fails. The first one after resume_on() persists what the last writer has placed.
+  void leave_device() override;
+  Result<void> resume_on(std::shared_ptr<Device> device) override;
 
   VerbsEndpoint(const VerbsEndpoint&) = delete;
   VerbsEndpoint& operator=(const VerbsEndpoint&) = delete;
@@ -141,6 +146,8 @@ class VerbsEndpoint final : public Endpoint {
 
   VerbsEndpoint(pmem::MappableRegion& region, std::string path, const VerbsOptions& options);
   Result<void> open();
+  Result<void> check_limits() const;
+  Result<void> open_objects();
   void set_method(Method method);
   bool registers() const;
   Result<void> open_queues();
@@ -166,6 +173,7 @@ class VerbsEndpoint final : public Endpoint {
   static void look_at_grant(Peer& peer, uint32_t number);
   void wake(Peer& peer, uint64_t note);
   bool pushes(const Outgoing& out) const;
+  void probe_grant(Peer& peer);
   void look_after_answers(Peer& peer);
   [[nodiscard]] bool await_answer(Peer& peer, uint32_t slot);
   void take_answer(Peer& peer, const ibv_wc& wc);
@@ -190,8 +198,8 @@ class VerbsEndpoint final : public Endpoint {
 
   pmem::MappableRegion& region_;
   const std::string path_;
-  const VerbsOptions options_;
-  const std::shared_ptr<Device> device_;
+  const VerbsOptions options_;      // without its device
+  std::shared_ptr<Device> device_;  // null: between leave_device() and resume_on()
   const Persistence persistence_;
   std::byte* const own_ring_;
   const uint64_t ring_bytes_;
@@ -217,6 +225,8 @@ class VerbsEndpoint final : public Endpoint {
   uint64_t generation_;
   Service service_;
   bool revoked_once_ = false;
+  // A dead adapter has refused to close a connection. That has ended once there is a new device.
+  bool left_open_ = false;
   Claims claims_;
   mutable VerbsCounts counts_;
 };

@@ -75,7 +75,7 @@ struct VerbsEndpoint::Peer {
   explicit Peer(ReplicaId of, uint64_t life) : id(of), handshake(life) {}
 
   const ReplicaId id;
-  Handshake handshake;  // after renew(), with a `life` of its own
+  Handshake handshake;  // after renew() and leave_device(), with a `life` of its own
   Introduction theirs;
 
   // Buffers to which the adapter writes the bytes that it reads.

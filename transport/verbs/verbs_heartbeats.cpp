@@ -41,7 +41,10 @@ struct VerbsHeartbeats::Peer {
 };
 
 VerbsHeartbeats::VerbsHeartbeats(const VerbsHeartbeatOptions& options)
-    : options_(options), life_(random_word()), own_(std::make_unique<Own>()) {}
+    : options_(options), own_(std::make_unique<Own>()) {
+  for_each(options_.peers - just(options_.self),
+           [&](ReplicaId id) { peers_[id.value] = std::make_unique<Peer>(id, random_word()); });
+}
 
 VerbsHeartbeats::~VerbsHeartbeats() = default;
 
@@ -63,11 +66,31 @@ Result<void> VerbsHeartbeats::open_all() {
   }
   Result<void> opened;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
-    if (!opened) return;
-    peers_[id.value] = std::make_unique<Peer>(id, life_);
-    opened = open_peer(*peers_[id.value]);
+    if (opened) opened = open_peer(*peers_[id.value]);
   });
   return opened;
+}
+
+void VerbsHeartbeats::leave_device() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& peer : peers_) {
+    if (peer == nullptr) continue;
+    if (peer->half.get() != nullptr) (void)peer->half.close();  // it allows no writes
+    peer->half = QueuePair{};
+    peer->own.reset();
+    peer->told.reset();
+    peer->domain.reset();
+    peer->handshake = Handshake(random_word());
+    peer->under_way = false;
+  }
+  fetched_.reset();
+  options_.device.reset();
+}
+
+Result<void> VerbsHeartbeats::resume_on(std::shared_ptr<Device> device) {
+  const std::lock_guard lock(mutex_);
+  options_.device = std::move(device);
+  return open_all();
 }
 
 Result<void> VerbsHeartbeats::open_peer(Peer& peer) {
@@ -105,7 +128,7 @@ std::vector<std::byte> VerbsHeartbeats::introduction(ReplicaId id, uint64_t now)
   if (id.value > kReplicaIdMax || peers_[id.value] == nullptr) return {};
   Peer& peer = *peers_[id.value];
   const std::lock_guard lock(mutex_);
-  if (!peer.handshake.due(now)) return {};
+  if (options_.device == nullptr || !peer.handshake.due(now)) return {};
   Introduction ours;
   ours.acquaintance = peer.handshake.say(now);
   ours.address = options_.device->address();
@@ -121,6 +144,7 @@ Code VerbsHeartbeats::meet(ReplicaId id, std::span<const std::byte> introduction
   if (!theirs) return theirs.error().code;
   if (theirs->ring_bytes != 0) return Code::invalid;  // sent by an endpoint
   const std::lock_guard lock(mutex_);
+  if (options_.device == nullptr) return Code::ok;  // like a lost introduction
   switch (peer.handshake.hear(theirs->acquaintance)) {
     case Handshake::Step::nothing: return Code::ok;
     case Handshake::Step::connect: peer.under_way = false; return connect(peer);
@@ -192,7 +216,7 @@ void VerbsHeartbeats::look_at(Peer& peer) const {
 Beat VerbsHeartbeats::read(ReplicaId id) const {
   if (id.value > kReplicaIdMax || peers_[id.value] == nullptr) return {};
   Peer& peer = *peers_[id.value];
-  if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock()) {
+  if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock() && fetched_) {
     reap();
     look_at(peer);
   }

@@ -27,7 +27,7 @@ struct VerbsHeartbeatOptions {
   Patience patience;
 };
 
-class VerbsHeartbeats final : public Heartbeats {
+class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
  public:
   // no_space: the adapter has no room, or memory cannot be pinned.
   static Result<std::unique_ptr<VerbsHeartbeats>> open(const VerbsHeartbeatOptions& options);
@@ -39,6 +39,9 @@ class VerbsHeartbeats final : public Heartbeats {
   void beat() override;
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, std::span<const std::byte> introduction) override;
+  // Without a device, all peers are silent.
+  void leave_device() override;
+  Result<void> resume_on(std::shared_ptr<Device> device) override;
 
  private:
   struct Own;
@@ -52,11 +55,10 @@ class VerbsHeartbeats final : public Heartbeats {
   void reap() const;
   void look_at(Peer& peer) const;
 
-  const VerbsHeartbeatOptions options_;
-  const uint64_t life_;
-  std::unique_ptr<Own> own_;  // fetched by the peers
-  uint64_t counter_ = 0;      // the poller's
-  mutable std::mutex mutex_;  // guards each peer, except its atomic members
+  VerbsHeartbeatOptions options_;  // only its device changes, with mutex_ held; null: none
+  std::unique_ptr<Own> own_;       // fetched by the peers
+  uint64_t counter_ = 0;           // the poller's
+  mutable std::mutex mutex_;       // guards each peer, except its atomic members
   Owned<ibv_cq> fetched_;
   std::array<std::unique_ptr<Peer>, kReplicaIdMax + 1> peers_;
 };

@@ -43,6 +43,7 @@ bool VerbsEndpoint::start_read(Peer& peer, const RemoteMemory& from, uint64_t at
 }
 
 void VerbsEndpoint::reap_reads() const {
+  if (!fetched_) return;
   std::array<ibv_wc, 16> done;
   int n = 0;
   do {

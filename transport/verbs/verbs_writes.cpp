@@ -13,8 +13,11 @@ Code VerbsEndpoint::attach(ReplicaId target, const Grant& grant, Offset from) {
   Peer* const peer = peer_of(target);
   if (peer == nullptr) return Code::not_found;
   if (blob->to_life != peer->handshake.own_life()) {
-    // If halves connect only once, the grant may be for a half that was replaced since.
-    return device_->connects_once() ? Code::again : Code::wrong_cluster;
+    // The grant may be for a half that was replaced since: with the device, or because halves
+    // connect only once.
+    const bool replaced =
+        device_ == nullptr || device_->connects_once() || peer->handshake.own_life() != life_;
+    return replaced ? Code::again : Code::wrong_cluster;
   }
   if (peer->out.pair.spent()) return Code::again;
   if (peer->handshake.peer_life() != blob->life) return Code::again;
@@ -228,6 +231,8 @@ void VerbsEndpoint::reap(Peer& peer, const ibv_wc& wc) {
 }
 
 void VerbsEndpoint::reap() {
+  if (!sent_) [[unlikely]]
+    return;
   std::array<ibv_wc, 32> done;
   int n = 0;
   do {

@@ -6,6 +6,7 @@
 // finds the note. The writer then sends a marked write, whose completion ends the sleep.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -16,11 +17,15 @@
 namespace caisson::transport::verbs {
 
 // Thread: one poller's, except where marked.
-class WakeChannel {
+class WakeChannel final : public DeviceUser {
  public:
   // no_space: the process has no descriptor left.
   static Result<std::shared_ptr<WakeChannel>> open(std::shared_ptr<Device> device);
-  ibv_comp_channel* get() const { return channel_.get(); }
+  ibv_comp_channel* get() const { return line_->channel.get(); }
+
+  // Without a device, only the bell ends a sleep. Another thread may be in await() meanwhile.
+  void leave_device() override;
+  Result<void> resume_on(std::shared_ptr<Device> device) override;
 
   // [any thread] `queue` was made with get(), and takes the marks of a ring. `note` is that ring's
   // Told::asleep.
@@ -30,7 +35,7 @@ class WakeChannel {
   // False: the adapter gives no events, so the poller must not sleep.
   [[nodiscard]] bool announce_sleep();
   // True from announce_sleep() until a completion or end_sleep().
-  bool sleep_announced() const { return announced_; }
+  bool sleep_announced() const { return announced_.load(std::memory_order_relaxed); }
   void end_sleep();
   // Waits for `ns` at most, until there is a completion or `bell` is readable. True: the latter.
   bool await(int bell, uint64_t ns);
@@ -40,14 +45,18 @@ class WakeChannel {
     ibv_cq* queue;
     uint64_t* note;
   };
-  WakeChannel(std::shared_ptr<Device> device, Owned<ibv_comp_channel> channel);
+  struct Line {
+    std::shared_ptr<Device> device;
+    Owned<ibv_comp_channel> channel;
+  };
+  WakeChannel() = default;
+  void replace(std::shared_ptr<const Line> line);
 
-  const std::shared_ptr<Device> device_;
-  const Owned<ibv_comp_channel> channel_;
   uint32_t sleeps_ = 0;
-  bool announced_ = false;
+  std::atomic<bool> announced_{false};
   std::mutex mutex_;
-  std::vector<Ring> rings_;  // guarded by mutex_
+  std::shared_ptr<const Line> line_;  // changed with mutex_ held; null: no device
+  std::vector<Ring> rings_;           // guarded by mutex_
 };
 
 }  // namespace caisson::transport::verbs

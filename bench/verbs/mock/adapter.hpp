@@ -2,7 +2,8 @@
 // An RDMA adapter in software, "mock0", for reliable connections within one process. It takes the
 // place of libibverbs by LD_PRELOAD, or by the order of linking. A work request is carried out
 // while it is posted. States, packet numbers, keys, rights and the depths of queues are checked as
-// an adapter checks them. It has no RDMA FLUSH, and loses and delays nothing.
+// an adapter checks them. It has no RDMA FLUSH, and loses and delays nothing. A test may add
+// more devices on the same network, and remove them (plugs.hpp).
 #pragma once
 
 #include <infiniband/verbs.h>
@@ -11,8 +12,20 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <set>
+#include <string>
 
 namespace caisson::mock {
+
+struct Device : ibv_device {
+  bool plugged;
+};
+
+struct Context : ibv_context {
+  bool gone;      // its device was removed
+  bool reported;  // ibv_get_async_event() has said so
+};
+inline bool gone(const ibv_context* context) { return static_cast<const Context*>(context)->gone; }
 
 struct Memory : ibv_mr {
   unsigned access;
@@ -48,6 +61,8 @@ struct Pair : ibv_qp {
 struct Adapter {
   std::mutex mutex;
   uint32_t numbers = 16;
+  std::map<std::string, Device> devices;  // by name
+  std::set<Context*> contexts;
   std::map<uint32_t, Memory*> memories;  // by key
   std::map<uint32_t, Pair*> pairs;       // by number
 };

@@ -65,7 +65,7 @@ Pair* other_half(const Pair& from) {
   const auto found = adapter().pairs.find(from.set.dest_qp_num);
   if (found == adapter().pairs.end()) return nullptr;
   Pair& to = *found->second;
-  const bool listens = (to.state == IBV_QPS_RTR || to.state == IBV_QPS_RTS) &&
+  const bool listens = !gone(to.context) && (to.state == IBV_QPS_RTR || to.state == IBV_QPS_RTS) &&
                        to.set.dest_qp_num == from.qp_num && to.set.rq_psn == from.set.sq_psn;
   return listens ? &to : nullptr;
 }
@@ -115,6 +115,7 @@ ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request) {
 int post_send(ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) {
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
+  if (gone(pair.context)) return 0;  // the doorbell is plain memory now
   for (; request != nullptr; request = request->next) {
     *bad = request;
     const bool inlined = (request->send_flags & IBV_SEND_INLINE) != 0;

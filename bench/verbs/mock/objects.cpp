@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "bench/verbs/mock/adapter.hpp"
+#include "bench/verbs/mock/plugs.hpp"
 
 // The header turns these names into calls of inline functions, which end here.
 #undef ibv_query_port
@@ -20,9 +22,20 @@ namespace {
 constexpr uint32_t kInlineBytesMax = 256;
 constexpr ibv_gid kGid{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}};
 
-ibv_device* device() {
-  static ibv_device one{{}, IBV_NODE_CA, IBV_TRANSPORT_IB, "mock0", {}, {}, {}};
-  return &one;
+void plug(Adapter& into, const std::string& name) {
+  Device& device = into.devices[name];
+  device.plugged = true;
+  if (device.name[0] != '\0') return;  // other threads may be reading it
+  device.node_type = IBV_NODE_CA;
+  device.transport_type = IBV_TRANSPORT_IB;
+  name.copy(device.name, sizeof device.name - 1);
+}
+
+// With the mutex held. The kernel answers each command of a context that is gone with EIO
+// (ib_uverbs_write and ib_uverbs_ioctl in Linux's drivers/infiniband/core).
+bool refuses(const ibv_context* context) {
+  if (gone(context)) errno = EIO;
+  return gone(context);
 }
 
 bool may_move(ibv_qp_state from, ibv_qp_state to) {
@@ -39,7 +52,11 @@ void drop_completions(const Pair& pair) {
 }  // namespace
 
 Adapter& adapter() {
-  static auto* const one = new Adapter;  // other threads may use it while the process ends
+  static Adapter* const one = [] {
+    auto* const made = new Adapter;  // other threads may use it while the process ends
+    plug(*made, "mock0");
+    return made;
+  }();
   return *one;
 }
 
@@ -51,19 +68,56 @@ using namespace caisson::mock;  // NOLINT(google-build-using-namespace)
 
 // ---- The adapter ----
 
+void caisson_mock_plug(const char* name) {
+  const std::lock_guard lock(adapter().mutex);
+  plug(adapter(), name);
+}
+void caisson_mock_unplug(const char* name) {
+  const std::lock_guard lock(adapter().mutex);
+  Device& device = adapter().devices.at(name);
+  device.plugged = false;
+  for (Context* const context : adapter().contexts) context->gone |= context->device == &device;
+}
+size_t caisson_mock_leftovers() {
+  const std::lock_guard lock(adapter().mutex);
+  const auto left = [](const auto& one) {
+    return !adapter().contexts.contains(static_cast<Context*>(one.second->context));
+  };
+  return static_cast<size_t>(std::ranges::count_if(adapter().contexts, gone) +
+                             std::ranges::count_if(adapter().memories, left) +
+                             std::ranges::count_if(adapter().pairs, left));
+}
+
 ibv_device** ibv_get_device_list(int* count) {
-  if (count != nullptr) *count = 1;
-  return new ibv_device* [2] { device(), nullptr };
+  const std::lock_guard lock(adapter().mutex);
+  auto** const list = new ibv_device* [adapter().devices.size() + 1] {};
+  int listed = 0;
+  for (auto& [name, device] : adapter().devices) {
+    if (device.plugged) list[listed++] = &device;
+  }
+  if (count != nullptr) *count = listed;
+  return list;
 }
 void ibv_free_device_list(ibv_device** list) { delete[] list; }
 const char* ibv_get_device_name(ibv_device* of) { return of->name; }
 
 ibv_context* ibv_open_device(ibv_device* of) {
-  return new ibv_context{of, operations(), -1, ::eventfd(0, EFD_CLOEXEC), 1, {}, nullptr};
+  const std::lock_guard lock(adapter().mutex);
+  if (!static_cast<Device*>(of)->plugged) {
+    errno = ENOENT;
+    return nullptr;
+  }
+  const int events = ::eventfd(0, EFD_CLOEXEC);
+  return *adapter()
+              .contexts
+              .insert(new Context{{of, operations(), -1, events, 1, {}, nullptr}, false, false})
+              .first;
 }
 int ibv_close_device(ibv_context* context) {
+  const std::lock_guard lock(adapter().mutex);
   ::close(context->async_fd);
-  delete context;
+  adapter().contexts.erase(static_cast<Context*>(context));
+  delete static_cast<Context*>(context);
   return 0;
 }
 
@@ -87,10 +141,15 @@ ssize_t _ibv_query_gid_table(ibv_context* /*context*/, ibv_gid_entry* entries, s
   entries[0] = {kGid, 0, 1, IBV_GID_TYPE_ROCE_V2, 0};
   return 1;
 }
-int ibv_get_async_event(ibv_context* /*context*/, ibv_async_event* /*event*/) {
-  errno = EAGAIN;
-  return -1;
+int ibv_get_async_event(ibv_context* of, ibv_async_event* event) {
+  const std::lock_guard lock(adapter().mutex);
+  Context& context = *static_cast<Context*>(of);
+  errno = context.gone ? EIO : EAGAIN;
+  if (!context.gone || std::exchange(context.reported, true)) return -1;
+  event->event_type = IBV_EVENT_DEVICE_FATAL;
+  return 0;
 }
+void ibv_ack_async_event(ibv_async_event* /*event*/) {}
 
 // ---- Memory ----
 
@@ -102,6 +161,7 @@ int ibv_dealloc_pd(ibv_pd* domain) {
 
 ibv_mr* ibv_reg_mr(ibv_pd* domain, void* at, size_t bytes, int access) {
   const std::lock_guard lock(adapter().mutex);
+  if (refuses(domain->context)) return nullptr;
   const uint32_t key = ++adapter().numbers;
   return adapter().memories[key] = new Memory{{domain->context, domain, at, bytes, 0, key, key},
                                               static_cast<unsigned>(access)};
@@ -166,6 +226,7 @@ ibv_qp* ibv_create_qp(ibv_pd* domain, ibv_qp_init_attr* wanted) {
     return nullptr;
   }
   const std::lock_guard lock(adapter().mutex);
+  if (refuses(domain->context)) return nullptr;
   auto* const pair = new Pair{};
   pair->context = domain->context;
   pair->pd = domain;
@@ -186,6 +247,7 @@ int ibv_destroy_qp(ibv_qp* pair) {
 int ibv_modify_qp(ibv_qp* of, ibv_qp_attr* attributes, int mask) {
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
+  if (refuses(pair.context)) return EIO;
   const bool moves = (mask & IBV_QP_STATE) != 0;
   if (moves ? !may_move(pair.state, attributes->qp_state) : pair.state != IBV_QPS_RTS)
     return EINVAL;
@@ -204,6 +266,7 @@ int ibv_modify_qp(ibv_qp* of, ibv_qp_attr* attributes, int mask) {
 }
 int ibv_query_qp(ibv_qp* pair, ibv_qp_attr* attributes, int /*mask*/, ibv_qp_init_attr* /*made*/) {
   const std::lock_guard lock(adapter().mutex);
+  if (refuses(pair->context)) return EIO;
   attributes->qp_state = pair->state;
   return 0;
 }

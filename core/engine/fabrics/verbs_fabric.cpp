@@ -9,6 +9,7 @@
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/log_backend.hpp"
 #include "transport/no_postbox.hpp"
+#include "transport/verbs/adapter.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 #include "transport/verbs/verbs_heartbeats.hpp"
 
@@ -18,16 +19,30 @@ namespace {
 
 constexpr uint64_t kRoundTripsOfARead = 20;  // a piece of the ring is many packets
 
+using transport::verbs::Adapter;
+
+// The endpoint follows the adapter through its resets, until it is disconnected.
 class VerbsUpkeep final : public Upkeep {
  public:
   VerbsUpkeep(pmem::FileRegion& region, pmem::DiskFile* disk,
-              transport::verbs::VerbsEndpoint& endpoint)
-      : Upkeep(region, disk), endpoint_(endpoint) {}
+              transport::verbs::VerbsEndpoint& endpoint, std::shared_ptr<Adapter> adapter,
+              uint32_t poller)
+      : Upkeep(region, disk), endpoint_(endpoint), adapter_(std::move(adapter)), poller_(poller) {
+    adapter_->add(poller_, endpoint_);
+  }
+  ~VerbsUpkeep() override { adapter_->remove(poller_, endpoint_); }
+  VerbsUpkeep(const VerbsUpkeep&) = delete;
+  VerbsUpkeep& operator=(const VerbsUpkeep&) = delete;
 
  private:
-  bool disconnect() override { return endpoint_.close() == Code::ok; }
+  bool disconnect() override {
+    adapter_->remove(poller_, endpoint_);
+    return endpoint_.close() == Code::ok;
+  }
 
   transport::verbs::VerbsEndpoint& endpoint_;
+  const std::shared_ptr<Adapter> adapter_;
+  const uint32_t poller_;
 };
 
 std::optional<transport::verbs::Method> method_of(RemotePersistence way) {
@@ -65,9 +80,15 @@ class SleepingPostbox final : public transport::NoPostbox {
 
 class VerbsFabric final : public Fabric {
  public:
-  VerbsFabric(const FabricSetup& with, std::shared_ptr<transport::verbs::Device> device,
-              std::unique_ptr<transport::Heartbeats> beats, WakeChannels channels)
-      : Fabric(with), device_(std::move(device)), channels_(std::move(channels)) {
+  VerbsFabric(const FabricSetup& with, const std::shared_ptr<transport::verbs::Device>& device,
+              std::unique_ptr<transport::verbs::VerbsHeartbeats> beats, WakeChannels channels)
+      : Fabric(with),
+        adapter_(
+            std::make_shared<Adapter>(device_options(with.options.verbs), device, channels.size())),
+        channels_(std::move(channels)) {
+    for (uint32_t poller = 0; poller < channels_.size(); ++poller)
+      adapter_->add(poller, *channels_[poller]);
+    adapter_->add(0, *beats);
     adopt(std::move(beats), std::make_unique<SleepingPostbox>(channels_));
   }
   Result<RegionAccess> connect(const LogOptions& /*log*/, pmem::FileRegion& region,
@@ -78,26 +99,24 @@ class VerbsFabric final : public Fabric {
                                     uint32_t poller) override {
     return open_endpoint(region, disk.file(), &disk, poller);
   }
+  uint32_t serve(uint32_t poller) override {
+    adapter_->serve(poller);
+    return 0;
+  }
   bool await_news(uint32_t poller, int bell, uint64_t ns) override {
     return channels_[poller]->await(bell, ns);
   }
-  std::string fault() const override { return device_->fault(); }
+  std::string fault() const override { return adapter_->fault(); }
 
  private:
   Result<RegionAccess> open_endpoint(pmem::MappableRegion& region, pmem::FileRegion& file,
                                      pmem::DiskFile* disk, uint32_t poller);
 
-  // Reports errors that completions do not show. An adapter that was reset never answers again.
   void look(bool /*at_home*/) override {
-    for (const transport::verbs::Report& report : device_->take_reports()) {
-      setup().tell(
-          {report.fatal ? Code::closed : Code::io,
-           "RDMA adapter " + device_->name() + ": " + report.text +
-               (report.fatal ? ". This node cannot use it any more: restart the node" : "")});
-    }
+    for (const Error& news : adapter_->look(setup().wake)) setup().tell(news);
   }
 
-  const std::shared_ptr<transport::verbs::Device> device_;
+  const std::shared_ptr<Adapter> adapter_;
   const WakeChannels channels_;
 };
 
@@ -105,10 +124,12 @@ Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
                                                 pmem::FileRegion& file, pmem::DiskFile* disk,
                                                 uint32_t poller) {
   const EngineOptions& options = setup().options;
+  auto device = adapter_->device_for(poller);
+  if (!device) return tl::unexpected(device.error());
   transport::verbs::VerbsOptions verbs;
   verbs.self = options.replica;
   verbs.peers = others_of(options);
-  verbs.device = device_;
+  verbs.device = std::move(*device);
   verbs.wake_channel = channels_.at(poller);
   verbs.past_caches = options.verbs.past_caches;
   verbs.method = method_of(options.verbs.persists_by);
@@ -118,7 +139,7 @@ Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
   auto endpoint = transport::verbs::VerbsEndpoint::create(region, file.path(), verbs);
   if (!endpoint) return tl::unexpected(endpoint.error());
   if ((*endpoint)->method() == transport::verbs::Method::none) return keeps_nothing(file);
-  auto upkeep = std::make_unique<VerbsUpkeep>(file, disk, **endpoint);
+  auto upkeep = std::make_unique<VerbsUpkeep>(file, disk, **endpoint, adapter_, poller);
   return RegionAccess{std::move(*endpoint), std::move(upkeep)};
 }
 

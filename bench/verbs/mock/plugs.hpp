@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Adds and removes devices of the mock adapter. A test that has it preloaded finds these functions
+// with dlsym().
+#pragma once
+
+#include <cstddef>
+
+extern "C" {
+
+void caisson_mock_plug(const char* name);
+// As Linux removes a device whose driver can take it from its users (ib_uverbs_remove_one). Each
+// open context gets IBV_EVENT_DEVICE_FATAL. Its queue pairs fall silent, and cannot be changed.
+void caisson_mock_unplug(const char* name);
+// Counts the open contexts of removed devices, and the keys and queue pairs of closed contexts.
+size_t caisson_mock_leftovers();
+}
