@@ -175,7 +175,7 @@ class LogJudge {
   bool takes_appends(ReplicaSet taking) {
     if (log_.leader == ReplicaId{}) {
       add(kNoLeader, {}, "no replica leads",
-          log_.members.empty() ? "start the nodes"
+          log_.members.empty() ? "no member of the log answers; start their nodes"
                                : formatted("an election needs {} of the voters, and the first one "
                                            "needs all founders; bring them back",
                                            quorum_of(log_)));

@@ -42,7 +42,7 @@ start() {
 }
 # MACHINE
 stop() {
-  kill -9 "${nodes[$1]}"
+  kill -9 "${nodes[$1]}" 2>/dev/null || true
   wait "${nodes[$1]}" 2>/dev/null || true
   unset "nodes[$1]"
 }

@@ -39,6 +39,10 @@ health::Evidence evidence_of(const Cluster& cluster, const std::vector<ReplicaRe
       monitoring::NodeStatus node = report.node;
       node.logs = report.logs;
       evidence.reports.push_back(health::report_of(node, in_step));
+      // The node that has described the cluster may lack some logs.
+      for (const LogStatus& log : report.logs) {
+        if (std::ranges::count(evidence.logs, log.name) == 0) evidence.logs.push_back(log.name);
+      }
     }
   }
   add_hearsay(reports, evidence);
