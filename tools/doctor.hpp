@@ -10,6 +10,7 @@
 
 #include "caisson/options.hpp"
 #include "tools/shared/finding.hpp"
+#include "transport/dpdk/machine.hpp"
 
 namespace caisson::tools {
 
@@ -47,8 +48,7 @@ void examine_fabrics(std::vector<Finding>& findings);
 void examine_kernel(std::vector<Finding>& findings);
 // `configured` is null unless a node with this fabric is examined.
 void examine_dpdk(std::vector<Finding>& findings, const DpdkOptions* configured);
-// `sys` is /sys, or a copy of it.
-void examine_dpdk_ports(std::vector<Finding>& findings, const std::filesystem::path& sys,
+void examine_dpdk_ports(std::vector<Finding>& findings, const transport::dpdk::Machine& machine,
                         const DpdkOptions& options);
 
 }  // namespace caisson::tools

@@ -22,6 +22,12 @@ std::string usual_module() {
   return std::filesystem::exists(beside, error) ? beside.string() : kModuleFile;
 }
 
+std::string lower_case_name(const std::string& port) {
+  std::string name = port_name(port);
+  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return name;
+}
+
 }  // namespace
 
 Result<const Module*> load_module(const std::string& path) {
@@ -58,11 +64,22 @@ std::string port_argument(const std::string& port, const std::string& key) {
 }
 
 std::string pci_address(const std::string& port) {
-  std::string name = port_name(port);
-  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string name = lower_case_name(port);
   const auto colons = std::ranges::count(name, ':');
   if (colons == 0 || name.find_first_not_of("0123456789abcdef:.") != std::string::npos) return "";
   return colons == 1 ? "0000:" + name : name;
+}
+
+std::string vmbus_id(const std::string& port) {
+  const std::string name = lower_case_name(port);
+  const bool is_uuid = name.size() == 36 && std::ranges::count(name, '-') == 4 &&
+                       name.find_first_not_of("0123456789abcdef-") == std::string::npos;
+  return is_uuid ? name : "";
+}
+
+std::string device_name(const std::string& port) {
+  const std::string address = pci_address(port) + vmbus_id(port);
+  return address.empty() ? port_name(port) : address;
 }
 
 }  // namespace caisson::transport::dpdk

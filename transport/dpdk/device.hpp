@@ -24,6 +24,7 @@ struct PortState {
   std::string driver;
   bool up = false;
   uint32_t queues = 0;
+  std::string trouble;  // a sentence with its cause and its cure; empty: there is none
 };
 
 // Its destructor releases the ports. No poller may use a carrier by then.
@@ -31,7 +32,7 @@ class Device {
  public:
   virtual ~Device() = default;
   virtual message::Carrier& carrier(uint32_t poller) = 0;
-  // May wait. Thread: any but a poller.
+  // As they were at most 0.2 s ago. Does not wait for a reset. Thread: any but a poller.
   virtual std::vector<PortState> ports() = 0;
 };
 
@@ -39,16 +40,18 @@ class Device {
 struct Module {
   const char* version;
   Result<std::unique_ptr<Device>> (*open)(const DeviceOptions& options);
+  const char* plugins;  // the folder from which DPDK loads its drivers
 };
 // The last number counts the changes to the types that module and library share.
-inline constexpr const char* kModuleVersion = CAISSON_VERSION "/1";
+inline constexpr const char* kModuleVersion = CAISSON_VERSION "/2";
 
 // Loads the module from `path`, or from the usual places if it is empty. unsupported: the module or
 // one of DPDK's libraries is missing, or the module is of another version.
 Result<const Module*> load_module(const std::string& path);
 
 // Also starts DPDK, once in a process. Codes of load_module() · no_space: too few huge pages ·
-// not_found: no driver takes a port · busy: another engine of this process has it · invalid, io.
+// not_found: a port, its driver or its firmware is missing · denied: a right is missing · busy:
+// another engine or the application uses the port · invalid, io.
 Result<std::unique_ptr<Device>> open_device(const DeviceOptions& options);
 
 // The parts of an entry of DpdkOptions::ports, "NAME,KEY=VALUE,…". Empty: no such argument.
@@ -56,5 +59,9 @@ std::string port_name(const std::string& port);
 std::string port_argument(const std::string& port, const std::string& key);
 // The full PCI address of the port, "0000:3b:00.0". Empty: it is a virtual device.
 std::string pci_address(const std::string& port);
+// The UUID of a port on Hyper-V's VMBus, in lower case. Empty: it is no such port.
+std::string vmbus_id(const std::string& port);
+// DPDK's name for the device.
+std::string device_name(const std::string& port);
 
 }  // namespace caisson::transport::dpdk

@@ -42,6 +42,20 @@ std::optional<Packet> decode_arp(const std::byte* at) {
   return of_group || packet.from.mac == 0 ? std::nullopt : std::optional(packet);
 }
 
+// Reads the headers of a UDP packet into `packet`, and returns the length of its IP packet. 0: it
+// is none. `at` is just behind the Ethernet header.
+[[gnu::always_inline]] inline size_t decode_udp_headers(const std::byte* at, Packet& packet) {
+  if (get<2>(at) >> 8 != kIpv4WithoutOptions) return 0;
+  const uint64_t ip_bytes = get<2>(at);
+  if (ip_bytes < kIpUdpBytes || (get<4>(at) & kFragmentBits) != 0) return 0;
+  if ((get<4>(at) >> 16 & 0xff) != kProtocolUdp) return 0;
+  packet.from.ip = static_cast<uint32_t>(get<4>(at));
+  packet.to.ip = static_cast<uint32_t>(get<4>(at));
+  packet.from.udp_port = static_cast<uint16_t>(get<2>(at));
+  packet.to.udp_port = static_cast<uint16_t>(get<2>(at));
+  return get<2>(at) == ip_bytes - kIpUdpBytes + 8 ? ip_bytes : 0;
+}
+
 }  // namespace
 
 std::optional<Packet> decode_packet(std::span<const std::byte> bytes) {
@@ -52,17 +66,19 @@ std::optional<Packet> decode_packet(std::span<const std::byte> bytes) {
   packet.from.mac = get<6>(at);
   const uint64_t type = get<2>(at);
   if (type == kTypeArp) return decode_arp(at);
-  if (type != kTypeIpv4 || get<2>(at) >> 8 != kIpv4WithoutOptions) return std::nullopt;
-  const uint64_t ip_bytes = get<2>(at);
-  if (ip_bytes < kIpUdpBytes || ip_bytes > bytes.size() - kEthernetBytes) return std::nullopt;
-  if ((get<4>(at) & kFragmentBits) != 0) return std::nullopt;
-  if ((get<4>(at) >> 16 & 0xff) != kProtocolUdp) return std::nullopt;
-  packet.from.ip = static_cast<uint32_t>(get<4>(at));
-  packet.to.ip = static_cast<uint32_t>(get<4>(at));
-  packet.from.udp_port = static_cast<uint16_t>(get<2>(at));
-  packet.to.udp_port = static_cast<uint16_t>(get<2>(at));
+  const size_t ip_bytes = type == kTypeIpv4 ? decode_udp_headers(at, packet) : 0;
+  if (ip_bytes == 0 || ip_bytes > bytes.size() - kEthernetBytes) return std::nullopt;
   packet.payload = bytes.subspan(kUdpHeadersBytes, ip_bytes - kIpUdpBytes);
-  return get<2>(at) == packet.payload.size() + 8 ? std::optional(packet) : std::nullopt;
+  return packet;
+}
+
+std::optional<CutPacket> decode_cut_packet(std::span<const std::byte> bytes) {
+  if (bytes.size() < kUdpHeadersBytes) return std::nullopt;
+  const std::byte* at = bytes.data() + kEthernetBytes - 2;
+  Packet packet;
+  const size_t ip_bytes = get<2>(at) == kTypeIpv4 ? decode_udp_headers(at, packet) : 0;
+  if (ip_bytes <= bytes.size() - kEthernetBytes) return std::nullopt;
+  return CutPacket{packet.to, ip_bytes};
 }
 
 void write_udp_headers(std::byte* out, const Host& from, const Host& to, uint8_t traffic_class,

@@ -34,6 +34,13 @@ struct Packet {
 // frame inside covers everything that is believed.
 std::optional<Packet> decode_packet(std::span<const std::byte> bytes);
 
+// The receiver and the length of a UDP packet of which `bytes` is only the beginning.
+struct CutPacket {
+  Host to;
+  size_t ip_bytes = 0;
+};
+std::optional<CutPacket> decode_cut_packet(std::span<const std::byte> bytes);
+
 // Writes kUdpHeadersBytes. The packet may not be fragmented, and has no UDP checksum.
 void write_udp_headers(std::byte* out, const Host& from, const Host& to, uint8_t traffic_class,
                        size_t payload_bytes);

@@ -2,9 +2,9 @@
 // The message fabric on the ports of DPDK.
 #include <utility>
 
-#include "base/text.hpp"
 #include "core/engine/fabrics/message_fabric.hpp"
 #include "transport/dpdk/device.hpp"
+#include "transport/dpdk/machine.hpp"
 
 namespace caisson::engine {
 
@@ -21,8 +21,7 @@ class DpdkCarriers final : public Carriers {
 
   std::string trouble() const override {
     for (const auto& port : device_->ports()) {
-      if (!port.up)
-        return "the DPDK port " + port.name + " has no link: check its cable, and the other end";
+      if (!port.trouble.empty()) return port.trouble;
     }
     return "";
   }
@@ -34,10 +33,7 @@ class DpdkCarriers final : public Carriers {
 // The place of the node's first port.
 Result<AdapterSite> dpdk_site(const EngineOptions& options, const Topology& topology) {
   const std::string& port = options.dpdk.ports.front();
-  const std::string pci = transport::dpdk::pci_address(port);
-  const std::string device =
-      pci.empty() ? "/sys/class/net/" + transport::dpdk::port_argument(port, "iface") + "/device"
-                  : "/sys/bus/pci/devices/" + pci;
+  const std::string device = transport::dpdk::Machine{}.device_of(port);
   return AdapterSite{transport::dpdk::port_name(port), topology.node_of_device(device)};
 }
 

@@ -98,12 +98,12 @@ bool MemifKeeper::server_answers(Kept& kept) {
 }
 
 void MemifKeeper::connect(Kept& kept, Clock::time_point now) {
-  if (kept.port->state().up) {
+  if (kept.port->has_link()) {
     kept.connect_at = now;
   } else if (now >= kept.connect_at && kept.port->stop()) {
     just_stopped_ = true;
   } else if (now >= kept.connect_at && !just_stopped_ && server_answers(kept) &&
-             kept.port->start() == 0) {
+             kept.port->start()) {
     kept.connect_at = now + kHandshakePatience;
   }
 }

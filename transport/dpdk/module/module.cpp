@@ -2,6 +2,9 @@
 // The entry of libcaisson-dpdk.so: opens the ports, buffers and carriers of one node.
 #include <rte_errno.h>
 
+#include <algorithm>
+
+#include "transport/dpdk/lacks.hpp"
 #include "transport/dpdk/module/udp_carrier.hpp"
 
 namespace caisson::transport::dpdk {
@@ -17,14 +20,44 @@ std::string unique_name() {
   return "caisson-" + std::to_string(++count);
 }
 
+// A port that stays probed may keep buffers in its queues until they are set up again. So its pool
+// is never freed, and serves a later engine. Thread: the Runtime's.
+std::vector<rte_mempool*>& spare_pools() {
+  static auto& pools = *new std::vector<rte_mempool*>;
+  return pools;
+}
+
+// Null: none fits.
+rte_mempool* take_spare_pool(uint32_t buffers, uint16_t bytes, int node) {
+  const auto spare = std::ranges::find_if(spare_pools(), [&](rte_mempool* pool) {
+    return pool->size == buffers && rte_pktmbuf_data_room_size(pool) == bytes &&
+           (node == SOCKET_ID_ANY || pool->socket_id == node);
+  });
+  if (spare == spare_pools().end()) return nullptr;
+  rte_mempool* const pool = *spare;
+  spare_pools().erase(spare);
+  return pool;
+}
+
+void free_ring(rte_ring* ring) {
+  for (void* buffer = nullptr; ring != nullptr && rte_ring_dequeue(ring, &buffer) == 0;)
+    rte_pktmbuf_free(static_cast<rte_mbuf*>(buffer));
+  rte_ring_free(ring);
+}
+
 class DpdkDevice final : public Device {
  public:
   explicit DpdkDevice(Runtime& runtime) : runtime_(runtime) {}
   ~DpdkDevice() override {
     runtime_.call([this] {
+      carriers_.clear();
       network_.ports.clear();
-      for (rte_ring* const ring : network_.handed_over) rte_ring_free(ring);
-      rte_mempool_free(network_.pool);
+      for (rte_ring* const ring : network_.handed_over) free_ring(ring);
+      if (pool_stays_) {
+        spare_pools().push_back(network_.pool);
+      } else {
+        rte_mempool_free(network_.pool);
+      }
     });
   }
   DpdkDevice(const DpdkDevice&) = delete;
@@ -37,8 +70,10 @@ class DpdkDevice final : public Device {
     network_.gateway = parse_ipv4(options.dpdk.gateway).value_or(0);
     if (auto allocated = allocate(options); !allocated) return allocated;
     for (const std::string& name : options.dpdk.ports) {
-      auto port = std::make_unique<Port>(runtime_);
-      if (auto opened = port->open(name, options, network_.pool); !opened) return opened;
+      auto port = std::make_unique<Port>(runtime_, name, options, *network_.pool);
+      auto opened = port->open();
+      pool_stays_ |= port->stays_probed();
+      if (!opened) return opened;
       network_.ports.push_back(std::move(port));
     }
     for (uint32_t i = 0; i < options.pollers; ++i)
@@ -50,9 +85,8 @@ class DpdkDevice final : public Device {
 
   std::vector<PortState> ports() override {
     std::vector<PortState> states;
-    runtime_.call([&] {
-      for (const auto& port : network_.ports) states.push_back(port->state());
-    });
+    states.reserve(network_.ports.size());
+    for (const auto& port : network_.ports) states.push_back(port->state());
     return states;
   }
 
@@ -67,8 +101,12 @@ class DpdkDevice final : public Device {
     buffers *= options.pollers;
     const auto bytes =
         static_cast<uint16_t>(buffer_bytes_of(options.dpdk.mtu) + RTE_PKTMBUF_HEADROOM);
-    network_.pool =
-        rte_pktmbuf_pool_create(unique_name().c_str(), buffers, kCachedBuffers, 0, bytes, node);
+    network_.pool = take_spare_pool(buffers, bytes, node);
+    pool_stays_ = network_.pool != nullptr;
+    if (network_.pool == nullptr) {
+      network_.pool =
+          rte_pktmbuf_pool_create(unique_name().c_str(), buffers, kCachedBuffers, 0, bytes, node);
+    }
     bool allocated = network_.pool != nullptr;
     for (uint32_t i = 0; allocated && options.pollers > 1 && i < options.pollers; ++i) {
       network_.handed_over.push_back(
@@ -76,16 +114,18 @@ class DpdkDevice final : public Device {
       allocated = network_.handed_over.back() != nullptr;
     }
     if (allocated) return {};
-    return fail(Code::no_space,
-                "DPDK has no " + std::to_string((uint64_t{buffers} * bytes >> 20) + 1) +
-                    " MiB for packet buffers" +
-                    (node < 0 ? "" : " on NUMA node " + std::to_string(node)) + ": " +
-                    rte_strerror(rte_errno) + runtime_.complaints() +
-                    ". Reserve more huge pages; caisson doctor --config names the command");
+    const Error no_room{Code::no_space,
+                        "DPDK has no " + std::to_string((uint64_t{buffers} * bytes >> 20) + 1) +
+                            " MiB for packet buffers" +
+                            (node < 0 ? "" : " on NUMA node " + std::to_string(node)) + ": " +
+                            rte_strerror(rte_errno) + runtime_.complaints() +
+                            ". Reserve more huge pages; caisson doctor --config names the command"};
+    return tl::unexpected(explained(Runtime::machine(), options.dpdk.ports, options.dpdk, no_room));
   }
 
   Runtime& runtime_;
   Network network_;
+  bool pool_stays_ = false;
   std::vector<std::unique_ptr<UdpCarrier>> carriers_;
 };
 
@@ -101,7 +141,7 @@ Result<std::unique_ptr<Device>> open_ports(const DeviceOptions& options) {
 
 }  // namespace
 
-extern "C"
-    [[gnu::visibility("default")]] const Module caisson_dpdk_module{kModuleVersion, open_ports};
+extern "C" [[gnu::visibility("default")]] const Module caisson_dpdk_module{
+    kModuleVersion, open_ports, RTE_EAL_PMD_PATH};
 
 }  // namespace caisson::transport::dpdk

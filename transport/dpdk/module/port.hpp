@@ -1,41 +1,43 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One Ethernet port, with a queue for each poller. If the driver has fewer queues, pollers share
-// them.
+// them. A poller locks its queue for each burst, so the Runtime's thread can take all queues away,
+// and set the port up again after a reset.
 #pragma once
 
-#include <rte_ethdev.h>
-
 #include <atomic>
+#include <chrono>
+#include <mutex>
 #include <span>
 
-#include "transport/dpdk/device.hpp"
-#include "transport/dpdk/module/runtime.hpp"
+#include "transport/dpdk/module/eth_dev.hpp"
 
 namespace caisson::transport::dpdk {
 
-inline constexpr uint16_t kDescriptors = 1024;  // of each queue, in each direction
-
-// The room for one packet. net_af_packet wants whole pages above 2 KiB.
-constexpr uint32_t buffer_bytes_of(uint32_t mtu) {
-  return mtu <= RTE_ETHER_MTU ? 2048 : (mtu + 128 + 4095) / 4096 * 4096;
-}
-
-// Thread: the Runtime's, except where pollers are named.
+// Thread: the Runtime's, except where others are named.
 class Port {
  public:
-  explicit Port(Runtime& runtime) : runtime_(runtime) {}
+  // `port` is an entry of DpdkOptions::ports. `pool` outlives this object.
+  Port(Runtime& runtime, const std::string& port, const DeviceOptions& options, rte_mempool& pool);
   ~Port();
   Port(const Port&) = delete;
   Port& operator=(const Port&) = delete;
 
-  // `port` is an entry of DpdkOptions::ports. `pool` outlives this object.
-  Result<void> open(const std::string& port, const DeviceOptions& options, rte_mempool* pool);
-  PortState state() const;
+  Result<void> open();
+  bool stays_probed() const { return device_->adopted(); }
+  // Restarts the port if it needs that, and renews its state.
+  void look_after();
+  PortState state() const;  // [any thread]
 
-  // ---- For pollers. Both calls return how many packets they have moved. ----
+  // ---- For pollers. The first two return how many packets they have moved. ----
   uint16_t receive(uint32_t poller, std::span<rte_mbuf*> out);
   uint16_t send(uint32_t poller, std::span<rte_mbuf*> packets);
-  uint64_t mac() const { return mac_; }
+  uint64_t mac() const { return mac_.load(std::memory_order_relaxed); }
+  // Packets from before a restart may still be under way.
+  bool has_had_mac(uint64_t other) const { return other == mac() || other == former_mac_.load(); }
+  // The host with this Ethernet address has claimed the node's IP address.
+  void note_rival(uint64_t other) { rival_.noted.store(other); }
+  // Only so many bytes of an IP packet for the node have arrived.
+  void note_cut(size_t ip_bytes) { cut_.noted.store(ip_bytes); }
 
   // ---- For the MemifKeeper ----
   // Between these two calls, no poller uses the port.
@@ -43,38 +45,47 @@ class Port {
   void resume();
   // True if a packet has arrived since the last call.
   bool has_received() { return received_.exchange(false, std::memory_order_relaxed); }
-  // No poller may use the port during these. 0, or DPDK's negative error number.
-  int start();
-  bool stop();  // false: it was not started
+  bool has_link() const { return device_->has_link(); }
+  // No poller may use the port during these.
+  Result<void> start() { return device_->start(); }
+  bool stop() { return device_->stop(); }  // false: it was not started
 
  private:
+  using Clock = std::chrono::steady_clock;
   struct alignas(kCacheLineBytes) Lock {
     std::atomic<bool> taken{false};
   };
-  bool try_lock(uint16_t queue) {
-    return !shared_ || (!suspended_.load(std::memory_order_relaxed) &&
-                        !locks_[queue].taken.exchange(true, std::memory_order_acquire));
-  }
-  void unlock(uint16_t queue) { locks_[queue].taken.store(false, std::memory_order_release); }
-  Result<void> probe(const std::string& port, const DeviceOptions& options);
-  Result<void> configure(const DeviceOptions& options, rte_mempool* pool);
-  void steer(const DeviceOptions& options) const;
-  tl::unexpected<Error> refused(const std::string& what, int error) const;
-  uint16_t queue_of(uint32_t poller) const {
-    return static_cast<uint16_t>(poller < queues_ ? poller : poller % queues_);
-  }
+  // A trouble that pollers see in packets. It ends when they have not seen it for a while.
+  struct Sighting {
+    std::atomic<uint64_t> noted{0};
+    uint64_t value = 0;  // 0: it has ended
+    Clock::time_point ends_at{};
+    void renew(Clock::time_point now);
+  };
+
+  template <class Burst>
+  uint16_t with_queue(uint32_t poller, Burst burst);
+  void restart();
+  void ask_rival();
+  std::string trouble(const KernelInterface::State& kernel, bool has_link) const;
+  void publish();
 
   Runtime& runtime_;
-  std::string name_;
-  uint16_t id_ = RTE_MAX_ETHPORTS;
-  rte_eth_dev_info info_{};
-  uint64_t mac_ = 0;
-  uint16_t queues_ = 1;
-  bool shared_ = false;
-  bool started_ = false;
+  const std::string port_;
+  rte_mempool& pool_;
+  // Pollers read it only under a lock. It is empty only in the destructor.
+  std::optional<EthDev> device_;
+  std::vector<Lock> locks_;             // by queue; one for each poller
   std::atomic<bool> suspended_{false};  // a busy poller would otherwise always win the lock
+  std::atomic<uint16_t> queues_{1};
+  std::atomic<uint64_t> mac_{0}, former_mac_{0};
   std::atomic<bool> received_{false};
-  std::vector<Lock> locks_;
+  Sighting rival_, cut_;
+  bool needs_restart_ = false;
+  Clock::time_point restart_at_{};
+  std::string restart_failure_;
+  mutable std::mutex mutex_;
+  PortState state_;  // guarded by mutex_
 };
 
 }  // namespace caisson::transport::dpdk

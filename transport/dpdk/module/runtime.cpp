@@ -3,8 +3,12 @@
 
 #include <rte_eal.h>
 #include <rte_errno.h>
+#include <rte_lcore.h>
 #include <rte_log.h>
+#include <rte_timer.h>
 #include <sched.h>
+#include <sys/resource.h>
+#include <syslog.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,13 +18,16 @@
 #include <vector>
 
 #include "base/own_thread.hpp"
-#include "transport/dpdk/device.hpp"
+#include "transport/dpdk/arguments.hpp"
+#include "transport/dpdk/lacks.hpp"
+#include "transport/dpdk/module/port.hpp"
 
 namespace caisson::transport::dpdk {
 
 namespace {
 
 constexpr size_t kNotedBytesMax = 600;
+constexpr std::chrono::milliseconds kLookPeriod{100};
 
 bool has_huge_pages(const std::filesystem::path& sizes = "/sys/kernel/mm/hugepages") {
   std::error_code error;
@@ -50,26 +57,31 @@ int main_core() {
   return sched_getcpu();
 }
 
-// Such a port needs physical addresses. DPDK cannot know that, because it starts without ports.
-bool is_bound_to_uio(const std::string& port) {
-  std::error_code error;
-  return std::filesystem::exists("/sys/bus/pci/devices/" + pci_address(port) + "/uio", error);
-}
+bool dpdk_has_started() { return rte_lcore_count() != 0; }
 
-std::vector<std::string> eal_arguments(const DpdkOptions& options) {
-  // The allow list names no adapter, so DPDK takes only the ports that a node asks for.
-  std::vector<std::string> words{"caisson", "--no-telemetry", "--log-level=*:error",
-                                 "--allow=ffff:ff:1f.7",
-                                 "--lcores=0@" + std::to_string(main_core())};
-  if (std::ranges::any_of(options.ports, is_bound_to_uio)) words.emplace_back("--iova-mode=pa");
-  if (options.huge_pages) {
-    words.emplace_back("--in-memory");
-  } else {
-    words.insert(words.end(), {"--no-huge", "--no-shconf", "-m", "1024"});
+// The start of DPDK pins its thread, raises the limit on open files (rte_eal_memseg_init), and
+// renames the process for syslog (eal_log_init). This object takes all that back. The C library
+// does not tell an earlier name, so syslog gets its defaults.
+class ProcessSettings {
+ public:
+  ProcessSettings()
+      : has_cores_(sched_getaffinity(0, sizeof cores_, &cores_) == 0),
+        has_files_(getrlimit(RLIMIT_NOFILE, &files_) == 0) {}
+  ~ProcessSettings() {
+    if (has_cores_) (void)sched_setaffinity(0, sizeof cores_, &cores_);
+    if (has_files_) (void)setrlimit(RLIMIT_NOFILE, &files_);
+    closelog();
+    openlog(nullptr, 0, LOG_USER);
   }
-  words.insert(words.end(), options.eal.begin(), options.eal.end());
-  return words;
-}
+  ProcessSettings(const ProcessSettings&) = delete;
+  ProcessSettings& operator=(const ProcessSettings&) = delete;
+
+ private:
+  cpu_set_t cores_{};
+  rlimit files_{};
+  const bool has_cores_;
+  const bool has_files_;
+};
 
 }  // namespace
 
@@ -78,7 +90,7 @@ Result<Runtime*> Runtime::start(const DpdkOptions& options) {
   const std::lock_guard lock(runtime.starting_);
   if (!runtime.started_) {
     // Checked first, because a failed start of DPDK cannot be repeated.
-    if (options.huge_pages && !has_huge_pages()) {
+    if (options.huge_pages && !dpdk_has_started() && !has_huge_pages()) {
       return fail(Code::no_space,
                   "DPDK needs huge pages, and none is free: reserve some (sysctl "
                   "vm.nr_hugepages=256), or for a virtual device set dpdk.huge_pages = false");
@@ -106,23 +118,29 @@ Result<Runtime*> Runtime::start(const DpdkOptions& options) {
   return &runtime;
 }
 
+Machine Runtime::machine() { return Machine::here(RTE_EAL_PMD_PATH); }
+
 Result<void> Runtime::initialise(const DpdkOptions& options) {
-  FILE* const before = rte_log_get_stream();
+  if (dpdk_has_started()) {
+    // The application has done that. If this fails, the drivers' timers are the application's.
+    (void)rte_thread_register();
+    return {};
+  }
   // A library prints nothing, so DPDK's log goes into our error messages.
   rte_openlog_stream(fopencookie(this, "w", {nullptr, note, nullptr, nullptr}));
-  static auto& words = *new std::vector(eal_arguments(options));  // DPDK keeps pointers to them
+  // DPDK keeps pointers to them.
+  static auto& words = *new std::vector(eal_arguments(machine(), options, main_core()));
+  words.insert(words.begin(), "caisson");
   std::vector<char*> pointers(words.size() + 1);
   for (size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
-  cpu_set_t cores;
-  const bool known = sched_getaffinity(0, sizeof cores, &cores) == 0;
-  const int error =
-      rte_eal_init(static_cast<int>(words.size()), pointers.data()) < 0 ? rte_errno : 0;
-  if (known) (void)sched_setaffinity(0, sizeof cores, &cores);
-  if (error == EALREADY) rte_openlog_stream(before);  // the application has started DPDK itself
-  if (error == 0 || error == EALREADY) return {};
-  return fail(error == EINVAL ? Code::invalid : Code::io,
-              std::string("DPDK does not start: ") + rte_strerror(error) + complaints() +
-                  ". Check dpdk.eal, run caisson doctor --config, and restart the process");
+  const ProcessSettings settings;
+  if (rte_eal_init(static_cast<int>(words.size()), pointers.data()) >= 0) return {};
+  const int error = rte_errno;
+  return tl::unexpected(
+      explained(machine(), options.ports, options,
+                {error == EINVAL ? Code::invalid : Code::io,
+                 std::string("DPDK does not start: ") + rte_strerror(error) + complaints() +
+                     ". Check dpdk.eal, run caisson doctor --config, and restart the process"}));
 }
 
 void Runtime::call(const std::function<void()>& job) {
@@ -137,14 +155,24 @@ void Runtime::run() {
   std::unique_lock lock(mutex_);
   const auto called = [&] { return job_ != nullptr; };
   for (;;) {
-    if (memif_.empty()) changed_.wait(lock, called);
-    if (changed_.wait_for(lock, MemifKeeper::kPeriod, called)) {
+    if (ports_.empty()) changed_.wait(lock, called);
+    if (changed_.wait_for(lock, memif_.empty() ? kLookPeriod : MemifKeeper::kPeriod, called)) {
       (void)complaints();
       (*std::exchange(job_, nullptr))();
       changed_.notify_all();
     }
     memif_.look_after();
+    look_after_ports();
   }
+}
+
+void Runtime::look_after_ports() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < look_at_) return;
+  look_at_ = now + kLookPeriod / 2;
+  // ENA's watchdog is a timer of the thread that has started the port (ena_start).
+  if (rte_lcore_id() != LCORE_ID_ANY) (void)rte_timer_manage();
+  for (Port* const port : ports_) port->look_after();
 }
 
 ssize_t Runtime::note(void* self, const char* text, size_t bytes) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Starts DPDK once in a process, and runs all its set-up on one thread. The thread is needed
-// because rte_eal_init pins its caller to a core. DPDK is never shut down, because it cannot start
-// again.
+// Starts DPDK once in a process, unless the application has, and runs all set-up and repair of
+// ports on one thread. DPDK is never shut down, because it cannot start again.
 #pragma once
 
 #include <sys/types.h>
@@ -13,6 +12,7 @@
 #include <string>
 
 #include "caisson/options.hpp"
+#include "transport/dpdk/machine.hpp"
 #include "transport/dpdk/module/memif_keeper.hpp"
 
 namespace caisson::transport::dpdk {
@@ -24,14 +24,20 @@ class Runtime {
 
   // Runs `job` on DPDK's thread, and waits for it. [any other thread]
   void call(const std::function<void()>& job);
-  // Only inside a job.
+  static Machine machine();
+
+  // ---- Only on DPDK's thread ----
   MemifKeeper& memif() { return memif_; }
-  // The errors that DPDK has logged during this job, as " (DPDK says: …)"; empty: none.
+  // The thread calls look_after() of these ports about ten times a second.
+  std::set<Port*>& ports() { return ports_; }
+  // The errors that DPDK has logged during this job, or since the last call, as " (DPDK says: …)";
+  // empty: none.
   std::string complaints();
 
  private:
   Result<void> initialise(const DpdkOptions& options);
   void run();
+  void look_after_ports();
   static ssize_t note(void* self, const char* text, size_t bytes);
 
   std::mutex starting_;
@@ -42,6 +48,8 @@ class Runtime {
   std::condition_variable changed_;
   const std::function<void()>* job_ = nullptr;  // guarded by mutex_
   MemifKeeper memif_;
+  std::set<Port*> ports_;
+  std::chrono::steady_clock::time_point look_at_{};
   std::mutex noting_;
   std::string noted_;  // guarded by noting_
 };

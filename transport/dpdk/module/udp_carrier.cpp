@@ -34,6 +34,11 @@ UdpCarrier::UdpCarrier(Network& network, uint32_t poller)
       ticks_per_ms_(rte_get_tsc_hz() / 1000),
       unsent_(port_count_) {}
 
+UdpCarrier::~UdpCarrier() {
+  rte_pktmbuf_free_bulk(lent_.packets.data(), lent_.count);
+  for (Burst& burst : unsent_) rte_pktmbuf_free_bulk(burst.packets.data(), burst.count);
+}
+
 std::byte* UdpCarrier::add_packet(uint16_t port, size_t bytes) {
   Burst& burst = unsent_[port];
   if (burst.count == burst.packets.size()) send(port);
@@ -77,22 +82,47 @@ void UdpCarrier::flush() {
   now_ms_ = rte_rdtsc() / ticks_per_ms_;  // here, because it then delays no packet
 }
 
+void UdpCarrier::take_arp(const Packet& packet, uint16_t port) {
+  if (packet.from.ip == network_.own.address) {
+    const auto is_sender = [&](const auto& own) { return own->has_had_mac(packet.from.mac); };
+    if (std::ranges::none_of(network_.ports, is_sender))
+      network_.ports[port]->note_rival(packet.from.mac);
+    return;
+  }
+  if (packet.to.ip != network_.own.address) return;
+  network_.arp.learn(packet.from.ip, packet.from.mac, port);
+  const bool asks = packet.kind == Packet::Kind::arp_request;
+  if (std::byte* const out = asks ? add_packet(port, kArpPacketBytes) : nullptr)
+    write_arp(out, self(port), packet.from);
+}
+
+// Only a packet that a peer may have sent counts.
+void UdpCarrier::note_if_cut(message::Bytes bytes, uint16_t port) {
+  const auto cut = decode_cut_packet(bytes);
+  if (!cut || cut->to.ip != network_.own.address || cut->ip_bytes > network_.options.mtu) return;
+  const uint32_t poller = uint32_t{cut->to.udp_port} - network_.options.udp_port;
+  if (poller == 0 || poller < network_.handed_over.size())
+    network_.ports[port]->note_cut(bytes.size() - kEthernetBytes);
+}
+
 // Returns the frame in a packet for this poller. Every other packet is handed over or freed.
 std::optional<message::Bytes> UdpCarrier::sort(rte_mbuf* buffer, uint16_t port) {
-  const auto packet = decode_packet({rte_pktmbuf_mtod(buffer, const std::byte*), buffer->data_len});
-  const bool ours = packet && packet->to.ip == network_.own.address;
-  if (ours && packet->kind == Packet::Kind::udp) {
+  // A driver may chain buffers although the first has room for the packet (gve_rx_queue_setup). If
+  // they cannot be joined, the packet counts as cut.
+  (void)rte_pktmbuf_linearize(buffer);
+  const message::Bytes bytes{rte_pktmbuf_mtod(buffer, const std::byte*), buffer->data_len};
+  const auto packet = decode_packet(bytes);
+  if (!packet) {
+    note_if_cut(bytes, port);
+  } else if (packet->kind != Packet::Kind::udp) {
+    take_arp(*packet, port);
+  } else if (packet->to.ip == network_.own.address) {
     if (packet->to.udp_port == udp_port_) return packet->payload;
     const uint32_t poller = uint32_t{packet->to.udp_port} - network_.options.udp_port;
     if (poller < network_.handed_over.size() &&
         rte_ring_enqueue(network_.handed_over[poller], buffer) == 0) {
       return std::nullopt;
     }
-  } else if (ours) {
-    network_.arp.learn(packet->from.ip, packet->from.mac, port);
-    const bool asks = packet->kind == Packet::Kind::arp_request;
-    if (std::byte* const out = asks ? add_packet(port, kArpPacketBytes) : nullptr)
-      write_arp(out, self(port), packet->from);
   }
   rte_pktmbuf_free(buffer);
   return std::nullopt;

@@ -24,6 +24,9 @@ struct Network {
 class UdpCarrier final : public message::Carrier {
  public:
   UdpCarrier(Network& network, uint32_t poller);
+  ~UdpCarrier() override;  // Thread: the Runtime's.
+  UdpCarrier(const UdpCarrier&) = delete;
+  UdpCarrier& operator=(const UdpCarrier&) = delete;
 
   uint64_t address() const override { return uint64_t{network_.own.address} << 16 | udp_port_; }
   size_t frame_bytes_max() const override { return network_.options.mtu - kIpUdpBytes; }
@@ -42,6 +45,8 @@ class UdpCarrier final : public message::Carrier {
   std::byte* add_packet(uint16_t port, size_t bytes);
   void send(uint16_t port);
   std::optional<message::Bytes> sort(rte_mbuf* buffer, uint16_t port);
+  void take_arp(const Packet& packet, uint16_t port);
+  void note_if_cut(message::Bytes bytes, uint16_t port);
 
   Network& network_;
   const uint32_t poller_;
