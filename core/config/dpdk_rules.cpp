@@ -38,13 +38,12 @@ std::optional<Violation> check_dpdk_addresses(const DpdkOptions& dpdk) {
         R"(needs an IPv4 address that no other host and no kernel uses, such as "10.0.1.1/24")");
   }
   const auto gateway = transport::parse_ipv4(dpdk.gateway);
-  if (dpdk.gateway.empty() ||
-      (gateway && own->mask != 0 && own->in_subnet(*gateway) && *gateway != own->address)) {
+  // The gateway may lie outside of the subnet, as it does for the /32 of a machine in a cloud.
+  if (dpdk.gateway.empty() || (gateway && own->mask != 0 && *gateway != own->address))
     return std::nullopt;
-  }
   return dpdk_violation(
       "gateway",
-      R"(is no router in the subnet of dpdk.address: write for example address = "10.0.1.1/24" and gateway = "10.0.1.254")");
+      R"(needs the address of a router, and a prefix length in dpdk.address: write for example address = "10.0.1.1/24" and gateway = "10.0.1.254")");
 }
 
 }  // namespace

@@ -75,6 +75,7 @@ TEST_F(DpdkDevice_R54, KernelExchangesPacketsWithAPortThroughAGateway) {
                    "echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore"),
             0);
   DpdkOptions options = test::dpdk_options(1, 1);
+  options.address = "10.78.0.1/32";  // as in a cloud, so the gateway lies outside of the subnet
   options.gateway = "10.78.0.254";
   const auto device = open_device({options});
   ASSERT_TRUE(device) << device.error().message;
