@@ -51,8 +51,10 @@ TEST_F(Dpdk_R54, PeerThatFramesDoNotReachIsNamedInTheStatus) {
                    .on_dpdk = true});
   ASSERT_NO_FATAL_FAILURE(cluster.start());
   EXPECT_TRUE(cluster.until([&] {
-    return cluster.engine(1).status_json().find("replica 3 has answered over its control link") !=
-           std::string::npos;
+    const auto troubles = cluster.engine(1).status()->health->troubles;
+    return std::ranges::any_of(troubles, [](const monitoring::Trouble& trouble) {
+      return trouble.cause == "data_path" && trouble.replica == ReplicaId{3};
+    });
   }));
 }
 
