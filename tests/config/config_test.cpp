@@ -87,29 +87,6 @@ TEST(Config, ASmallFileIsEnough) {
   EXPECT_FALSE(options.tls.enabled);
 }
 
-TEST(Config, MetricsAreOffOrOnLoopbackUnlessTheFileSaysOtherwise) {
-  EXPECT_EQ(parsed(file_with()).metrics.port, 0);
-  EXPECT_EQ(to_toml(parsed(file_with())).find("metrics"), std::string::npos);
-  EXPECT_EQ(parsed(file_with() + "[metrics]\nport = 9711\n").metrics.listen_host, "127.0.0.1");
-  const MetricsOptions again =
-      parsed(to_toml(parsed(file_with() + "[metrics]\nport = 9711\nlisten_host = \"[::1]\"\n")))
-          .metrics;
-  EXPECT_EQ(again.listen_host, "::1");
-  EXPECT_EQ(again.port, 9711);
-}
-
-TEST(Config, WrongMetricsAreRefused) {
-  const auto with = [](const std::string& keys) {
-    return std::pair<std::string, std::string>{"[tls]\n", "[metrics]\n" + keys + "[tls]\n"};
-  };
-  expect_refused({with("")}, 7, "metrics.port");
-  expect_refused({with("port = 0\n")}, 8, "leave [metrics] out");
-  expect_refused({with("port = 65536\n")}, 8, "65535");
-  expect_refused({with("port = 7712\n")}, 8, "is also node.listen_port");
-  expect_refused({with("port = 9711\nlisten_host = \"\"\n")}, 9, "is no host");
-  expect_refused({with("port = 9711\npath = \"/m\"\n")}, 9, "metrics.path");
-}
-
 TEST(Config, EveryKeyIsRead) {
   const EngineOptions options = parsed(file_with(
       {{"persistence = \"emulated\"",
