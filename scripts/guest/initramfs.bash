@@ -7,7 +7,8 @@ guest_modules=(virtio_pci 9pnet_virtio 9p overlay virtio_net dax device_dax libn
   act_gact tcp_diag uio_pci_generic)
 
 # make_initramfs TREE OUT: makes OUT/kernel and OUT/initramfs from the kernel and the busybox of TREE. The initramfs
-# loads the modules, mounts the tree that the machine is given, and starts scripts/guest/init.
+# loads the modules, mounts the tree that the machine is given, and starts scripts/guest/init. With caisson.systemd on
+# the kernel's command line, it starts the system on the machine's disk instead.
 make_initramfs() {
   local tree=$1 out=$2 version root applet file n=100
   version=$(basename "$(ls -d "$tree"/lib/modules/* | sort -V | tail -n 1)")
@@ -37,6 +38,11 @@ for module in /modules/*; do
   case "$(cat /proc/cmdline) $module" in *caisson.tcp*-ib_* | *caisson.tcp*-rdma_* | *caisson.tcp*_cm.ko*) continue ;; esac
   insmod "$module" || { echo "guest: cannot load $module"; dmesg | tail -n 2; }
 done
+case $(cat /proc/cmdline) in *caisson.systemd*)
+  mount -t ext4 /dev/vda /tree
+  for d in proc sys dev; do mount --move /$d /tree/$d; done
+  exec switch_root /tree /sbin/init ;;
+esac
 options=trans=virtio,version=9p2000.L,msize=1048576
 mount -t 9p -o $options,cache=loose,ro tree /tree || echo "guest: no tree"
 mount -t tmpfs tmpfs /over
