@@ -40,6 +40,7 @@ class Exposition {
   // Every series has the `common` labels, of which one at least has a value.
   explicit Exposition(Labels common);
 
+  void reserve(size_t bytes) { text_.reserve(bytes); }
   // Begins a family. `name` stays valid until the next one. `help` is one line without a backslash.
   void family(std::string_view name, std::string_view type, std::string_view help);
   void add(Labels labels, const Value& value);

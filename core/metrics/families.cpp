@@ -19,6 +19,10 @@ using monitoring::MemberStatus;
 using monitoring::PeerStatus;
 using MaybeValue = std::optional<Value>;
 
+// Enough for the text of most nodes, and again for that of most logs. A text that grows is copied
+// into new pages again and again.
+constexpr size_t kTextPartBytes = 20'000;
+
 std::string label_of(ReplicaId id) { return id == ReplicaId{} ? "" : std::to_string(id.value); }
 
 int number_of_level(std::string_view level) {
@@ -47,6 +51,7 @@ class Families {
         out_({{"cluster_id", node_.cluster}, {"node_id", label_of(node_.replica)}}) {}
 
   std::string write() {
+    out_.reserve(kTextPartBytes * (1 + reading_.logs.size()));
     process();
     judgement();
     troubles();
@@ -194,6 +199,8 @@ class Families {
     out_.family("caisson_log_stage_duration_seconds", "histogram",
                 "The time from the leader taking a sampled entry until the entry reaches a stage.");
     for (const LogReading& log : reading_.logs) {
+      // The empty histograms of a follower would be half of its series.
+      if (!log.status.leads && log.status.elections == 0) continue;
       for (const StageReading& each : log.stages)
         out_.add({{"log", log.status.name}, {"stage", each.stage}}, each.times);
     }

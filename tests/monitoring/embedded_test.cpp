@@ -87,6 +87,9 @@ TEST_P(Metrics_R59, EveryEntryIsCountedButOnlySomeAreTimed) {
   EXPECT_LE(metric(led, kStageSum, "replicated"), metric(led, kStageSum, "committed"));
   EXPECT_EQ(metric(led, kStageCount, "applied"), -1) << "the engine applies by itself";
   EXPECT_GE(metric(led, "caisson_elections_won_total"), 1);
+  const std::string follower = must(led.cluster.engine(led.leader % 3 + 1).metrics());
+  EXPECT_EQ(value_of(follower, kStageCount, "committed") >= 0,
+            value_of(follower, "caisson_elections_won_total") > 0);
 }
 
 TEST_P(Metrics_R59, AnotherThreadReadsThemUntilTheEngineCloses) {
