@@ -23,7 +23,9 @@ Shelf::Shelf(Catalog& catalog, Inventory inventory, Say say)
       serials_(all_.size()) {}
 
 std::vector<Gap> Shelf::gaps(Position floor) const {
-  return anchor_ ? gaps_of(proven_, *anchor_, floor) : std::vector<Gap>();
+  std::vector<Gap> above = gaps_;
+  std::erase_if(above, [&](const Gap& gap) { return gap.last.position <= floor; });
+  return above;
 }
 
 uint64_t Shelf::bytes() const {
@@ -92,6 +94,7 @@ void Shelf::retrace() {
     if (set_aside(find(serial)->name(), kOfAnotherHistory)) forget(serial);
   }
   proven_ = std::move(lineage.proven);
+  gaps_ = gaps_of(proven_, *anchor_, {});
   catalog_.publish(proven_);
 }
 
@@ -103,6 +106,8 @@ void Shelf::anchor_at(const log::Cursor& anchor) {
 uint64_t Shelf::put_last(Segment segment) {
   if (segment.serial == 0) segment.serial = ++serials_;
   if (segment.finished && folder().keeps_entries()) segment.points = nullptr;
+  const bool only_grows =
+      !proven_.empty() && proven_.back().serial == segment.serial && proven_.back().end == anchor_;
   for (Segments* const list : {&all_, &proven_}) {
     if (!list->empty() && list->back().serial == segment.serial) {
       segment.damaged = segment.damaged || list->back().damaged;
@@ -111,6 +116,7 @@ uint64_t Shelf::put_last(Segment segment) {
     list->push_back(segment);
   }
   anchor_ = segment.end;
+  if (!only_grows || segment.damaged) gaps_ = gaps_of(proven_, *anchor_, {});
   catalog_.publish_growth(segment);
   return segment.serial;
 }

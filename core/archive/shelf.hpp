@@ -52,6 +52,9 @@ class Shelf {
   Segments all_;
   Segments proven_;
   std::optional<log::Cursor> anchor_;
+  // Of the whole past. They are kept, because each turn asks, and there may be thousands of
+  // segments.
+  std::vector<Gap> gaps_;
   uint64_t serials_;
   uint64_t findings_ = 0;
 };
