@@ -132,6 +132,24 @@ TEST_F(AdapterReset_R64, AllNodesGoOnAfterResetsAtTheSameTime) {
   expect_acknowledged_everywhere();
 }
 
+TEST_F(AdapterReset_R64, IdleFollowerBehindTooSmallAnMtuIsNamed) {
+  ASSERT_NO_FATAL_FAILURE(start(PersistenceMode::emulated));
+  const int follower = leader_ % 3 + 1;
+  const auto narrow = of_the_mock<decltype(caisson_mock_narrow)>("caisson_mock_narrow");
+  const auto troubles = [&] {
+    std::string text;
+    const monitoring::Health health = *cluster_->engine(leader_).status()->health;
+    for (const auto& trouble : health.troubles)
+      text += trouble.cause + std::to_string(trouble.replica.value);
+    return text;
+  };
+  narrow(device_of(follower).c_str(), 1024);
+  EXPECT_TRUE(cluster_->until([&] { return troubles() == "small_mtu" + std::to_string(follower); }))
+      << troubles();
+  narrow(device_of(follower).c_str(), 0);
+  EXPECT_TRUE(cluster_->until([&] { return troubles().empty(); })) << troubles();
+}
+
 TEST_F(AdapterReset_R64, LogIsOpenedOnlyOnceTheAdapterIsBack) {
   ASSERT_NO_FATAL_FAILURE(start(PersistenceMode::emulated));
   const int follower = leader_ % 3 + 1;

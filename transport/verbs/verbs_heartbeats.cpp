@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include "base/chance.hpp"
 #include "base/clock.hpp"
@@ -12,38 +13,50 @@ namespace caisson::transport::verbs {
 
 namespace {
 
-// Names the peer and the session of a completion.
-uint64_t work_id(ReplicaId peer, uint32_t session) { return uint64_t{peer.value} << 32 | session; }
+constexpr size_t kProbeWords = 4096 / sizeof(uint64_t);  // the largest MTU of RDMA
+constexpr uint64_t kProbePauseNs = 1'000'000'000;
+constexpr uint64_t kProbesLostNs = 5 * kProbePauseNs / 2;
+// Ends the introduction of a connection for probes. Release 0.1.1 would refuse that, so a node says
+// that it takes them by the flag `flushes` of its heartbeats.
+constexpr std::byte kProbeMark{'P'};
+
+// Names the connection and the session of a completion.
+uint64_t work_id(size_t slot, uint32_t session) { return uint64_t{slot} << 32 | session; }
 
 }  // namespace
 
 struct VerbsHeartbeats::Own {
   // Read by the peers. A node publishes only its counter.
-  alignas(4096) uint64_t counter = 0;
+  alignas(kProbeWords * sizeof(uint64_t)) uint64_t counter = 0;
 };
 
 struct VerbsHeartbeats::Peer {
-  Peer(ReplicaId of, uint64_t life) : id(of), handshake(life) {}
+  explicit Peer(size_t at) : slot(at), handshake(random_word()) {}
+  bool probes() const { return slot >= kFirstProbe; }
 
-  const ReplicaId id;
+  const size_t slot;
   Handshake handshake;
   Introduction theirs;
-  alignas(kCacheLineBytes) uint64_t fetched = 0;  // written by the adapter
+  alignas(kCacheLineBytes) std::array<uint64_t, kProbeWords> fetched{};  // written by the adapter
   Owned<ibv_pd> domain;
   Owned<ibv_mr> told;
   Owned<ibv_mr> own;  // of `fetched`
   QueuePair half;
   bool under_way = false;
   uint64_t looked_ns = 0;
+  uint64_t answered_ns = 0;  // when the last read that has succeeded was posted
 
   alignas(kCacheLineBytes) std::atomic<uint64_t> counter{0};
   std::atomic<bool> known{false};
+  std::atomic<bool> loses_full{false};
 };
 
 VerbsHeartbeats::VerbsHeartbeats(const VerbsHeartbeatOptions& options)
     : options_(options), own_(std::make_unique<Own>()) {
-  for_each(options_.peers - just(options_.self),
-           [&](ReplicaId id) { peers_[id.value] = std::make_unique<Peer>(id, random_word()); });
+  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    for (const size_t slot : {size_t{id.value}, kFirstProbe + id.value})
+      peers_[slot] = std::make_unique<Peer>(slot);
+  });
 }
 
 VerbsHeartbeats::~VerbsHeartbeats() = default;
@@ -57,7 +70,7 @@ Result<std::unique_ptr<VerbsHeartbeats>> VerbsHeartbeats::open(
 
 Result<void> VerbsHeartbeats::open_all() {
   const Device& device = *options_.device;
-  const auto peers = static_cast<int>(options_.peers.count());
+  const auto peers = 2 * options_.peers.count();
   fetched_.reset(::ibv_create_cq(device.context(), peers * static_cast<int>(kReadDepth) + 1,
                                  nullptr, nullptr, 0));
   if (!fetched_) {
@@ -65,9 +78,9 @@ Result<void> VerbsHeartbeats::open_all() {
                 device.name() + " gives no completion queue: " + std::strerror(errno));
   }
   Result<void> opened;
-  for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
-    if (opened) opened = open_peer(*peers_[id.value]);
-  });
+  for (const auto& peer : peers_) {
+    if (opened && peer != nullptr) opened = open_peer(*peer);
+  }
   return opened;
 }
 
@@ -128,19 +141,32 @@ std::vector<std::byte> VerbsHeartbeats::introduction(ReplicaId id, uint64_t now)
   if (id.value > kReplicaIdMax || peers_[id.value] == nullptr) return {};
   Peer& peer = *peers_[id.value];
   const std::lock_guard lock(mutex_);
+  std::vector<std::byte> said = introduce(peer, now);
+  if (!said.empty() || !peer.theirs.flushes) return said;
+  said = introduce(*peers_[kFirstProbe + id.value], now);
+  if (!said.empty()) said.push_back(kProbeMark);
+  return said;
+}
+
+// With mutex_ held.
+std::vector<std::byte> VerbsHeartbeats::introduce(Peer& peer, uint64_t now) {
   if (options_.device == nullptr || !peer.handshake.due(now)) return {};
   Introduction ours;
   ours.acquaintance = peer.handshake.say(now);
   ours.address = options_.device->address();
   ours.read_pair = peer.half.number();
   ours.told = {reinterpret_cast<uint64_t>(&own_->counter), peer.told->rkey};
+  ours.flushes = true;
   return encode(ours);
 }
 
 Code VerbsHeartbeats::meet(ReplicaId id, std::span<const std::byte> introduction) {
   if (id.value > kReplicaIdMax || peers_[id.value] == nullptr) return Code::not_found;
-  Peer& peer = *peers_[id.value];
-  const auto theirs = decode_introduction(introduction);
+  // Introductions have an even length.
+  const bool probes = introduction.size() % 2 != 0 && introduction.back() == kProbeMark;
+  Peer& peer = *peers_[(probes ? kFirstProbe : 0) + id.value];
+  const auto theirs =
+      decode_introduction(introduction.first(introduction.size() - (probes ? 1 : 0)));
   if (!theirs) return theirs.error().code;
   if (theirs->ring_bytes != 0) return Code::invalid;  // sent by an endpoint
   const std::lock_guard lock(mutex_);
@@ -176,29 +202,42 @@ void VerbsHeartbeats::reap() const {
   const int n = ::ibv_poll_cq(fetched_.get(), static_cast<int>(done.size()), done.data());
   for (int i = 0; i < n; ++i) {
     const ibv_wc& wc = done[static_cast<size_t>(i)];
-    Peer& peer = *peers_[(wc.wr_id >> 32) & kReplicaIdMax];
+    Peer& peer = *peers_.at(wc.wr_id >> 32);
     // This completion belongs to a connection that was replaced since.
-    if (wc.wr_id != work_id(peer.id, peer.handshake.session())) continue;
+    if (wc.wr_id != work_id(peer.slot, peer.handshake.session())) continue;
     peer.under_way = false;
     if (wc.status != IBV_WC_SUCCESS) {
       options_.device->paths().forget(peer.theirs.address);
       peer.handshake.failed();
       continue;
     }
-    peer.counter.store(load_word(peer.fetched), std::memory_order_relaxed);
-    peer.known.store(true, std::memory_order_relaxed);
+    note_answer(peer);
   }
+}
+
+// With mutex_ held.
+void VerbsHeartbeats::note_answer(Peer& peer) const {
+  const uint64_t before_ns = std::exchange(peer.answered_ns, peer.looked_ns);
+  if (peer.probes()) return;
+  peer.counter.store(load_word(peer.fetched.front()), std::memory_order_relaxed);
+  peer.known.store(true, std::memory_order_relaxed);
+  // Only the time in which small reads succeed counts against the probes.
+  uint64_t& probed_ns = peers_[kFirstProbe + peer.slot]->answered_ns;
+  if (!peer.theirs.flushes || peer.answered_ns - before_ns > kProbePauseNs)
+    probed_ns = peer.answered_ns;
+  peer.loses_full.store(peer.answered_ns > probed_ns + kProbesLostNs, std::memory_order_relaxed);
 }
 
 // With mutex_ held.
 void VerbsHeartbeats::look_at(Peer& peer) const {
   if (!peer.handshake.is_open() || peer.under_way) return;
   const uint64_t now = monotonic_ns();
-  if (now - peer.looked_ns < options_.pause_ns) return;
+  if (now - peer.looked_ns < (peer.probes() ? kProbePauseNs : options_.pause_ns)) return;
   peer.looked_ns = now;
-  ibv_sge piece{reinterpret_cast<uint64_t>(&peer.fetched), sizeof peer.fetched, peer.own->lkey};
+  const uint32_t bytes = peer.probes() ? sizeof peer.fetched : sizeof peer.fetched.front();
+  ibv_sge piece{reinterpret_cast<uint64_t>(&peer.fetched), bytes, peer.own->lkey};
   ibv_send_wr request{};
-  request.wr_id = work_id(peer.id, peer.handshake.session());
+  request.wr_id = work_id(peer.slot, peer.handshake.session());
   request.sg_list = &piece;
   request.num_sge = 1;
   request.opcode = IBV_WR_RDMA_READ;
@@ -219,9 +258,11 @@ Beat VerbsHeartbeats::read(ReplicaId id) const {
   if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock() && fetched_) {
     reap();
     look_at(peer);
+    if (peer.theirs.flushes) look_at(*peers_[kFirstProbe + id.value]);
   }
   return {peer.counter.load(std::memory_order_relaxed), false,
-          peer.known.load(std::memory_order_relaxed)};
+          peer.known.load(std::memory_order_relaxed), false,
+          peer.loses_full.load(std::memory_order_relaxed)};
 }
 
 }  // namespace caisson::transport::verbs

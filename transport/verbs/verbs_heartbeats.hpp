@@ -4,6 +4,9 @@
 // stops with the poller, and with the adapter or the network: a peer that cannot be read is silent.
 // The kernel reports no deaths here. But a peer is suspected after a shorter silence if its control
 // link has dropped.
+//
+// A second connection reads a whole page once a second, to probe the MTU (R64). Its failure makes
+// no node suspect another one.
 #pragma once
 
 #include <array>
@@ -52,6 +55,8 @@ class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
   Result<void> open_half(Peer& peer) const;
   void renew(Peer& peer) const;
   [[nodiscard]] Code connect(Peer& peer);
+  std::vector<std::byte> introduce(Peer& peer, uint64_t now_ns);
+  void note_answer(Peer& peer) const;
   void reap() const;
   void look_at(Peer& peer) const;
 
@@ -60,7 +65,9 @@ class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
   uint64_t counter_ = 0;           // the poller's
   mutable std::mutex mutex_;       // guards each peer, except its atomic members
   Owned<ibv_cq> fetched_;
-  std::array<std::unique_ptr<Peer>, kReplicaIdMax + 1> peers_;
+  // By replica, the connections for heartbeats, and from kFirstProbe on those for probes.
+  static constexpr size_t kFirstProbe = kReplicaIdMax + 1;
+  std::array<std::unique_ptr<Peer>, 2 * kFirstProbe> peers_;
 };
 
 }  // namespace caisson::transport::verbs

@@ -19,6 +19,7 @@ namespace caisson::mock {
 
 struct Device : ibv_device {
   bool plugged;
+  uint32_t bytes_max;  // larger requests from or to it are lost; 0: none
 };
 
 struct Context : ibv_context {

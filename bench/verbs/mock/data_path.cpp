@@ -70,6 +70,11 @@ Pair* other_half(const Pair& from) {
   return listens ? &to : nullptr;
 }
 
+bool too_large(const Pair& pair, uint32_t bytes) {
+  const uint32_t bytes_max = static_cast<const Device*>(pair.context->device)->bytes_max;
+  return bytes_max != 0 && bytes > bytes_max;
+}
+
 ibv_wc_status receive(Pair& to, const ibv_send_wr& request, const void* local) {
   if (to.buffers.empty()) return IBV_WC_RNR_RETRY_EXC_ERR;
   const Pair::Buffer buffer = to.buffers.front();
@@ -97,6 +102,7 @@ ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request) {
   Pair* const to = other_half(from);
   if (to == nullptr) return IBV_WC_RETRY_EXC_ERR;
   const uint32_t bytes = bytes_of(request);
+  if (too_large(from, bytes) || too_large(*to, bytes)) return IBV_WC_RETRY_EXC_ERR;
   to->set.rq_psn = from.set.sq_psn = (from.set.sq_psn + packets_of(bytes)) % kPacketNumbers;
   if (request.opcode == IBV_WR_SEND) return receive(*to, request, local);
   const unsigned right = reads ? IBV_ACCESS_REMOTE_READ : IBV_ACCESS_REMOTE_WRITE;

@@ -72,6 +72,10 @@ void caisson_mock_plug(const char* name) {
   const std::lock_guard lock(adapter().mutex);
   plug(adapter(), name);
 }
+void caisson_mock_narrow(const char* name, unsigned bytes_max) {
+  const std::lock_guard lock(adapter().mutex);
+  adapter().devices.at(name).bytes_max = bytes_max;
+}
 void caisson_mock_unplug(const char* name) {
   const std::lock_guard lock(adapter().mutex);
   Device& device = adapter().devices.at(name);

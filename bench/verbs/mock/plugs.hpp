@@ -11,6 +11,9 @@ void caisson_mock_plug(const char* name);
 // As Linux removes a device whose driver can take it from its users (ib_uverbs_remove_one). Each
 // open context gets IBV_EVENT_DEVICE_FATAL. Its queue pairs fall silent, and cannot be changed.
 void caisson_mock_unplug(const char* name);
+// As a switch port with too small an MTU: larger requests from or to the device are lost. 0 ends
+// that.
+void caisson_mock_narrow(const char* name, unsigned bytes_max);
 // Counts the open contexts of removed devices, and the keys and queue pairs of closed contexts.
 size_t caisson_mock_leftovers();
 }
