@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "caisson/status.hpp"
+#include "caisson/health.hpp"
 
 namespace caisson::health {
 

@@ -144,6 +144,11 @@ class LogJudge {
           log_.voters.has(id) ? formatted("caisson member replace --replica {} --by {}", id, id)
                               : formatted("caisson member add --replica {} --learner", id));
     });
+    for_each(log_.diverged, [&](ReplicaId id) {
+      add(kDiverged, id,
+          "is the only one with some acknowledged entries, and the log goes on without them",
+          "save them (caisson read --replica) before it comes back empty");
+    });
     for_each(log_.slow, [&](ReplicaId id) {
       add(kSlow, id, "is slow, as the leader sees it",
           "look at its disk, its core, and the other programs on its machine");

@@ -56,6 +56,7 @@ void add_follower(const monitoring::MemberStatus& member, InStep in_step, LogRep
   add_if(member.state == "catching_up", report.catching_up);
   add_if(member.slow.value_or(false), report.slow);
   add_if(member.lag && member.lag->at_bound, report.at_bound);
+  add_if(member.contradiction.has_value(), report.diverged);
   add_if(member.new_region, report.new_regions);
 }
 

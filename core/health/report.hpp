@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "caisson/status.hpp"
 #include "core/health/causes.hpp"
 
 namespace caisson::health {
@@ -47,8 +48,9 @@ struct LogReport {
   ReplicaSet slow{};
   ReplicaSet at_bound{};
   ReplicaSet new_regions{};
-  bool blocked = false;  // appends have waited for kLatelyMs
-  std::string holder{};  // not empty: the ring is full, and this is the reason
+  bool blocked = false;   // appends have waited for kLatelyMs
+  std::string holder{};   // not empty: the ring is full, and this is the reason
+  ReplicaSet diverged{};  // also while they do not run
   bool operator==(const LogReport&) const = default;
 };
 

@@ -48,6 +48,7 @@ void put(const LogReport& log, pb::Log& out) {
   out.set_slow(log.slow.bits);
   out.set_at_bound(log.at_bound.bits);
   out.set_new_regions(log.new_regions.bits);
+  out.set_diverged(log.diverged.bits);
   out.set_blocked(log.blocked);
   out.set_holder(plain(log.holder));
 }
@@ -88,7 +89,8 @@ LogReport taken(const pb::Log& in) {
           .at_bound = {in.at_bound()},
           .new_regions = {in.new_regions()},
           .blocked = in.blocked(),
-          .holder = plain(in.holder())};
+          .holder = plain(in.holder()),
+          .diverged = {in.diverged()}};
 }
 
 }  // namespace

@@ -101,9 +101,12 @@ class WayJudge {
       if (difference.empty())
         difference = said_of(others.lowest(), &PeerReport::difference, just(id));
       add(kSettingsDiffer, id, "is refused, because " + difference,
-          "correct the file of the node that differs. If its regions were made with the wrong "
-          "value or from another backup, move them away, and make them again (with --join once the "
-          "log has had a leader)");
+          difference.find(".backup is ") != std::string::npos
+              ? "move the data of the node that differs away, and restore the same backup on every "
+                "founding node"
+              : "correct the file of the node that differs. If its regions were made with the "
+                "wrong value, move them away, and create them again (with --join once the log has "
+                "had a leader)");
       ways_.no_entries.add(id);
       left_.remove(id);
     });

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "caisson/health.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson {
@@ -276,35 +277,6 @@ struct ClientsStatus {
   uint64_t connected = 0;
   uint64_t max = 0;
   uint64_t refused = 0;
-};
-
-// A loss of availability or of redundancy. docs/health.md lists the causes.
-struct Trouble {
-  std::string cause;
-  ReplicaId replica;
-  std::string log;
-  std::string what;
-  std::string cure;
-  bool operator==(const Trouble&) const = default;
-};
-
-struct LogHealth {
-  std::string name;
-  std::string level;
-  ReplicaId leader;
-  bool takes_appends = false;
-  uint32_t survives = 0;
-  std::vector<ReplicaId> in_step;
-  std::vector<ReplicaId> awaited;
-  bool operator==(const LogHealth&) const = default;
-};
-
-// The judgement of a whole cluster (R64).
-struct Health {
-  std::string level;
-  std::vector<LogHealth> logs;
-  std::vector<Trouble> troubles;
-  bool operator==(const Health&) const = default;
 };
 
 // One node, with its replicas.

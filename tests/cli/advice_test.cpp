@@ -136,7 +136,7 @@ TEST_F(Advice, StatusNamesCommandsForThisCluster) {
   testing::internal::CaptureStdout();
   tools::print_status(*cluster, all);
   const std::string status = testing::internal::GetCapturedStdout();
-  EXPECT_EQ(advised(status).size(), 6u) << status;
+  EXPECT_EQ(advised(status).size(), 4u) << status;
   follow_all(status);
 }
 

@@ -131,8 +131,9 @@ TEST(Status_R62, IsNotStrictlyWellUntilAnAbsentVoterHasItsVoteBack) {
   std::string lines;
   for (int i = 0; i < 750; ++i) lines += std::string(1000, 'x') + "\n";
   ASSERT_EQ(replicas.append(lines).exit, 0);
-  ASSERT_TRUE(eventually([&] { return replicas({"status", "--strict"}).exit != 0; }));
-  EXPECT_THAT(replicas({"status"}).output, HasSubstr("is away"));
+  ASSERT_TRUE(
+      eventually([&] { return replicas({"status"}).output.find("is away") != std::string::npos; }));
+  EXPECT_NE(replicas({"status", "--strict"}).exit, 0);
   ASSERT_EQ(replicas({"cluster", "start"}).exit, 0);
   EXPECT_TRUE(eventually([&] { return replicas({"status", "--strict"}).exit == 0; }));
 }

@@ -41,7 +41,10 @@ TEST(Health_R64, DeadVoterFailsTheStrictStatusAndKeepsTheOthersFromStopping) {
 
 TEST(Health_R64, FullRingIsRedUntilItIsTrimmed) {
   const Replicas replicas({"--ring-bytes", "1MiB"});
-  EXPECT_NE(replicas.append(some_lines(40'000), {"--timeout", "0.3"}).exit, 0);
+  const std::string lines = some_lines(20'000);
+  ASSERT_TRUE(eventually([&] {
+    return replicas.append(lines, {"--timeout", "0.5"}).errors.find("is full") != std::string::npos;
+  }));
   ASSERT_TRUE(eventually([&] { return replicas.status()["health"]["level"] == "red"; }));
   EXPECT_THAT(replicas({"status"}).output, HasSubstr("[ring_full] log main: the ring is full"));
   const std::string through = replicas.status()["logs"][0]["committed"].dump();

@@ -88,11 +88,12 @@ TEST_F(Rollback, EntriesThatOnlyOneReplicaHoldsAreAnErrorWithItsCure) {
   EXPECT_THAT(back.output, HasSubstr("are only at replica 2"));
   ASSERT_TRUE(eventually([&] { return report_of(replicas_, 2)["state"] == "diverged"; }));
   const std::string problem = report_of(replicas_, 2)["problem"];
-  EXPECT_THAT(read_file(replicas_.data(2).parent_path() / "log"), HasSubstr("are only here"));
-  const fs::path leaders = replicas_.data(replicas_.await_leader()).parent_path() / "log";
-  EXPECT_TRUE(eventually([&] {
-    return read_file(leaders).find("are only at replica 2") != std::string::npos;
-  })) << read_file(leaders);
+  for (const int id : {2, replicas_.await_leader()}) {
+    const fs::path log = replicas_.data(id).parent_path() / "log";
+    EXPECT_TRUE(eventually([&] {
+      return read_file(log).find("replica 2 is the only one with") != std::string::npos;
+    })) << read_file(log);
+  }
 
   const fs::path saved = replicas_.scratch() / "saved";
   std::string save = problem.substr(0, problem.find("FILE;")) + saved.string();

@@ -91,7 +91,8 @@ TEST(Reports_R64, FrameKeepsEveryFieldAndNoControlCharacter) {
                          {14},
                          {15},
                          true,
-                         "d"});
+                         "d",
+                         {16}});
   report.troubles.push_back({"disk", node(1), "b", "e", "f"});
   EXPECT_EQ(decode_report(node(1), encode(report)), report);
   EXPECT_GT(encode(report).size(), 9000U) << "it probes the MTU";

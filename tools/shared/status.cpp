@@ -465,6 +465,12 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
   for (const health::LogHealth& log : health.logs)
     std::printf("  log %s is %s\n", log.name.c_str(), verdict_text(log).c_str());
   print_troubles(health.troubles, true);
+  const bool lags = std::ranges::any_of(health.troubles, [](const health::Trouble& trouble) {
+    return has_cause(trouble, health::kSlow) || has_cause(trouble, health::kBehind);
+  });
+  if (lags)
+    std::printf("  to see how far each member is behind:\n%s",
+                command_lines({command_on(cluster, "member list")}).c_str());
 }
 
 }  // namespace caisson::tools
