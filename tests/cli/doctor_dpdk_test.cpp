@@ -122,7 +122,7 @@ TEST_F(DoctorOfDpdk, KernelWhoseVfioNeedsAnIommuIsLedToUio) {
 TEST_F(DoctorOfDpdk, IntelE810NeedsItsDriverAndItsFirmware) {
   plug_in("0x8086", "0x159b", "vfio-pci");
   guard_by_iommu();
-  std::filesystem::remove(plugins / "librte_mempool_ring.so.23");
+  std::filesystem::remove(plugins / "librte_mempool_ring.so.23.0");
   EXPECT_THAT(complaints(), HasSubstr("install librte-mempool-ring23 librte-net-ice23\n"));
   install("mempool_ring");
   install("net_ice", 0x8086, 0x159b);

@@ -92,7 +92,7 @@ TEST(DpdkPlugins_R54, TableNamesTheInstalledDriverOfEachAdapter) {
   for (const std::string plugin :
        {"net_bnxt", "net_e1000", "net_ena", "net_gve", "net_i40e", "net_iavf", "net_ice", "net_igc",
         "net_ixgbe", "net_mlx4", "net_mlx5", "net_virtio", "net_vmxnet3"}) {
-    std::ifstream file(machine.plugins / ("librte_" + plugin + ".so.23"), std::ios::binary);
+    std::ifstream file(machine.plugins / ("librte_" + plugin + ".so.23.0"), std::ios::binary);
     for (std::string text; std::getline(file, text, '\0');) {
       // net_ice_dcf takes a virtual function only if it is asked to.
       if (!text.starts_with("PMD_INFO_STRING") || text.find("_dcf") != std::string::npos) continue;

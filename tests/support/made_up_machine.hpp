@@ -37,9 +37,9 @@ class MadeUpMachine : public transport::dpdk::Machine {
   }
   // The text is that of DPDK's buildtools/pmdinfogen.py.
   void install(const std::string& plugin, int vendor = 0, int device = 0) const {
-    put("pmds-23.0/librte_" + plugin + ".so.23", R"(PMD_INFO_STRING= {"pci_ids": [[)" +
-                                                     std::to_string(vendor) + ", " +
-                                                     std::to_string(device) + ", 65535, 65535]]}");
+    put("pmds-23.0/librte_" + plugin + ".so.23.0",
+        R"(PMD_INFO_STRING= {"pci_ids": [[)" + std::to_string(vendor) + ", " +
+            std::to_string(device) + ", 65535, 65535]]}");
   }
   // Puts an adapter at kPort, with ids such as "0x8086".
   void plug_in(const std::string& vendor, const std::string& device,

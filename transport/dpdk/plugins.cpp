@@ -59,11 +59,20 @@ constexpr struct {
 constexpr std::string_view kVirtualDevices[] = {"net_af_packet", "net_af_xdp", "net_memif",
                                                 "net_pcap",      "net_tap",    "net_vhost"};
 
-// The files of a plugin end with .so, .so.23 and .so.23.0, and DPDK loads the first two.
+// The name of the plugin in this file. Empty: DPDK does not load the file, because it ends neither
+// with .so nor with the whole version, .so.23.0 (eal_plugindir_init).
+std::string plugin_in(const std::filesystem::path& file) {
+  constexpr std::string_view kPrefix = "librte_";
+  const std::string name = file.filename();
+  const bool loaded = name.ends_with(".so") || file.stem().stem().extension() == ".so";
+  if (!loaded || !name.starts_with(kPrefix)) return "";
+  return name.substr(kPrefix.size(), name.find('.') - kPrefix.size());
+}
+
 std::filesystem::path plugin_file(const Machine& machine, const std::string& plugin) {
   std::error_code error;
   for (const auto& file : std::filesystem::directory_iterator(machine.plugins, error)) {
-    if (file.path().filename().string().starts_with("librte_" + plugin + ".so")) return file.path();
+    if (!plugin.empty() && plugin_in(file.path()) == plugin) return file.path();
   }
   return {};
 }
@@ -116,11 +125,10 @@ bool has_plugin(const Machine& machine, const std::string& plugin) {
 bool has_plugin_for(const Machine& machine, PciId id) {
   if (plugin_lists(plugin_file(machine, usual_plugin(id)), id)) return true;
   std::error_code error;
-  return std::ranges::any_of(std::filesystem::directory_iterator(machine.plugins, error),
-                             [&](const auto& file) {
-                               return file.path().filename().string().starts_with("librte_net_") &&
-                                      plugin_lists(file.path(), id);
-                             });
+  return std::ranges::any_of(
+      std::filesystem::directory_iterator(machine.plugins, error), [&](const auto& file) {
+        return plugin_in(file.path()).starts_with("net_") && plugin_lists(file.path(), id);
+      });
 }
 
 // The folder of the plugins is named after the version of their ABI, "pmds-23.0".

@@ -122,6 +122,12 @@ Result<void> EthDev::probe() {
   const uint16_t id =
       rte_dev_probe(arguments_.c_str()) == 0 ? first_port_of(name_) : uint16_t{RTE_MAX_ETHPORTS};
   const std::string complaints = runtime_.complaints();
+  // Older kernels refuse PACKET_FANOUT on an interface that is down (fanout_add).
+  if (id == RTE_MAX_ETHPORTS && interface_ && !kernel.up) {
+    return failed({Code::not_found,
+                   "the DPDK port " + port_ + " cannot be opened while its interface is down" +
+                       complaints + ": ip link set " + interface_->name() + " up"});
+  }
   if (id == RTE_MAX_ETHPORTS) {
     return failed({Code::not_found, "no driver of DPDK takes the port " + port_ + complaints +
                                         ". caisson doctor --config says what is missing"});

@@ -4,6 +4,8 @@
 #include <rte_malloc.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "transport/dpdk/packet_format.hpp"
 #include "transport/ipv4.hpp"
 
@@ -82,7 +84,7 @@ void Port::resume() {
 template <class Burst>
 uint16_t Port::with_queue(uint32_t poller, Burst burst) {
   if (suspended_.load(std::memory_order_relaxed)) return 0;
-  const uint16_t queues = queues_.load(std::memory_order_relaxed);
+  const uint32_t queues = std::max<uint32_t>(queues_.load(std::memory_order_relaxed), 1);
   const auto queue = static_cast<uint16_t>(poller < queues ? poller : poller % queues);
   if (locks_[queue].taken.exchange(true, std::memory_order_acquire)) return 0;
   // A restart before the lock was taken may have left fewer queues.
