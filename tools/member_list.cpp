@@ -62,7 +62,7 @@ Result<Json> list_members(const Cluster& cluster, const std::string& log,
   const auto link = links.leader(Clock::now() + kCallTimeout);
   if (!link) return tl::unexpected(link.error());
   const ReplicaId leader = (*link)->node();
-  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
+  if (!of_cluster) of_cluster = health_of(cluster, ask_for_health(cluster));
   const health::Health health = health_of_log(*of_cluster, log);
   auto view = view_of(**link, log);
   if (!view) return tl::unexpected(view.error());

@@ -34,6 +34,7 @@ struct StatusOptions {
   LogChoice choice;
   unsigned replica = 0;
   bool strict = false;
+  double timeout_s = kHealthTimeoutMs / 1000.0;
 };
 
 Result<NodeLink*> connect(NodeLinks& links, unsigned replica, double timeout_s) {
@@ -158,7 +159,8 @@ Exit run_status(const StatusOptions& options, bool json) {
     cluster->replicas = {only};
   }
   if (const auto sound = check_client_files(*cluster); !sound) return report(sound.error(), json);
-  const auto reports = ask_cluster(*cluster);
+  const auto reports =
+      ask_for_health(*cluster, static_cast<uint64_t>(milliseconds_of(options.timeout_s).count()));
   if (json) {
     print_json(status_object(*cluster, reports));
   } else {
@@ -211,6 +213,8 @@ void add_status(Commands& commands) {
           ->check(CLI::Range(1, 63));
   command->add_flag("--strict", options->strict, "exit code 16 also unless the health is green")
       ->excludes(one);
+  add_timeout(command, options->timeout_s,
+              "how long to wait for a node that the others still hear");
 }
 
 }  // namespace caisson::tools

@@ -27,7 +27,9 @@ Steps StepWatch::look(const replication::ReplicaStatus& own,
   steps.ever_in_step = ever_in_step_;
   tail_end_ = own.tail_end;
 
-  const bool waits = held_back || own.marks.submitted > own.marks.committed;
+  const bool at_bound =
+      std::ranges::any_of(followers, [](const auto& peer) { return peer.lag.at_bound; });
+  const bool waits = held_back || at_bound || own.marks.submitted > own.marks.committed;
   const bool moved = std::exchange(committed_, own.marks.committed) != own.marks.committed;
   if (moved || !waits || unblocked_ns_ == 0) unblocked_ns_ = now_ns;
   steps.blocked_ns = now_ns - unblocked_ns_;

@@ -180,10 +180,9 @@ class LogJudge {
   bool takes_appends(ReplicaSet taking) {
     if (log_.leader == ReplicaId{}) {
       add(kNoLeader, {}, "no replica leads",
-          log_.members.empty() ? "no member of the log answers; start their nodes"
-                               : formatted("an election needs {} of the voters, and the first one "
-                                           "needs all founders; bring them back",
-                                           quorum_of(log_)));
+          log_.members.empty()
+              ? "no member of the log answers; start their nodes"
+              : formatted("an election needs {} of the voters; bring them back", quorum_of(log_)));
       return false;
     }
     if (!log_.holder.empty() || (log_.blocked && !log_.at_bound.empty())) return false;
@@ -201,7 +200,7 @@ class LogJudge {
       return true;
     }
     add(kNoCommit, {}, formatted("replica {} leads, but {}", log_.leader, why),
-        "mend the troubles of the members, or else look at their disks");
+        "mend the troubles of the members. If they have none, look at their disks");
     return false;
   }
 

@@ -114,18 +114,21 @@ class WayJudge {
 
   void find_silent_nodes() {
     for_each(left_, [&](ReplicaId id) {
-      const auto hears = [&](const Report& report) {
-        const PeerReport* const peer = report.peer(id);
-        return peer != nullptr && peer->beats;
+      const auto any = [&](auto&& holds) {
+        return std::ranges::any_of(evidence_.reports, [&](const Report& report) {
+          const PeerReport* const peer = report.peer(id);
+          return peer != nullptr && holds(*peer);
+        });
       };
-      const auto misses = [&](const Report& report) {
-        const PeerReport* const peer = report.peer(id);
-        return peer != nullptr && peer->unheard;
-      };
-      if (evidence_.of(id) != nullptr || std::ranges::any_of(evidence_.reports, hears)) return;
+      // A busy node may notice late that heartbeats have stopped, so it needs a report to outvote
+      // a node that has noticed.
+      const bool gone = any([](const PeerReport& peer) { return peer.unheard && !peer.beats; });
+      const bool lives =
+          any([&](const PeerReport& peer) { return peer.beats && !(gone && peer.unheard); });
+      if (evidence_.of(id) != nullptr || lives) return;
       const auto asked = evidence_.unanswered.find(id);
       const bool in_vain = asked != evidence_.unanswered.end();
-      if (!in_vain && std::ranges::none_of(evidence_.reports, misses)) return;
+      if (!in_vain && !any([](const PeerReport& peer) { return peer.unheard; })) return;
       const std::string why = in_vain ? asked->second : said_of(id, &PeerReport::link_problem);
       add(kSilent, id, "does not answer",
           why.empty() ? "check its process, its machine and its network" : why);

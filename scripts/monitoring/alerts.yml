@@ -46,8 +46,11 @@ groups:
           description: "The standby is at the bound of its lag. Start it, or remove it."
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-standby-stops-the-appends
 
+      # A node that is cut off takes all others for silent. It is not believed while these take appends.
       - alert: CaissonReplicaSilent
-        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="silent"})
+        expr: |
+          max by (cluster_id, cause, log, replica) (caisson_trouble{cause="silent"} unless on (cluster_id, node_id)
+            (caisson_log_takes_appends == 0 and on (cluster_id, log) caisson_log_takes_appends == 1))
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -52,6 +52,18 @@ TEST(Health_R64, FullRingIsRedUntilItIsTrimmed) {
   EXPECT_TRUE(eventually([&] { return replicas({"status", "--strict"}).exit == 0; }));
 }
 
+TEST(Health_R64, StandbyIsAtItsBoundOnceTheNextEntryDoesNotFit) {
+  const Replicas replicas({"--spares", "1"});
+  ASSERT_EQ(replicas({"member", "add", "--replica", "4", "--standby"}).exit, 0);
+  ASSERT_EQ(replicas({"cluster", "kill", "--replica", "4"}).exit, 0);
+  std::string lines;
+  for (int i = 0; i < 40; ++i) lines += std::string(50'000, 'x') + "\n";
+  EXPECT_TRUE(eventually([&] {
+    (void)replicas.append(lines, {"--timeout", "0.5"});
+    return replicas({"status"}).output.find("[standby_at_bound]") != std::string::npos;
+  }));
+}
+
 TEST(Health_R64, EmptyReplicaIsBehindAndTheStatusSaysHowToAdmitIt) {
   const Replicas replicas;
   ASSERT_EQ(replicas.append("one\n").exit, 0);

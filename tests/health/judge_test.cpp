@@ -30,6 +30,13 @@ TEST(Health_R64, DeadVoterIsAmberAndADeadMajorityIsRed) {
   EXPECT_EQ(five.verdict(), "red 0 silent:3 silent:4 silent:5 no_commit:0");
 }
 
+TEST(Health_R64, FrozenNodeIsSilentAlthoughOnePeerDoesNotSuspectItYet) {
+  Reports three;
+  three.kill(3);
+  three.peer(2, 3) = {.id = node(3), .unheard = true, .beats = true};
+  EXPECT_EQ(three.verdict(), "amber 0 silent:3");
+}
+
 TEST(Health_R64, FollowersOfADeadLeaderProveNoLeader) {
   Reports three;
   three.kill(1);

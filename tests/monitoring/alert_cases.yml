@@ -53,6 +53,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="CaissonNoLeader", cause="no_leader", cluster_id="a", log="main"}', value: 1}
 
+  - name: a node that is cut off is not believed while the others take appends
+    interval: 1m
+    input_series:
+      - {series: 'caisson_build_info{cluster_id="a", node_id="1"}', values: 1x9}
+      - {series: 'caisson_health_level{cluster_id="a", node_id="1"}', values: 0x9}
+      - {series: 'caisson_trouble{cluster_id="a", node_id="1", cause="silent", replica="2"}', values: 1x9}
+      - {series: 'caisson_trouble{cluster_id="a", node_id="2", cause="silent", replica="1"}', values: 1x9}
+      - {series: 'caisson_log_takes_appends{cluster_id="a", node_id="1", log="main"}', values: 0x9}
+      - {series: 'caisson_log_takes_appends{cluster_id="a", node_id="2", log="main"}', values: 1x9}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="CaissonReplicaSilent", cause="silent", cluster_id="a", replica="1"}', value: 1}
+
   - name: silence is not health
     interval: 1m
     input_series:

@@ -131,6 +131,7 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
         report = std::move(*answer);
       } else {
         report.problem = answer.error().message;
+        report.late = answer.error().code == Code::timed_out;
       }
       const auto owner = answer ? std::nullopt : foreign_owner(cluster, replica.id);
       report.id = replica.id;

@@ -25,6 +25,7 @@ struct ReplicaReport {
   std::optional<ProcessId> process;
   std::string address;
   std::string problem;             // why it does not answer, or take part
+  bool late = false;               // it was silent for the whole time given
   bool serves_no_clients = false;  // it has said so
   std::vector<LogStatus> logs;
   monitoring::NodeStatus node;  // without its logs

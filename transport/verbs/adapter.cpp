@@ -80,7 +80,7 @@ std::vector<Error> Adapter::look(const std::function<void(uint32_t)>& wake) {
     if (!report.fatal) news.push_back({Code::io, adapter + report.text});
     if (!report.fatal || device_ == nullptr) continue;
     lose(report.text);
-    news.push_back({Code::closed, fault()});
+    news.push_back({Code::closed, adapter + report.text});
   }
   std::unique_lock lock(mutex_);
   if (!cause_.empty() && device_ != nullptr && all_settled()) {

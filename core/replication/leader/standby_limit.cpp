@@ -57,6 +57,7 @@ Code StandbyLimit::ask(Offset end, uint32_t entries) const {
       end - tail.end <= bounds_.bytes && (bounds_.entries == 0 || entries <= bounds_.entries);
   if (!fits) return Code::too_large;
   if (allow(end, entries)) return Code::ok;
+  refused_ = {tail.position, end - tail.end, entries};
   return c_.options.standby_refuses ? Code::held : Code::again;
 }
 
@@ -116,9 +117,12 @@ StandbyLag StandbyLimit::lag_of(ReplicaId id) const {
   lag.bytes = tail.end - std::min(held.end, tail.end);
   lag.entries = tail.position - std::min(held.position, tail.position);
   lag.ns = held.end >= tail.end ? 0 : held.ns == 0 ? UINT64_MAX : now_ns_ - held.ns;
+  const bool refused = refused_.after == tail.position;
+  const uint64_t next_bytes = std::max<uint64_t>(refused ? refused_.bytes : 0, log::entry_bytes(0));
+  const uint64_t next_entries = std::max(refused ? refused_.entries : 0, 1U);
   lag.at_bound = held.position < bounds_since_ || overdue(held) ||
-                 lag.bytes + log::entry_bytes(0) > bounds_.bytes ||
-                 (bounds_.entries != 0 && lag.entries >= bounds_.entries);
+                 lag.bytes + next_bytes > bounds_.bytes ||
+                 (bounds_.entries != 0 && lag.entries + next_entries > bounds_.entries);
   return lag;
 }
 

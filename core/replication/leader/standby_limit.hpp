@@ -42,6 +42,12 @@ class StandbyLimit {
   StandbyBounds bounds_;
   Position bounds_since_;  // of the view that first named these bounds
   uint64_t now_ns_;
+  // The last append that ask() has refused, for the status only. It counts until the log grows.
+  mutable struct {
+    Position after;
+    uint64_t bytes = 0;
+    uint32_t entries = 0;
+  } refused_;
 };
 
 }  // namespace caisson::replication
