@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # Completion for bash, from the program's own help. Words that are no command, option or value complete as files.
 _caisson() {
-  local current=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} command=("${1/#\~\//$HOME/}") word help choices
+  local current=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} command=("${1/#\~\//${HOME:-}/}") word help choices
   for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
     [[ $word == [a-z]* ]] || break
     command+=("$word")
