@@ -122,14 +122,6 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   if (now.disk_error != 0) status.disk_fault = pmem::disk_fault_text(now.disk_error);
 }
 
-// The used part of the ring: from the first entry held to the tail.
-uint64_t used_bytes(const log::LogState& state, Offset tail_end) {
-  log::EntryView first;
-  if (state.read(state.trimmed() + 1, first) != Code::ok) return 0;
-  return distance(Offset{first.cursor.end.value - log::entry_bytes(first.payload.size())},
-                  tail_end);
-}
-
 monitoring::HolderStatus holder_of(const monitoring::LogStatus& status,
                                    const Followers& followers) {
   monitoring::HolderStatus holder{status.leader, "", status.marks.applied};
@@ -185,7 +177,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   const Members view =
       members_of(now.membership, now.view_position, now.view_position <= state_.committed());
   status.members = view_status(view, known, now.tail_end, options_.standby_policy);
-  status.used_bytes = closed() ? 0 : used_bytes(state_, now.tail_end);
+  status.used_bytes = closed() ? 0 : distance(state_.published_trim().end, now.tail_end);
   status.ring_bytes = options_.ring_bytes;
   status.entry_bytes_max = options_.entry_bytes_max;
   status.outstanding_max = options_.outstanding_max;

@@ -180,6 +180,7 @@ bool Poller::leads() const {
 void Poller::tell_exchanges(uint64_t now_ns) {
   introduce_at_ns_ = now_ns + kIntroductionIntervalNs;
   for (EndpointExchange* const each : exchanges_) each->tell(now_ns);
+  if (options_.index == 0) fabric_.look_at_probes();
 }
 
 uint32_t Poller::take_direct_messages(uint64_t now_ns) {

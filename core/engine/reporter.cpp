@@ -90,7 +90,9 @@ void Reporter::publish_followers(const replication::ReplicaStatus& status, bool 
   const log::LogState& log = replica_.log();
   const bool full = log.window_end() - status.tail_end <
                     replication::headroom_bytes(log_.ring_bytes, status.has_names) + kRoomMinBytes;
-  followers.steps = steps_.look(status, all, appends_held_back || full, now_ns);
+  using Room = StepWatch::Room;
+  const Room room = full ? Room::none : appends_held_back ? Room::too_little : Room::enough;
+  followers.steps = steps_.look(status, all, room, now_ns);
   followers_.store(followers);
   slow_ = at_bound_ = {};
   for (const replication::PeerStatus& peer : all) {

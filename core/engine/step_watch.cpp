@@ -7,7 +7,7 @@
 namespace caisson::engine {
 
 Steps StepWatch::look(const replication::ReplicaStatus& own,
-                      std::span<const replication::PeerStatus> followers, bool held_back,
+                      std::span<const replication::PeerStatus> followers, Room room,
                       uint64_t now_ns) {
   if (own.term != term_) {
     *this = {};
@@ -27,11 +27,15 @@ Steps StepWatch::look(const replication::ReplicaStatus& own,
   steps.ever_in_step = ever_in_step_;
   tail_end_ = own.tail_end;
 
-  const bool at_bound =
-      std::ranges::any_of(followers, [](const auto& peer) { return peer.lag.at_bound; });
-  const bool waits = held_back || at_bound || own.marks.submitted > own.marks.committed;
-  const bool moved = std::exchange(committed_, own.marks.committed) != own.marks.committed;
-  if (moved || !waits || unblocked_ns_ == 0) unblocked_ns_ = now_ns;
+  // The log's own entries are committed even while those of clients wait, so the obstacle has to
+  // move.
+  std::optional<Position> obstacle;
+  if (room != Room::enough || own.marks.submitted > own.marks.committed)
+    obstacle = room == Room::none ? own.marks.trimmed : own.marks.committed;
+  for (const replication::PeerStatus& peer : followers) {
+    if (peer.lag.at_bound) obstacle = peer.lag.held;
+  }
+  if (std::exchange(obstacle_, obstacle) != obstacle || !obstacle) unblocked_ns_ = now_ns;
   steps.blocked_ns = now_ns - unblocked_ns_;
   return steps;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <span>
 
 #include "core/replication/replica.hpp"
@@ -19,9 +20,10 @@ struct Steps {
 
 class StepWatch {
  public:
-  // `held_back`: an append waits for room, or would have to.
+  // `too_little`: an append waits for room. `none`: every append would have to.
+  enum class Room : uint8_t { enough, too_little, none };
   Steps look(const replication::ReplicaStatus& own,
-             std::span<const replication::PeerStatus> followers, bool held_back, uint64_t now_ns);
+             std::span<const replication::PeerStatus> followers, Room room, uint64_t now_ns);
 
  private:
   struct Follower {
@@ -34,7 +36,7 @@ class StepWatch {
   std::array<Follower, kReplicaIdMax + 1> followers_{};
   // At the last look.
   Offset tail_end_;
-  Position committed_;
+  std::optional<Position> obstacle_;  // the mark that has to move before appends go on
   uint64_t unblocked_ns_ = 0;
 };
 

@@ -185,7 +185,8 @@ class LogJudge {
               : formatted("an election needs {} of the voters; bring them back", quorum_of(log_)));
       return false;
     }
-    if (!log_.holder.empty() || (log_.blocked && !log_.at_bound.empty())) return false;
+    const bool has_obstacle = !log_.holder.empty() || (log_.blocked && !log_.at_bound.empty());
+    if (of_leader_ && has_obstacle) return false;
     const auto copies = static_cast<uint32_t>((taking & log_.voters).count());
     std::string why;
     if (evidence_.unanswered.contains(log_.leader)) {

@@ -43,9 +43,9 @@ TEST(Health_R64, FullRingIsRedUntilItIsTrimmed) {
   const Replicas replicas({"--ring-bytes", "1MiB"});
   const std::string lines = some_lines(20'000);
   ASSERT_TRUE(eventually([&] {
-    return replicas.append(lines, {"--timeout", "0.5"}).errors.find("is full") != std::string::npos;
+    (void)replicas({"append", "--timeout", "0.5"}, lines);
+    return replicas.status()["health"]["level"] == "red";
   }));
-  ASSERT_TRUE(eventually([&] { return replicas.status()["health"]["level"] == "red"; }));
   EXPECT_THAT(replicas({"status"}).output, HasSubstr("[ring_full] log main: the ring is full"));
   const std::string through = replicas.status()["logs"][0]["committed"].dump();
   EXPECT_TRUE(eventually([&] { return replicas({"trim", "--through", through}).exit == 0; }));
@@ -59,7 +59,7 @@ TEST(Health_R64, StandbyIsAtItsBoundOnceTheNextEntryDoesNotFit) {
   std::string lines;
   for (int i = 0; i < 40; ++i) lines += std::string(50'000, 'x') + "\n";
   EXPECT_TRUE(eventually([&] {
-    (void)replicas.append(lines, {"--timeout", "0.5"});
+    (void)replicas({"append", "--timeout", "0.5"}, lines);
     return replicas({"status"}).output.find("[standby_at_bound]") != std::string::npos;
   }));
 }

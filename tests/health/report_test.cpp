@@ -46,6 +46,7 @@ TEST(Reports_R64, ShortGapOfAMemberCountsOnlyForTheDecisionToStopANode) {
 }
 
 TEST(Reports_R64, FollowerThatGetsGrantsButNoEntriesIsOutOfStep) {
+  constexpr auto kRoom = engine::StepWatch::Room::enough;
   engine::StepWatch watch;
   replication::ReplicaStatus own;
   own.term = Term{65};
@@ -55,17 +56,17 @@ TEST(Reports_R64, FollowerThatGetsGrantsButNoEntriesIsOutOfStep) {
   followers[0].in_sync = true;
   followers[0].attached = true;
   followers[0].persisted_end = Offset{1000};
-  (void)watch.look(own, followers, false, 10);
+  (void)watch.look(own, followers, kRoom, 10);
   own.tail_end = Offset{9000};
-  (void)watch.look(own, followers, false, 20);
+  (void)watch.look(own, followers, kRoom, 20);
   for (uint64_t now_ns = 30; now_ns < 100; now_ns += 10) {
     followers[0].attached = !followers[0].attached;
     followers[0].persisted_end = Offset{followers[0].attached ? 1000U : 0U};
-    EXPECT_EQ(watch.look(own, followers, false, now_ns).out_of_step_ns[2], now_ns - 20);
+    EXPECT_EQ(watch.look(own, followers, kRoom, now_ns).out_of_step_ns[2], now_ns - 20);
   }
   followers[0].attached = true;
   followers[0].persisted_end = Offset{2000};
-  EXPECT_EQ(watch.look(own, followers, false, 100).out_of_step_ns[2], 0U);
+  EXPECT_EQ(watch.look(own, followers, kRoom, 100).out_of_step_ns[2], 0U);
 }
 
 TEST(Reports_R64, FrameKeepsEveryFieldAndNoControlCharacter) {

@@ -69,12 +69,15 @@ void Fabric::look_after() {
   const bool was_at_home = std::exchange(at_home_, setup_.lock.of(directory));
   if (was_at_home && !at_home_) setup_.tell(directory_replaced(directory));
   look(at_home_);
+}
+
+void Fabric::look_at_probes() {
   if (traits_.shared_memory) return;
   ReplicaSet losing;
   for_each(others_of(setup_.options), [&](ReplicaId peer) {
     if (heartbeats_->read(peer).loses_full_frames) losing.add(peer);
   });
-  loses_full_frames_.store(losing.bits);
+  loses_full_frames_.store(losing.bits, std::memory_order_relaxed);
 }
 
 void Fabric::close() {

@@ -94,6 +94,8 @@ class Fabric {
                                             uint32_t poller);
   // Called in every turn, for the work that peers need of this poller. Returns how much there was.
   virtual uint32_t serve(uint32_t /*poller*/) { return 0; }
+  // Only the first poller, now and then: brings loses_full_frames() up to date.
+  void look_at_probes();
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
   void keep_alive(uint32_t poller, const std::function<void()>& beat) { beat_.at(poller) = beat; }
 

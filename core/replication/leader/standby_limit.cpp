@@ -117,7 +117,7 @@ StandbyLag StandbyLimit::lag_of(ReplicaId id) const {
   lag.bytes = tail.end - std::min(held.end, tail.end);
   lag.entries = tail.position - std::min(held.position, tail.position);
   lag.ns = held.end >= tail.end ? 0 : held.ns == 0 ? UINT64_MAX : now_ns_ - held.ns;
-  const bool refused = refused_.after == tail.position;
+  const bool refused = held.position < refused_.after;
   const uint64_t next_bytes = std::max<uint64_t>(refused ? refused_.bytes : 0, log::entry_bytes(0));
   const uint64_t next_entries = std::max(refused ? refused_.entries : 0, 1U);
   lag.at_bound = held.position < bounds_since_ || overdue(held) ||

@@ -42,7 +42,8 @@ class StandbyLimit {
   StandbyBounds bounds_;
   Position bounds_since_;  // of the view that first named these bounds
   uint64_t now_ns_;
-  // The last append that ask() has refused, for the status only. It counts until the log grows.
+  // The last append that ask() has refused, for the status only. It counts for a standby that lacks
+  // entries from before it.
   mutable struct {
     Position after;
     uint64_t bytes = 0;
