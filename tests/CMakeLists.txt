@@ -102,6 +102,9 @@ foreach(area IN LISTS areas)
     add_test(NAME ${area}/${name} COMMAND bash ${script})
     set_tests_properties(${area}/${name} PROPERTIES TIMEOUT ${CAISSON_TEST_TIMEOUT_S}
       SKIP_RETURN_CODE 77 LABELS ${area} ENVIRONMENT "${test_environment}")
+    if(area STREQUAL "released")  # the stored clusters have fixed ports
+      set_tests_properties(${area}/${name} PROPERTIES RESOURCE_LOCK released_ports)
+    endif()
   endforeach()
 endforeach()
 
