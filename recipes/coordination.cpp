@@ -103,7 +103,7 @@ Result<Holder> Coordinator::await_leader(std::string_view election, Token after,
   const auto came =
       sync().and_then([&] { return poll_until([&] { return now().token > after; }, wait_ns); });
   if (!came) return tl::unexpected(came.error());
-  if (!*came) return fail(Code::timed_out, "election " + quote(election) + " has no new leader");
+  if (!*came) return nothing_came("election " + quote(election) + " has no new leader");
   return now();
 }
 
@@ -145,7 +145,7 @@ Result<Holders> Coordinator::await_instances(std::string_view service, const Hol
   const auto came =
       sync().and_then([&] { return poll_until([&] { return now() != known; }, wait_ns); });
   if (!came) return tl::unexpected(came.error());
-  if (!*came) return fail(Code::timed_out, "service " + quote(service) + " has not changed");
+  if (!*came) return nothing_came("service " + quote(service) + " has not changed");
   return now();
 }
 

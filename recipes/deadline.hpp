@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "base/clock.hpp"
+#include "base/deadline.hpp"
 #include "recipes/rules/leases.hpp"
 
 namespace caisson::recipes {
@@ -22,7 +22,7 @@ class Deadline {
   uint64_t left_ns() {
     const uint64_t now_ns = monotonic_ns();
     if (end_ns_ == 0) end_ns_ = later(now_ns, timeout_ns_);
-    return end_ns_ > now_ns ? end_ns_ - now_ns : 0;
+    return end_ns_ > now_ns && !interrupted() ? end_ns_ - now_ns : 0;
   }
   bool passed() { return left_ns() == 0; }
   Deadline renewed() const { return Deadline(timeout_ns_); }

@@ -236,6 +236,7 @@ Result<void> Driver::poll(uint64_t timeout_ns) {
   const uint64_t due_ns = replay_.leases().running.empty() ? kNoDeadline : timer_.next_due_ns();
   if (auto drained = feed_.drain(std::min(timeout_ns, due_ns - std::min(due_ns, now_ns))); !drained)
     return drained;
+  if (feed_.unanswered()) return feed_.contact();
   Deadline afterwards(options_.timeout_ns);
   // A handle that polls rarely would otherwise never reach the leases that have begun since.
   if (feed_.is_behind()) {

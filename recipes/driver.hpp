@@ -23,6 +23,7 @@ class Driver {
   Result<void> snapshot();
 
   Log& log() const { return log_; }
+  Result<void> contact() const { return feed_.contact(); }
   Position applied() const { return feed_.passed(); }
   uint64_t commands() const { return commands_; }
   size_t command_bytes_max() const { return room_.record_bytes_max(); }

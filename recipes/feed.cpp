@@ -15,10 +15,19 @@ constexpr uint64_t kFeedLookMinNs = kMillisecondNs;
 constexpr uint64_t kFeedLookMaxNs = 256 * kMillisecondNs;
 constexpr int kDrainEntriesMax = 4096;
 
+// The subscription has no entry now, and stays usable.
+bool is_dry(Code code) {
+  return code == Code::not_yet || code == Code::timed_out || code == Code::no_quorum;
+}
+
 }  // namespace
 
 tl::unexpected<Error> of_log(const Log& log, const Error& error) {
   return fail(error.code, "log '" + log.name() + "': " + error.message);
+}
+
+Result<void> Feed::contact() const {
+  return subscription_ != nullptr ? subscription_->contact() : Result<void>();
 }
 
 void Feed::rest() {
@@ -55,16 +64,17 @@ Result<void> Feed::subscribe() {
   return {};
 }
 
-Result<bool> Feed::interrupted(Code code) {
-  if (code == Code::not_yet || code == Code::timed_out) {
+Result<bool> Feed::without_entry(Code code) {
+  unanswered_ = code == Code::no_quorum;
+  if (is_dry(code)) {
     const Position before = std::exchange(read_, std::max(read_, subscription_->passed()));
     return read_ != before;
   }
+  const std::string why = subscription_->explain(code);
   rest();
   if (code == Code::trimmed) return true;  // the next step subscribes again
   if (code == Code::set_back) return refuse_as_set_back();
-  return of_log(log_,
-                {code, formatted("position {} cannot be read: {}", read_.value + 1, name(code))});
+  return fail(code, formatted("position {} cannot be read: {}", read_.value + 1, why));
 }
 
 // A payload in the ring may be overwritten once the hold has expired, and a lost page reads as
@@ -77,13 +87,14 @@ Result<bool> Feed::step(uint64_t wait_ns) {
   if (!has_ahead_) {
     const Code code =
         wait_ns == 0 ? subscription_->next(ahead_) : subscription_->next_wait(ahead_, wait_ns);
-    if (code != Code::ok) return interrupted(code);
+    if (code != Code::ok) return without_entry(code);
   }
   Entry entry = ahead_;
   entry.payload = as_bytes(copy_.assign(as_text(ahead_.payload)));
   const Code code = subscription_->next(ahead_);
   has_ahead_ = code == Code::ok;
-  if (!has_ahead_ && code != Code::not_yet) return interrupted(code);
+  unanswered_ = false;
+  if (!has_ahead_ && !is_dry(code)) return without_entry(code);
   if (const auto fed = replay_.feed(entry); !fed) return refuse(fed.error());
   read_ = has_ahead_ ? Position{ahead_.position.value - 1} : subscription_->passed();
   return true;

@@ -23,6 +23,9 @@ class Feed {
   Result<void> follow_to(Position position, Deadline& deadline);  // timed_out
   // True if drain() has stopped at its limit, or within the search for a snapshot.
   bool is_behind() const { return has_ahead_ || replay_.seeking(); }
+  Result<void> contact() const;  // as Subscription::contact()
+  // True if the last wait has ended with no_quorum (ClientOptions::no_quorum_after_ns).
+  bool unanswered() const { return unanswered_; }
   // Ends the subscription until the next call.
   void rest();
   // Why the feed takes no further entry, for good.
@@ -32,7 +35,7 @@ class Feed {
   Result<void> subscribe();
   // False: no entry came.
   Result<bool> step(uint64_t wait_ns);
-  Result<bool> interrupted(Code code);
+  Result<bool> without_entry(Code code);
   tl::unexpected<Error> refuse(const Error& why);
   tl::unexpected<Error> refuse_as_set_back();
 
@@ -43,6 +46,7 @@ class Feed {
   Token seen_;        // by the last subscription
   Entry ahead_;       // delivered, and not fed yet
   bool has_ahead_ = false;
+  bool unanswered_ = false;
   std::string copy_;
   std::optional<Error> refused_;
 };

@@ -108,7 +108,7 @@ Result<Change> Map::next_change(Watch& watch, uint64_t timeout_ns) {
   WatchQueue& queue = *watch.queue;
   const auto came = poll_until([&] { return !queue.changes.empty() || queue.missed; }, timeout_ns);
   if (!came) return tl::unexpected(came.error());
-  if (!*came) return fail(Code::timed_out, "no key under " + quote(queue.prefix) + " has changed");
+  if (!*came) return nothing_came("no key under " + quote(queue.prefix) + " has changed");
   if (queue.changes.empty()) {
     return fail(Code::trimmed, "the watch of " + quote(queue.prefix) +
                                    " has missed changes: begin a new one, and read it more often");

@@ -55,6 +55,11 @@ Result<bool> Handle::poll_until(const std::function<bool()>& done, uint64_t time
   return true;
 }
 
+tl::unexpected<Error> Handle::nothing_came(const std::string& news) const {
+  const auto contact = driver_->contact();
+  return fail(Code::timed_out, contact ? news : contact.error().message);
+}
+
 Result<StateMachine> StateMachine::open(Log& log, std::string_view kind,
                                         std::shared_ptr<Machine> machine, const Options& options) {
   return Handle::open(log, kind, std::move(machine), options).map([](Handle handle) {

@@ -6,7 +6,7 @@
 
 #include "base/text.hpp"
 #include "tools/commands.hpp"
-#include "tools/shared/append_session.hpp"
+#include "tools/line_stream.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
@@ -39,7 +39,7 @@ struct AppendCommandOptions {
 
 class Append {
  public:
-  Append(const Cluster& cluster, const AppendSessionOptions& session_options, Framing framing,
+  Append(const Cluster& cluster, const LineStreamOptions& session_options, Framing framing,
          bool json)
       : cluster_(cluster),
         log_(session_options.log),
@@ -50,9 +50,9 @@ class Append {
   Result<void> run() {
     start_ = Clock::now();
     if (const auto opened = session_.open(); !opened) return opened;
-    reader_.emplace(
-        STDIN_FILENO, framing_,
-        static_cast<uint32_t>(std::min<uint64_t>(session_.entry_bytes_max(), kFrameBytesMax)));
+    reader_.emplace(STDIN_FILENO, framing_,
+                    static_cast<uint32_t>(
+                        std::min<uint64_t>(session_.facts().entry_bytes_max, kFrameBytesMax)));
     while (!ended_ || !session_.idle()) {
       if (const auto read = take_input(); !read) {
         // The lines read before the error are still appended.
@@ -78,19 +78,19 @@ class Append {
   Json result(const Result<void>& ended, Exit exit) {
     const double seconds = std::chrono::duration<double>(Clock::now() - start_).count();
     Json terms = Json::array();
-    for (const Term term : session_.terms()) terms.push_back(term.value);
+    for (const Term term : account_.terms) terms.push_back(term.value);
     Json object{{"ok", exit == Exit::ok},
-                {"entries", session_.acknowledged()},
-                {"first_position", position(session_.first())},
-                {"last_position", position(session_.last())},
+                {"entries", account_.acknowledged},
+                {"first_position", position(account_.first)},
+                {"last_position", position(account_.last)},
                 {"seconds", seconds},
-                {"retries", session_.retries()},
+                {"retries", account_.sent_again},
                 {"terms", terms},
                 {"skipped", skipped()},
-                {"stream", session_.client()},
-                {"stream_id", std::to_string(session_.client())},
-                {"incarnation", session_.incarnation()},
-                {"indefinite_lines", lines(session_.indefinite())},
+                {"stream", account_.stream.client},
+                {"stream_id", std::to_string(account_.stream.client)},
+                {"incarnation", account_.stream.incarnation},
+                {"indefinite_lines", lines(account_.indefinite)},
                 {"not_appended_lines", lines(not_appended())},
                 {"apologies", apologies()}};
     if (!ended)
@@ -100,7 +100,7 @@ class Append {
   }
 
   // Lines that the log already held.
-  uint64_t skipped() const { return skipped_ + session_.recognised(); }
+  uint64_t skipped() const { return skipped_ + account_.recognised; }
   // Payload size of the line that has waited longest.
   uint64_t waiting_bytes() const { return session_.front_bytes(); }
 
@@ -108,8 +108,8 @@ class Append {
   // on them.
   Exit exit_for(const Result<void>& ended) const {
     if (ended) return Exit::ok;
-    if (session_.lost()) return Exit::apology;
-    if (!session_.indefinite().empty()) return Exit::indefinite;
+    if (account_.lost) return Exit::apology;
+    if (!account_.indefinite.empty()) return Exit::indefinite;
     return exit_of(ended.error().code);
   }
 
@@ -119,32 +119,30 @@ class Append {
     std::fprintf(ended ? stdout : stderr,
                  "%" PRIu64 " entries, positions %" PRIu64 " to %" PRIu64 ", in %.3f s; %" PRIu64
                  " sent again, %zu terms",
-                 session_.acknowledged(), session_.first().value, session_.last().value, seconds,
-                 session_.retries(), session_.terms().size());
+                 account_.acknowledged, account_.first.value, account_.last.value, seconds,
+                 account_.sent_again, account_.terms.size());
     if (skipped() > 0) {
       std::fprintf(ended ? stdout : stderr, "; %" PRIu64 " were in the log already", skipped());
     }
     std::fputc('\n', ended ? stdout : stderr);
-    for (const Apology& each : session_.apologies()) {
+    for (const Apology& each : account_.apologies) {
       std::fprintf(stderr,
                    "caisson: apology: lines %" PRIu64 " to %" PRIu64 " of incarnation %" PRIu32
                    " were acknowledged and are lost (noted at position %" PRIu64 ")\n",
                    each.first_sequence, each.last_sequence, each.incarnation, each.noted.value);
     }
     if (ended) return;
-    print_lines("fate unknown: run the command again with the same --stream, --resume and input",
-                session_.indefinite());
+    print_lines("fate unknown: " + session_.how_to_resume(), account_.indefinite);
     print_lines("not appended", not_appended());
   }
 
-  void end_history() const { session_.end_history(); }
   // Tells the log that the user has seen the apologies.
   void take_apologies() { session_.take_apologies(); }
 
  private:
   Json apologies() const {
     Json list = Json::array();
-    for (const Apology& each : session_.apologies()) {
+    for (const Apology& each : account_.apologies) {
       list.push_back({{"incarnation", each.incarnation},
                       {"first_line", each.first_sequence},
                       {"last_line", each.last_sequence},
@@ -163,10 +161,10 @@ class Append {
     return list;
   }
 
-  static void print_lines(const char* what, const std::vector<uint64_t>& numbers) {
+  static void print_lines(const std::string& what, const std::vector<uint64_t>& numbers) {
     if (numbers.empty()) return;
     std::fprintf(stderr, "caisson: lines %" PRIu64 " to %" PRIu64 ": %s\n", numbers.front(),
-                 numbers.back(), what);
+                 numbers.back(), what.c_str());
   }
 
   // Takes as much input as is there and fits. Waits only while no answer is outstanding.
@@ -186,7 +184,7 @@ class Append {
       }
       if (!*taken) {
         ended_ = true;
-      } else if (reader_->taken() < session_.next_sequence()) {
+      } else if (reader_->taken() < session_.next_line()) {
         ++skipped_;
       } else {
         session_.push(payload);
@@ -200,19 +198,19 @@ class Append {
   // compare only the latest lines. An empty input has no line to lose.
   void check_length() {
     const uint64_t lines = reader_->taken();
-    if (lines == 0 || lines >= session_.resumed_behind()) return;
-    if (session_.recognised_through() >= lines) return;
+    if (lines == 0 || lines >= account_.resumed_behind) return;
+    if (account_.recognised_through >= lines) return;
     problem_ = Error{
         Code::identity_reused,
         formatted("the input ends with line {}, but the log holds {} lines of this stream. The "
                   "input may have been cut short or replaced; the log can no longer compare so old "
                   "a line. Nothing was appended. Append a new file under another --stream; or "
                   "leave out --resume, and the stream begins again, with every line",
-                  lines, session_.resumed_behind())};
+                  lines, account_.resumed_behind)};
   }
 
   std::vector<uint64_t> not_appended() const {
-    std::vector<uint64_t> numbers = session_.not_appended();
+    std::vector<uint64_t> numbers = account_.not_appended;
     if (refused_line_ != 0) numbers.push_back(refused_line_);
     return numbers;
   }
@@ -233,8 +231,8 @@ class Append {
   void show_progress() {
     if (!progress_.due()) return;
     const double seconds = std::chrono::duration<double>(Clock::now() - start_).count();
-    const auto acknowledged = static_cast<double>(session_.acknowledged());
-    const ReplicaId leader = session_.leader();
+    const auto acknowledged = static_cast<double>(account_.acknowledged);
+    const ReplicaId leader = session_.facts().leader;
     progress_.show(
         human_count(acknowledged) + " entries, " + human_count(acknowledged / seconds) + "/s, " +
         (leader.value == 0 ? "looking for a leader" : formatted("leader: replica {}", leader)));
@@ -242,7 +240,8 @@ class Append {
 
   const Cluster& cluster_;
   const std::string log_;
-  AppendSession session_;
+  LineStream session_;
+  const LineAccount& account_ = session_.account();
   Framing framing_;
   Progress progress_;
   std::optional<FrameReader> reader_;
@@ -269,7 +268,7 @@ Exit run_append(const AppendCommandOptions& options, bool json) {
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
-  AppendSessionOptions session_options;
+  LineStreamOptions session_options;
   session_options.log = (*log)->name;
   session_options.client = options.stream.empty() ? 0 : stream_id(options.stream);
   session_options.resume = options.resume;
@@ -284,7 +283,6 @@ Exit run_append(const AppendCommandOptions& options, bool json) {
     const std::string why = why_full(*cluster, (*log)->name, append.waiting_bytes());
     if (!why.empty()) ended = fail(ended.error().code, ended.error().message + ": " + why);
   }
-  append.end_history();
   if (*history) {
     const auto kept = (*history)->flush();
     if (ended && !kept) ended = kept;

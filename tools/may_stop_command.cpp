@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/health.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/waiting.hpp"
 

@@ -11,7 +11,7 @@
 #include "tools/member_view.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
 #include "tools/shared/waiting.hpp"
@@ -103,7 +103,7 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
     case Code::invalid:
       message += goal.change.remove.empty() ? "this changes nothing" : "no voter would be left";
       break;
-    default: message += std::string(name(code));
+    default: message += engine::advice(code);
   }
   return {code, message};
 }
@@ -122,7 +122,7 @@ std::string progress_text(const SeenView& view, const std::string& log) {
 
 Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goal& goal,
                        Clock::time_point deadline, Progress& progress) {
-  NodeLinks links(cluster, log);
+  LogClient client(cluster, log);
   const auto started = Clock::now();
   const auto pause = [started] {
     std::this_thread::sleep_for(next_pause(Clock::now() - started, kLookEvery, kLookEveryMax));
@@ -131,12 +131,12 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
   bool taken = goal.anew().empty();  // with a new region, the old view already looks like the goal
   Error last{Code::timed_out, "log '" + log + "': not asked yet"};
   while (Clock::now() < deadline) {
-    const auto link = links.leader(deadline);
-    if (!link) return tl::unexpected(link.error());
-    const auto view = view_of(**link, log);
+    if (const auto reached = client.reach(deadline - Clock::now()); !reached)
+      return tl::unexpected(reached.error());
+    const auto view = view_of(client, log);
     if (!view) {
       last = view.error();
-      links.drop((*link)->node());
+      pause();
       continue;
     }
     if (progress.due()) progress.show(progress_text(*view, log));
@@ -144,14 +144,12 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
     if (taken && goal.reached(*view) && !(hello_in_time && goal.may_be_gone(*view))) return view;
     if (Clock::now() >= ask_at) {
       const MemberChange& change = goal.change;
-      const auto done = (*link)->call<protocol::Done>(
-          protocol::ChangeMembers{
-              (*link)->log(), change.add, change.learn, change.remove, {}, change.standby},
-          kCallTimeout);
+      const auto done = client.call<protocol::Done>(
+          protocol::ChangeMembers{0, change.add, change.learn, change.remove, {}, change.standby});
       ask_at = Clock::now() + kAskEvery;
       if (!done) {
+        if (done.error().code == Code::denied) return tl::unexpected(done.error());
         last = done.error();
-        if (done.error().code != Code::not_leader) links.drop((*link)->node());
         pause();
         continue;
       }
@@ -291,9 +289,8 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
   std::set<std::string> lost;
   bool replaced = false;
   for (const std::string& log : *logs) {
-    NodeLinks links(*cluster, log);
-    const auto link = links.node(id, kCallTimeout);
-    const auto own = link ? view_of(**link, log) : Result<SeenView>(tl::unexpected(link.error()));
+    LogClient node(*cluster, log, id);
+    const auto own = view_of(node, log);
     if (!own) {
       Error error = unheard(*cluster, log, id);
       error.message += "  " + own.error().message;
@@ -326,10 +323,9 @@ Exit run_replace(const ChangeOptions& options, bool json) {
 Exit run_show(const LogChoice& choice, bool json) {
   return over_logs(choice, json,
                    [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     NodeLinks links(cluster, log);
-                     const auto link = links.leader(Clock::now() + kCallTimeout);
-                     if (!link) return tl::unexpected(link.error());
-                     const unsigned leader = (*link)->node().value;
+                     const auto reached = LogClient(cluster, log).reach(kCallTimeout);
+                     if (!reached) return tl::unexpected(reached.error());
+                     const unsigned leader = reached->node.value;
                      if (!json) std::printf("log %s: replica %u\n", log.c_str(), leader);
                      return Json{{"leader", leader}};
                    });
@@ -344,13 +340,13 @@ Error no_vote(const Cluster& cluster, const std::string& log, ReplicaId id) {
 Result<void> transfer_lead(const Cluster& cluster, const std::string& log, ReplicaId to,
                            Clock::time_point deadline) {
   Error last{Code::timed_out, "log '" + log + "': the lead was not taken over"};
+  LogClient client(cluster, log);
   while (Clock::now() < deadline) {
-    NodeLinks links(cluster, log);
-    const auto link = links.leader(deadline);
-    if (!link) return tl::unexpected(link.error());
-    if ((*link)->node() == to) return {};
-    const auto done =
-        (*link)->call<protocol::Done>(protocol::HandOver{(*link)->log(), to}, kCallTimeout);
+    const auto leader = client.reach(deadline - Clock::now());
+    if (!leader) return tl::unexpected(leader.error());
+    if (leader->node == to) return {};
+    const auto done = client.call<protocol::Done>(protocol::HandOver{0, to});
+    if (!done && done.error().code == Code::denied) return tl::unexpected(done.error());
     if (done && done->code == Code::not_found) {
       return tl::unexpected(no_vote(cluster, log, to));
     }
@@ -370,10 +366,9 @@ Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::time_poi
   const auto logs = chosen_logs(*cluster, choice.log);
   if (!logs) return tl::unexpected(logs.error());
   for (const std::string& log : *logs) {
-    NodeLinks links(*cluster, log);
-    const auto link = links.leader(deadline);
-    if (!link) return tl::unexpected(link.error());
-    const auto view = view_of(**link, log);
+    LogClient client(*cluster, log);
+    const auto view =
+        client.reach(deadline - Clock::now()).and_then([&](auto) { return view_of(client, log); });
     if (!view) return tl::unexpected(view.error());
     const std::string part = view->part(id);
     if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));

@@ -14,13 +14,13 @@ constexpr std::chrono::milliseconds kTransferTimeout{500};
 
 // Adds which replicas wait for their application's state. Only such a replica itself reports this,
 // so each one that lags is asked. A replica that does not answer adds nothing.
-void add_transfers(NodeLinks& links, const std::string& log, SeenView& view) {
+void add_transfers(const Cluster& cluster, const std::string& log, SeenView& view) {
   for (size_t i = 0; i < view.members.size(); ++i) {
     const MemberStatus& member = view.members[i];
     if (member.state.empty() || member.state == "in_sync") continue;
-    const auto link = links.node(member.replica, kTransferTimeout);
-    if (!link) continue;
-    const auto own = log_of(**link, log);
+    LogClient node(cluster, log, member.replica);
+    if (!node.reach(kTransferTimeout)) continue;
+    const auto own = log_of(node, log);
     if (!own || own->status.base_wanted == Position{}) continue;
     view.waiting[member.replica] = own->status;
     view.json["members"][i]["base_wanted"] = own->status.base_wanted.value;
@@ -58,15 +58,15 @@ void correct_states(const health::LogHealth& judged, SeenView& view) {
 
 Result<Json> list_members(const Cluster& cluster, const std::string& log,
                           std::optional<health::Health>& of_cluster, bool json) {
-  NodeLinks links(cluster, log);
-  const auto link = links.leader(Clock::now() + kCallTimeout);
-  if (!link) return tl::unexpected(link.error());
-  const ReplicaId leader = (*link)->node();
+  LogClient client(cluster, log);
+  if (const auto reached = client.reach(kCallTimeout); !reached)
+    return tl::unexpected(reached.error());
   if (!of_cluster) of_cluster = health_of(cluster, ask_for_health(cluster));
   const health::Health health = health_of_log(*of_cluster, log);
-  auto view = view_of(**link, log);
+  auto view = view_of(client, log);
   if (!view) return tl::unexpected(view.error());
-  add_transfers(links, log, *view);
+  const ReplicaId leader = client.node();
+  add_transfers(cluster, log, *view);
   for (const health::LogHealth& judged : health.logs) correct_states(judged, *view);
   const std::vector<int> outside = outsiders(cluster, *view);
   view->json["outside"] = outside;

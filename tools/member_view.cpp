@@ -36,7 +36,7 @@ Result<std::vector<std::string>> chosen_logs(const Cluster& cluster, const std::
   return names;
 }
 
-Result<SeenLog> log_of(NodeLink& link, const std::string& log) {
+Result<SeenLog> log_of(LogClient& link, const std::string& log) {
   const auto report = link.call<protocol::StatusIs>(protocol::Status{}, kCallTimeout)
                           .and_then([&](const protocol::StatusIs& said) {
                             return report_of(said.json, link.who());
@@ -48,7 +48,7 @@ Result<SeenLog> log_of(NodeLink& link, const std::string& log) {
   return fail(Code::not_found, link.who() + " has no log '" + log + "'");
 }
 
-Result<SeenView> view_of(NodeLink& link, const std::string& log) {
+Result<SeenView> view_of(LogClient& link, const std::string& log) {
   return log_of(link, log).map([](const SeenLog& seen) {
     return SeenView{seen.status.members, seen.json.value("members", Json::object()), {}};
   });

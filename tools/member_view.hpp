@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
 
@@ -29,8 +29,8 @@ struct SeenLog {
   Json json;
 };
 
-Result<SeenLog> log_of(NodeLink& link, const std::string& log);
-Result<SeenView> view_of(NodeLink& link, const std::string& log);
+Result<SeenLog> log_of(LogClient& link, const std::string& log);
+Result<SeenView> view_of(LogClient& link, const std::string& log);
 void print_view(const std::string& log, const SeenView& view);
 
 // The log with the given name, or all logs.

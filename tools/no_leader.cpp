@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 
 namespace caisson::tools {
 
@@ -61,7 +61,8 @@ Electorate electorate_of(const Cluster& cluster, const std::vector<ReplicaReport
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     const uint64_t view = status != nullptr ? status->view.value : 0;
-    if (status != nullptr && status->marks.committed > kCommittedAtFounding) found.founding = false;
+    if (status != nullptr && status->marks.committed > engine::kCommittedAtFounding)
+      found.founding = false;
     if (view <= newest) continue;
     newest = view;
     found = {{}, status->members.election_quorum, found.founding};
@@ -104,7 +105,7 @@ std::string why_no_leader(const Cluster& cluster, const std::vector<ReplicaRepor
                        files_command(cluster, "member recover", survivor) + " --i-accept-loss",
                        start_command(cluster, survivor)});
   } else if (electorate.founding && able < static_cast<size_t>(electorate.voters.count())) {
-    text += formatted("\n{}", kFoundingRule);
+    text += formatted("\n{}", engine::kFoundingRule);
   }
   return text;
 }

@@ -3,6 +3,7 @@
 
 #include "base/text.hpp"
 #include "core/replication/replica.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/verify.hpp"
 
 namespace caisson::tools {
@@ -13,68 +14,13 @@ namespace {
 const uint32_t kStreamsMax = replication::ReplicaOptions{}.streams_max;
 const uint32_t kStreamWindow = replication::ReplicaOptions{}.stream_window;
 
-class NodeSource final : public OrphanSource {
+class NodeSource final : public engine::RemoteOrphans {
  public:
-  NodeSource(const Cluster& cluster, const std::string& log, ReplicaId replica)
-      : links_(cluster, log), replica_(replica) {}
-  Result<void> connect() {
-    const auto link = links_.node(replica_, kCallTimeout);
-    if (!link) return tl::unexpected(link.error());
-    log_ = (*link)->log();
-    return {};
-  }
-
-  ReplicaId replica() const override { return replica_; }
-  uint64_t log_id() const override { return log_; }
-
-  Result<Orphans> records() override {
-    auto answer = ask<protocol::OrphanRecords>(protocol::OrphansOf{log_, 0, {}, false});
-    if (!answer) return tl::unexpected(answer.error());
-    return std::move(answer->all);
-  }
-
-  Result<void> discard(uint64_t record) override {
-    const auto done = ask<protocol::Done>(protocol::DiscardOrphans{log_, record});
-    if (!done) return tl::unexpected(done.error());
-    const std::string who = formatted("record {} of replica {}", record, replica_);
-    switch (done->code) {
-      case Code::ok: return {};
-      case Code::not_found:
-        return fail(Code::not_found,
-                    who + " does not exist: it was resubmitted or discarded before");
-      case Code::not_yet:
-        return fail(Code::not_yet, who +
-                                       " is undecided, because its entries may still be committed; "
-                                       "repeat the command when the replica follows a leader");
-      default: return fail(done->code, who + ": " + std::string(caisson::name(done->code)));
-    }
-  }
+  NodeSource(std::unique_ptr<LogClient> client, uint64_t log_id)
+      : RemoteOrphans(client->log(), log_id), client_(std::move(client)) {}
 
  private:
-  // A link that broke while it was idle is made again, once.
-  template <class Answer>
-  Result<Answer> ask(const protocol::RequestBody& body) {
-    for (int attempt = 0;; ++attempt) {
-      const auto link = links_.node(replica_, kCallTimeout);
-      if (!link) return tl::unexpected(link.error());
-      auto answer = (*link)->call<Answer>(body, kCallTimeout);
-      if (answer || answer.error().code != Code::closed || attempt > 0) return answer;
-      links_.drop(replica_);
-    }
-  }
-
-  Result<replication::OrphanPage> page(uint64_t record, const log::Cursor& from,
-                                       OrphanPayloads payloads) override {
-    auto answer = ask<protocol::OrphanEntries>(
-        protocol::OrphansOf{log_, record, from, payloads == OrphanPayloads::copied});
-    if (!answer) return tl::unexpected(answer.error());
-    return replication::OrphanPage{std::move(answer->entries), answer->next, answer->last,
-                                   answer->damaged};
-  }
-
-  NodeLinks links_;
-  ReplicaId replica_;
-  uint64_t log_ = 0;
+  const std::unique_ptr<LogClient> client_;
 };
 
 class FileSource final : public OrphanSource {
@@ -128,28 +74,12 @@ class FileSource final : public OrphanSource {
 
 }  // namespace
 
-Result<bool> OrphanSource::walk(uint64_t record, OrphanPayloads payloads, const Visit& visit) {
-  log::Cursor from;
-  for (;;) {
-    const auto got = page(record, from, payloads);
-    if (!got) return tl::unexpected(got.error());
-    for (const OrphanEntry& entry : got->entries) {
-      const auto more = visit(entry);
-      if (!more) return more;
-      if (!*more) return true;
-    }
-    if (got->last) return !got->damaged;
-    from = got->next;
-  }
-}
-
 Result<std::unique_ptr<OrphanSource>> orphans_of_node(const Cluster& cluster,
                                                       const std::string& log, ReplicaId replica) {
-  auto source = std::make_unique<NodeSource>(cluster, log, replica);
-  if (const auto connected = source->connect(); !connected) {
-    return tl::unexpected(connected.error());
-  }
-  return source;
+  auto client = std::make_unique<LogClient>(cluster, log, replica);
+  const auto reached = client->reach(kCallTimeout);
+  if (!reached) return tl::unexpected(reached.error());
+  return std::make_unique<NodeSource>(std::move(client), reached->log.log);
 }
 
 Result<std::unique_ptr<OrphanSource>> orphans_of_file(const std::filesystem::path& path) {

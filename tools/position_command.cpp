@@ -10,7 +10,7 @@
 #include "tools/commands.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/health.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
 
@@ -37,28 +37,22 @@ struct StatusOptions {
   double timeout_s = kHealthTimeoutMs / 1000.0;
 };
 
-Result<NodeLink*> connect(NodeLinks& links, unsigned replica, double timeout_s) {
-  const auto timeout = milliseconds_of(timeout_s);
-  if (replica != 0) return links.node(ReplicaId{static_cast<uint8_t>(replica)}, timeout);
-  return links.leader(Clock::now() + timeout);
-}
-
 Exit run_tail(const TailOptions& options, bool json) {
   const auto cluster = chosen_cluster(options.choice);
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
-  NodeLinks links(*cluster, (*log)->name);
-  const auto link = connect(links, options.replica, options.timeout_s);
-  if (!link) return report(link.error(), json);
-  const auto tail = (*link)->call<protocol::TailIs>(protocol::Tail{(*link)->log()}, kCallTimeout);
+  LogClient client(*cluster, (*log)->name, ReplicaId{static_cast<uint8_t>(options.replica)});
+  const auto tail = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto) {
+    return client.call<protocol::TailIs>(protocol::Tail{});
+  });
   if (!tail) return report(tail.error(), json);
   if (json) {
     print_json({{"ok", true},
                 {"log", (*log)->name},
                 {"position", tail->position.value},
                 {"term", tail->term.value},
-                {"replica", (*link)->node().value},
+                {"replica", client.node().value},
                 {"linearizable", tail->linearizable}});
   } else {
     std::printf("%" PRIu64 "\n", tail->position.value);
@@ -101,12 +95,11 @@ std::string holder_text(const Cluster& cluster, const std::string& log, ReplicaI
 }
 
 // A sound follower holds the latest entries until it has saved that it applied them.
-Result<protocol::Trimmed> trim_at(NodeLink& link, const TrimOptions& options) {
+Result<protocol::Trimmed> trim_at(LogClient& client, const TrimOptions& options) {
   constexpr std::chrono::milliseconds kSavedWithin{400};
   const auto deadline = Clock::now() + std::min(kSavedWithin, milliseconds_of(options.timeout_s));
   for (;; std::this_thread::sleep_for(kSavedWithin / 20)) {
-    auto trimmed = link.call<protocol::Trimmed>(
-        protocol::Trim{link.log(), Position{options.through}}, kCallTimeout);
+    auto trimmed = client.call<protocol::Trimmed>(protocol::Trim{0, Position{options.through}});
     if (!trimmed || trimmed->code != Code::held || Clock::now() >= deadline) return trimmed;
   }
 }
@@ -116,20 +109,20 @@ Exit run_trim(const TrimOptions& options, bool json) {
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
-  NodeLinks links(*cluster, (*log)->name);
-  const auto link = connect(links, 0, options.timeout_s);
-  if (!link) return report(link.error(), json);
-  const auto trimmed = trim_at(**link, options);
+  LogClient client(*cluster, (*log)->name);
+  const auto trimmed = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto) {
+    return trim_at(client, options);
+  });
   if (!trimmed) return report(trimmed.error(), json);
   if (trimmed->code == Code::held) {
     return report({Code::held, formatted("{} still needs entries at or below {}; trimmed up to {}",
-                                         holder_text(*cluster, (*log)->name, (*link)->node(),
+                                         holder_text(*cluster, (*log)->name, client.node(),
                                                      trimmed->holder, options.through),
                                          options.through, trimmed->trimmed)},
                   json);
   }
   if (trimmed->code == Code::not_yet) {
-    const auto tail = (*link)->call<protocol::TailIs>(protocol::Tail{(*link)->log()}, kCallTimeout);
+    const auto tail = client.call<protocol::TailIs>(protocol::Tail{});
     return report(
         {Code::not_yet,
          formatted("position {} is not committed yet{}", options.through,
@@ -138,7 +131,7 @@ Exit run_trim(const TrimOptions& options, bool json) {
   }
   if (trimmed->code != Code::ok) {
     return report({trimmed->code, formatted("trimming through {} is refused: {}", options.through,
-                                            name(trimmed->code))},
+                                            engine::advice(trimmed->code))},
                   json);
   }
   if (json) {

@@ -11,11 +11,11 @@
 #include "base/clock.hpp"
 #include "base/text.hpp"
 #include "tools/commands.hpp"
+#include "tools/read_session.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/moment.hpp"
 #include "tools/shared/options.hpp"
-#include "tools/shared/read_session.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::tools {
@@ -41,11 +41,11 @@ struct ReadOptions {
 };
 
 // Set by SIGINT and SIGTERM. The entries read before are still written out.
-std::atomic<bool> interrupted{false};
+std::atomic<bool> told_to_end{false};
 
 void end_on_signals() {
   struct sigaction action {};
-  action.sa_handler = [](int) { interrupted.store(true); };
+  action.sa_handler = [](int) { told_to_end.store(true); };
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
 }
@@ -142,6 +142,7 @@ Exit run_read(const ReadOptions& options, bool json) {
   session_options.history = history->get();
   if (options.from > 1) warn_of_a_gap(*cluster, (*log)->name, session_options.from);
   if (options.follow) end_on_signals();
+  const InterruptScope on_signal([] { return told_to_end.load(); });
   ReadSession session(*cluster, session_options);
   const std::string freshness = freshness_of(options);
   FrameWriter writer(STDOUT_FILENO, options.framing);
@@ -159,17 +160,17 @@ Exit run_read(const ReadOptions& options, bool json) {
       written = writer.write(payload, prefix);
     }
     if (!written) return tl::unexpected(written.error());
-    return !interrupted.load() && !writer.reader_gone();
+    return !told_to_end.load() && !writer.reader_gone();
   };
   const auto pause = [&]() -> Result<bool> {
     if (const auto flushed = writer.flush(); !flushed) return tl::unexpected(flushed.error());
-    return !interrupted.load() && !writer.reader_gone();
+    return !told_to_end.load() && !writer.reader_gone();
   };
   const auto ended = session.run(take, pause);
   const auto flushed = writer.flush();
   const auto kept = *history ? (*history)->flush() : Result<void>{};
   if (ended && !kept) return report(kept.error(), json);
-  if (interrupted.load()) return Exit::ok;
+  if (told_to_end.load()) return Exit::ok;
   if (!ended) return report(ended.error(), json);
   if (!flushed) return report(flushed.error(), json);
   return Exit::ok;

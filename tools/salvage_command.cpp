@@ -8,12 +8,13 @@
 #include <cstdio>
 
 #include "base/text.hpp"
+#include "core/client/resubmission.hpp"
 #include "tools/commands.hpp"
 #include "tools/orphan_source.hpp"
-#include "tools/resubmission.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/files.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 
 namespace caisson::tools {
@@ -347,26 +348,29 @@ Exit run_resubmit(const SalvageOptions& options, bool json) {
   if (!log) return report(log.error(), json);
   const auto source = orphans_of_node(*cluster, (*log)->name, id_of(options.replica));
   if (!source) return report(source.error(), json);
-  ResubmissionOptions how;
-  how.log = (*log)->name;
-  how.again = options.again;
-  how.timeout = milliseconds_of(options.timeout_s);
-  Resubmission resubmission(*cluster, **source, how);
-  if (const auto done = resubmission.run(options.record); !done) return report(done.error(), json);
+  const engine::ResubmissionOptions how{
+      options.again, nanoseconds_of(milliseconds_of(options.timeout_s)),
+      formatted(
+          " ({}): discard the record, or append the others (salvage export --missing), or all "
+          "of them a second time with --again",
+          command_on(*cluster, "salvage list"))};
+  LogClient client(*cluster, (*log)->name, {}, Stay::lasting);
+  const auto done = engine::resubmit(**source, options.record, client.log(), how);
+  if (!done) return report(done.error(), json);
   const auto position = [](Position at) {
     return at == Position{} ? Json(nullptr) : Json(at.value);
   };
   if (json) {
     print_json({{"ok", true},
                 {"record", options.record},
-                {"entries", resubmission.entries()},
-                {"appended", resubmission.appended()},
-                {"first_position", position(resubmission.first())},
-                {"last_position", position(resubmission.last())}});
+                {"entries", done->entries},
+                {"appended", done->appended},
+                {"first_position", position(done->first)},
+                {"last_position", position(done->last)}});
   } else {
     std::printf("record %" PRIu64 ": %" PRIu64 " entries, %" PRIu64
                 " of them appended now; the record is discarded\n",
-                options.record, resubmission.entries(), resubmission.appended());
+                options.record, done->entries, done->appended);
   }
   return Exit::ok;
 }

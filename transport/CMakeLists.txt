@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 file(GLOB sources CONFIGURE_DEPENDS *.cpp shm/*.cpp)
-list(FILTER sources EXCLUDE REGEX "/openssl_use\\.cpp$")  # it goes with the message fabric, which links OpenSSL
+list(FILTER sources EXCLUDE REGEX "/openssl_use\\.cpp$")
 caisson_add_library(caisson_transport SOURCES ${sources} PUBLIC caisson_pmem)
+
+# Clients need it, too, and nothing else of this folder.
+caisson_add_library(caisson_openssl_use SOURCES openssl_use.cpp PUBLIC caisson_base PRIVATE OpenSSL::Crypto)
 
 # The fabric of RDMA adapters.
 file(GLOB verbs_sources CONFIGURE_DEPENDS verbs/*.cpp)
@@ -14,8 +17,8 @@ endif()
 # The message fabric, its TCP carrier, and the loader of its DPDK carrier.
 include(GNUInstallDirs)
 file(GLOB message_sources CONFIGURE_DEPENDS message/*.cpp tcp/*.cpp dpdk/*.cpp)
-caisson_add_library(caisson_message_fabric SOURCES ${message_sources} openssl_use.cpp
-  PUBLIC caisson_transport PRIVATE OpenSSL::Crypto)
+caisson_add_library(caisson_message_fabric SOURCES ${message_sources}
+  PUBLIC caisson_transport caisson_openssl_use PRIVATE OpenSSL::Crypto)
 set(library_directory CAISSON_LIBRARY_DIRECTORY="${CMAKE_INSTALL_LIBDIR}")
 target_compile_definitions(caisson_message_fabric PRIVATE ${library_directory})
 

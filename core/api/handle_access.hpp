@@ -19,6 +19,10 @@ struct HandleAccess {
   static bool inherited(const Events& events);
   // True once its engine or client is closed.
   static bool closed(const Appender& appender);
+  static bool in_use(const Appender& appender);  // by another thread
+  // True for the log of a client with ClientOptions::no_quorum_after_ns.
+  static bool reports_silence(const Log& log);
+  static Result<std::string> status_json(const Log& log);
 };
 
 inline tl::unexpected<Error> refuse_inherited() { return fail(Code::closed, kInheritedMessage); }

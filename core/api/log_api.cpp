@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The public classes Log and Events. A call goes to the replica in this process, or over a
-// connection.
+// The public class Log. A call goes to the replica in this process, or over a connection.
 #include "base/text.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
-#include "core/client/remote_appender.hpp"
-#include "core/engine/appender_impl.hpp"
-#include "core/engine/reader_hold_impl.hpp"
-#include "core/engine/subscription_impl.hpp"
+#include "core/client/remote_log.hpp"
 
 namespace caisson {
 
 namespace {
-
-tl::unexpected<Error> needs_replica(const std::string& what) {
-  return fail(Code::unsupported, what + " a replica in this process: use Engine::open");
-}
 
 bool is_inherited(const Log& log) { return engine::HandleAccess::inherited(log); }
 
@@ -34,13 +26,16 @@ Value answer_in_child() {
 }  // namespace
 
 bool engine::HandleAccess::inherited(const Log& log) { return log.remote_->context().inherited(); }
+bool engine::HandleAccess::reports_silence(const Log& log) {
+  return log.remote_->context().reports_silence();
+}
 
 // Returns a function that makes `call` on the log, wherever it is.
 template <class Call>
 auto Log::at_log(Call call) const {
   return [this, call] {
     if (is_inherited(*this)) return answer_in_child<decltype(call(*impl_))>();
-    return impl_ != nullptr ? call(*impl_) : call(*remote_);
+    return call(*impl_);
   };
 }
 
@@ -51,11 +46,7 @@ Result<std::unique_ptr<Appender>> Log::appender(const AppenderOptions& options) 
   const auto wrap = [](auto impl) {
     return std::unique_ptr<Appender>(new Appender(std::move(impl)));
   };
-  return guarded([&] {
-    if (impl_ == nullptr || options.forward)
-      return engine::RemoteAppender::open(*remote_, options).map(wrap);
-    return engine::AppenderImpl::open(*impl_, options, remote_->context().pending()).map(wrap);
-  });
+  return guarded([&] { return impl_->appender(options).map(wrap); });
 }
 
 Code Log::read(Position position, std::vector<std::byte>& out, Token* token) const {
@@ -74,7 +65,7 @@ Result<Position> Log::read_point(ReadPath path, uint64_t timeout_ns) {
                 formatted("there is no read path {}: use ReadPath::log, leader or proof",
                           static_cast<int>(path)));
   }
-  return guarded(at_log([&](auto& log) { return log.read_point_and_wait(path, timeout_ns); }));
+  return guarded(at_log([&](auto& log) { return log.read_point(path, timeout_ns); }));
 }
 
 Result<std::unique_ptr<Subscription>> Log::subscribe(Position from,
@@ -84,15 +75,12 @@ Result<std::unique_ptr<Subscription>> Log::subscribe(Position from,
     return std::unique_ptr<Subscription>(new Subscription(std::move(impl)));
   };
   if (from == Position{} && options.seen.position != Position{}) from = options.seen.position + 1;
-  return guarded([&] {
-    if (impl_ == nullptr) return remote_->subscribe(from, options).map(wrap);
-    return engine::SubscriptionImpl::open(*impl_, from, options).map(wrap);
-  });
+  return guarded([&] { return impl_->subscribe(from, options).map(wrap); });
 }
 
 Result<Position> Log::position_at(std::chrono::system_clock::time_point time) const {
   const int64_t wall_ns = std::chrono::nanoseconds(time.time_since_epoch()).count();
-  return guarded(at_log([&](auto& log) { return log.position_at_and_wait(wall_ns); }));
+  return guarded(at_log([&](auto& log) { return log.position_at(wall_ns); }));
 }
 
 Result<std::unique_ptr<Events>> Log::events() {
@@ -114,14 +102,16 @@ Leadership Log::leadership() const {
   return guarded_value(at_log([](auto& log) { return log.leadership(); }));
 }
 Token Log::token() const { return {leadership().term, tail()}; }
+Result<LogOverview> Log::ask_overview() const {
+  return guarded(at_log([](auto& log) { return log.overview(); }));
+}
 
 Result<std::unique_ptr<ReaderHold>> Log::hold(Position from, const HoldOptions& options) {
   if (is_inherited(*this)) return engine::refuse_inherited();
-  if (impl_ == nullptr) return needs_replica("a hold needs");
   const auto wrap = [](auto impl) {
     return std::unique_ptr<ReaderHold>(new ReaderHold(std::move(impl)));
   };
-  return guarded([&] { return engine::ReaderHoldImpl::open(*impl_, from, options).map(wrap); });
+  return guarded([&] { return impl_->hold(from, options).map(wrap); });
 }
 
 Code Log::trim(Position position, ReplicaId* holder) {
@@ -137,8 +127,9 @@ Code Log::trim_at_leader(Position position, TrimHolder& holder) {
   if (is_inherited(*this)) return Code::closed;
   return guarded_code([&] { return remote_->trim(position, holder); });
 }
-Position Log::trimmable() {
-  return guarded_value(at_log([](auto& log) { return log.trimmable(); }));
+Position Log::trimmable() { return ask_trimmable().value_or(Position{}); }
+Result<Position> Log::ask_trimmable() {
+  return guarded(at_log([](auto& log) { return log.trimmable(); }));
 }
 
 Members Log::members() const {
@@ -151,52 +142,36 @@ std::vector<StandbyLag> Log::standbys() const {
 Code Log::change_members(const MemberChange& change, uint64_t timeout_ns) {
   const ReplicaSet named = change.add | change.learn | change.remove | change.standby;
   if (named.has(ReplicaId{0})) return Code::invalid;
-  return guarded_code(
-      at_log([&](auto& log) { return log.change_members_and_wait(change, timeout_ns); }));
+  return guarded_code(at_log([&](auto& log) { return log.change_members(change, timeout_ns); }));
 }
 Code Log::hand_over(ReplicaId to, uint64_t timeout_ns) {
   if (to.value == 0 || to.value > kReplicaIdMax) return Code::not_found;
-  return guarded_code(at_log([&](auto& log) { return log.hand_over_and_wait(to, timeout_ns); }));
+  return guarded_code(at_log([&](auto& log) { return log.hand_over(to, timeout_ns); }));
 }
 
 Result<Orphans> Log::orphans(OrphanPayloads payloads) {
-  if (is_inherited(*this)) return engine::refuse_inherited();
-  if (impl_ == nullptr) return needs_replica("orphans need caisson salvage, or");
-  return guarded([&] { return impl_->orphans(payloads); });
+  return guarded(at_log([&](auto& log) { return log.orphans(payloads); }));
 }
 Code Log::discard_orphans(uint64_t id) {
-  if (is_inherited(*this)) return Code::closed;
-  if (impl_ == nullptr) return Code::unsupported;
-  return guarded_code([&] { return impl_->discard_orphans(id); });
+  return guarded_code(at_log([&](auto& log) { return log.discard_orphans(id); }));
 }
 
 Code Log::mark_applied(Position position) {
-  if (is_inherited(*this)) return Code::closed;
-  return impl_ == nullptr ? Code::unsupported : impl_->mark_applied(position);
+  return is_inherited(*this) ? Code::closed : impl_->mark_applied(position);
 }
 Result<monitoring::LogStatus> Log::status() const {
   return guarded(at_log([](auto& log) { return log.status(); }));
 }
+Result<std::string> engine::HandleAccess::status_json(const Log& log) {
+  return guarded(log.at_log([](auto& any) { return any.status_json(); }));
+}
 std::string Log::status_json() const {
-  if (is_inherited(*this)) return "{}";
-  return guarded_value(at_log([](auto& log) { return log.status_json(); }), "{}");
+  return engine::HandleAccess::status_json(*this).value_or("{}");
 }
 
-// ---- Events ----
-
-Events::Events(std::unique_ptr<engine::EventSource> impl) : impl_(std::move(impl)) {}
-Events::~Events() {
-  if (impl_->inherited()) engine::leave(impl_);
+std::string Log::explain(Code code) const {
+  return guarded_value(
+      [&] { return is_inherited(*this) ? engine::kInheritedMessage : remote_->explain(code); });
 }
-Code Events::next(LogEvent& out) {
-  const Code code = next_wait(out, 0);
-  return code == Code::timed_out ? Code::not_yet : code;
-}
-Code Events::next_wait(LogEvent& out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  return guarded_code([&] { return impl_->next(out, timeout_ns); });
-}
-
-bool engine::HandleAccess::inherited(const Events& events) { return events.impl_->inherited(); }
 
 }  // namespace caisson

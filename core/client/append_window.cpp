@@ -77,6 +77,11 @@ void AppendWindow::expire(uint64_t now_ns) {
   }
 }
 
+void AppendWindow::expire_awaited() {
+  if (!empty() && slot(next_ - 1).report == Report::to_caller)
+    report(slot(next_ - 1), Code::timed_out, {});
+}
+
 bool AppendWindow::worth_sending() const {
   if (unsent_ == next_ || unsent_ + kMessageEntries > first_ + kStreamWindow) return false;
   return unanswered_ == 0 || next_ - unsent_ >= kMessageEntries ||
@@ -91,8 +96,9 @@ uint64_t AppendWindow::message_end() const {
   for (const uint64_t most = std::min({next_, unsent_ + kMessageEntries, first_ + kStreamWindow});
        end < most; ++end) {
     const Slot& more = slot(end);
-    if (more.resolved || more.batch > 1 || more.name_bytes != 0 || more.level != head.level ||
-        more.view != head.view || more.at + more.bytes - head.at > kMessageBytes)
+    if (end == compared_end_ || more.resolved || more.batch > 1 || more.name_bytes != 0 ||
+        more.level != head.level || more.view != head.view ||
+        more.at + more.bytes - head.at > kMessageBytes)
       break;
   }
   return end;
@@ -101,6 +107,7 @@ uint64_t AppendWindow::message_end() const {
 std::optional<client::Append> AppendWindow::next_message() {
   while (unsent_ != next_ && slot(unsent_).resolved) ++unsent_;
   if (unsent_ == next_ || refused_ != 0) return std::nullopt;
+  if (first_ < compared_end_ && unsent_ >= compared_end_) return std::nullopt;
   const uint64_t end = message_end();
   // The log would no longer recognise the oldest entry when it is sent again.
   if (end > first_ + kStreamWindow) return std::nullopt;
@@ -114,6 +121,7 @@ std::optional<client::Append> AppendWindow::next_message() {
   message.packed.assign(bytes_, head.at - bytes_from_,
                         slot(end - 1).at + slot(end - 1).bytes - head.at);
   message.name.assign(bytes_, head.at - bytes_from_ + head.bytes, head.name_bytes);
+  if (unsent_ < sent_end_) sent_again_ += std::min(end, sent_end_) - unsent_;
   message.lengths.reserve(end - unsent_);
   for (; unsent_ != end; ++unsent_) message.lengths.push_back(slot(unsent_).bytes);
   unanswered_ += message.lengths.size();
@@ -142,7 +150,9 @@ void AppendWindow::answer(const client::AppendOutcome& outcome, Term led) {
     return;
   Slot& of = slot(sequence);
   --unanswered_;
-  if (outcome.code == Code::ok) {
+  if (sequence < compared_end_ && (outcome.code == Code::ok || outcome.code == Code::aged_out)) {
+    report(of, outcome.code, {outcome.term, outcome.position});
+  } else if (outcome.code == Code::ok) {
     const Token token{outcome.term, outcome.position};
     if (of.report != Report::none) acknowledged_ = std::max(acknowledged_, sequence);
     // A leader that serves has committed the entries of earlier terms.
@@ -172,7 +182,7 @@ void AppendWindow::settle(uint64_t last) {
 
 void AppendWindow::refuse_all(Code code, Code doubt) {
   for (uint64_t sequence = first_; sequence != next_; ++sequence) {
-    report(slot(sequence), sequence < doubt_end_ ? doubt : code, {});
+    report(slot(sequence), sequence < doubt_end_ && sequence >= compared_end_ ? doubt : code, {});
     if (sequence == refused_ && slot(sequence).name_bytes != 0) code = Code::not_appended;
   }
   begin_after(first_ - 1);

@@ -20,6 +20,8 @@ class AppendWindow {
   explicit AppendWindow(uint32_t entries_max);
   // The stream goes on after `last`. Only while empty().
   void begin_after(uint64_t last) { first_ = unsent_ = sent_end_ = doubt_end_ = next_ = last + 1; }
+  // The log holds the entries through `last`, and only compares them. Later ones wait for that.
+  void compare_through(uint64_t last) { compared_end_ = last + 1; }
 
   // ---- The application ----
   // For an awaited append, the completions that the caller has not taken do not count.
@@ -31,12 +33,15 @@ class AppendWindow {
   std::optional<Completion> awaited;
   // Reports appends as timed_out. They are still sent, so that the stream has no gap.
   void expire(uint64_t now_ns);
+  void expire_awaited();  // the same, before its deadline
   uint64_t next_deadline_ns() const { return deadline_ns_; }
   bool empty() const { return first_ == next_; }
   uint64_t size() const { return next_ - first_; }
   bool all_reported() const { return unreported_ == 0; }
+  uint64_t first() const { return first_; }
   uint64_t last() const { return next_ - 1; }
   uint64_t acknowledged() const { return acknowledged_; }
+  uint64_t sent_again() const { return sent_again_; }
   Token weakest() const { return weakest_; }  // the latest acknowledged entry, if it may be lost
 
   // ---- The connection ----
@@ -90,11 +95,13 @@ class AppendWindow {
   uint64_t sent_end_ = 1;   // entries before it were sent at least once …
   uint64_t doubt_end_ = 1;  // … and those before this one on an earlier connection
   uint64_t next_ = 1;
+  uint64_t compared_end_ = 0;
   uint64_t refused_ = 0;  // the oldest one that this connection has refused; 0: none
   uint64_t acknowledged_ = 0;
   Code refusal_ = Code::ok;
   uint64_t unanswered_ = 0;
   uint64_t unreported_ = 0;
+  uint64_t sent_again_ = 0;
   uint64_t deadline_ns_ = kNoDeadline;
   Token weakest_;
 };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/client_context.hpp"
 
+#include "base/deadline.hpp"
 #include "base/own_thread.hpp"
 #include "core/links/link_tls.hpp"
-#include "core/threads/clock.hpp"
 #include "transport/openssl_use.hpp"
 
 namespace caisson::engine {
@@ -36,7 +36,7 @@ bool ClientContext::closed() const {
 }
 
 void ClientContext::await_pending(uint64_t timeout_ns) {
-  pending_.await_close(Clock::instance().deadline_ns(timeout_ns), meanwhile_);
+  pending_.await_close(deadline_in(timeout_ns), meanwhile_);
 }
 
 Result<ClientContext::Credentials> ClientContext::read_credentials() const {
@@ -81,7 +81,7 @@ void ClientContext::learn(const KnownNode& node) {
   const std::lock_guard lock(mutex_);
   const auto known = std::ranges::find(nodes_, node.address, &KnownNode::address);
   if (known != nodes_.end()) {
-    known->id = node.id;
+    if (!known->fixed) *known = node;
   } else if (nodes_.size() < kKnownNodesMax) {
     nodes_.push_back(node);
   }

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "core/client/client_protocol.hpp"
+#include "core/client/connection_book.hpp"
 #include "core/client/pending_appends.hpp"
 #include "core/config/client_config.hpp"
 #include "core/links/identity.hpp"
@@ -46,7 +47,8 @@ class ClientContext {
 
   struct KnownNode {
     NodeAddress address;
-    ReplicaId id;  // 0: not known yet
+    ReplicaId id;        // 0: not known yet
+    bool fixed = false;  // a node with another id at this address is an error
   };
   // The list only grows.
   std::vector<KnownNode> nodes() const;
@@ -60,8 +62,15 @@ class ClientContext {
   // before the first call.
   void stay_briefly() { brief_ = true; }
   bool brief() const { return brief_; }
+  // True once a node has refused this client because it serves no clients at all.
+  bool met_node_without_clients() const { return without_clients_.load(); }
+  void note_node_without_clients() { without_clients_.store(true); }
+  ConnectionBook& book() { return book_; }
 
   uint64_t timeout_ns() const { return options_.timeout_ns; }
+  uint64_t no_quorum_after_ns() const { return options_.no_quorum_after_ns; }
+  // The application has asked to be told when no node answers.
+  bool reports_silence() const { return options_.no_quorum_after_ns != kNoDeadline; }
   const std::function<void()>& meanwhile() const { return meanwhile_; }
   void close() { closed_.store(true); }
   // Also true once the process has ended OpenSSL, if this client needs it.
@@ -79,6 +88,8 @@ class ClientContext {
   const std::function<void()> meanwhile_;
   bool brief_ = false;
   std::atomic<bool> closed_{false};
+  std::atomic<bool> without_clients_{false};
+  ConnectionBook book_{options_.on_log};
   ProcessMark process_;
   PendingAppends pending_;
 

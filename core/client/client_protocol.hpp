@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages between clients (the command line, remote programs) and nodes, over the links of
-// client_connection.hpp and links.hpp. They are plain values. encode() and decode_…() turn them
+// The messages between clients and nodes. They are plain values. encode() and decode_…() turn them
 // into protobuf bytes and back, and refuse hostile bytes with a typed error (R42).
 //
 // A request carries an id of the client's choice, and every reply to it carries the same one.
 // Requests are answered as they become ready, not in order. Any of them may be answered by Failed,
-// which ends it.
+// which ends it. While a request arrives slowly, the node sends Done with id 0 as a sign of life.
 //
 // Appending, without losing or duplicating an entry (R30):
 // - Send OpenLog, then OpenStream, to the leader. StreamOpened gives the incarnation, and the last

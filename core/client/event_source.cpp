@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/event_source.hpp"
 
-#include "core/threads/clock.hpp"
+#include "base/deadline.hpp"
 
 namespace caisson {
 
@@ -40,10 +40,11 @@ void EventSource::compare(const LogCondition& now) {
 }
 
 Code EventSource::next(LogEvent& out, uint64_t timeout_ns) {
-  const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
+  const uint64_t deadline_ns = deadline_in(timeout_ns);
   while (ready_.empty()) {
     LogCondition now;
-    if (const Code code = await_condition(now, deadline_ns); code != Code::ok) return code;
+    if (const Code code = await_condition(now, time_left_ns(deadline_ns)); code != Code::ok)
+      return code;
     compare(now);
   }
   out = ready_.front();

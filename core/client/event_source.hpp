@@ -5,7 +5,7 @@
 #include <deque>
 
 #include "caisson/events.hpp"
-#include "core/threads/process_mark.hpp"
+#include "core/client/handles.hpp"
 
 namespace caisson::engine {
 
@@ -24,16 +24,21 @@ class EventSource {
   virtual ~EventSource() = default;
   // timed_out · closed, or another code of await_condition().
   Code next(LogEvent& out, uint64_t timeout_ns);
+  // These two are as those of AnySubscription.
+  virtual std::string explain(Code /*code*/) const { return {}; }
+  virtual Result<int> descriptor() { return has_no_descriptor(); }
+  OneCaller& caller() { return caller_; }
   bool inherited() const { return process_.inherited(); }
 
  protected:
   // The next condition; at first the present one.
-  virtual Code await_condition(LogCondition& out, uint64_t deadline_ns) = 0;
+  virtual Code await_condition(LogCondition& out, uint64_t timeout_ns) = 0;
 
  private:
   void compare(const LogCondition& now);
 
   ProcessMark process_;
+  OneCaller caller_{OneCaller::Check::exact};
   LogCondition known_;
   std::deque<LogEvent> ready_;
 };

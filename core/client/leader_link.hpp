@@ -18,9 +18,13 @@ class KnownLeader {
   }
   Term term() const { return Term{term_.load()}; }
   ReplicaId id() const { return ReplicaId{static_cast<uint8_t>(term_.load())}; }  // see Term
+  // As a node has named them last; empty: not known.
+  void note(ReplicaSet voters) { voters_.store(voters.bits); }
+  ReplicaSet voters() const { return {voters_.load()}; }
 
  private:
   std::atomic<uint64_t> term_{0};
+  std::atomic<uint64_t> voters_{0};
 };
 
 enum class Needs : uint8_t {
@@ -28,10 +32,17 @@ enum class Needs : uint8_t {
   any_node,  // a follower will do if no leader is found at once
 };
 
+// Position 1, the first view of a log, is committed from the beginning. Only a leader can have
+// committed a later position.
+inline constexpr Position kCommittedAtFounding{1};
+inline constexpr const char* kFoundingRule =
+    "The first leader of a log needs all founding replicas at once; later ones do not.";
+
 class LeaderLink {
  public:
-  // Without the name of a log, the link takes the first node that accepts this client.
-  LeaderLink(ClientContext& context, std::string log, KnownLeader& known);
+  // Without the name of a log, the link takes the first node that accepts this client. With `only`,
+  // it takes that replica, as if it led.
+  LeaderLink(ClientContext& context, std::string log, KnownLeader& known, ReplicaId only = {});
   ~LeaderLink();
   LeaderLink(const LeaderLink&) = delete;
   LeaderLink& operator=(const LeaderLink&) = delete;
@@ -46,6 +57,7 @@ class LeaderLink {
   ReplicaId node() const;
   const client::LogOpened& opened() const;
   uint64_t send(client::RequestBody body);  // returns the id of the request
+  void cancel(uint64_t id);                 // the caller waits for that request no more
 
   std::optional<client::Reply> receive();
   // Restarts the count of the node's silence, because the caller has expected no reply until now.
@@ -58,11 +70,28 @@ class LeaderLink {
   void show_life();
   // Ends the connection, because its node cannot serve the caller.
   void give_up(const Error& why);
+  void hang_up();  // the caller needs no node any more
 
-  // True if waiting is of no use: the client is closed, or every node refuses it.
-  bool hopeless() const;
-  // The reason for having no connection, with the answer of each node.
+  // True if waiting is of no use: the client is closed, or the nodes refuse it.
+  bool hopeless(Needs needs) const;
+  // True if the link is for one replica, and its last attempt to connect has failed.
+  bool turned_away() const;
+  // True if a node is connected, and has not fallen silent. It may be a follower.
+  bool answered() const;
+  // True if that node also leads, and hears enough voters to commit.
+  bool served() const;
+  // True while a reply arrives slowly: bytes have come lately, and they complete no frame.
+  bool receives() const;
+  // How long this link has run since it was served last. Pauses between calls count only in part,
+  // because they say nothing about the nodes.
+  uint64_t unserved_ns() const;
+  // The reason for not being served, with the answer of each node.
   Error failure() const;
+
+  // For an event loop. After each call of its application, the owner says when run() is needed.
+  enum class Wanted : uint8_t { now, for_replies, not_at_all };
+  Result<int> descriptor();
+  void want(Wanted wanted);
 
  private:
   class Impl;

@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-#include "core/threads/clock.hpp"
+#include "base/deadline.hpp"
 
 namespace caisson::engine {
 
@@ -39,7 +39,7 @@ constinit PendingAppends* g_first_pending = nullptr;  // guarded by g_pending_mu
 void PendingAppends::await_all() try {
   const std::lock_guard lock(g_pending_mutex);
   if (g_first_pending == nullptr) return;
-  const uint64_t deadline_ns = Clock::instance().deadline_ns(kLingerNs);
+  const uint64_t deadline_ns = deadline_in(kLingerNs);
   for (const PendingAppends* each = g_first_pending; each != nullptr; each = each->next_)
     each->await(deadline_ns, nullptr);
 } catch (const std::exception&) {  // out of memory; the process ends without the wait
@@ -72,10 +72,13 @@ void PendingAppends::await(uint64_t deadline_ns, const std::function<void()>& me
       if (const auto kept = stream.owner.lock()) awaited.emplace_back(stream, *stream.pending_end);
     }
   }
+  // A program that ends after Ctrl-C still gets its appends out.
+  const uint64_t interruptible_ns = deadline_in(kLingerNs);
   for (const auto& [stream, end] : awaited) {
     while (const auto kept = stream.owner.lock()) {
       if (*stream.settled >= std::min<uint64_t>(end, *stream.pending_end)) break;
-      if (Clock::instance().now_ns() >= deadline_ns) return;
+      const uint64_t now_ns = monotonic_ns();
+      if (now_ns >= deadline_ns || (now_ns >= interruptible_ns && interrupted())) return;
       meanwhile ? meanwhile() : std::this_thread::sleep_for(kPendingLook);
     }
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/remote_appender.hpp"
 
+#include "base/deadline.hpp"
 #include "base/text.hpp"
-#include "core/threads/clock.hpp"
 
 namespace caisson::engine {
 
@@ -22,10 +22,11 @@ void unpack(client::Append& message) {
 }  // namespace
 
 RemoteAppender::RemoteAppender(RemoteLog& log, const AppenderOptions& options)
-    : log_(log),
-      client_(options.client != 0 ? options.client : random_client()),
-      outstanding_max_(options.outstanding_max),
+    : AnyAppender(OneCaller::Check::exact),
+      log_(log),
+      options_(options),
       link_(log.take_link()),
+      client_(options.client != 0 ? options.client : random_client()),
       opening_(
           Opening{{0, client_, options.resume, options.told.incarnation, options.told.sequence}}),
       window_(options.outstanding_max) {
@@ -35,21 +36,26 @@ RemoteAppender::RemoteAppender(RemoteLog& log, const AppenderOptions& options)
 RemoteAppender::~RemoteAppender() {
   log_.context().stop_pumping(*this);
   ending_ = true;
-  if (!drive_until(Clock::instance().deadline_ns(kLingerNs), [&] { return window_.empty(); }))
+  if (!drive_until(deadline_in(kLingerNs), [&] { return window_.empty(); }))
     log_.context().pending().note_loss(Code::timed_out);
 }
 
-Result<std::unique_ptr<AnyAppender>> RemoteAppender::open(RemoteLog& log,
-                                                          const AppenderOptions& options) {
+Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open(RemoteLog& log,
+                                                             const AppenderOptions& options) {
   if (options.outstanding_max == 0 || options.outstanding_max > AppendWindow::kEntriesMax) {
     return fail(Code::invalid,
                 formatted("AppenderOptions::outstanding_max is {}; allowed are 1 to {}",
                           options.outstanding_max, AppendWindow::kEntriesMax));
   }
+  if (options.compare_last > (options.resume ? kStreamWindow : 0)) {
+    return fail(Code::invalid, formatted("AppenderOptions::compare_last needs `resume`, and is at "
+                                         "most {}",
+                                         kStreamWindow));
+  }
   auto appender = std::make_unique<RemoteAppender>(log, options);
-  if (!appender->drive_until(Clock::instance().deadline_ns(options.timeout_ns),
+  if (!appender->drive_until(deadline_in(options.timeout_ns),
                              [&] { return !appender->opening_; })) {
-    if (appender->link_->connection(Needs::leader) == 0)
+    if (appender->link_->connection(Needs::leader) == 0 || !appender->link_->answered())
       return tl::unexpected(appender->link_->failure());
     return fail(Code::timed_out,
                 "cannot open a stream on log '" + log.name() +
@@ -70,7 +76,7 @@ void RemoteAppender::send() {
     if (opening_) opening_->id = 0;
   }
   if (opening_) {
-    if (opening_->id != 0 || Clock::instance().now_ns() < opening_->due_ns) return;
+    if (opening_->id != 0 || monotonic_ns() < opening_->due_ns) return;
     opening_->id = link_->send(opening_->request);
     ++opening_->unanswered;
     return;
@@ -78,6 +84,8 @@ void RemoteAppender::send() {
   while (auto message = window_.next_message()) {
     message->client = client_;
     message->incarnation = incarnation_;
+    const uint64_t first =
+        std::exchange(message->first_sequence, message->first_sequence - skipped_);
     if (!limits_.details.known) unpack(*message);
     if (limits_.details.known || (message->name.empty() && message->view == View{})) {
       link_->send(std::move(*message));
@@ -89,14 +97,20 @@ void RemoteAppender::send() {
                           "name or a view from clients; upgrade it",
                           log_.name(), link_->node())};
     for (size_t i = 0; i < message->payloads.size(); ++i)
-      window_.answer({message->first_sequence + i, Code::unsupported, {}, {}}, limits_.term);
+      window_.answer({first + i, Code::unsupported, {}, {}}, limits_.term);
   }
 }
 
 void RemoteAppender::take(const client::AppendResult& result) {
-  if (result.incarnation != incarnation_) return;
+  if (result.client != client_ || result.incarnation != incarnation_) return;
+  for (const client::AppendOutcome& each : result.outcomes) {
+    if (!on_failed_attempt_) break;
+    if (each.code == Code::not_appended && each.term != Term{})
+      on_failed_attempt_(each.sequence + skipped_, each.term);
+  }
   Term term;
-  for (const client::AppendOutcome& outcome : result.outcomes) {
+  for (client::AppendOutcome outcome : result.outcomes) {
+    outcome.sequence += skipped_;
     if (outcome.code == Code::ok) {
       term = outcome.term;
     } else if (passes_with_the_lead(outcome.code)) {
@@ -113,14 +127,19 @@ void RemoteAppender::take(const client::AppendResult& result) {
 void RemoteAppender::take(const client::StreamOpened& opened) {
   if (!opening_) return;
   if (incarnation_ == 0) {
-    window_.begin_after(opened.last_sequence);
-    apologies_ = opened.apologies;
+    if (window_.empty()) {  // else see begin_anew()
+      resumed_after_ = opened.last_sequence;
+      window_.begin_after(resumed_after_ -
+                          std::min<uint64_t>(resumed_after_, options_.compare_last));
+      window_.compare_through(resumed_after_);
+      apologies_ = opened.apologies;
+    }
   } else if (opened.incarnation > incarnation_ + opening_->unanswered) {
     return end({Code::stale_stream, {}});
-  } else if (opened.last_sequence < window_.acknowledged()) {
+  } else if (opened.last_sequence + skipped_ < window_.acknowledged()) {
     return end({Code::broken_stream, {}});
   } else {
-    window_.settle(opened.last_sequence);
+    window_.settle(opened.last_sequence + skipped_);
   }
   incarnation_ = opened.incarnation;
   opening_.reset();
@@ -130,8 +149,7 @@ void RemoteAppender::take(uint64_t id, const client::Failed& failed) {
   if (passes_with_the_lead(failed.code) || failed.code == Code::timed_out)
     return link_->give_up({failed.code, failed.message});
   if (opening_ && opening_->id == id && incarnation_ != 0 && failed.code == Code::held) {
-    *opening_ = {opening_->request, 0, opening_->unanswered - 1,
-                 Clock::instance().deadline_ns(kReopenPauseNs)};
+    *opening_ = {opening_->request, 0, opening_->unanswered - 1, deadline_in(kReopenPauseNs)};
     return;
   }
   end({failed.code, failed.message});
@@ -151,7 +169,22 @@ void RemoteAppender::end(const Error& why) {
   window_.refuse_all(why.code, says_it ? why.code : Code::not_leader);
 }
 
+// The log has forgotten this stream, and has taken none of the outstanding entries. The application
+// does not know the stream by its number, so a new one serves as well.
+void RemoteAppender::begin_anew() {
+  client_ = random_client();
+  incarnation_ = 0;
+  skipped_ = window_.first() - 1;
+  window_.settle(skipped_);
+  opening_ = Opening{{0, client_, false}};
+}
+
 void RemoteAppender::conclude(Code refusal) {
+  // A new stream would hide that an append which was acknowledged below `persisted` is lost.
+  if (refusal == Code::aged_out && options_.client == 0 && !window_.in_doubt() &&
+      window_.weakest() <= confirmed_)
+    return begin_anew();
+  if (options_.stop_at_refusal || options_.compare_last != 0) return end({refusal, {}});
   if (refusal == Code::stale_stream || refusal == Code::broken_stream || refusal == Code::aged_out)
     return end({refusal, {}});
   // An earlier connection may still deliver the refused entry. Its number can go to another entry
@@ -166,8 +199,8 @@ void RemoteAppender::conclude(Code refusal) {
 
 void RemoteAppender::exchange(uint64_t deadline_ns) try {
   driven_ = true;
-  if (ended_ != Code::ok) return;
-  if (link_->hopeless()) return end(link_->failure());
+  if (ended_ != Code::ok) return link_->hang_up();
+  if (link_->hopeless(Needs::leader)) return end(link_->failure());
   send();
   const bool refused = !opening_ && window_.refusal() != Code::ok;
   link_->run(refused ? 0 : std::min(deadline_ns, window_.next_deadline_ns()));
@@ -179,7 +212,7 @@ void RemoteAppender::exchange(uint64_t deadline_ns) try {
   }
   if (const Code refusal = window_.refusal(); refusal != Code::ok && !opening_) conclude(refusal);
   send();
-  window_.expire(Clock::instance().now_ns());
+  if (window_.next_deadline_ns() != kNoDeadline) window_.expire(monotonic_ns());
 } catch (const std::exception& error) {  // the process is out of memory, or of open files
   end({Code::io, error.what()});
 }
@@ -193,13 +226,23 @@ void RemoteAppender::drive(uint64_t deadline_ns) {
     }
   }
   counts_->settled.store(added_ - window_.size(), std::memory_order_release);
+  signal();
+}
+
+void RemoteAppender::signal() {
+  using Wanted = LeaderLink::Wanted;
+  link_->want(!window_.completed.empty() ? Wanted::now
+              : window_.all_reported()   ? Wanted::not_at_all
+                                         : Wanted::for_replies);
 }
 
 template <class Done>
 bool RemoteAppender::drive_until(uint64_t deadline_ns, const Done& done) {
   while (!done()) {
     drive(deadline_ns);
-    if (ended_ != Code::ok || Clock::instance().now_ns() >= deadline_ns) return done();
+    // A program that ends after Ctrl-C still gets its appends out.
+    const bool over = ending_ ? monotonic_ns() >= deadline_ns : has_passed(deadline_ns);
+    if (ended_ != Code::ok || over) return done();
   }
   return true;
 }
@@ -234,7 +277,7 @@ Code RemoteAppender::admit(AppendWindow::Payloads payloads) const {
   if (payloads.size() == 1) return Code::ok;
   const uint64_t bytes_max =
       limits_.details.known ? limits_.details.batch_bytes_max : limits_.entry_bytes_max;
-  const bool fits = payloads.size() <= std::min(kBatchEntriesMax, outstanding_max_) &&
+  const bool fits = payloads.size() <= std::min(kBatchEntriesMax, options_.outstanding_max) &&
                     bytes <= std::min<uint64_t>(bytes_max, client::kBatchBytesMax);
   return fits ? Code::ok : Code::too_large;
 }
@@ -256,7 +299,7 @@ Code RemoteAppender::add(AppendWindow::Payloads payloads, const uint64_t* tag,
 Code RemoteAppender::append_batch_async(AppendWindow::Payloads payloads, uint64_t tag,
                                         const AppendOptions& options) {
   const std::lock_guard lock(mutex_);
-  const Code code = add(payloads, &tag, options, Clock::instance().deadline_ns(options.timeout_ns));
+  const Code code = add(payloads, &tag, options, deadline_in(options.timeout_ns));
   if (code == Code::again || (code == Code::ok && window_.worth_sending())) drive(0);
   return code;
 }
@@ -264,13 +307,14 @@ Code RemoteAppender::append_batch_async(AppendWindow::Payloads payloads, uint64_
 Completion RemoteAppender::append(std::span<const std::byte> payload,
                                   const AppendOptions& options) {
   const std::lock_guard lock(mutex_);
-  const uint64_t deadline_ns = Clock::instance().deadline_ns(options.timeout_ns);
+  const uint64_t deadline_ns = deadline_in(options.timeout_ns);
   Code code = Code::again;
   drive_until(deadline_ns, [&] {
     return (code = add({&payload, 1}, nullptr, options, deadline_ns)) != Code::again;
   });
   if (code != Code::ok) return {0, code, {}, {}};
-  drive_until(kNoDeadline, [&] { return window_.awaited.has_value(); });
+  if (!drive_until(kNoDeadline, [&] { return window_.awaited.has_value(); }))
+    window_.expire_awaited();
   if (!window_.empty()) {
     counts_->pending_end.store(added_, std::memory_order_release);  // it is sent after its timeout
     keep_going();
@@ -283,24 +327,25 @@ size_t RemoteAppender::completions_wait(std::span<Completion> out, uint64_t time
   auto& completed = window_.completed;
   // As with every appender of an inline engine, this call runs the engine.
   if (log_.context().meanwhile()) log_.context().meanwhile()();
-  drive_until(Clock::instance().deadline_ns(timeout_ns),
-              [&] { return out.empty() || !completed.empty(); });
+  drive_until(deadline_in(timeout_ns), [&] { return out.empty() || !completed.empty(); });
   const size_t count = std::min(out.size(), completed.size());
   const auto end = completed.begin() + static_cast<ptrdiff_t>(count);
   std::copy(completed.begin(), end, out.begin());
   completed.erase(completed.begin(), end);
+  signal();
   return count;
 }
 
 Code RemoteAppender::flush(uint64_t timeout_ns) {
   const std::lock_guard lock(mutex_);
-  const bool reported = drive_until(Clock::instance().deadline_ns(timeout_ns),
-                                    [&] { return window_.all_reported(); });
+  const bool reported =
+      drive_until(deadline_in(timeout_ns), [&] { return window_.all_reported(); });
   if (has_dropped()) return Code::closed;
   return reported ? Code::ok : Code::timed_out;
 }
 
-Code RemoteAppender::make_durable(uint64_t deadline_ns) try {
+Code RemoteAppender::make_durable(uint64_t timeout_ns) try {
+  const uint64_t deadline_ns = deadline_in(timeout_ns);
   const std::lock_guard lock(mutex_);
   if (!drive_until(deadline_ns, [&] { return window_.all_reported(); })) return Code::timed_out;
   if (log_.context().closed()) return Code::closed;
@@ -314,19 +359,19 @@ Code RemoteAppender::make_durable(uint64_t deadline_ns) try {
 
 EntryIdentity RemoteAppender::last_identity() const {
   const std::lock_guard lock(mutex_);
-  return {client_, incarnation_, window_.last()};
+  return {client_, incarnation_, window_.last() - skipped_};
 }
 
 EntryIdentity RemoteAppender::acknowledged() const {
   const std::lock_guard lock(mutex_);
-  return {client_, incarnation_, window_.acknowledged()};
+  return {client_, incarnation_, std::max(window_.acknowledged(), skipped_) - skipped_};
 }
 
 Code RemoteAppender::take_apologies(Position through, uint64_t timeout_ns) {
   if (apologies_.empty() || through < apologies_.front().noted) return Code::ok;
   const auto done =
-      log_.call<client::Done>(client::TakeApologies{0, client_, through}, Needs::leader,
-                              Clock::instance().deadline_ns(timeout_ns));
+      log_.call<client::Done>(client::TakeApologies{0, last_identity().client, through},
+                              Needs::leader, deadline_in(timeout_ns));
   if (!done) return done.error().code == Code::no_quorum ? Code::timed_out : done.error().code;
   if (done->code == Code::ok)
     std::erase_if(apologies_, [&](const Apology& each) { return each.noted <= through; });
@@ -339,9 +384,52 @@ std::string RemoteAppender::explain(Code code) const {
       (code == refused_.code ||
        (code == Code::not_leader && ended_ != Code::ok && ended_ == refused_.code)))
     return refused_.message;
-  if ((code == Code::timed_out || code == Code::again) && link_->connection(Needs::leader) == 0)
+  if ((code == Code::timed_out || code == Code::again) && ended_ == Code::ok && !link_->served())
     return link_->failure().message;
   return why_refused(log_.name(), code, limits_.entry_bytes_max);
+}
+
+Result<int> RemoteAppender::descriptor() {
+  const std::lock_guard lock(mutex_);
+  return link_->descriptor();
+}
+
+// ---- Commands ----
+
+Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open_patiently(RemoteLog& log,
+                                                                       AppenderOptions options) {
+  for (const uint64_t deadline_ns = deadline_in(options.timeout_ns);;) {
+    auto opened = open(log, options);
+    if (opened || (opened.error().code != Code::again && opened.error().code != Code::no_quorum))
+      return opened;
+    options.timeout_ns = time_left_ns(deadline_ns);
+    if (options.timeout_ns <= 2 * kReopenPauseNs) return opened;
+    options.timeout_ns -= kReopenPauseNs;
+    std::this_thread::sleep_for(std::chrono::nanoseconds(kReopenPauseNs));
+  }
+}
+
+RemoteAppender::Facts RemoteAppender::facts() const {
+  const std::lock_guard lock(mutex_);
+  return {link_->served() ? link_->node() : ReplicaId{}, limits_.entry_bytes_max, resumed_after_,
+          window_.sent_again(), ended_};
+}
+
+Result<void> RemoteAppender::contact() const {
+  const std::lock_guard lock(mutex_);
+  if (link_->connection(Needs::leader) != 0) return {};
+  return tl::unexpected(link_->failure());
+}
+
+void RemoteAppender::abandon() {
+  const std::lock_guard lock(mutex_);
+  if (ended_ == Code::ok) end({Code::not_appended, {}});
+  drive(0);
+}
+
+void RemoteAppender::on_failed_attempt(OnFailedAttempt listener) {
+  const std::lock_guard lock(mutex_);
+  on_failed_attempt_ = std::move(listener);
 }
 
 }  // namespace caisson::engine

@@ -8,9 +8,13 @@
 
 namespace caisson::engine {
 
+// A value for AppenderOptions::compare_last. The log's memory of a stream is a little longer.
+inline constexpr uint32_t kComparedUsually = 960;
+
 class RemoteAppender final : public AnyAppender, private Pumped {
  public:
-  static Result<std::unique_ptr<AnyAppender>> open(RemoteLog& log, const AppenderOptions& options);
+  static Result<std::unique_ptr<RemoteAppender>> open(RemoteLog& log,
+                                                      const AppenderOptions& options);
   RemoteAppender(RemoteLog& log, const AppenderOptions& options);
   ~RemoteAppender() override;
   RemoteAppender(const RemoteAppender&) = delete;
@@ -26,13 +30,35 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   size_t completions(std::span<Completion> out) override { return completions_wait(out, 0); }
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) override;
   Code flush(uint64_t timeout_ns) override;
-  Code make_durable(uint64_t deadline_ns) override;
+  Code make_durable(uint64_t timeout_ns) override;
   EntryIdentity last_identity() const override;
   EntryIdentity acknowledged() const override;
   const std::vector<Apology>& apologies() const override { return apologies_; }
   Code take_apologies(Position through, uint64_t timeout_ns) override;
   std::string explain(Code code) const override;
   bool closed() const override { return log_.context().closed(); }
+  Result<int> descriptor() override;
+
+  // ---- For commands ----
+  // As open(), but asks again while the leader has no room or no quorum.
+  static Result<std::unique_ptr<RemoteAppender>> open_patiently(RemoteLog& log,
+                                                                AppenderOptions options);
+  struct Facts {
+    ReplicaId leader;  // 0: it is being looked for
+    uint64_t entry_bytes_max = 0;
+    uint64_t resumed_after = 0;  // the last sequence number that the log held at the opening
+    uint64_t sent_again = 0;     // entries
+    Code ended = Code::ok;       // not ok: the stream takes no more appends
+  };
+  Facts facts() const;
+  Result<void> contact() const;  // as Subscription::contact()
+  // Ends the stream, and sends nothing more. Outstanding appends complete with not_appended, or
+  // with not_leader if they may be in the log.
+  void abandon();
+  // `listener` learns of each sending that never takes effect in the term that it names. Any thread
+  // may call it, but only one at a time.
+  using OnFailedAttempt = std::function<void(uint64_t sequence, Term term)>;
+  void on_failed_attempt(OnFailedAttempt listener);
 
  private:
   // An OpenStream that is sent until it is answered.
@@ -64,24 +90,30 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   void take(const client::AppendResult& result);
   void take(const client::StreamOpened& opened);
   void take(uint64_t id, const client::Failed& failed);
+  void begin_anew();
+  void signal();
   void conclude(Code refusal);
   void end(const Error& why);
 
   RemoteLog& log_;
-  const uint64_t client_;
-  const uint32_t outstanding_max_;
+  const AppenderOptions options_;
   const std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
-  std::vector<Apology> apologies_;  // only the application's thread uses these two
-  Token confirmed_;                 // by make_durable()
+  std::vector<Apology> apologies_;  // only the application's thread uses it
 
   mutable std::mutex mutex_;  // guards the rest
   const std::unique_ptr<LeaderLink> link_;
   uint64_t connection_ = 0;
   uint64_t reopened_on_ = 0;  // a second new incarnation on one connection would settle nothing
   client::LogOpened limits_;
+  uint64_t client_;
   uint32_t incarnation_ = 0;
+  uint64_t resumed_after_ = 0;
+  // The window's numbers are so much higher than those of the stream, after begin_anew().
+  uint64_t skipped_ = 0;
+  OnFailedAttempt on_failed_attempt_;
   std::optional<Opening> opening_;
   AppendWindow window_;
+  Token confirmed_;              // by make_durable()
   Error refused_{Code::ok, {}};  // the last refusal, in the node's words
   Code ended_ = Code::ok;        // not ok: the stream takes no more appends
   uint64_t added_ = 0;           // entries, to the window

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/remote_log.hpp"
 
+#include "base/deadline.hpp"
 #include "base/text.hpp"
+#include "core/client/remote_appender.hpp"
 #include "core/client/status_json.hpp"
 #include "core/replication/term_jump.hpp"
-#include "core/threads/clock.hpp"
 
 namespace caisson::engine {
 
@@ -15,8 +16,24 @@ constexpr size_t kIdleLinksMax = 16;
 constexpr uint64_t kAnswerNs = 200'000'000;
 constexpr auto kChangePause = std::chrono::milliseconds(5);
 
-uint64_t deadline_in(uint64_t timeout_ns) { return Clock::instance().deadline_ns(timeout_ns); }
-bool has_passed(uint64_t deadline_ns) { return Clock::instance().now_ns() >= deadline_ns; }
+// The last failure of a call on this thread. It has no destructor, because exit() ends the objects
+// of its thread before the handlers that may still call this library.
+struct LastFailure {
+  const RemoteLog* log = nullptr;
+  Code code = Code::ok;
+  std::array<char, 2048> message{};
+};
+constinit thread_local LastFailure g_last_failure;
+
+LogOverview overview_of(client::LogOpened said) {
+  Marks marks = said.details.marks;
+  marks.committed = said.committed;
+  marks.trimmed = said.trimmed;
+  return {{said.leader, said.term, false},
+          marks,
+          said.details.members,
+          std::move(said.details.standbys)};
+}
 
 // Null if the node does not wait for anything.
 uint64_t* timeout_us_of(client::RequestBody& request) {
@@ -33,9 +50,10 @@ uint64_t RemoteLog::usual_deadline_ns() const { return deadline_in(context_.time
 
 std::unique_ptr<LeaderLink> RemoteLog::take_link() {
   std::unique_lock lock(mutex_);
-  if (idle_.empty()) return std::make_unique<LeaderLink>(context_, name_, known_leader_);
+  if (idle_.empty()) return std::make_unique<LeaderLink>(context_, name_, known_leader_, only_);
   auto link = std::move(idle_.back());
   idle_.pop_back();
+  lock.unlock();
   link->begin_waiting();
   link->recheck();
   return link;
@@ -50,26 +68,57 @@ Result<void> RemoteLog::reach() {
   const uint64_t deadline_ns = usual_deadline_ns();
   auto link = take_link();
   while (link->connection(Needs::any_node) == 0) {
-    if (link->hopeless() || has_passed(deadline_ns)) return tl::unexpected(link->failure());
+    if (link->hopeless(Needs::any_node) || link->turned_away() || has_passed(deadline_ns))
+      return tl::unexpected(link->failure());
     link->run(deadline_ns);
   }
   give_back(std::move(link));
   return {};
 }
 
+Code RemoteLog::noted(const Error& error) const {
+  LastFailure& last = g_last_failure;
+  last.log = this;
+  last.code = error.code;
+  last.message.at(error.message.copy(last.message.data(), last.message.size() - 1)) = '\0';
+  return error.code;
+}
+
+std::string RemoteLog::explain(Code code) const {
+  const LastFailure& last = g_last_failure;
+  const bool for_silence =
+      last.code == Code::no_quorum && (code == Code::timed_out || code == Code::not_yet);
+  if (last.log == this && (last.code == code || for_silence)) return last.message.data();
+  return "log '" + name_ + "': " + std::string(advice(code));
+}
+
 Result<client::ReplyBody> RemoteLog::call_any(client::RequestBody request, Needs needs,
-                                              uint64_t deadline_ns, bool* sent_again) {
+                                              uint64_t deadline_ns, Delivery* delivery) {
+  Delivery unused;
+  auto reply =
+      exchange(std::move(request), needs, deadline_ns, delivery != nullptr ? *delivery : unused);
+  g_last_failure.log = nullptr;
+  if (!reply) noted(reply.error());
+  return reply;
+}
+
+Result<client::ReplyBody> RemoteLog::exchange(client::RequestBody request, Needs needs,
+                                              uint64_t deadline_ns, Delivery& delivery) {
   uint64_t* const timeout_us = timeout_us_of(request);
   const uint64_t end_ns =
       timeout_us != nullptr ? std::max(deadline_ns, deadline_ns + kAnswerNs) : deadline_ns;
+  // A follower answers this request only when the wait is over.
+  const bool waits_for_news = std::holds_alternative<client::WaitFor>(request);
+  const uint64_t silence_ns = waits_for_news ? context_.no_quorum_after_ns() : kNoDeadline;
+  const uint64_t reports_ns = deadline_in(silence_ns);
   auto link = take_link();
+  delivery = {};
   uint64_t sent_on = 0;
   uint64_t id = 0;
-  while (!link->hopeless()) {
+  while (!link->hopeless(needs) && !link->turned_away()) {
     if (const uint64_t now_on = link->connection(needs); now_on != 0 && now_on != sent_on) {
-      if (timeout_us != nullptr)
-        *timeout_us = (deadline_ns - std::min(deadline_ns, deadline_in(0))) / 1000;
-      if (sent_again != nullptr) *sent_again = id != 0;
+      if (timeout_us != nullptr) *timeout_us = time_left_ns(deadline_ns) / 1000;
+      delivery = {link->node(), id != 0};
       id = link->send(request);
       sent_on = now_on;
     }
@@ -77,54 +126,78 @@ Result<client::ReplyBody> RemoteLog::call_any(client::RequestBody request, Needs
     while (auto reply = link->receive()) {
       if (reply->id != id) continue;
       const auto* const failed = std::get_if<client::Failed>(&reply->body);
-      if (failed != nullptr && passes_with_the_lead(failed->code)) {
+      const auto* const opened = std::get_if<client::LogOpened>(&reply->body);
+      const auto* const waited = std::get_if<client::Waited>(&reply->body);
+      if (only_ == ReplicaId{} && failed != nullptr && passes_with_the_lead(failed->code)) {
         link->give_up({failed->code, failed->message});
         break;
       }
+      if (only_ == ReplicaId{} && needs == Needs::leader && opened != nullptr &&
+          opened->leader != delivery.node) {
+        link->give_up({Code::not_leader, "it has lost the lead"});
+        break;
+      }
+      std::optional<Error> error;
+      delivery.refused = failed != nullptr;
+      if (failed != nullptr) error = {failed->code, failed->message};
+      if (waited != nullptr && waited->code == Code::timed_out && link->unserved_ns() >= silence_ns)
+        error = link->failure();
       give_back(std::move(link));
-      if (failed != nullptr) return fail(failed->code, failed->message);
+      if (error) return tl::unexpected(*error);
       return std::move(reply->body);
     }
-    if (has_passed(end_ns)) break;
+    if (has_passed(end_ns) || (link->unserved_ns() >= silence_ns && has_passed(reports_ns))) break;
   }
-  const Error why = link->failure();
+  Error why = link->failure();
+  if (waits_for_news && why.code == Code::no_quorum && !link->turned_away() &&
+      link->unserved_ns() < silence_ns)
+    why.code = Code::timed_out;
+  if (id != 0 && timeout_us != nullptr) link->cancel(id);
   // The search goes on with the next call, or calls with short deadlines would never connect.
-  if (!link->hopeless()) give_back(std::move(link));
+  if (!link->hopeless(needs) && !link->turned_away()) give_back(std::move(link));
   return tl::unexpected(why);
 }
 
-client::LogOpened RemoteLog::describe() {
+Result<std::unique_ptr<AnyAppender>> RemoteLog::appender(const AppenderOptions& options) {
+  if (only_ != ReplicaId{})
+    return fail(Code::unsupported, "a stream follows the leader: use Client::open_log");
+  return RemoteAppender::open(*this, options);
+}
+
+Result<std::unique_ptr<AnyHold>> RemoteLog::hold(Position /*from*/,
+                                                 const HoldOptions& /*options*/) {
+  return fail(Code::unsupported, "a hold needs a replica in this process: use Engine::open");
+}
+
+Result<LogOverview> RemoteLog::overview() {
   const uint64_t deadline_ns = usual_deadline_ns();
-  auto now = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
-  if (now && now->leader != ReplicaId{} && now->term > known_leader_.term()) {
+  auto said = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
+  if (said && said->leader != ReplicaId{} && said->term > known_leader_.term()) {
     // The node has lost the lead, so it knows less than the leader that it names.
-    known_leader_.note(now->term);
-    now = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
+    known_leader_.note(said->term);
+    said = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
   }
+  if (!said) return tl::unexpected(said.error());
   const std::lock_guard lock(mutex_);
   // The tail never goes back, unless the log was set back.
-  const bool set_back = now && now->term.value > described_term_.value + replication::kTermJump / 2;
-  if (now) described_term_ = std::max(described_term_, now->term);
-  const Position committed = set_back ? Position{} : described_.committed;
-  described_.leader = {};
-  if (now) described_ = std::move(*now);
-  described_.committed = std::max(described_.committed, committed);
+  const bool set_back = said->term.value > described_term_.value + replication::kTermJump / 2;
+  described_term_ = std::max(described_term_, said->term);
+  const Position committed =
+      std::max(said->committed, set_back ? Position{} : described_.marks.committed);
+  described_ = overview_of(std::move(*said));
+  Marks& marks = described_.marks;
+  for (Position* const mark :
+       {&marks.submitted, &marks.replicated, &marks.persisted, &marks.committed})
+    *mark = std::max(*mark, committed);
   return described_;
 }
 
-Marks RemoteLog::marks() {
-  const client::LogOpened now = describe();
-  Marks marks = now.details.marks;
-  for (Position* const mark :
-       {&marks.submitted, &marks.replicated, &marks.persisted, &marks.committed})
-    *mark = std::max(*mark, now.committed);
-  marks.trimmed = now.trimmed;
-  return marks;
-}
-
-Leadership RemoteLog::leadership() {
-  const client::LogOpened now = describe();
-  return {now.leader, now.term, false};
+LogOverview RemoteLog::last_overview() {
+  if (auto now = overview()) return std::move(*now);
+  const std::lock_guard lock(mutex_);
+  LogOverview last = described_;
+  last.leadership.leader = {};
+  return last;
 }
 
 Code RemoteLog::read(Position position, std::vector<std::byte>& out, Token* token) {
@@ -149,16 +222,15 @@ Code RemoteLog::read_at_least(Position position, const ReadOptions& options,
   return read(position, out, token);
 }
 
-Result<Position> RemoteLog::read_point_and_wait(ReadPath path, uint64_t timeout_ns) {
+Result<Position> RemoteLog::read_point(ReadPath path, uint64_t timeout_ns) {
   const auto tail = call<client::TailIs>(client::Tail{0, static_cast<uint32_t>(path), 0},
                                          Needs::leader, deadline_in(timeout_ns));
   if (!tail) return tl::unexpected(tail.error());
   return tail->position;
 }
 
-Result<Position> RemoteLog::position_at_and_wait(int64_t wall_ns) {
-  for (const uint64_t deadline_ns = usual_deadline_ns();;
-       std::this_thread::sleep_for(kChangePause)) {
+Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns) {
+  for (;; std::this_thread::sleep_for(kChangePause)) {
     const auto before =
         call<client::TailIs>(client::Tail{0, 0, 0, wall_ns}, Needs::any_node, deadline_ns);
     if (before && before->by_time) return before->position + 1;
@@ -171,7 +243,7 @@ Result<Position> RemoteLog::position_at_and_wait(int64_t wall_ns) {
 Code RemoteLog::wait_for(Position position, uint64_t timeout_ns) {
   const auto waited = call<client::Waited>(client::WaitFor{0, position, 0}, Needs::any_node,
                                            deadline_in(timeout_ns));
-  return waited ? waited->code : as_timeout(waited.error().code);
+  return waited ? waited->code : waited.error().code;
 }
 
 Code RemoteLog::confirm(Token entry, uint64_t deadline_ns) {
@@ -181,7 +253,7 @@ Code RemoteLog::confirm(Token entry, uint64_t deadline_ns) {
     const uint64_t look_ns = std::min(deadline_ns, deadline_in(kAnswerNs));
     const auto waited =
         call<client::Waited>(client::WaitFor{0, entry.position, 0}, Needs::leader, look_ns);
-    if (!waited && waited.error().code != Code::no_quorum) return waited.error().code;
+    if (!waited && as_timeout(waited.error().code) != Code::timed_out) return waited.error().code;
     if (waited && waited->code == Code::ok) {
       if (waited->term != Term{}) return waited->term == entry.term ? Code::ok : Code::fenced;
       // The entry is trimmed. It was this one if its leader still leads.
@@ -200,25 +272,26 @@ Code RemoteLog::trim(Position position, TrimHolder& holder) {
       call<client::Trimmed>(client::Trim{0, position}, Needs::leader, usual_deadline_ns());
   if (!trimmed) return trimmed.error().code;
   holder = {trimmed->holder, trimmed->reader, trimmed->expires_in_ns};
-  return trimmed->code;
+  if (trimmed->code != Code::held) return trimmed->code;
+  return noted({Code::held, why_held(holder)});
 }
 
-Position RemoteLog::trimmable() {
-  const auto trimmed = call<client::Trimmed>(client::Trim{}, Needs::leader, usual_deadline_ns());
-  return trimmed ? trimmed->trimmable : Position{};
+Result<Position> RemoteLog::trimmable() {
+  return call<client::Trimmed>(client::Trim{}, Needs::leader, usual_deadline_ns())
+      .map([](const client::Trimmed& said) { return said.trimmable; });
 }
 
-Code RemoteLog::change_members_and_wait(const MemberChange& change, uint64_t timeout_ns) {
+Code RemoteLog::change_members(const MemberChange& change, uint64_t timeout_ns) {
   const uint64_t deadline_ns = deadline_in(timeout_ns);
   client::ChangeMembers request{0,           change.add,    change.learn, change.remove,
                                 change.view, change.standby};
   for (bool taken = false; !has_passed(deadline_ns); std::this_thread::sleep_for(kChangePause)) {
     // As LogImpl::change_members_and_wait(), which explains the codes.
-    bool sent_again = false;
-    const auto done = call<client::Done>(request, Needs::leader, deadline_ns, &sent_again);
+    Delivery delivery;
+    const auto done = call<client::Done>(request, Needs::leader, deadline_ns, &delivery);
     if (!done) return as_timeout(done.error().code);
     // The first sending may itself have changed the view.
-    if (sent_again && done->code == Code::wrong_view) return Code::timed_out;
+    if (delivery.sent_again && done->code == Code::wrong_view) return Code::timed_out;
     const Code code = done->code == Code::exists && taken ? Code::ok : done->code;
     if (code == Code::again || code == Code::not_yet) continue;
     if (code != Code::ok || done->settled) return code;
@@ -228,12 +301,13 @@ Code RemoteLog::change_members_and_wait(const MemberChange& change, uint64_t tim
   return Code::timed_out;
 }
 
-Code RemoteLog::hand_over_and_wait(ReplicaId to, uint64_t timeout_ns) {
+Code RemoteLog::hand_over(ReplicaId to, uint64_t timeout_ns) {
   const uint64_t deadline_ns = deadline_in(timeout_ns);
   for (; !has_passed(deadline_ns); std::this_thread::sleep_for(kChangePause)) {
     const auto done = call<client::Done>(client::HandOver{0, to}, Needs::leader, deadline_ns);
     if (!done) return as_timeout(done.error().code);
-    if (done->code != Code::ok || known_leader_.id() == to) return done->code;
+    if (done->code != Code::ok || known_leader_.id() == to || only_ != ReplicaId{})
+      return done->code;
   }
   return Code::timed_out;
 }
@@ -252,9 +326,9 @@ Result<monitoring::LogStatus> RemoteLog::status() {
                                          node->replica, name_));
 }
 
-std::string RemoteLog::status_json() {
-  const auto said = call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns());
-  return said ? log_part_of(said->json, name_) : "{}";
+Result<std::string> RemoteLog::status_json() {
+  return call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns())
+      .map([&](const client::StatusIs& said) { return log_part_of(said.json, name_); });
 }
 
 }  // namespace caisson::engine

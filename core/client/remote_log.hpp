@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A log of another process. It has the calls of LogImpl that the public Log needs; see
-// caisson/client.hpp. Any thread.
+// A log of another process; see caisson/client.hpp. Any thread.
 #pragma once
 
 #include "core/client/handles.hpp"
@@ -8,12 +7,14 @@
 
 namespace caisson::engine {
 
-class RemoteLog {
+class RemoteLog final : public AnyLog {
  public:
-  // An empty name stands for the nodes themselves.
-  RemoteLog(ClientContext& context, std::string name) : context_(context), name_(std::move(name)) {}
+  // An empty name stands for the nodes themselves. With `only`, all calls go to that replica.
+  RemoteLog(ClientContext& context, std::string name, ReplicaId only = {})
+      : context_(context), name_(std::move(name)), only_(only) {}
 
   const std::string& name() const { return name_; }
+  ReplicaId only() const { return only_; }
   ClientContext& context() const { return context_; }
   KnownLeader& known_leader() { return known_leader_; }
   // A link that no call uses now, or a new one.
@@ -21,12 +22,18 @@ class RemoteLog {
 
   // Waits until a node has accepted this client for this log.
   Result<void> reach();
+
+  struct Delivery {
+    ReplicaId node;  // that has got the request last
+    bool sent_again = false;
+    bool refused = false;  // the error is that node's answer
+  };
   // Sends a request, again after each change of the node, and returns its only reply. `Failed`
   // becomes an Error. If the request has a timeout, it is set to the time left until `deadline_ns`.
   template <class Answer>
   Result<Answer> call(client::RequestBody request, Needs needs, uint64_t deadline_ns,
-                      bool* sent_again = nullptr) {
-    auto reply = call_any(std::move(request), needs, deadline_ns, sent_again);
+                      Delivery* delivery = nullptr) {
+    auto reply = call_any(std::move(request), needs, deadline_ns, delivery);
     if (!reply) return tl::unexpected(reply.error());
     if (auto* const answer = std::get_if<Answer>(&*reply)) return std::move(*answer);
     return fail(Code::invalid, "a node gave an answer of another kind: is it caisson?");
@@ -34,42 +41,60 @@ class RemoteLog {
   uint64_t usual_deadline_ns() const;
   // ok: the log has committed this entry · fenced: it holds another one there, or none.
   Code confirm(Token entry, uint64_t deadline_ns);
-
-  Code read(Position position, std::vector<std::byte>& out, Token* token);
-  Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
-                     Token* token);
-  Result<Position> read_point_and_wait(ReadPath path, uint64_t timeout_ns);
-  Result<Position> position_at_and_wait(int64_t wall_ns);
-  Code wait_for(Position position, uint64_t timeout_ns);
-  Position tail() { return describe().committed; }
-  Marks marks();
-  Leadership leadership();
-  Members members() { return describe().details.members; }
-  std::vector<StandbyLag> standbys() { return describe().details.standbys; }
-  Code trim(Position position, TrimHolder& holder);
-  Position trimmable();
-  Code change_members_and_wait(const MemberChange& change, uint64_t timeout_ns);
-  Code hand_over_and_wait(ReplicaId to, uint64_t timeout_ns);
   Result<monitoring::NodeStatus> node_status();  // of any node that answers
-  Result<monitoring::LogStatus> status();
-  std::string status_json();
+  std::string explain(Code code) const;          // see Log
+
+  Result<std::unique_ptr<AnyAppender>> appender(const AppenderOptions& options) override;
+  Result<std::unique_ptr<AnyHold>> hold(Position from, const HoldOptions& options) override;
   // remote_streams.cpp
   Result<std::unique_ptr<AnySubscription>> subscribe(Position from,
-                                                     const SubscribeOptions& options);
-  Result<std::unique_ptr<EventSource>> events();
+                                                     const SubscribeOptions& options) override;
+  Result<std::unique_ptr<EventSource>> events() override;
+
+  Code read(Position position, std::vector<std::byte>& out, Token* token) override;
+  Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
+                     Token* token) override;
+  Result<Position> read_point(ReadPath path, uint64_t timeout_ns) override;
+  Result<Position> position_at(int64_t wall_ns) override {
+    return position_at(wall_ns, usual_deadline_ns());
+  }
+  Result<Position> position_at(int64_t wall_ns, uint64_t deadline_ns);
+  Code wait_for(Position position, uint64_t timeout_ns) override;
+
+  Position tail() override { return last_overview().marks.committed; }
+  Marks marks() override { return last_overview().marks; }
+  Leadership leadership() override { return last_overview().leadership; }
+  Members members() override { return last_overview().members; }
+  std::vector<StandbyLag> standbys() override { return last_overview().standbys; }
+  Result<LogOverview> overview() override;
+  Result<monitoring::LogStatus> status() override;
+  Result<std::string> status_json() override;
+
+  Code trim(Position position, TrimHolder& holder) override;
+  Result<Position> trimmable() override;
+  Code change_members(const MemberChange& change, uint64_t timeout_ns) override;
+  Code hand_over(ReplicaId to, uint64_t timeout_ns) override;
+  Code mark_applied(Position /*position*/) override { return Code::unsupported; }
+  // orphan_source.cpp
+  Result<Orphans> orphans(OrphanPayloads payloads) override;
+  Code discard_orphans(uint64_t id) override;
 
  private:
   Result<client::ReplyBody> call_any(client::RequestBody request, Needs needs, uint64_t deadline_ns,
-                                     bool* sent_again);
+                                     Delivery* delivery);
+  Result<client::ReplyBody> exchange(client::RequestBody request, Needs needs, uint64_t deadline_ns,
+                                     Delivery& delivery);
   void give_back(std::unique_ptr<LeaderLink> link);
-  client::LogOpened describe();
+  Code noted(const Error& error) const;  // keeps it for explain()
+  LogOverview last_overview();           // the last answer, without a leader, if none comes
 
   ClientContext& context_;
   const std::string name_;
+  const ReplicaId only_;
   KnownLeader known_leader_;
   std::mutex mutex_;  // guards the rest
   std::vector<std::unique_ptr<LeaderLink>> idle_;
-  client::LogOpened described_;
+  LogOverview described_;
   Term described_term_;  // the highest one in any description
 };
 

@@ -1,65 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Subscriptions and events of a client. Each is one request that goes on for ever, and is made
 // again at every new node.
+#include "base/deadline.hpp"
 #include "base/text.hpp"
-#include "core/client/remote_log.hpp"
-#include "core/log/view_entry.hpp"
-#include "core/threads/clock.hpp"
+#include "core/client/lasting_request.hpp"
+#include "core/log/view_format.hpp"
 
 namespace caisson::engine {
 
 namespace {
-
-class LastingRequest {
- public:
-  explicit LastingRequest(RemoteLog& log) : link_(log.take_link()) {}
-
-  // The next reply. `make` gets the answer of a new node to OpenLog, and returns the request for
-  // it.
-  template <class Answer, class Make>
-  Result<Answer> next(uint64_t deadline_ns, const Make& make) {
-    const Clock& clock = Clock::instance();
-    // A handshake takes several steps, and would time out if a caller that polls rarely made one
-    // each time.
-    if (link_->connection(Needs::any_node) == 0 && clock.now_ns() > called_ns_ + kRarelyNs) {
-      deadline_ns = std::max(deadline_ns, clock.now_ns() + kRarelyNs / 10);
-    }
-    for (bool ran = false; !ran || !link_->hopeless(); ran = true) {
-      if (const uint64_t now_on = link_->connection(Needs::any_node);
-          now_on != 0 && now_on != sent_on_) {
-        Result<client::RequestBody> request = make(link_->opened());
-        if (!request) return tl::unexpected(request.error());
-        id_ = link_->send(std::move(*request));
-        sent_on_ = now_on;
-      }
-      called_ns_ = clock.now_ns();
-      while (auto reply = link_->receive()) {
-        if (reply->id != id_) continue;
-        if (auto* const answer = std::get_if<Answer>(&reply->body)) return std::move(*answer);
-        const auto* const failed = std::get_if<client::Failed>(&reply->body);
-        if (failed == nullptr) continue;
-        sent_on_ = 0;
-        if (!passes_with_the_lead(failed->code)) return fail(failed->code, failed->message);
-        link_->give_up({failed->code, failed->message});
-      }
-      if (ran && called_ns_ >= deadline_ns) return fail(Code::timed_out, {});
-      link_->run(deadline_ns);
-    }
-    return tl::unexpected(link_->failure());
-  }
-  // Gives a timeout its reason.
-  Error explained(const Error& error) const {
-    return error.code == Code::timed_out ? link_->failure() : error;
-  }
-  LeaderLink& link() { return *link_; }
-
- private:
-  static constexpr uint64_t kRarelyNs = 500'000'000;
-  const std::unique_ptr<LeaderLink> link_;
-  uint64_t sent_on_ = 0;
-  uint64_t id_ = 0;
-  uint64_t called_ns_ = 0;
-};
 
 tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
   return fail(
@@ -71,8 +20,9 @@ tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
 class RemoteSubscription final : public AnySubscription {
  public:
   RemoteSubscription(RemoteLog& log, Position from, const SubscribeOptions& options)
-      : context_(log.context()),
-        request_(log),
+      : AnySubscription(OneCaller::Check::exact),
+        context_(log.context()),
+        request_(log, Needs::any_node, [this](const auto& node) { return request_for(node); }),
         views_(options.views),
         hold_ttl_ns_(std::min(options.hold_ttl_ns, kHoldTtlMaxNs)),
         seen_(options.seen) {
@@ -94,14 +44,14 @@ class RemoteSubscription final : public AnySubscription {
   Code next_wait(Entry& out, uint64_t timeout_ns) override {
     if (context_.closed()) return Code::closed;
     if (taken_ == page_.entries.size()) {
-      const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
+      const uint64_t deadline_ns = deadline_in(timeout_ns);
       while (taken_ == page_.entries.size()) {
         passed_ = Position{page_.next.value - 1};
         seen_ = page_.seen(seen_);
         const auto fetched = fetch(deadline_ns);
         if (fetched) continue;
         // A node renews the hold by itself while it has nothing to send.
-        if (fetched.error().code == Code::timed_out) renewed_ns_ = Clock::instance().now_ns();
+        if (fetched.error().code == Code::timed_out) renewed_ns_ = monotonic_ns();
         return fetched.error().code;
       }
     }
@@ -122,6 +72,9 @@ class RemoteSubscription final : public AnySubscription {
   }
   Position passed() const override { return passed_; }
   Token seen() const override { return seen_; }
+  Result<void> contact() const override { return request_.contact(); }
+  std::string explain(Code code) const override { return request_.explain(code); }
+  Result<int> descriptor() override { return request_.link().descriptor(); }
 
  private:
   static constexpr uint64_t kHoldTtlMaxNs = 10'000'000'000;
@@ -130,24 +83,25 @@ class RemoteSubscription final : public AnySubscription {
 
   // The buffers of the connection may last for minutes, in which the node sees no progress.
   void renew_hold() {
-    const uint64_t now_ns = Clock::instance().now_ns();
+    const uint64_t now_ns = monotonic_ns();
     if (now_ns < renewed_ns_ + renewal_pause_ns()) return;
     renewed_ns_ = now_ns;
     request_.link().show_life();
   }
 
+  Result<client::RequestBody> request_for(const client::LogOpened& node) {
+    if (views_ && !node.details.known) return too_old_for("views", request_.link().node());
+    client::Read read;
+    read.from = page_.next;
+    read.follow = read.progress = true;
+    read.views = views_;
+    read.hold_ttl_us = (hold_ttl_ns_ + renewal_pause_ns()) / 1000 + 1;
+    read.seen = seen_;
+    return read;
+  }
+
   Result<void> fetch(uint64_t deadline_ns) {
-    auto page = request_.next<client::Entries>(
-        deadline_ns, [&](const client::LogOpened& node) -> Result<client::RequestBody> {
-          if (views_ && !node.details.known) return too_old_for("views", request_.link().node());
-          client::Read read;
-          read.from = page_.next;
-          read.follow = read.progress = true;
-          read.views = views_;
-          read.hold_ttl_us = (hold_ttl_ns_ + renewal_pause_ns()) / 1000 + 1;
-          read.seen = seen_;
-          return read;
-        });
+    auto page = request_.next<client::Entries>(deadline_ns);
     if (!page) return tl::unexpected(page.error());
     page_ = std::move(*page);
     taken_ = 0;
@@ -159,7 +113,7 @@ class RemoteSubscription final : public AnySubscription {
   const bool views_;
   const uint64_t hold_ttl_ns_;
   Token seen_;
-  uint64_t renewed_ns_ = Clock::instance().now_ns();
+  uint64_t renewed_ns_ = monotonic_ns();
   client::Entries page_;
   size_t taken_ = 0;  // of its entries
   Position passed_;
@@ -168,36 +122,57 @@ class RemoteSubscription final : public AnySubscription {
 
 class RemoteEvents final : public EventSource {
  public:
-  explicit RemoteEvents(RemoteLog& log) : log_(log), request_(log) {}
+  explicit RemoteEvents(RemoteLog& log)
+      : log_(log),
+        request_(log, Needs::any_node, [this](const auto& node) { return request_for(node); }) {}
 
   Result<void> begin() {
-    const auto first = fetch(log_.usual_deadline_ns());
+    const auto first = request_.next<client::LogOpened>(log_.usual_deadline_ns());
     if (!first) return tl::unexpected(request_.explained(first.error()));
-    first_ = *first;
+    said_ = first->details.condition;
     return {};
   }
+  std::string explain(Code code) const override { return request_.explain(code); }
+  Result<int> descriptor() override { return request_.link().descriptor(); }
 
  private:
-  Result<LogCondition> fetch(uint64_t deadline_ns) {
-    return request_
-        .next<client::LogOpened>(deadline_ns,
-                                 [&](const client::LogOpened& node) -> Result<client::RequestBody> {
-                                   if (!node.details.known)
-                                     return too_old_for("events", request_.link().node());
-                                   return client::OpenLog{log_.name(), true};
-                                 })
-        .map([](const client::LogOpened& now) { return now.details.condition; });
+  static constexpr uint64_t kLeaderlessNs = 1'000'000'000;  // longer than a usual failover
+  static constexpr uint64_t kEventLookNs = 100'000'000;
+
+  Result<client::RequestBody> request_for(const client::LogOpened& node) {
+    if (!node.details.known) return too_old_for("events", request_.link().node());
+    return client::OpenLog{log_.name(), true};
   }
-  Code await_condition(LogCondition& out, uint64_t deadline_ns) override {
-    const auto now = first_ ? *std::exchange(first_, std::nullopt) : fetch(deadline_ns);
-    if (!now) return now.error().code;
-    out = *now;
+
+  // The last word of a node holds only while a node answers.
+  LogCondition present() {
+    const LeaderLink& link = request_.link();
+    if (link.answered() || link.unserved_ns() < kLeaderlessNs) return said_;
+    return {{}, {}, said_.view, said_.suspected, {}, {}};
+  }
+
+  Code await_condition(LogCondition& out, uint64_t timeout_ns) override {
+    const uint64_t deadline_ns = deadline_in(timeout_ns);
+    const uint64_t reports_ns = deadline_in(log_.context().no_quorum_after_ns());
+    while (reported_ == present()) {
+      const auto now =
+          request_.next<client::LogOpened>(std::min(deadline_ns, deadline_in(kEventLookNs)));
+      if (now) said_ = now->details.condition;
+      if (now || reported_ != present()) continue;
+      const Code code = now.error().code;
+      if (code != Code::timed_out && code != Code::no_quorum) return code;
+      if (has_passed(deadline_ns) || (code == Code::no_quorum && has_passed(reports_ns)))
+        return code;
+    }
+    reported_ = out = present();
+    request_.link().want(LeaderLink::Wanted::now);
     return Code::ok;
   }
 
   RemoteLog& log_;
   LastingRequest request_;
-  std::optional<LogCondition> first_;
+  LogCondition said_;
+  std::optional<LogCondition> reported_;
 };
 
 }  // namespace

@@ -17,7 +17,7 @@ struct Unit {
   uint64_t ms;
   std::array<std::string_view, 4> names;  // longer ones than a letter may also end in an s
 };
-constexpr std::array<Unit, 7> kUnits{{{365 * kDayMs, {"y", "yr", "year"}},
+constexpr std::array<Unit, 7> kDurationUnits{{{365 * kDayMs, {"y", "yr", "year"}},
                                       {7 * kDayMs, {"w", "wk", "week"}},
                                       {kDayMs, {"d", "day"}},
                                       {3'600'000, {"h", "hr", "hour"}},
@@ -29,7 +29,7 @@ std::optional<uint64_t> unit_ms_of(std::string word) {
   if (word == "M") return std::nullopt;  // some mean months, some minutes
   for (char& letter : word) letter = static_cast<char>(std::tolower(letter));
   if (word.size() > 2 && word.back() == 's') word.pop_back();
-  for (const Unit& unit : kUnits) {
+  for (const Unit& unit : kDurationUnits) {
     if (!word.empty() && std::ranges::count(unit.names, word) != 0) return unit.ms;
   }
   return std::nullopt;
@@ -66,7 +66,7 @@ std::optional<uint64_t> duration_ms_of(std::string_view text) {
 }
 
 std::string duration_text(uint64_t ms) {
-  const auto unit = std::find_if(kUnits.begin() + 2, kUnits.end(),
+  const auto unit = std::find_if(kDurationUnits.begin() + 2, kDurationUnits.end(),
                                  [&](const Unit& each) { return ms % each.ms == 0; });
   return formatted("{}{}", ms / unit->ms, unit->names.front());
 }

@@ -103,7 +103,9 @@ Code AppenderImpl::ask(LogImpl& log, LogImpl::Opening opening, replication::Open
     if (now_ns >= deadline_ns) return Code::timed_out;
     asked->caller.sleep(deadline_ns - now_ns, [&] { return !answered(); });
   }
-  if (const Code code = log.await(answered, deadline_ns); code != Code::ok) return code;
+  if (const Code code = log.await(answered, deadline_ns, LogImpl::Wait::to_its_end);
+      code != Code::ok)
+    return code;
   opened = std::move(asked->opened);
   return asked->code;
 }
@@ -400,7 +402,7 @@ Completion AppenderImpl::await(uint32_t ticket) {
     return false;
   };
   // The lane ends the append at its deadline, so the wait needs no deadline.
-  if (log_.await(resolved, kNever) == Code::closed) {
+  if (log_.await(resolved, kNever, LogImpl::Wait::to_its_end) == Code::closed) {
     result.code = Code::closed;
   }
   return result;
@@ -430,7 +432,8 @@ Code AppenderImpl::flush(uint64_t timeout_ns) {
   return lane_->dropped() ? Code::closed : code;
 }
 
-Code AppenderImpl::make_durable(uint64_t deadline_ns) {
+Code AppenderImpl::make_durable(uint64_t timeout_ns) {
+  const uint64_t deadline_ns = clock_.deadline_ns(timeout_ns);
   if (inline_ && !log_.closed()) log_.replica().flush();
   const Code flushed = log_.await(
       [&] {

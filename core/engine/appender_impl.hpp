@@ -31,7 +31,7 @@ class AppenderImpl final : public AnyAppender {
   size_t completions(std::span<Completion> out) override;
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) override;
   Code flush(uint64_t timeout_ns) override;
-  Code make_durable(uint64_t deadline_ns) override;
+  Code make_durable(uint64_t timeout_ns) override;
   EntryIdentity last_identity() const override {
     return {client_, incarnation_, next_sequence_ - 1};
   }

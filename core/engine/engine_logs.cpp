@@ -242,7 +242,7 @@ Result<void> EngineImpl::host(const LogOptions& log) {
     parts->archivist = archivist;
     auto made = std::make_unique<HostedLog>(log, poller, std::move(*parts), *forwarding_);
     made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
-    made->handle.reset(new Log(&made->log, &made->at_leader));
+    made->handle.reset(new Log(&made->local, &made->at_leader));
     made->log.set_state_status([this, &of = made->log] { return courier_->status(of); });
     poller.add(made->log);
     poller.add(*made->exchange);

@@ -160,8 +160,9 @@ class LogImpl {
   void detach(std::shared_ptr<Lane> lane);
   // Waits until `done()` is true: ok, timed_out or closed. With an inline poller it runs the engine
   // meanwhile.
+  enum class Wait : bool { interruptible, to_its_end };
   template <class Done>
-  Code await(Done&& done, uint64_t deadline_ns) const;
+  Code await(Done&& done, uint64_t deadline_ns, Wait wait = Wait::interruptible) const;
   // For a thread that waits for entries by other means, after each look that has found none.
   void expect_entries() const;
   // Gives the readers' holds to the replica now.

@@ -76,7 +76,7 @@ Position LogImpl::trimmable() {
   const uint64_t deadline_ns = poller_.clock().deadline_ns(kTrimPatienceNs);
   while (state_.time_marks().trimmed() && ask_for_holds() == Code::again &&
          poller_.clock().now_ns() < deadline_ns)
-    (void)await([] { return false; }, poller_.clock().deadline_ns(kTrimLookNs));
+    (void)await([] { return false; }, poller_.clock().deadline_ns(kTrimLookNs), Wait::to_its_end);
   Position through;
   (void)poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
@@ -111,7 +111,7 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
     if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
-    (void)await([&] { return trimmed() >= position; }, look_again_ns);
+    (void)await([&] { return trimmed() >= position; }, look_again_ns, Wait::to_its_end);
   } while (poller_.clock().now_ns() < deadline_ns);
   if (code != Code::held) return code;
   if (!held_here) {
@@ -196,7 +196,7 @@ Code LogImpl::change_members_and_wait(const MemberChange& change, uint64_t timeo
         std::min(deadline_ns, poller_.clock().deadline_ns(kChangeLookNs));
     const Code waited = await([&] { return members().settled(); }, look_again_ns);
     if (waited == Code::closed) return Code::closed;
-    if (poller_.clock().now_ns() >= deadline_ns) return Code::timed_out;
+    if (poller_.clock().now_ns() >= deadline_ns || interrupted()) return Code::timed_out;
   }
 }
 

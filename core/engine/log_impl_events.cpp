@@ -11,8 +11,9 @@ class LocalEvents final : public EventSource {
   explicit LocalEvents(const LogImpl& log) : log_(log), next_(log.conditions().latest()) {}
 
  private:
-  Code await_condition(LogCondition& out, uint64_t deadline_ns) override {
-    return log_.await([&] { return log_.conditions().read(next_, out); }, deadline_ns);
+  Code await_condition(LogCondition& out, uint64_t timeout_ns) override {
+    return log_.await([&] { return log_.conditions().read(next_, out); },
+                      log_.poller().clock().deadline_ns(timeout_ns));
   }
 
   const LogImpl& log_;

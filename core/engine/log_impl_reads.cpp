@@ -73,7 +73,8 @@ Result<Position> LogImpl::read_point_and_wait(ReadPath path, uint64_t timeout_ns
     });
   });
   if (!ran) return fail(Code::closed, "the engine is closed");
-  (void)await([&] { return answer.here.load(std::memory_order_acquire); }, kNever);
+  (void)await([&] { return answer.here.load(std::memory_order_acquire); }, kNever,
+              Wait::to_its_end);
   if (answer.point.code == Code::ok) return answer.point.position;
   return fail(answer.point.code, why_unread(answer.point.code));
 }

@@ -10,6 +10,7 @@
 
 #include "core/client/remote_log.hpp"
 #include "core/engine/endpoint_exchange.hpp"
+#include "core/engine/local_log.hpp"
 #include "core/engine/log_impl.hpp"
 
 namespace caisson::engine {
@@ -17,10 +18,13 @@ namespace caisson::engine {
 // All that belongs to one log.
 struct HostedLog {
   HostedLog(const LogOptions& options, Poller& poller, LogParts parts, ClientContext& forwarding)
-      : log(options, poller, std::move(parts)), at_leader(forwarding, options.name) {}
+      : log(options, poller, std::move(parts)),
+        at_leader(forwarding, options.name),
+        local(log, at_leader) {}
 
   LogImpl log;
   RemoteLog at_leader;  // for calls that are forwarded
+  LocalLog local;
   std::unique_ptr<EndpointExchange> exchange;
   std::unique_ptr<Log> handle;  // the application's
 };

@@ -4,24 +4,23 @@
 #include <memory>
 
 #include "caisson/caisson.hpp"
+#include "core/client/handles.hpp"
 #include "core/engine/log_impl.hpp"
-#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 
-class ReaderHoldImpl {
+class ReaderHoldImpl final : public AnyHold {
  public:
   // Position 0: from the oldest entry that the log still holds.
   static Result<std::unique_ptr<ReaderHoldImpl>> open(LogImpl& log, Position from,
                                                       const HoldOptions& options);
-  ~ReaderHoldImpl() { log_.holds().give_back(seat_); }
+  ~ReaderHoldImpl() override { log_.holds().give_back(seat_); }
   ReaderHoldImpl(const ReaderHoldImpl&) = delete;
   ReaderHoldImpl& operator=(const ReaderHoldImpl&) = delete;
 
-  Code renew();
-  Code advance(Position from);
-  Position from() const { return seat_.nothing_above() + 1; }
-  bool inherited() const { return process_.inherited(); }
+  Code renew() override;
+  Code advance(Position from) override;
+  Position from() const override { return seat_.nothing_above() + 1; }
 
  private:
   ReaderHoldImpl(LogImpl& log, ReaderHolds::Seat& seat, uint64_t ttl_ns)
@@ -30,7 +29,6 @@ class ReaderHoldImpl {
   LogImpl& log_;
   ReaderHolds::Seat& seat_;
   const uint64_t ttl_ns_;
-  ProcessMark process_;
 };
 
 // Takes a seat that keeps the entries from `from` on from being trimmed. Fails with `trimmed` if

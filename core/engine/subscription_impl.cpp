@@ -111,6 +111,13 @@ Code SubscriptionImpl::next_wait(Entry& out, uint64_t timeout_ns) {
   return waited == Code::ok ? code : waited;
 }
 
+Result<void> SubscriptionImpl::contact() const {
+  if (log_.leadership().leader != ReplicaId{}) return {};
+  return fail(Code::no_quorum, "log '" + log_.name() +
+                                   "': this replica knows no leader; start the other voters, or "
+                                   "see caisson status");
+}
+
 Code SubscriptionImpl::flush(uint64_t timeout_ns) {
   if (!speculative_) return log_.closed() ? Code::closed : Code::ok;
   Code code = Code::not_yet;

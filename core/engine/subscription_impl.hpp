@@ -28,6 +28,7 @@ class SubscriptionImpl final : public AnySubscription {
     return speculative_ ? speculative_->last() : source_.passed();
   }
   Token seen() const override { return seen_ != Token{} ? seen_ : continuity_.seen(); }
+  Result<void> contact() const override;
 
  private:
   SubscriptionImpl(LogImpl& log, ReaderHolds::Seat& hold, Position from,

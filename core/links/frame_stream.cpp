@@ -116,6 +116,7 @@ void FrameStream::take_over(std::shared_ptr<Owner> owner, size_t frame_bytes_max
 size_t FrameStream::receive(std::span<char> to, asio::error_code& error) {
   const ssize_t bytes = ::recv(socket_.native_handle(), to.data(), to.size(), MSG_DONTWAIT);
   more_input_ = bytes == std::ssize(to);
+  if (bytes > 0 && owner_) owner_->on_stream_bytes();
   if (bytes > 0) return static_cast<size_t>(bytes);
   if (bytes == 0) error = asio::error::eof;
   if (bytes < 0 && errno != EAGAIN) error = last_socket_error();

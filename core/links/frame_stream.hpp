@@ -28,6 +28,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   class Owner {
    public:
     virtual ~Owner() = default;
+    // Bytes have arrived, which may be only a part of a frame. It must not close the stream.
+    virtual void on_stream_bytes() {}
     virtual void on_stream_frame(std::string frame) = 0;
     virtual void on_stream_drained() {}
     // The last call. close() does not cause it.
@@ -81,6 +83,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // The frames of the queue have been pumped. Null: the connection has ended.
   std::unique_ptr<transport::OpenSocket> release();
 
+  bool within_frame() const { return begin_ != end_; }  // a part of the next one has arrived
   bool closed() const { return closed_; }
 
  private:

@@ -46,6 +46,7 @@ class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial
   // Calls `done` once, from the io_context's thread, unless cancelled first.
   static std::shared_ptr<Dial> start(asio::io_context& io, DialOptions options, Done done);
   void cancel();
+  Error too_late() const;  // the result if the time ran out now
 
   Dial(asio::io_context& io, DialOptions options, Done done);
 
@@ -54,7 +55,6 @@ class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial
   void connect(const asio::ip::tcp::resolver::results_type& endpoints);
   void connect_next(asio::error_code before);
   void greet();
-  Error too_late() const;
   Result<void> check_certificate();
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;

@@ -88,6 +88,7 @@ class ClientHandler {
  public:
   virtual ~ClientHandler() = default;
   virtual void on_frame(std::string frame) = 0;
+  virtual void on_slow_frame() {}                // every 100 ms in which bytes of one frame arrive
   virtual void on_drained() {}                   // the queue fell below half after an `again`
   virtual void on_closed(const Error& why) = 0;  // the last call
 };

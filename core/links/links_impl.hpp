@@ -168,6 +168,7 @@ class ClientSession : public FrameStream::Owner,
   void end(const Error& why);
 
  private:
+  void on_stream_bytes() override;
   void on_stream_frame(std::string frame) override;
   void on_stream_drained() override;
   void on_stream_closed(const Error& why) override;
@@ -180,6 +181,8 @@ class ClientSession : public FrameStream::Owner,
   std::shared_ptr<ClientHandler> handler_;
   bool paused_by_owner_ = false;
   bool paused_by_queue_ = false;
+  bool within_frame_ = false;  // bytes have arrived since the last whole frame
+  uint64_t slow_at_ns_ = 0;    // when that frame counts as slow; 0: not measured yet
 };
 
 class Links::Impl {

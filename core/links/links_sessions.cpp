@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "base/clock.hpp"
 #include "base/text.hpp"
 #include "core/links/links_impl.hpp"
 
@@ -18,6 +19,8 @@ constexpr unsigned kPeerLostAfterMs = 5'000;
 // When a link comes up, only so many of the frames that waited for it are sent. Older ones are out
 // of date, because every exchange is retried.
 constexpr size_t kFramesKeptOverReconnect = 16;
+
+constexpr uint64_t kSlowFrameNs = 100'000'000;
 
 }  // namespace
 
@@ -436,7 +439,18 @@ void ClientSession::pause_until_drained() {
   stream_->pause_reading(true);
 }
 
-void ClientSession::on_stream_frame(std::string frame) { handler_->on_frame(std::move(frame)); }
+void ClientSession::on_stream_bytes() {
+  if (!std::exchange(within_frame_, true)) return;
+  const uint64_t now_ns = monotonic_ns();
+  if (slow_at_ns_ != 0 && now_ns < slow_at_ns_) return;
+  if (std::exchange(slow_at_ns_, now_ns + kSlowFrameNs) != 0) handler_->on_slow_frame();
+}
+
+void ClientSession::on_stream_frame(std::string frame) {
+  within_frame_ = false;
+  slow_at_ns_ = 0;
+  handler_->on_frame(std::move(frame));
+}
 
 void ClientSession::on_stream_drained() {
   paused_by_queue_ = false;

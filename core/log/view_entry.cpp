@@ -28,21 +28,4 @@ ViewEntry view_entry(const Cursor& at, const Membership& view, Term term, bool a
   return entry;
 }
 
-Members members_of(const Membership& membership, Position position, bool committed) {
-  const auto voters = static_cast<uint32_t>(membership.voters.count());
-  return {membership.view,
-          position,
-          committed,
-          membership.voters,
-          membership.outgoing,
-          membership.learners,
-          membership.joining,
-          membership.leaving,
-          membership.quorum.commits(voters),
-          membership.quorum.elects(voters),
-          membership.standbys,
-          membership.standby_bounds,
-          membership.away};
-}
-
 }  // namespace caisson::log

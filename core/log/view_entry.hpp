@@ -26,7 +26,4 @@ inline bool names_regions(const EntryHeader& header, const Membership& view) {
   return header.view == view.view.value && header.commit_lag != 0;
 }
 
-// Converts a view for the API.
-Members members_of(const Membership& membership, Position position, bool committed);
-
 }  // namespace caisson::log

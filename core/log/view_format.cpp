@@ -91,4 +91,21 @@ std::optional<Membership> decode_view(std::span<const std::byte> payload) {
   return consistent(m) ? std::optional(m) : std::nullopt;
 }
 
+Members members_of(const Membership& membership, Position position, bool committed) {
+  const auto voters = static_cast<uint32_t>(membership.voters.count());
+  return {membership.view,
+          position,
+          committed,
+          membership.voters,
+          membership.outgoing,
+          membership.learners,
+          membership.joining,
+          membership.leaving,
+          membership.quorum.commits(voters),
+          membership.quorum.elects(voters),
+          membership.standbys,
+          membership.standby_bounds,
+          membership.away};
+}
+
 }  // namespace caisson::log

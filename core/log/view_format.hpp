@@ -122,4 +122,7 @@ std::vector<std::byte> encode_view(const Membership& membership);
 // Empty: this is no view's payload, or it contradicts itself.
 std::optional<Membership> decode_view(std::span<const std::byte> payload);
 
+// Converts a view for the API.
+Members members_of(const Membership& membership, Position position, bool committed);
+
 }  // namespace caisson::log

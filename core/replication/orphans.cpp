@@ -47,12 +47,6 @@ void judge(OrphanEntry& entry, const log::Named& named, const log::LogState& log
   entry.again = Position{known->position};
 }
 
-uint64_t mix(uint64_t hash, uint64_t word) {
-  hash = (hash ^ word) * 0x9e3779b97f4a7c15u;
-  hash = (hash ^ (hash >> 32)) * 0xd6e8feb86659fd93u;
-  return hash ^ (hash >> 29);
-}
-
 }  // namespace
 
 OrphanRecord describe(const SalvageRecord& record) {
@@ -110,17 +104,6 @@ OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
   }
   page.last = true;
   return page;
-}
-
-uint64_t resubmission_client(const LogIdentity& log, Term term, Position first) {
-  uint64_t hash = 0x6f727068616e73;  // "orphans"
-  for (size_t i = 0; i < log.cluster.size(); i += 8) {
-    uint64_t word = 0;
-    std::memcpy(&word, log.cluster.data() + i, sizeof word);
-    hash = mix(hash, word);
-  }
-  hash = mix(mix(mix(hash, log.log), term.value), first.value);
-  return hash == 0 ? 1 : hash;
 }
 
 }  // namespace caisson::replication

@@ -7,6 +7,7 @@
 
 #include "caisson/orphans.hpp"
 #include "core/log/log_state.hpp"
+#include "core/replication/resubmission_client.hpp"
 #include "core/replication/salvage.hpp"
 
 namespace caisson::replication {
@@ -33,10 +34,5 @@ OrphanRecord describe(const SalvageRecord& record);
 OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
                         const OrphanPageLimits& limits, const log::LogState& log,
                         Position committed);
-
-// The number of the client whose stream resubmits orphans. It is computed from their origin: the
-// leader of `term` appended the first of them at `first`. Every replica that kept them thus uses
-// the same stream, so that each entry is appended once.
-uint64_t resubmission_client(const LogIdentity& log, Term term, Position first);
 
 }  // namespace caisson::replication

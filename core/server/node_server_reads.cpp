@@ -48,11 +48,13 @@ void ServerSession::make_sure(uint64_t id, const client::Tail& request, LogImpl&
   tails_.push_back({id, &log, outcome});
   const uint64_t timeout_ns =
       request.timeout_us > UINT64_MAX / 1000 ? kNever : request.timeout_us * 1000;
-  log.read_point(static_cast<ReadPath>(request.path), timeout_ns,
-                 [outcome](const replication::ReadPoint& point) {
-                   outcome->point = point;
-                   outcome->done.store(true, std::memory_order_release);
-                 });
+  auto path = static_cast<ReadPath>(request.path);
+  // The path `log` commits an entry, so a reader could fill the ring with it.
+  if (path == ReadPath::log && !caller_->may(log, Right::append)) path = ReadPath::leader;
+  log.read_point(path, timeout_ns, [outcome](const replication::ReadPoint& point) {
+    outcome->point = point;
+    outcome->done.store(true, std::memory_order_release);
+  });
 }
 
 bool ServerSession::check_tails() {
@@ -145,6 +147,8 @@ bool ServerSession::advance(Reading& reading) {
     }
     if (code == Code::set_back) message += "; " + why_set_back(reading.asked.seen);
     if (code == Code::damaged) message += "; " + why_damaged(*reading.log, reading.next());
+    if (code == Code::trimmed) message += ": begin there, or later";
+    if (code == Code::closed) message += "; this node is ending: read from another one";
     caller_->fail(reading.request, code, std::move(message));
     reading.done = true;
     return true;

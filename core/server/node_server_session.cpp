@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/client/advice.hpp"
 #include "core/client/status_json.hpp"
 
 namespace caisson::engine {
@@ -45,6 +46,11 @@ void ServerSession::on_frame(std::string frame) {
   }
   heard_.store(true, std::memory_order_relaxed);
   bell_->ring();
+}
+
+// The client's question whether this node lives waits behind that frame.
+void ServerSession::on_slow_frame() {
+  if (!caller_->congested()) caller_->reply(0, client::Done{});
 }
 
 void ServerSession::on_closed(const Error&) {
@@ -217,7 +223,7 @@ bool ServerSession::check_openings() {
            } else {
              caller_->fail(opening.request, code,
                            "cannot open a stream on log '" + opening.log->name() +
-                               "': " + std::string(caisson::name(code)),
+                               "': " + why_not_opened(code),
                            caller_->hint_of(*opening.log));
            }
            return true;

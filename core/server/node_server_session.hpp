@@ -51,6 +51,7 @@ class ServerSession final : public ClientHandler {
 
   // ---- Links thread ----
   void on_frame(std::string frame) override;
+  void on_slow_frame() override;
   void on_closed(const Error& why) override;
 
   // ---- Server thread ----

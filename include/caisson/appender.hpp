@@ -152,6 +152,11 @@ class Appender {
   // which outcome, and they can still be taken. timed_out · closed: a close has dropped appends.
   [[nodiscard]] Code flush(uint64_t timeout_ns = kNoDeadline);
 
+  // As flush(), but takes all completions itself, and fails with the first one that is not ok.
+  // Returns the highest position among them; 0: there was none. After the timeout of this call, the
+  // completions can still be taken.
+  Result<Position> flush_and_check(uint64_t timeout_ns = kNoDeadline);
+
   // As flush(), and then waits until all acknowledged appends of this stream are committed,
   // whatever their level was (R10). ok: none of them can be lost any more · fenced: the leader that
   // acknowledged them was deposed first; open the next stream with AppenderOptions::told ·
@@ -174,6 +179,11 @@ class Appender {
 
   // The cause and the remedy of a code that an append has just ended with, for people.
   std::string explain(Code code) const;
+
+  // For an event loop: a file descriptor that is readable when completions() has work. Call that
+  // whenever it is; it may return none. The descriptor belongs to the Appender, and never changes.
+  // Do not read from it. unsupported: the stream is of an engine, without `forward` · io.
+  Result<int> descriptor();
 
  private:
   friend class Log;
@@ -217,7 +227,18 @@ struct AppenderOptions {
   //  - A batch has at most 1 MiB. claim() is `unsupported`.
   //  - The destructor waits up to 1 s for outstanding appends, and then drops them.
   //    Client::close_within() and Engine::close_within() report that.
+  //  - If the log has forgotten an idle stream without a `client`, the stream goes on under a new
+  //    identity.
   bool forward = false;
+  // The next two are `unsupported` on an engine without `forward`.
+  // true: the first refused append ends the stream, and all later ones get its code. Otherwise the
+  // stream takes appends again, also before the application has seen the refusal.
+  bool stop_at_refusal = false;
+  // With `resume`, at most 1024: the stream goes on so many entries before its end in the log. The
+  // application appends them again, and the log only compares them with its own. They complete with
+  // ok, identity_reused: the bytes differ, or aged_out: too old to compare. No new entry is sent
+  // before them. It implies stop_at_refusal.
+  uint32_t compare_last = 0;
 };
 
 }  // namespace caisson

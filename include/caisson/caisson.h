@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* caisson for C, and for other languages through C (R50). Link with -lcaisson-c.
+/* caisson for C, and for other languages through C (R50). Link with -lcaisson-c. A program
+ * that calls no caisson_engine_… function may link with -lcaisson-client-c instead.
  *
  * Each function does what the C++ call of the same name does, with the same rules for threads; see
  * caisson.hpp and the headers beside it.
@@ -11,6 +12,13 @@
  *
  * Errors. A function returns CAISSON_OK or another code. caisson_message() then has the cause and
  * the remedy. NULL for a required pointer is CAISSON_INVALID. Functions that free take NULL.
+ *
+ * Timeouts. A `timeout_ns` that is a parameter is taken as it is: 0 does not wait, and
+ * CAISSON_NO_DEADLINE waits for ever. In options, 0 is the default that the field names. All other
+ * calls of a client wait as long as its own timeout.
+ *
+ * Threads. An appender, a subscription and events belong to one thread at a time. The call of a
+ * second thread returns CAISSON_BUSY.
  *
  * Fork. In a child, a call on an inherited handle returns CAISSON_CLOSED, and freeing the handle
  * does nothing. The child may connect a client of its own.
@@ -79,6 +87,9 @@ const char* caisson_version(void);
 const char* caisson_code_name(caisson_code code);
 /* Of the last failure on this thread; valid until its next call. */
 const char* caisson_message(void);
+/* From now on, the waits of this thread end as if their time had run out, while `wanted` returns
+ * another value than 0. See interrupt.hpp. NULL removes the check. */
+void caisson_set_interrupt_check(int (*wanted)(void* context), void* context);
 
 /* ---- Engines and clients. Free their appenders, subscriptions and events first. ----
  *
@@ -103,12 +114,44 @@ caisson_code caisson_engine_metrics(caisson_engine* engine, const char** out);
 caisson_code caisson_engine_close(caisson_engine* engine);
 void caisson_engine_free(caisson_engine* engine);
 
+typedef struct {
+  uint64_t size;
+  const char* configuration_file; /* may be NULL; the other fields take the place of its keys */
+  const char* const* addresses;   /* "host:port" */
+  size_t address_count;
+  const char *ca_file, *certificate_file, *key_file;
+  uint64_t timeout_ns;         /* 0: client.timeout_ms of the file, or 10 s */
+  uint64_t no_quorum_after_ns; /* 0: 2 s */
+  void (*on_log)(void* log_context, const char* line);
+  void* log_context;
+} caisson_client_options;
+typedef struct {
+  const char *log, *address;
+  uint64_t replica, leads, silent_ns;
+} caisson_connection;
+typedef struct {
+  const caisson_connection* connections;
+  size_t connection_count;
+  uint64_t reconnections;
+  const char* last_problem;
+} caisson_client_state;
+
+/* Every function on such a client returns CAISSON_NO_QUORUM if no node answers. */
+caisson_code caisson_client_open(const caisson_client_options* options, caisson_client** out);
+/* The clients of these two hide that. Their subscriptions, events and caisson_log_wait_for time out
+ * as on a quiet log. Leadership, marks and members are the last answer, the status is "{}", and
+ * nothing is trimmable, all with CAISSON_OK. caisson_client_connect_to has a timeout of 10 s. */
 caisson_code caisson_client_connect(const char* configuration_file, caisson_client** out);
 caisson_code caisson_client_connect_to(const char* const* addresses, size_t count,
                                        const char* ca_file, const char* certificate_file,
                                        const char* key_file, caisson_client** out);
 caisson_code caisson_client_open_log(caisson_client* client, const char* name, caisson_log** out);
+caisson_code caisson_client_open_log_at(caisson_client* client, const char* name, uint32_t replica,
+                                        caisson_log** out);
+/* Client::state(). The pointers are valid until this thread asks for a state again. */
+caisson_code caisson_client_get_state(caisson_client* client, caisson_client_state* out);
 caisson_code caisson_client_close(caisson_client* client);
+caisson_code caisson_client_close_within(caisson_client* client, uint64_t timeout_ns);
 void caisson_client_free(caisson_client* client);
 
 /* ---- Logs ---- */
@@ -157,12 +200,13 @@ caisson_code caisson_log_hand_over(caisson_log* log, uint32_t to, uint64_t timeo
 
 typedef struct caisson_appender caisson_appender;
 typedef struct {
-  uint64_t size, client, timeout_ns;
+  uint64_t size, client, timeout_ns; /* 0: a random client; 10 s */
   caisson_identity told;
-  uint32_t outstanding_max, resume, await_leadership, forward;
+  uint32_t outstanding_max, resume, await_leadership, forward; /* outstanding_max 0: 1024 */
+  uint32_t stop_at_refusal, compare_last;
 } caisson_appender_options;
 typedef struct {
-  uint64_t size, durability, timeout_ns, view;
+  uint64_t size, durability, timeout_ns, view; /* 0: persisted; for ever; any view */
   caisson_bytes name;
 } caisson_append_options;
 typedef struct {
@@ -192,6 +236,10 @@ caisson_code caisson_appender_explain(caisson_appender* appender, caisson_code c
 /* CAISSON_OK: every append has its completion, which says whether it has succeeded.
  * CAISSON_CLOSED: a close has dropped appends. */
 caisson_code caisson_appender_flush(caisson_appender* appender, uint64_t timeout_ns);
+/* `position` may be NULL. */
+caisson_code caisson_appender_flush_and_check(caisson_appender* appender, uint64_t timeout_ns,
+                                              uint64_t* position);
+caisson_code caisson_appender_descriptor(caisson_appender* appender, int* out);
 caisson_code caisson_appender_make_durable(caisson_appender* appender, uint64_t timeout_ns);
 caisson_code caisson_appender_last_identity(caisson_appender* appender, caisson_identity* out);
 caisson_code caisson_appender_acknowledged(caisson_appender* appender, caisson_identity* out);
@@ -208,7 +256,7 @@ void caisson_appender_free(caisson_appender* appender);
 
 typedef struct caisson_subscription caisson_subscription;
 typedef struct {
-  uint64_t size, hold_ttl_ns;
+  uint64_t size, hold_ttl_ns; /* 0: for ever; of a client 10 s, which is its limit */
   const char* name;
   uint64_t seen_term, seen_position; /* SubscribeOptions::seen */
 } caisson_subscribe_options;
@@ -226,6 +274,8 @@ caisson_code caisson_subscription_next(caisson_subscription* subscription, caiss
 caisson_code caisson_subscription_passed(caisson_subscription* subscription, uint64_t* position);
 caisson_code caisson_subscription_seen(caisson_subscription* subscription, uint64_t* term,
                                        uint64_t* position);
+caisson_code caisson_subscription_contact(caisson_subscription* subscription);
+caisson_code caisson_subscription_descriptor(caisson_subscription* subscription, int* out);
 void caisson_subscription_free(caisson_subscription* subscription);
 
 typedef struct caisson_events caisson_events;
@@ -245,6 +295,7 @@ typedef struct {
 
 caisson_code caisson_log_events(caisson_log* log, caisson_events** out);
 caisson_code caisson_events_next(caisson_events* events, caisson_event* out, uint64_t timeout_ns);
+caisson_code caisson_events_descriptor(caisson_events* events, int* out);
 void caisson_events_free(caisson_events* events);
 
 #ifdef __cplusplus

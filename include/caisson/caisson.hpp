@@ -2,8 +2,10 @@
 // caisson: a replicated, durable, ordered log. This is the whole C++ API.
 //
 // Threads. An Engine and a Log may be used from any thread. An Appender, a Subscription and a Claim
-// belong to one thread at a time. With EngineOptions::inline_poller every call, Engine::poll()
-// included, comes from one and the same thread.
+// belong to one thread at a time; a call of a second thread does nothing, and returns `busy`. (On
+// an engine, two calls that begin in the same instant may escape that check.) With
+// EngineOptions::inline_poller every call, Engine::poll() included, comes from one and the same
+// thread. An InterruptScope ends the waits of its thread.
 //
 // Fork. A child cannot use the objects that it inherits. Their calls return `closed`, or an empty
 // value, and their destructors free nothing. The child may connect a Client of its own. The rings
@@ -38,6 +40,7 @@
 #include "caisson/client.hpp"
 #include "caisson/events.hpp"
 #include "caisson/hold.hpp"
+#include "caisson/interrupt.hpp"
 #include "caisson/log.hpp"
 #include "caisson/members.hpp"
 #include "caisson/options.hpp"

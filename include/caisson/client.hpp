@@ -7,22 +7,26 @@
 //  - Appends are sent again until their outcome is known, so no completion says `indefinite`.
 //    AppenderOptions::forward has the details.
 //  - tail(), marks(), members(), standbys(), leadership() and token() take a round trip. If no node
-//    answers, they return the last answer, without a leader.
+//    answers, they return the last answer, without a leader. ask_overview() fails instead.
 //  - A subscription delivers copies. It keeps only those entries from being trimmed that its node
 //    has yet to send, and only while it is read at least every 10 s, or hold_ttl_ns if that is
 //    less.
 //  - Calls that concern the memory of one replica answer `unsupported`: claim(), hold(),
-//    mark_applied(), orphans(), discard_orphans() and speculative subscriptions.
+//    mark_applied() and speculative subscriptions. orphans() and discard_orphans() need
+//    Client::open_log_at().
+//  - For a client that may not append, read_point() takes the path `leader` in place of `log`.
 //  - Every call may also fail as connect() does, or answer `denied` (LogOptions::rights).
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "caisson/interrupt.hpp"
 #include "caisson/log.hpp"
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
@@ -36,8 +40,42 @@ struct ClientOptions {
   TlsOptions tls{};  // the files are read again for new connections, so they may be renewed
   std::array<uint8_t, 16> cluster{};  // all 0: the one that the certificate names
   std::string name = "client";  // only without TLS; otherwise the certificate names the client
-  // How long connect() waits, and every call that has no timeout of its own.
+  // How long connect() waits, and every call that cannot be given a timeout. An append has its own
+  // (AppendOptions::timeout_ns), whose default is to wait for ever.
   uint64_t timeout_ns = 10'000'000'000;
+  // Tells "no leader answers" from "nothing has happened". Once no leader has answered for so long,
+  // subscriptions, events, wait_for() and the watches of recipes return no_quorum in place of
+  // timed_out and not_yet. A longer wait then ends after this time. They stay usable, and go on
+  // when a leader is back. 2 s is above a usual failover. kNoDeadline: never.
+  uint64_t no_quorum_after_ns = kNoDeadline;
+  // Gets a line whenever a connection is made, falls silent or ends. Any thread that uses the
+  // client may call it, and so may the client's own. It must not throw, or call caisson.
+  std::function<void(std::string_view line)> on_log{};
+};
+
+// The connections of a client, as it knows them without asking a node.
+struct ClientState {
+  struct Connection {
+    std::string log;  // empty: no log is open yet
+    std::string address;
+    ReplicaId replica;
+    bool leads = false;
+    // Since the node's last bytes. A connection on which no call waits asks for none, so it does
+    // not notice a node that is frozen or cut off.
+    uint64_t silent_ns = 0;
+  };
+  std::vector<Connection>
+      connections;             // without those that have ended, or that leave a call waiting
+  uint64_t reconnections = 0;  // connections that have replaced an earlier one
+  std::string last_problem;    // empty: there was none
+  bool connected() const { return !connections.empty(); }
+};
+
+struct Resubmitted {
+  uint64_t entries = 0;   // of clients, in the record
+  uint64_t appended = 0;  // by this call; earlier calls appended the others
+  Position first;         // of those appended; 0: none
+  Position last;
 };
 
 // Any thread may use a Client and its logs. Appenders, subscriptions and events have a connection
@@ -56,6 +94,18 @@ class Client {
 
   // The log belongs to the Client. not_found: the message lists the logs that exist.
   Result<Log*> open_log(std::string_view name);
+  // The log as one replica has it: every call goes to that replica, whether it leads or not. Its
+  // reads may be stale. A call fails with no_quorum as soon as the replica cannot be reached, and
+  // appender() is `unsupported`. not_found: the cluster has no such replica.
+  Result<Log*> open_log_at(std::string_view name, ReplicaId replica);
+
+  // Appends the entries of a record of that replica's orphans, and then discards the record. Each
+  // entry is appended at most once, however often the call is repeated. exists: the log has some of
+  // them again, or may have, and `again` is false · damaged · not_found · the errors of an append.
+  Result<Resubmitted> resubmit_orphans(std::string_view log, ReplicaId replica, uint64_t record,
+                                       bool again = false);
+
+  ClientState state() const;  // does not wait
 
   // Waits up to timeout_ns for the asynchronous appends that are outstanding, and drops the rest.
   // Then it ends the calls that wait in other threads. They, and all later ones, return `closed`.

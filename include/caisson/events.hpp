@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "caisson/types.hpp"
@@ -38,7 +39,8 @@ std::string_view name(LogEvent::Kind kind);
 
 // The first events describe the present: leader, view, and every trouble. Later ones describe
 // changes. A reader that falls more than 255 changes behind, or a client that changes its node,
-// misses changes that were undone meanwhile. Its events still add up to the present.
+// misses changes that were undone meanwhile. Its events still add up to the present. A client that
+// no node has answered for a second reports `leader` with replica 0.
 //
 // Events are hints: a leader may be deposed before it hears of it. Only a token fences (R23).
 // One thread at a time may use this object, which must not outlive its Engine or Client.
@@ -50,6 +52,10 @@ class Events {
 
   [[nodiscard]] Code next(LogEvent& out);                            // not_yet · closed
   [[nodiscard]] Code next_wait(LogEvent& out, uint64_t timeout_ns);  // timed_out · closed
+
+  // These two are as those of a Subscription.
+  std::string explain(Code code) const;
+  Result<int> descriptor();
 
  private:
   friend class Log;

@@ -11,7 +11,7 @@
 namespace caisson {
 
 namespace engine {
-class ReaderHoldImpl;
+class AnyHold;
 }  // namespace engine
 
 class Log;
@@ -41,8 +41,8 @@ class ReaderHold {
 
  private:
   friend class Log;
-  explicit ReaderHold(std::unique_ptr<engine::ReaderHoldImpl> impl);
-  std::unique_ptr<engine::ReaderHoldImpl> impl_;
+  explicit ReaderHold(std::unique_ptr<engine::AnyHold> impl);
+  std::unique_ptr<engine::AnyHold> impl_;
 };
 
 // A replica or a reader that still needs the entries of a refused trim.

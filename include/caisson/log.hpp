@@ -23,8 +23,8 @@
 namespace caisson {
 
 namespace engine {
+class AnyLog;
 class EngineImpl;
-class LogImpl;
 class RemoteLog;
 struct HandleAccess;
 }  // namespace engine
@@ -37,6 +37,13 @@ struct Leadership {
   ReplicaId leader;  // 0: none is known
   Term term;
   bool is_self = false;  // this replica leads and serves
+};
+
+struct LogOverview {
+  Leadership leadership;
+  Marks marks;
+  Members members;
+  std::vector<StandbyLag> standbys;
 };
 
 class Log {
@@ -96,6 +103,9 @@ class Log {
   Marks marks() const;
   Leadership leadership() const;
   Token token() const;  // a fencing token (R23): the term led or followed, and tail()
+  // Several of these calls in one. A client whom no node answers gets an error here, and not the
+  // last answer. no_quorum · denied · closed.
+  Result<LogOverview> ask_overview() const;
 
   // Leader only: drops all entries through `position`, if every voter has durably applied them and
   // no reader holds them (R8). held: `holder` names the replica that needs them, or 0 for a reader
@@ -109,6 +119,8 @@ class Log {
   // Leader only: the highest position that trim() would accept now. 0: this replica does not lead.
   // trim(trimmable()) drops all entries that no voter and no reader needs.
   Position trimmable();
+  // As trimmable(), but a client's failure is an error, and not 0. no_quorum · denied · closed.
+  Result<Position> ask_trimmable();
 
   Members members() const;  // as this replica knows them
 
@@ -152,15 +164,17 @@ class Log {
   // The same as a JSON object; "{}" in place of an error.
   std::string status_json() const;
 
+  // The cause and the remedy of a code that a call of this thread has just returned, for people.
+  std::string explain(Code code) const;
+
  private:
-  friend class Engine;
   friend class engine::EngineImpl;
   friend class Client;
   friend struct engine::HandleAccess;
-  Log(engine::LogImpl* impl, engine::RemoteLog* remote) : impl_(impl), remote_(remote) {}
+  Log(engine::AnyLog* impl, engine::RemoteLog* remote) : impl_(impl), remote_(remote) {}
   template <class Call>
   auto at_log(Call call) const;
-  engine::LogImpl* impl_;      // null in a client
+  engine::AnyLog* impl_;       // in a client the same as remote_
   engine::RemoteLog* remote_;  // the way to the leader
 };
 

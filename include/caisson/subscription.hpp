@@ -85,6 +85,16 @@ class Subscription {
   // once.
   [[nodiscard]] Code flush(uint64_t timeout_ns);
 
+  // Says what the last not_yet or timed_out meant; does not wait. ok: nothing has happened ·
+  // no_quorum: no leader answers, so entries may exist that have not arrived. See also
+  // ClientOptions::no_quorum_after_ns.
+  Result<void> contact() const;
+  // The cause and the remedy of a code that a call has just returned, for people.
+  std::string explain(Code code) const;
+  // As Appender::descriptor(). Whenever it is readable, call next() until it has no entry.
+  // unsupported: the subscription is of an engine · io.
+  Result<int> descriptor();
+
  private:
   friend class Log;
   friend struct engine::HandleAccess;

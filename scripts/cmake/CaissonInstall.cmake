@@ -1,41 +1,61 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Installs the public headers, one archive, the C library, the programs, a CMake package and pkg-config files. The
-# archive holds the objects that the tree's own programs link, with some of their symbols renamed.
+# Installs the public headers, the libraries, the programs, a CMake package and pkg-config files. Each library comes
+# whole, and for programs that only connect. An archive holds the objects that the tree's own programs link, with some
+# of their symbols renamed.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-set(objects "")
-foreach(target caisson_base caisson_pmem caisson_transport caisson_verbs caisson_log caisson_messages caisson_core
-        caisson_message_fabric caisson_archive caisson_engine_messages caisson_engine caisson_rules caisson_recipes)
-  caisson_objects(of_target ${target})
-  list(APPEND objects ${of_target})
-endforeach()
-add_library(caisson STATIC ${objects} core/api/static_objects.cpp)
-add_library(caisson::caisson ALIAS caisson)
-set_target_properties(caisson PROPERTIES LINKER_LANGUAGE CXX)
-target_compile_features(caisson INTERFACE cxx_std_20)
-target_include_directories(caisson INTERFACE
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_link_libraries(caisson
-  PUBLIC tl::expected Threads::Threads
-  PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs
-          PkgConfig::librdmacm OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf)
 set(private_symbols ${CMAKE_CURRENT_LIST_DIR}/CaissonPrivateSymbols.cmake)
-add_custom_command(TARGET caisson POST_BUILD VERBATIM COMMAND ${CMAKE_COMMAND}
-  -DARCHIVE=$<TARGET_FILE:caisson> -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY} -P ${private_symbols})
-# A change of the script has to make the archive anew, and CMake ignores LINK_DEPENDS of an archive.
+set(public_headers $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+# A change of the script has to make the archives anew, and CMake ignores LINK_DEPENDS of an archive.
 set_source_files_properties(core/api/static_objects.cpp PROPERTIES
   OBJECT_DEPENDS ${private_symbols} SKIP_UNITY_BUILD_INCLUSION ON)
 
-# The C interface exports only the functions of caisson.h. It is never unloaded, because it installs a signal handler.
-add_library(caisson_c SHARED core/c/c_api.cpp)
-add_library(caisson::c ALIAS caisson_c)
-target_include_directories(caisson_c INTERFACE
-  $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_link_libraries(caisson_c PRIVATE caisson $<BUILD_INTERFACE:caisson_flags>)
-target_link_options(caisson_c PRIVATE LINKER:--version-script=${PROJECT_SOURCE_DIR}/core/c/exports.map LINKER:-z,nodelete)
-set_target_properties(caisson_c PROPERTIES OUTPUT_NAME caisson-c EXPORT_NAME c SOVERSION 1
-  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib EXCLUDE_FROM_ALL $<NOT:$<BOOL:${CAISSON_INSTALL}>>)
+# caisson_add_archive(<target> <name in caisson::> <file> <library of the tree>…)
+function(caisson_add_archive target exported file)
+  foreach(part IN LISTS ARGN)
+    caisson_objects(of_part ${part})
+    list(APPEND objects ${of_part})
+  endforeach()
+  add_library(${target} STATIC ${objects} core/api/static_objects.cpp)
+  add_library(caisson::${exported} ALIAS ${target})
+  set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME ${file} EXPORT_NAME ${exported})
+  target_compile_features(${target} INTERFACE cxx_std_20)
+  target_include_directories(${target} INTERFACE ${public_headers})
+  target_link_libraries(${target}
+    PUBLIC tl::expected Threads::Threads PRIVATE OpenSSL::SSL OpenSSL::Crypto protobuf::libprotobuf)
+  add_custom_command(TARGET ${target} POST_BUILD VERBATIM COMMAND ${CMAKE_COMMAND}
+    -DARCHIVE=$<TARGET_FILE:${target}> -DNM=${CMAKE_NM} -DOBJCOPY=${CMAKE_OBJCOPY} -P ${private_symbols})
+endfunction()
+
+file(GLOB c_sources CONFIGURE_DEPENDS core/c/*.cpp)
+list(FILTER c_sources EXCLUDE REGEX "/c_engine\\.cpp$")
+add_library(caisson_c_calls OBJECT EXCLUDE_FROM_ALL ${c_sources})
+target_link_libraries(caisson_c_calls PRIVATE caisson_flags tl::expected)
+
+# caisson_add_c_library(<target> <name in caisson::> <file> <archive> <source>…)
+# It exports only the functions of the C headers. It is never unloaded, because its threads and handlers stay.
+function(caisson_add_c_library target exported file archive)
+  add_library(${target} SHARED $<TARGET_OBJECTS:caisson_c_calls> ${ARGN})
+  add_library(caisson::${exported} ALIAS ${target})
+  target_include_directories(${target} INTERFACE ${public_headers})
+  target_link_libraries(${target} PRIVATE ${archive} $<BUILD_INTERFACE:caisson_flags>)
+  target_link_options(${target} PRIVATE
+    LINKER:--version-script=${PROJECT_SOURCE_DIR}/core/c/exports.map LINKER:-z,nodelete)
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ${file} EXPORT_NAME ${exported} SOVERSION 1 LINKER_LANGUAGE CXX
+    LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib EXCLUDE_FROM_ALL $<NOT:$<BOOL:${CAISSON_INSTALL}>>)
+endfunction()
+
+set(client_parts caisson_base caisson_views caisson_openssl_use caisson_engine_messages caisson_connecting caisson_rules
+  caisson_recipes)
+caisson_add_archive(caisson_client client caisson-client ${client_parts})
+caisson_add_c_library(caisson_client_c client_c caisson-client-c caisson_client)
+
+caisson_add_archive(caisson caisson caisson ${client_parts} caisson_pmem caisson_transport caisson_verbs caisson_log
+  caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine)
+target_link_libraries(caisson
+  PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs PkgConfig::librdmacm)
+caisson_add_c_library(caisson_c c caisson-c caisson core/c/c_engine.cpp)
 
 if(NOT CAISSON_INSTALL)
   return()

@@ -20,7 +20,8 @@ function(caisson_share_headers owner)
   endforeach()
 endfunction()
 caisson_share_headers(${unoptimised})
-caisson_share_headers(caisson_base caisson_pmem caisson_transport caisson_log caisson_core caisson_archive caisson_engine caisson_timed)
+caisson_share_headers(caisson_base caisson_pmem caisson_transport caisson_log caisson_core caisson_archive caisson_connecting
+  caisson_engine caisson_timed)
 
 # Nothing of this build is installed, so it may link the compiled spdlog and fmt of this machine.
 pkg_check_modules(spdlog REQUIRED IMPORTED_TARGET spdlog)

@@ -86,11 +86,16 @@ TEST(Host, ProgramsThatTheHostStartsInheritNoDescriptorOfTheEngine) {
   EXPECT_GE(sockets, 9U);
 }
 
-TEST(HostDeathTest, AnObjectOfOneThreadThatTwoUseEndsTheProgramWithTheReason) {
-  engine::OneCaller object;
-  { const engine::OneCaller::Call first(object); }
-  const engine::OneCaller::Call again(object);
-  EXPECT_DEATH({ const engine::OneCaller::Call second(object); }, "one thread at a time");
+TEST(Host, ObjectOfOneThreadRefusesASecondCallUntilTheFirstHasEnded) {
+  using engine::OneCaller;
+  for (const auto check : {OneCaller::Check::fast, OneCaller::Check::exact}) {
+    OneCaller object(check);
+    EXPECT_TRUE(OneCaller::Call(object));
+    const OneCaller::Call first(object);
+    EXPECT_TRUE(first);
+    EXPECT_FALSE(OneCaller::Call(object));
+    EXPECT_FALSE(OneCaller::Call(object)) << "a refused call must not end the first one";
+  }
 }
 
 }  // namespace

@@ -4,10 +4,10 @@
 
 #include <map>
 
-#include "core/client/client_connection.hpp"
 #include "core/client/client_protocol.hpp"
 #include "core/server/node_server.hpp"
 #include "tests/engine/engine_cluster.hpp"
+#include "tests/links/client_connection.hpp"
 
 namespace caisson::engine_test {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Clients: pipelining, deadlines, back-pressure in both directions, and errors that say what to do.
-#include "core/client/client_connection.hpp"
+#include "tests/links/client_connection.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>

@@ -18,9 +18,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/client/client_connection.hpp"
 #include "core/links/certs.hpp"
 #include "core/links/links.hpp"
+#include "tests/links/client_connection.hpp"
 
 namespace caisson::tests {
 

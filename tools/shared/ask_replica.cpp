@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/status_json.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::tools {
@@ -19,12 +19,12 @@ Result<ReplicaReport> report_of(const std::string& answer, const std::string& wh
 
 Result<ReplicaReport> ask_replica(const Cluster& cluster, ReplicaId id, uint64_t timeout_ms,
                                   bool* no_clients) {
-  const std::chrono::milliseconds timeout(timeout_ms);
-  auto link = NodeLink::connect(cluster, id, timeout, no_clients);
-  if (!link) return tl::unexpected(link.error());
-  const auto status = (*link)->call<protocol::StatusIs>(protocol::Status{}, timeout);
+  LogClient node(cluster, {}, id);
+  const auto status =
+      node.call<protocol::StatusIs>(protocol::Status{}, std::chrono::milliseconds(timeout_ms));
+  if (no_clients != nullptr) *no_clients = node.log().context().met_node_without_clients();
   if (!status) return tl::unexpected(status.error());
-  auto report = report_of(status->json, (*link)->who());
+  auto report = report_of(status->json, node.who());
   if (report) report->id = id;
   return report;
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The configuration file of a client, as commands read and write it.
-#include <future>
-#include <list>
 #include <nlohmann/json.hpp>
 
 #include "base/text.hpp"
@@ -13,38 +11,6 @@
 namespace caisson::tools {
 
 namespace {
-
-// A client stays with the first node that greets it. That node's long answers may be lost, so after
-// a second every address is asked, too. The error is that of `context`.
-Result<monitoring::NodeStatus> status_of_any(engine::ClientContext& context,
-                                             const ClientOptions& options) {
-  const auto ask = [](engine::ClientContext& by) {
-    return std::async(std::launch::async,
-                      [&by] { return engine::RemoteLog(by, {}).node_status(); });
-  };
-  auto usual = ask(context);
-  if (usual.wait_for(std::chrono::seconds(1)) == std::future_status::ready) return usual.get();
-  std::list<engine::ClientContext> contexts;
-  std::vector<decltype(usual)> answers;
-  for (const auto& address : options.addresses) {
-    ClientOptions one = options;
-    one.addresses = {address};
-    contexts.emplace_back(one).stay_briefly();
-    answers.push_back(ask(contexts.back()));
-  }
-  std::optional<monitoring::NodeStatus> found;
-  while (!found && usual.wait_for(std::chrono::milliseconds(5)) != std::future_status::ready) {
-    for (auto& answer : answers) {
-      if (!answer.valid() || answer.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
-        continue;
-      if (auto status = answer.get()) found = std::move(*status);
-    }
-  }
-  context.close();
-  for (engine::ClientContext& each : contexts) each.close();
-  if (found) return *found;
-  return usual.get();
-}
 
 // The answers of the cluster take the place of a node's file.
 Result<void> take_shape(const Result<monitoring::NodeStatus>& status, Cluster& cluster) {
@@ -84,7 +50,9 @@ Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
   cluster.node.emplace().tls = options->tls;
   cluster.node->cluster = cluster.uuid = credentials->self.cluster;
   cluster.client_name = options->name;
-  return take_shape(status_of_any(context, *options), cluster).map([&] { return cluster; });
+  return take_shape(engine::RemoteLog(context, {}).node_status(), cluster).map([&] {
+    return cluster;
+  });
 }
 
 Result<void> write_client_file(const Cluster& cluster) {

@@ -12,9 +12,9 @@
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/health.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/lost_memory.hpp"
 #include "tools/shared/memory_trouble.hpp"
-#include "tools/shared/node_link.hpp"
 
 namespace caisson::tools {
 
@@ -361,7 +361,7 @@ bool waits_for_founders(const std::vector<ReplicaReport>& reports, const std::st
   const auto silent =
       std::ranges::count(reports, nullptr, [&](const auto& one) { return one.log(log); });
   return silent != 0 && silent != std::ssize(reports) &&
-         highest_committed(reports, log) <= kCommittedAtFounding;
+         highest_committed(reports, log) <= engine::kCommittedAtFounding;
 }
 
 // Prints what to do about a recreated region. A founder's vote belongs to its first region (P17).
@@ -428,7 +428,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     std::printf("log %s: %s\n", log.name.c_str(),
                 leader.value == 0 ? "no leader" : (formatted("led by replica {}", leader)).c_str());
     if (leader.value == 0 && waits_for_founders(reports, log.name))
-      std::printf("  %s\n", kFoundingRule);
+      std::printf("  %s\n", engine::kFoundingRule);
     std::printf("  %-8s %-10s %10s %12s %12s %12s %12s  %s\n", "replica", "role", "term",
                 "committed", "delivered", "applied", "trimmed", "ring used");
     for (const ReplicaReport& report : reports) {

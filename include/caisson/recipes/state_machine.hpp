@@ -105,7 +105,7 @@ class Handle {
   // Waits up to `timeout_ns` for new entries, and applies them. Also ends the leases that are due,
   // and trims the log up to its latest snapshot. On a follower, it trims only if this handle has
   // forwarded a command. A handle needs this call only to follow the log while it is otherwise
-  // idle.
+  // idle. no_quorum: see ClientOptions::no_quorum_after_ns.
   Result<void> poll(uint64_t timeout_ns = 0);
   // Returns once all commands of this handle are committed.
   Result<void> flush();
@@ -132,6 +132,8 @@ class Handle {
   Result<void> post(std::string_view command);  // waits only for room
   // Follows the log until `done` returns true. False: the time has passed first.
   Result<bool> poll_until(const std::function<bool()>& done, uint64_t timeout_ns);
+  // The error timed_out of such a wait. Its message is `news`, unless no leader answers.
+  tl::unexpected<Error> nothing_came(const std::string& news) const;
   template <class Rules>
   Rules& rules() const {
     return static_cast<Rules&>(*machine_);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A client's connection to one node. It sends and receives frames, and every wait has a deadline.
+// A connection to one node on which a test sends and receives bare frames, as no client would.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads committed entries from a cluster: from a named replica, or from any that serves.
+// The range of entries that `read` asks for, from a named replica or from the leader.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include "caisson/reads.hpp"
 #include "caisson/types.hpp"
 #include "tools/shared/history_file.hpp"
-#include "tools/shared/node_link.hpp"
+#include "tools/shared/log_client.hpp"
 
 namespace caisson::tools {
 
@@ -35,28 +35,24 @@ using Pause = std::function<Result<bool>()>;
 
 class ReadSession {
  public:
-  ReadSession(const Cluster& cluster, const ReadSessionOptions& options)
-      : options_(options), links_(cluster, options.log, Stay::lasting), seen_(options.seen) {}
+  ReadSession(const Cluster& cluster, const ReadSessionOptions& options);
 
   // Calls `take` for each entry in order, and `pause` whenever there is no further entry for now.
   // Both end the read by returning false.
   Result<void> run(const TakeEntry& take, const Pause& pause);
 
  private:
-  Result<NodeLink*> connect();
-  Result<void> begin(NodeLink& link);
-  Result<Position> last_before(NodeLink& link, int64_t wall_ns) const;
-  Result<void> apply_times(NodeLink& link);
-  Result<void> confirm_seen(NodeLink& link);
-  // False: the read has ended. True: it continues at another node.
-  Result<bool> read_from(NodeLink& link, const TakeEntry& take, const Pause& pause);
+  Result<void> begin();
+  Result<void> await_position();
+  Result<void> apply_times();
+  Result<void> confirm_seen();
+  Result<void> deliver(const TakeEntry& take, const Pause& pause);
   Result<bool> take_entries(const protocol::Entries& entries, const TakeEntry& take);
   void note_hidden(Position end);
 
   ReadSessionOptions options_;
-  NodeLinks links_;
+  LogClient client_;
   Token seen_;
-  bool begun_ = false;
   Position next_;
   Position limit_;
 };

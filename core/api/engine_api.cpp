@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The public classes other than Log and Client. They only pass calls on, and turn exceptions
-// (memory, threads) into errors.
+// The public classes that need a replica in this process. They only pass calls on, and turn
+// exceptions (memory, threads) into errors.
 #include <string>
 #include <utility>
 
@@ -11,7 +11,6 @@
 #include "core/config/config.hpp"
 #include "core/engine/appender_impl.hpp"
 #include "core/engine/engine_impl.hpp"
-#include "core/engine/reader_hold_impl.hpp"
 #include "core/metrics/families.hpp"
 #include "core/server/node_server.hpp"
 
@@ -23,16 +22,6 @@ namespace {
 constexpr char kMetricsNotServed[] =
     "metrics.port is set, but only `caisson node` listens there: let this application serve "
     "Engine::metrics() by its own means, and remove [metrics] from the configuration";
-
-// The application may have made `durability` from any number.
-Code check(const AppendOptions& options, bool single) {
-  if (options.durability > Durability::all) return Code::invalid;
-  if (options.name.empty()) [[likely]]
-    return Code::ok;
-  return !single                                      ? Code::unsupported
-         : options.name.size() > kRequestNameBytesMax ? Code::too_large
-                                                      : Code::ok;
-}
 
 bool is_inherited(const Engine& engine) { return engine::HandleAccess::inherited(engine); }
 
@@ -64,43 +53,10 @@ Claim::~Claim() {
   });
 }
 
-// ---- Appender ----
-
-Appender::Appender(std::unique_ptr<engine::AnyAppender> impl) : impl_(std::move(impl)) {}
-Appender::~Appender() {
-  if (impl_->inherited()) engine::leave(impl_);
-}
-
-Code Appender::append_async(std::span<const std::byte> payload, uint64_t tag,
-                            const AppendOptions& options) {
-  if (impl_->inherited()) [[unlikely]]
-    return Code::closed;
-  if (const Code code = check(options, true); code != Code::ok) [[unlikely]]
-    return code;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->append_async(payload, tag, options);
-}
-
-Code Appender::append_batch_async(std::span<const std::span<const std::byte>> payloads,
-                                  uint64_t tag, const AppendOptions& options) {
-  if (impl_->inherited()) return Code::closed;
-  if (const Code code = check(options, false); code != Code::ok) return code;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->append_batch_async(payloads, tag, options);
-}
-
-Completion Appender::append(std::span<const std::byte> payload, const AppendOptions& options) {
-  if (impl_->inherited()) [[unlikely]]
-    return {0, Code::closed, {}, {}};
-  if (const Code code = check(options, true); code != Code::ok) [[unlikely]]
-    return {0, code, {}, {}};
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->append(payload, options);
-}
-
 Result<Claim> Appender::claim(uint32_t payload_bytes) {
   if (impl_->inherited()) return engine::refuse_inherited();
   const engine::OneCaller::Call call(impl_->caller());
+  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
   return guarded([&]() -> Result<Claim> {
     if (impl_->local() == nullptr)
       return fail(Code::unsupported,
@@ -122,8 +78,9 @@ Code Appender::submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
   if (impl_->inherited()) return Code::closed;
   if (used.appender_ == nullptr || used.appender_ != impl_->local())
     return used.appender_ == nullptr ? Code::fenced : Code::invalid;
-  if (const Code code = check(options, false); code != Code::ok) return code;
+  if (const Code code = engine::check(options, false); code != Code::ok) return code;
   const engine::OneCaller::Call call(impl_->caller());
+  if (!call) return Code::busy;
   return guarded_code([&] {
     const Code code = impl_->local()->submit(used.number_, payload_bytes, tag, options);
     // If the length is too large, the claim stays open. The destructor of `used` then abandons it.
@@ -131,99 +88,6 @@ Code Appender::submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
     return code;
   });
 }
-
-size_t Appender::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return 0;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->completions_wait(out, timeout_ns);
-}
-
-size_t Appender::completions(std::span<Completion> out) {
-  if (impl_->inherited()) return 0;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->completions(out);
-}
-Code Appender::flush(uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->flush(timeout_ns);
-}
-Code Appender::make_durable(uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  return impl_->make_durable(engine::Clock::instance().deadline_ns(timeout_ns));
-}
-Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns) {
-  if (appenders.empty()) return Code::ok;
-  const uint64_t deadline_ns = engine::Clock::instance().deadline_ns(timeout_ns);
-  for (Appender* const appender : appenders) {
-    if (appender->impl_->inherited()) return Code::closed;
-    if (const Code code = appender->impl_->make_durable(deadline_ns); code != Code::ok) return code;
-  }
-  return Code::ok;
-}
-EntryIdentity Appender::last_identity() const {
-  return impl_->inherited() ? EntryIdentity{} : impl_->last_identity();
-}
-EntryIdentity Appender::acknowledged() const {
-  return impl_->inherited() ? EntryIdentity{} : impl_->acknowledged();
-}
-const std::vector<Apology>& Appender::apologies() const {
-  static constinit const std::vector<Apology> kNone;
-  return impl_->inherited() ? kNone : impl_->apologies();
-}
-Code Appender::take_apologies(Position through, uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  return guarded_code([&] { return impl_->take_apologies(through, timeout_ns); });
-}
-std::string Appender::explain(Code code) const {
-  return guarded_value(
-      [&] { return impl_->inherited() ? engine::kInheritedMessage : impl_->explain(code); });
-}
-
-bool engine::HandleAccess::inherited(const Appender& appender) {
-  return appender.impl_->inherited();
-}
-bool engine::HandleAccess::closed(const Appender& appender) { return appender.impl_->closed(); }
-
-// ---- Subscription ----
-
-Subscription::Subscription(std::unique_ptr<engine::AnySubscription> impl)
-    : impl_(std::move(impl)) {}
-Subscription::~Subscription() {
-  if (impl_->inherited()) engine::leave(impl_);
-}
-Code Subscription::next(Entry& out) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  return guarded_code([&] { return impl_->next(out); });
-}
-Code Subscription::next_wait(Entry& out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  return guarded_code([&] { return impl_->next_wait(out, timeout_ns); });
-}
-Code Subscription::flush(uint64_t timeout_ns) {
-  return impl_->inherited() ? Code::closed : impl_->flush(timeout_ns);
-}
-Position Subscription::passed() const { return impl_->inherited() ? Position{} : impl_->passed(); }
-Token Subscription::seen() const { return impl_->inherited() ? Token{} : impl_->seen(); }
-
-bool engine::HandleAccess::inherited(const Subscription& subscription) {
-  return subscription.impl_->inherited();
-}
-
-// ---- ReaderHold ----
-
-ReaderHold::ReaderHold(std::unique_ptr<engine::ReaderHoldImpl> impl) : impl_(std::move(impl)) {}
-ReaderHold::~ReaderHold() {
-  if (impl_->inherited()) engine::leave(impl_);
-}
-Code ReaderHold::renew() { return impl_->inherited() ? Code::closed : impl_->renew(); }
-Code ReaderHold::advance(Position from) {
-  return impl_->inherited() ? Code::closed : impl_->advance(from);
-}
-Position ReaderHold::from() const { return impl_->inherited() ? Position{} : impl_->from(); }
 
 // ---- Engine ----
 
@@ -313,7 +177,5 @@ void Engine::close() { (void)close_within(engine::kLingerNs); }
 Result<EngineOptions> read_configuration(const std::string& file) {
   return guarded([&] { return engine::load_config(file); });
 }
-
-std::string_view version() { return CAISSON_VERSION; }
 
 }  // namespace caisson

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/client/client_connection.hpp"
+#include "tests/links/client_connection.hpp"
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>

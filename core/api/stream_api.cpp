@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The public classes that a Log hands out. They only pass calls on, and turn exceptions (memory,
+// threads) into errors.
+#include <array>
+#include <string>
+#include <utility>
+
+#include "base/deadline.hpp"
+#include "base/text.hpp"
+#include "core/api/guarded.hpp"
+#include "core/api/handle_access.hpp"
+#include "core/client/event_source.hpp"
+#include "core/client/handles.hpp"
+
+namespace caisson {
+
+namespace {
+
+template <class Impl>
+Result<int> descriptor_of(Impl& impl) {
+  if (impl.inherited()) return engine::refuse_inherited();
+  const engine::OneCaller::Call call(impl.caller());
+  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
+  return guarded([&] { return impl.descriptor(); });
+}
+
+// `usual` has the words for a code of which the object knows nothing more.
+template <class Impl, class Usual>
+std::string explanation_of(Impl& impl, Code code, const Usual& usual) {
+  return guarded_value([&]() -> std::string {
+    if (impl.inherited()) return engine::kInheritedMessage;
+    const engine::OneCaller::Call call(impl.caller());
+    if (!call) return std::string(engine::advice(code));
+    std::string known = impl.explain(code);
+    return known.empty() ? usual() : known;
+  });
+}
+
+}  // namespace
+
+// ---- Appender ----
+
+Appender::Appender(std::unique_ptr<engine::AnyAppender> impl) : impl_(std::move(impl)) {}
+Appender::~Appender() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
+
+Code Appender::append_async(std::span<const std::byte> payload, uint64_t tag,
+                            const AppendOptions& options) {
+  if (impl_->inherited()) [[unlikely]]
+    return Code::closed;
+  if (const Code code = engine::check(options, true); code != Code::ok) [[unlikely]]
+    return code;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return impl_->append_async(payload, tag, options);
+}
+
+Code Appender::append_batch_async(std::span<const std::span<const std::byte>> payloads,
+                                  uint64_t tag, const AppendOptions& options) {
+  if (impl_->inherited()) return Code::closed;
+  if (const Code code = engine::check(options, false); code != Code::ok) return code;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return impl_->append_batch_async(payloads, tag, options);
+}
+
+Completion Appender::append(std::span<const std::byte> payload, const AppendOptions& options) {
+  if (impl_->inherited()) [[unlikely]]
+    return {0, Code::closed, {}, {}};
+  if (const Code code = engine::check(options, true); code != Code::ok) [[unlikely]]
+    return {0, code, {}, {}};
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return {0, Code::busy, {}, {}};
+  return impl_->append(payload, options);
+}
+
+size_t Appender::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return 0;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return 0;
+  return impl_->completions_wait(out, timeout_ns);
+}
+
+size_t Appender::completions(std::span<Completion> out) {
+  if (impl_->inherited()) return 0;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return 0;
+  return impl_->completions(out);
+}
+Code Appender::flush(uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return impl_->flush(timeout_ns);
+}
+Result<Position> Appender::flush_and_check(uint64_t timeout_ns) {
+  if (const Code code = flush(timeout_ns); code != Code::ok)
+    return guarded([&]() -> Result<Position> { return fail(code, explain(code)); });
+  Position last;
+  Completion failed;
+  std::array<Completion, 128> taken;
+  while (const size_t count = completions(taken)) {
+    for (const Completion& each : std::span(taken).first(count)) {
+      if (each.code == Code::ok) last = std::max(last, each.position);
+      // The final outcome follows `indefinite`.
+      if (failed.code == Code::ok && each.code != Code::indefinite) failed = each;
+    }
+  }
+  if (failed.code == Code::ok) return last;
+  return guarded([&]() -> Result<Position> {
+    return fail(failed.code, formatted("the append with tag {} has failed: {}", failed.tag,
+                                       explain(failed.code)));
+  });
+}
+Code Appender::make_durable(uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return impl_->make_durable(timeout_ns);
+}
+Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns) {
+  if (appenders.empty()) return Code::ok;
+  const uint64_t deadline_ns = deadline_in(timeout_ns);
+  for (Appender* const appender : appenders) {
+    if (const Code code = appender->make_durable(time_left_ns(deadline_ns)); code != Code::ok)
+      return code;
+  }
+  return Code::ok;
+}
+EntryIdentity Appender::last_identity() const {
+  return impl_->inherited() ? EntryIdentity{} : impl_->last_identity();
+}
+EntryIdentity Appender::acknowledged() const {
+  return impl_->inherited() ? EntryIdentity{} : impl_->acknowledged();
+}
+const std::vector<Apology>& Appender::apologies() const {
+  static constinit const std::vector<Apology> kNone;
+  return impl_->inherited() ? kNone : impl_->apologies();
+}
+Code Appender::take_apologies(Position through, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
+  return guarded_code([&] { return impl_->take_apologies(through, timeout_ns); });
+}
+std::string Appender::explain(Code code) const {
+  return guarded_value([&]() -> std::string {
+    if (impl_->inherited()) return engine::kInheritedMessage;
+    return code == Code::busy ? engine::kSecondCallerMessage : impl_->explain(code);
+  });
+}
+Result<int> Appender::descriptor() { return descriptor_of(*impl_); }
+
+bool engine::HandleAccess::inherited(const Appender& appender) {
+  return appender.impl_->inherited();
+}
+bool engine::HandleAccess::in_use(const Appender& appender) {
+  return !OneCaller::Call(appender.impl_->caller());
+}
+bool engine::HandleAccess::closed(const Appender& appender) { return appender.impl_->closed(); }
+
+// ---- Subscription ----
+
+Subscription::Subscription(std::unique_ptr<engine::AnySubscription> impl)
+    : impl_(std::move(impl)) {}
+Subscription::~Subscription() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
+Code Subscription::next(Entry& out) {
+  if (impl_->inherited()) return Code::closed;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return guarded_code([&] { return impl_->next(out); });
+}
+Code Subscription::next_wait(Entry& out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) [[unlikely]]
+    return Code::busy;
+  return guarded_code([&] { return impl_->next_wait(out, timeout_ns); });
+}
+Code Subscription::flush(uint64_t timeout_ns) {
+  return impl_->inherited() ? Code::closed : impl_->flush(timeout_ns);
+}
+Position Subscription::passed() const { return impl_->inherited() ? Position{} : impl_->passed(); }
+Token Subscription::seen() const { return impl_->inherited() ? Token{} : impl_->seen(); }
+Result<void> Subscription::contact() const {
+  if (impl_->inherited()) return engine::refuse_inherited();
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
+  return guarded([&] { return impl_->contact(); });
+}
+std::string Subscription::explain(Code code) const {
+  return explanation_of(*impl_, code, [&] {
+    if (code == Code::set_back) return engine::why_set_back(impl_->seen());
+    const bool dry = code == Code::not_yet || code == Code::timed_out;
+    const auto contact = dry ? impl_->contact() : Result<void>();
+    if (!contact) return contact.error().message;
+    return std::string(dry ? "no entry was committed meanwhile; ask again" : engine::advice(code));
+  });
+}
+Result<int> Subscription::descriptor() { return descriptor_of(*impl_); }
+
+bool engine::HandleAccess::inherited(const Subscription& subscription) {
+  return subscription.impl_->inherited();
+}
+
+// ---- ReaderHold ----
+
+ReaderHold::ReaderHold(std::unique_ptr<engine::AnyHold> impl) : impl_(std::move(impl)) {}
+ReaderHold::~ReaderHold() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
+Code ReaderHold::renew() { return impl_->inherited() ? Code::closed : impl_->renew(); }
+Code ReaderHold::advance(Position from) {
+  return impl_->inherited() ? Code::closed : impl_->advance(from);
+}
+Position ReaderHold::from() const { return impl_->inherited() ? Position{} : impl_->from(); }
+
+// ---- Events ----
+
+Events::Events(std::unique_ptr<engine::EventSource> impl) : impl_(std::move(impl)) {}
+Events::~Events() {
+  if (impl_->inherited()) engine::leave(impl_);
+}
+Code Events::next(LogEvent& out) {
+  const Code code = next_wait(out, 0);
+  return code == Code::timed_out ? Code::not_yet : code;
+}
+Code Events::next_wait(LogEvent& out, uint64_t timeout_ns) {
+  if (impl_->inherited()) return Code::closed;
+  const engine::OneCaller::Call call(impl_->caller());
+  if (!call) return Code::busy;
+  return guarded_code([&] { return impl_->next(out, timeout_ns); });
+}
+std::string Events::explain(Code code) const {
+  return explanation_of(*impl_, code, [&] {
+    const bool dry = code == Code::not_yet || code == Code::timed_out;
+    return std::string(dry ? "nothing has changed meanwhile; ask again" : engine::advice(code));
+  });
+}
+Result<int> Events::descriptor() { return descriptor_of(*impl_); }
+
+bool engine::HandleAccess::inherited(const Events& events) { return events.impl_->inherited(); }
+
+}  // namespace caisson

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/shared/log_client.hpp"
+
+#include "base/text.hpp"
+#include "core/links/link_tls.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+ClientOptions client_options_of(const Cluster& cluster, uint64_t no_quorum_after_ns) {
+  return {.addresses = {},
+          .tls = cluster.client_tls(),
+          .cluster = cluster.uuid,
+          .name = cluster.client_name,
+          .timeout_ns = nanoseconds_of(kCallTimeout),
+          .no_quorum_after_ns = no_quorum_after_ns};
+}
+
+}  // namespace
+
+Result<void> check_client_files(const Cluster& cluster) {
+  const auto context = engine::make_tls_context(cluster.client_tls());
+  if (!context) return tl::unexpected(context.error());
+  return {};
+}
+
+LogClient::LogClient(const Cluster& cluster, std::string log, ReplicaId only, Stay stay,
+                     uint64_t no_quorum_after_ns)
+    : context_(client_options_of(cluster, no_quorum_after_ns)),
+      log_(context_, std::move(log), only) {
+  if (stay == Stay::brief) context_.stay_briefly();
+  for (const ClusterReplica& replica : cluster.replicas)
+    context_.learn({{replica.host, replica.port}, replica.id, true});
+  if (only != ReplicaId{} && !cluster.replica(only)) unknown_ = cluster.replica(only).error();
+}
+
+Result<LogClient::Reached> LogClient::reach(Clock::duration timeout) {
+  // A search needs a moment, also if the command has no time left for waiting.
+  constexpr std::chrono::milliseconds kSearchMin{500};
+  return call<protocol::LogOpened>(protocol::OpenLog{log_.name()},
+                                   std::max<Clock::duration>(timeout, kSearchMin))
+      .map([&](protocol::LogOpened said) {
+        return Reached{node(), std::move(said)};
+      });
+}
+
+std::string LogClient::who() const { return formatted("replica {}", node()); }
+
+Error LogClient::worded(const Error& error) const {
+  if (delivery_.refused) return {error.code, who() + ": " + error.message};
+  const bool down = log_.only() != ReplicaId{} && error.code == Code::no_quorum;
+  return {down ? Code::closed : error.code, error.message};
+}
+
+}  // namespace caisson::tools
