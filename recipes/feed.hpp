@@ -20,6 +20,7 @@ class Feed {
   // Applies the entries that have arrived, at most a few thousand. Waits up to `wait_ns` for the
   // first one.
   Result<void> drain(uint64_t wait_ns = 0);
+  Result<bool> step(uint64_t wait_ns);  // as drain(), for one entry; false: none came
   Result<void> follow_to(Position position, Deadline& deadline);  // timed_out
   // True if drain() has stopped at its limit, or within the search for a snapshot.
   bool is_behind() const { return has_ahead_ || replay_.seeking(); }
@@ -33,8 +34,6 @@ class Feed {
 
  private:
   Result<void> subscribe();
-  // False: no entry came.
-  Result<bool> step(uint64_t wait_ns);
   Result<bool> without_entry(Code code);
   tl::unexpected<Error> refuse(const Error& why);
   tl::unexpected<Error> refuse_as_set_back();

@@ -2,7 +2,7 @@
 #include "caisson/recipes/map.hpp"
 
 #include "recipes/answers.hpp"
-#include "recipes/rules/map_rules.hpp"
+#include "recipes/map_history.hpp"
 
 namespace caisson::recipes {
 
@@ -44,8 +44,8 @@ Transaction& Transaction::get(std::string_view key) {
 }
 
 Result<Map> Map::open(Log& log, const Options& options) {
-  return Handle::open(log, "map", std::make_shared<MapRules>(), options).map([](Handle handle) {
-    return Map(std::move(handle));
+  return Handle::open(log, "map", std::make_shared<MapRules>(), options).map([&](Handle handle) {
+    return Map(std::move(handle), options.timeout_ns);
   });
 }
 
@@ -103,15 +103,60 @@ Result<Watch> Map::watch(std::string_view prefix) {
   });
 }
 
+Result<Watch> Map::watch_from(std::string_view prefix, Position version) {
+  if (auto synced = sync(); !synced) return tl::unexpected(synced.error());
+  auto queue = std::make_shared<WatchQueue>(WatchQueue{.prefix = std::string(prefix),
+                                                       .kind = WatchQueue::Kind::resuming,
+                                                       .from = version,
+                                                       .missed = true});
+  // next_change() goes on with a history that takes longer than one call.
+  const auto read = read_history(queue, timeout_ns_);
+  if (!read && read.error().code != Code::timed_out) return tl::unexpected(read.error());
+  return Watch{{}, std::move(queue)};
+}
+
+// Returns once the queue has a change, or gets its changes from this handle again.
+Result<void> Map::read_history(const std::shared_ptr<WatchQueue>& queue, uint64_t timeout_ns) {
+  const auto of_queue = [&](const auto& each) { return each->queue() == queue; };
+  std::erase_if(histories_, [](const auto& each) { return each->queue() == nullptr; });
+  Deadline deadline(timeout_ns);
+  for (uint64_t left_ns = deadline.left_ns(); queue->changes.empty();
+       left_ns = deadline.left_ns()) {
+    // Only the handle can notice a set back of the entries that the history has not reached.
+    if (auto polled = poll(); !polled) return polled;
+    if (applied() < queue->wanted()) {
+      std::erase_if(histories_, of_queue);
+      rules<MapRules>().attach(queue);
+      break;
+    }
+    auto history = std::ranges::find_if(histories_, of_queue);
+    if (history == histories_.end())
+      history = histories_.insert(history, std::make_shared<MapHistory>(log(), queue));
+    if (auto read = (*history)->read(applied(), left_ns, timeout_ns_); !read) return read;
+    if (left_ns == 0 && queue->changes.empty() && applied() >= queue->wanted()) {
+      return nothing_came("the watch of " + quote(queue->prefix) +
+                          " still reads the past of the log: repeat the call");
+    }
+  }
+  return {};
+}
+
 Result<Change> Map::next_change(Watch& watch, uint64_t timeout_ns) {
   if (watch.queue == nullptr) return fail(Code::invalid, "the watch is not from Map::watch()");
   WatchQueue& queue = *watch.queue;
-  const auto came = poll_until([&] { return !queue.changes.empty() || queue.missed; }, timeout_ns);
-  if (!came) return tl::unexpected(came.error());
-  if (!*came) return nothing_came("no key under " + quote(queue.prefix) + " has changed");
-  if (queue.changes.empty()) {
-    return fail(Code::trimmed, "the watch of " + quote(queue.prefix) +
-                                   " has missed changes: begin a new one, and read it more often");
+  for (Deadline deadline(timeout_ns); queue.changes.empty();) {
+    if (!queue.missed) {
+      const auto came =
+          poll_until([&] { return !queue.changes.empty() || queue.missed; }, deadline.left_ns());
+      if (!came) return tl::unexpected(came.error());
+      if (!*came) return nothing_came("no key under " + quote(queue.prefix) + " has changed");
+    } else if (queue.kind == WatchQueue::Kind::plain) {
+      return fail(Code::trimmed,
+                  "the watch of " + quote(queue.prefix) +
+                      " has missed changes: begin a new one, and read it more often");
+    } else if (auto read = read_history(watch.queue, deadline.left_ns()); !read) {
+      return tl::unexpected(read.error());
+    }
   }
   Change change = std::move(queue.changes.front());
   queue.changes.pop_front();

@@ -25,6 +25,22 @@ std::optional<int64_t> incremented(std::string_view value, int64_t by) {
 
 }  // namespace
 
+void WatchQueue::take(std::string_view key, std::optional<std::string_view> value,
+                      Position version) {
+  if (missed || version < from || !key.starts_with(prefix)) return;
+  if (changes.size() < kChangesMax || kind == Kind::history) {
+    changes.push_back({std::string(key), std::optional<std::string>(value), version});
+    latest = version;
+    return;
+  }
+  missed = true;
+  if (kind != Kind::resuming) return;
+  // The history will bring the whole transaction.
+  while (!changes.empty() && changes.back().version == version) changes.pop_back();
+  from = version;
+  latest = {};
+}
+
 std::optional<Value> MapRules::get(std::string_view key) const {
   const auto found = values_.find(key);
   if (found == values_.end()) return std::nullopt;
@@ -91,11 +107,7 @@ void MapRules::write(std::string_view key, std::optional<std::string_view> value
     return;
   }
   for (const auto& each : watches_) {
-    const auto queue = each.lock();
-    if (queue == nullptr || !key.starts_with(queue->prefix)) continue;
-    queue->missed |= queue->changes.size() == WatchQueue::kChangesMax;
-    if (!queue->missed)
-      queue->changes.push_back({std::string(key), std::optional<std::string>(value), version});
+    if (const auto queue = each.lock()) queue->take(key, value, version);
   }
 }
 
@@ -138,17 +150,26 @@ bool MapRules::may_grow(std::string_view command) const {
 }
 
 bool MapRules::load(std::string_view saved) {
-  for (const auto& each : std::exchange(watches_, {})) {
-    if (const auto queue = each.lock()) queue->missed = true;
+  for (const auto& each : watches_) {
+    const auto queue = each.lock();
+    if (queue != nullptr && queue->kind != WatchQueue::Kind::history) queue->missed = true;
   }
   return decode(saved, values_);
 }
 
 std::shared_ptr<WatchQueue> MapRules::watch(std::string_view prefix) {
-  std::erase_if(watches_, [](const auto& each) { return each.expired(); });
-  auto queue = std::make_shared<WatchQueue>(WatchQueue{std::string(prefix), {}, false});
-  watches_.push_back(queue);
+  auto queue = std::make_shared<WatchQueue>(WatchQueue{std::string(prefix)});
+  attach(queue);
   return queue;
+}
+
+void MapRules::attach(const std::shared_ptr<WatchQueue>& queue) {
+  std::erase_if(watches_, [&](const auto& each) {
+    const auto other = each.lock();
+    return other == nullptr || other->missed || other == queue;
+  });
+  queue->missed = false;
+  watches_.push_back(queue);
 }
 
 }  // namespace caisson::recipes

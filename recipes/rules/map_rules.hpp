@@ -20,9 +20,20 @@ struct MapStep {
 
 struct WatchQueue {
   static constexpr size_t kChangesMax = 65'536;
+  enum class Kind : uint8_t {
+    plain,     // ends once it has missed a change
+    resuming,  // gets the changes that it has missed from a MapHistory
+    history,   // of a MapHistory, which empties it after each entry, and looks for gaps itself
+  };
   std::string prefix;
-  std::deque<Change> changes;
+  Kind kind = Kind::plain;
+  Position from{};    // it takes no change below this version
+  Position latest{};  // of the last change that it has taken
+  std::deque<Change> changes{};
   bool missed = false;  // changes after these
+
+  Position wanted() const { return std::max(from, latest + 1); }
+  void take(std::string_view key, std::optional<std::string_view> value, Position version);
 };
 
 class MapRules final : public Machine {
@@ -40,6 +51,7 @@ class MapRules final : public Machine {
   std::optional<Value> get(std::string_view key) const;
   std::map<std::string, Value> list(std::string_view prefix) const;
   std::shared_ptr<WatchQueue> watch(std::string_view prefix);
+  void attach(const std::shared_ptr<WatchQueue>& queue);
 
  private:
   // libstdc++ stores the hash with each key only if the function may throw. A lookup would

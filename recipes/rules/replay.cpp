@@ -185,6 +185,7 @@ Result<void> Replay::load(std::string_view saved) {
     return fail(Code::trimmed, nothing_found().message);
   }
   token_ = token;
+  loaded_ = token.position;
   state_ = std::move(state);
   leases_.all_changed = true;
   const LastCommand* const last = state_.callers.find(self_);

@@ -44,6 +44,7 @@ class Replay final : private Context {
   Error nothing_found() const;
 
   Position applied() const { return token_.position; }
+  Position loaded() const { return loaded_; }  // of the last snapshot that replaced the state
   Term term() const { return token_.term; }
   const std::string& kind() const { return state_.kind; }  // of the log
   bool declared() const { return !state_.kind.empty(); }
@@ -98,6 +99,7 @@ class Replay final : private Context {
   LastCommand own_;
   std::optional<std::string> won_;
 
+  Position loaded_;
   bool seeking_ = false;
   bool saw_record_ = false;
   std::deque<Kept> kept_;  // while seeking: the entries from the first `snapshot` record on

@@ -53,6 +53,7 @@ struct Change {
   bool operator==(const Change&) const = default;
 };
 
+class MapHistory;
 struct WatchQueue;
 // The keys with a prefix, and their later changes (Map::next_change).
 struct Watch {
@@ -82,14 +83,25 @@ class Map : public Handle {
   Result<void> transact_async(const Transaction& transaction);
 
   Result<Watch> watch(std::string_view prefix);
-  // The next change, in the order of the log. timed_out · trimmed: changes were missed, because the
-  // handle fell behind a trim, or 65,536 of them waited. Begin a new watch.
+  // Watches every change whose version is at least `version`, without a gap or a repetition.
+  // Watch::initial is empty. To go on after list(), pass applied() + 1. The changes of a
+  // transaction share one version. A version in the future is awaited. Any number of changes may
+  // wait. While the watch reads the past, the handle keeps a second copy of the state.
+  // trimmed: the log has dropped that version; the message names the oldest one that it has.
+  Result<Watch> watch_from(std::string_view prefix, Position version);
+  // The next change, in the order of the log. timed_out · no_quorum: see
+  // ClientOptions::no_quorum_after_ns · trimmed: changes were missed, because the watch fell behind
+  // a trim, or 65,536 of them waited for a watch(). Begin a new watch.
   Result<Change> next_change(Watch& watch, uint64_t timeout_ns);
 
  private:
-  explicit Map(Handle handle) : Handle(std::move(handle)) {}
+  Map(Handle handle, uint64_t timeout_ns) : Handle(std::move(handle)), timeout_ns_(timeout_ns) {}
   Transaction& fresh();
+  Result<void> read_history(const std::shared_ptr<WatchQueue>& queue, uint64_t timeout_ns);
   Transaction scratch_;
+  uint64_t timeout_ns_;
+  // They have subscriptions, so they end with the handle, which a Watch may outlive.
+  std::vector<std::shared_ptr<MapHistory>> histories_;
 };
 
 }  // namespace caisson::recipes
