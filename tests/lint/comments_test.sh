@@ -6,7 +6,7 @@ source "$(dirname "$0")/lint.bash"
 
 # Prints "path:line" for each line with such a sentence.
 nameless() {
-  files '^(include|core|recipes|base|pmem|transport|tools|bench)/.*\.(cpp|hpp|h|cc|c|proto)$' |
+  files '^(include|core|recipes|base|pmem|transport|tools|bench|python)/.*\.(cpp|hpp|h|cc|c|proto)$' |
     xargs -r -d '\n' awk '
       { line = $0
         gsub(/\\"/, "", line); gsub(/"[^"]*"/, "", line)

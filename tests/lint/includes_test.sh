@@ -35,6 +35,7 @@ allowed() {
     recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
     recipes/*) echo '^(caisson|base|recipes)/' ;;
+    python/*) echo '^(caisson/[a-z]+\.h$|python/)' ;;  # only the C interface
     examples/*) echo '^(caisson|examples)/' ;;
     tools/shared/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared)/' ;;
     bench/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared|bench)/' ;;

@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The connection to a cluster."""
+import os
+import tomllib
+from collections.abc import Iterable
+from typing import TypeAlias
+
+from . import _native
+from ._basics import Closable, nanoseconds
+from ._lease import close_leases
+from ._logging import log_pipe
+from .errors import Code, Invalid
+from .log import Log
+from .values import ClientState, Connection
+
+Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
+
+_USUAL_TIMEOUT_MS = 10_000
+
+
+class Client(Closable):
+    """Uses the logs of one cluster, and follows their leaders. connect() makes it."""
+
+    def __init__(self, handle: _native.Handle, timeout_ns: int) -> None:
+        super().__init__(handle)
+        self._timeout_ns = timeout_ns
+        self._logs: dict[str, Log] = {}
+
+    @property
+    def timeout(self) -> float:
+        """How long a call may take that has no timeout of its own."""
+        return self._timeout_ns / 1e9
+
+    def log(self, name: str = "main") -> Log:
+        """Open a log. It belongs to the client. NotFound lists the logs that exist."""
+        self._handle.check()
+        if name not in self._logs:
+            opened = _native.log_open(self._handle, name)
+            self._logs.setdefault(name, Log(name, opened, self._handle, self._timeout_ns))
+        return self._logs[name]
+
+    def state(self) -> ClientState:
+        """Say which nodes the client is connected to. It asks no node, and does not wait."""
+        listed, reconnections, problem = _native.client_state(self._handle)
+        connections = [Connection(log, address, replica, bool(leads), silent_ns / 1e9)
+                       for log, address, replica, leads, silent_ns in listed]
+        return ClientState(connections, reconnections, problem or None)
+
+    def close(self) -> None:
+        """Close the client, its sessions and all else that it has opened.
+
+        Calls that wait in other threads raise Closed. A repetition does nothing.
+        """
+        try:
+            close_leases(self._handle)
+        finally:
+            super().close()
+
+
+def connect(configuration: Path | None = None, *, addresses: Iterable[str] = (),
+            ca_file: Path | None = None, certificate_file: Path | None = None,
+            key_file: Path | None = None, timeout: float | None = None,
+            no_quorum_after: float = 2.0) -> Client:
+    """Connect to a cluster, and return once a node has accepted the client.
+
+    configuration    The file of a client, or of a node on this machine. The other arguments take
+                     the place of its keys.
+    addresses        Nodes, as "host:port". One that answers is enough.
+    timeout          Of this call, and of later ones: client.timeout_ms of the file, or 10 s.
+    no_quorum_after  A wait for news raises NoQuorum once no leader has answered for so long.
+    """
+    if isinstance(addresses, (str, bytes)):
+        raise TypeError('addresses is a list, such as ["10.0.0.1:7711"], not one string')
+    timeout_ns = nanoseconds(timeout, 0)
+    if timeout is not None and timeout_ns == 0:
+        raise Invalid(Code.INVALID, "the timeout of a client is 0: use more, or None")
+    file, ca, certificate, key = (None if path is None else os.fsencode(path)
+                                  for path in (configuration, ca_file, certificate_file, key_file))
+    silence_ns = max(1, nanoseconds(no_quorum_after, what="no_quorum_after"))
+    handle = _native.client_open(file, tuple(map(os.fsencode, addresses)), ca, certificate, key,
+                                 timeout_ns, silence_ns, log_pipe())
+    return Client(handle, timeout_ns or _timeout_ms_in(file) * 1_000_000)
+
+
+def _timeout_ms_in(file: bytes | None) -> int:
+    """The library has checked the file, but has no call that returns this key."""
+    if file is None or not os.path.isfile(file):
+        return _USUAL_TIMEOUT_MS
+    with open(file, "rb") as opened:
+        return int(tomllib.load(opened).get("client", {}).get("timeout_ms", _USUAL_TIMEOUT_MS))

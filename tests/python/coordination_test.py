@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Sessions, locks and elections."""
+import signal
+import time
+
+import pytest
+
+import caisson
+from support import (PATIENCE, PROMPTLY, assert_ctrl_c_ends, ending_of, in_threads, program,
+                     waiting)
+
+
+@pytest.mark.parametrize("sessions", [1, 3])
+def test_lock_excludes_and_its_tokens_grow(locks, key, sessions):
+    opened = [locks.session() for _ in range(sessions)]
+    steps = []
+
+    def work(number):
+        for _ in range(10):
+            with opened[number % sessions].lock(key) as lock:
+                steps.append(lock.token)
+                time.sleep(0.001)
+                steps.append(lock.token)
+    in_threads(3, work)
+    assert steps == sorted(steps) and len(set(steps)) == 30
+
+
+def test_busy_lock_is_refused_and_leaves_no_waiter(locks, key):
+    holder, other = locks.session(), locks.session()
+    with holder.lock(key) as lock:
+        assert lock.held
+        with pytest.raises(caisson.Busy, match=str(holder.id)):
+            other.lock(key, timeout=0.02)
+        with pytest.raises(caisson.Busy, match="itself"):
+            holder.lock(key)
+    assert not lock.held
+    lock.release()
+    assert holder.lock(key, timeout=0).held
+
+
+def test_ctrl_c_takes_the_session_out_of_the_queue(locks, key):
+    holder, interrupted = locks.session(60), locks.session(60)
+    with holder.lock(key):
+        assert_ctrl_c_ends(lambda: interrupted.lock(key))
+    with holder.lock(key, timeout=PROMPTLY):
+        assert interrupted.alive
+    assert interrupted.lock(key, timeout=PROMPTLY).held
+
+
+def test_session_renews_itself_while_another_thread_waits(locks, key):
+    holder, other = locks.session(0.9), locks.session()
+    with holder.lock(key):
+        with pytest.raises(caisson.Busy):
+            other.lock(key, timeout=1.2)
+        assert 0 < holder.remaining <= 0.9
+
+
+def test_close_ends_a_wait_for_a_lock(locks, key):
+    holder, other = locks.session(), locks.session(60)
+    with holder.lock(key):
+        wait = waiting(other.lock, key)
+        other.close()
+        assert isinstance(wait.exception(PROMPTLY), caisson.Closed)
+    assert other.wait_ended(0) and not holder.wait_ended(0.01)
+
+
+def test_locks_are_free_after_close_garbage_collection_and_exit(cluster, locks, key):
+    with caisson.connect(cluster.file) as client:
+        lock = client.log("locks").coordinator().session(60).lock(key)
+    assert not lock.held
+    locks.session(60).lock(key, timeout=PROMPTLY)
+    assert ending_of(program(cluster, f"""
+        lock = client.log("locks").coordinator().session(60).lock({key}, timeout={PROMPTLY})
+        """)) == (0, "", "")
+    assert locks.session().lock(key, timeout=PROMPTLY).held
+
+
+def test_paused_holder_is_fenced_and_learns_it(cluster, locks, key):
+    holder = program(cluster, f"""
+        told = threading.Event()
+        session = client.log("locks").coordinator().session(0.8, on_lost=told.set)
+        try:
+            with session.lock({key}) as lock:
+                print(*lock.token, flush=True)
+                told.wait()
+                print(lock.held)
+        except caisson.LeaseLost as error:
+            print(error.code.name)
+        """)
+    try:
+        token = caisson.Token(*map(int, holder.stdout.readline().split()))
+        holder.send_signal(signal.SIGSTOP)
+        assert locks.session().lock(key, timeout=PATIENCE).token > token
+    finally:
+        holder.send_signal(signal.SIGCONT)
+        assert ending_of(holder) == (0, "False\nFENCED\n", "")
+
+
+def test_next_candidate_leads_after_a_resignation(locks, key):
+    first, second = locks.session(), locks.session()
+    assert locks.leader(key) is None
+    with first.campaign(key, b"alpha") as lead, second.lock(key):
+        assert locks.leader(key) == locks.await_leader(key) == (b"alpha", lead.token, first.id)
+        with pytest.raises(caisson.TimedOut):
+            locks.await_leader(key, after=lead.token, timeout=0.02)
+        candidate = waiting(second.campaign, key, b"beta")
+        observer = waiting(locks.await_leader, key, after=lead.token)
+    assert observer.result(PATIENCE) == (b"beta", candidate.result(PATIENCE).token, second.id)

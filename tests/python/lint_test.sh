@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# flake8 finds nothing in the Python of the package, its tests, its benchmark and the examples, and mypy --strict
+# nothing in the package, in the example and in the README's lines (R67).
+set -euo pipefail
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$CAISSON_SOURCE_DIR"
+tests/python/readme_lines >"$work/readme.py"
+/usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/python tests/python examples \
+  "$work/readme.py"
+/usr/bin/python3 -m mypy --strict --cache-dir /dev/null python/caisson examples/orders.py "$work/readme.py"

@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The programs of docs/python.md run."""
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+MANUAL = Path(os.environ["CAISSON_SOURCE_DIR"], "docs/python.md").read_text()
+PROGRAMS = re.findall(r"^```python\n(.*?)^```", MANUAL, re.MULTILINE | re.DOTALL)
+assert PROGRAMS
+
+
+@pytest.mark.parametrize("number", range(len(PROGRAMS)))
+def test_program_of_the_manual_runs(cluster, monkeypatch, number):
+    monkeypatch.chdir(cluster.directory.parent)
+    exec(PROGRAMS[number], {})

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Clusters, threads, signals and child programs for the tests."""
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+import textwrap
+import threading
+import time
+from concurrent.futures import Future
+
+import pytest
+
+PATIENCE = 30
+# A wait that was told to end has ended by then, also on a busy machine. Usual timeouts are 10 s.
+PROMPTLY = 3
+
+
+class Cluster:
+    """Three replicas of `caisson cluster start`."""
+
+    def __init__(self, directory, *logs):
+        self.directory = directory / "D"
+        self.file = self.directory / "client.toml"
+        self.logs = logs
+
+    def run(self, *arguments):
+        subprocess.run([os.environ["CAISSON_PROGRAM"], "cluster", *arguments, "--dir",
+                        self.directory], check=True, stdout=subprocess.DEVNULL, timeout=90)
+
+    def __enter__(self):
+        self.run("start", "--ring-bytes", "4MiB", "--logs", *self.logs)
+        return self
+
+    def __exit__(self, *exception):
+        self.run("stop")
+
+    def kill_leader(self, log):
+        self.run("kill", "--replica", "leader", "--log", log)
+
+    def kill_all(self):
+        for replica in "123":
+            self.run("kill", "--replica", replica)
+
+    def heal(self):
+        self.run("start")
+
+
+def in_thread(work, *arguments, **keywords):
+    """Returns a Future. A thread that hangs does not keep pytest from ending."""
+    future = Future()
+
+    def run():
+        try:
+            future.set_result(work(*arguments, **keywords))
+        except BaseException as error:
+            future.set_exception(error)
+    threading.Thread(target=run, daemon=True).start()
+    return future
+
+
+def in_threads(count, work):
+    return [each.result(PATIENCE) for each in [in_thread(work, n) for n in range(count)]]
+
+
+def waiting(work, *arguments, **keywords):
+    """As in_thread(), for a call that has to wait."""
+    future = in_thread(work, *arguments, **keywords)
+    with pytest.raises(TimeoutError):
+        future.result(0.1)
+    return future
+
+
+def eventually(holds):
+    end = time.monotonic() + PATIENCE
+    while not holds():
+        assert time.monotonic() < end
+        time.sleep(0.005)
+
+
+@contextlib.contextmanager
+def signalled(handler=signal.default_int_handler, after=0.08):
+    """Runs `handler` as that of a signal during the block, which must then end promptly."""
+    before = signal.signal(signal.SIGALRM, handler)
+    began = time.monotonic()
+    signal.setitimer(signal.ITIMER_REAL, after)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.signal(signal.SIGALRM, before)
+    assert time.monotonic() - began < after + PROMPTLY
+
+
+def assert_ctrl_c_ends(work):
+    with signalled(), pytest.raises(KeyboardInterrupt):
+        work()
+
+
+def program(cluster, text):
+    """Starts a Python program that has `caisson`, and `client` connected."""
+    head = "import os, sys, threading, time, caisson\nclient = caisson.connect(sys.argv[1])\n"
+    return subprocess.Popen([sys.executable, "-c", head + textwrap.dedent(text), cluster.file],
+                            text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+def ending_of(process):
+    """The exit code, the output and the errors."""
+    try:
+        output, errors = process.communicate(timeout=PATIENCE)
+    finally:
+        process.kill()
+    return process.returncode, output, errors
