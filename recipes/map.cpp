@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "caisson/recipes/map.hpp"
 
+#include <algorithm>
+
 #include "recipes/answers.hpp"
 #include "recipes/map_history.hpp"
 

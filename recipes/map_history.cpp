@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/map_history.hpp"
 
+#include <algorithm>
+#include <iterator>
+
 #include "base/chance.hpp"
 #include "base/text.hpp"
 
