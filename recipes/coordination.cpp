@@ -59,21 +59,30 @@ Result<std::optional<Holder>> Coordinator::holder(const std::string& key) {
 }
 
 Result<Token> Coordinator::queue_for(Session session, const std::string& key,
-                                     std::string_view value, uint64_t wait_ns) {
+                                     std::string_view value, uint64_t wait_ns, bool outlast) {
   const CoordinationRules& state = rules<CoordinationRules>();
-  const auto holds = [&] { return state.holder(key).value_or(Holder{}).session == session; };
+  const auto holding = [&] { return state.holder(key).value_or(Holder{}).session; };
+  const auto holds = [&] { return holding() == session; };
+  const auto may_be_dead = [&, began = std::max(applied(), session)] {
+    return outlast && state.heard(holding()) <= began &&
+           state.ttl_ns(holding()) <= state.ttl_ns(session);
+  };
   for (Deadline deadline(wait_ns);;) {
     // A repetition keeps the place in the queue, and renews the session.
     auto token =
         decoded<Token>(submit(encode(Coordinate{Coordinate::Op::queue, session, key, value})));
     if (!token || *token != Token{}) return token;
-    const uint64_t slice_ns = std::min(deadline.left_ns(), state.ttl_ns(session).value_or(0) / 3);
-    const auto came = poll_until([&] { return holds() || !state.ttl_ns(session); }, slice_ns);
+    const bool overtime = deadline.passed() && may_be_dead();
+    const uint64_t slice_ns = std::min(overtime ? kNoDeadline : deadline.left_ns(),
+                                       state.ttl_ns(session).value_or(0) / 3);
+    const auto came = poll_until(
+        [&] { return holds() || !state.ttl_ns(session) || (overtime && !may_be_dead()); },
+        slice_ns);
     if (!came) return tl::unexpected(came.error());
     if (holds()) return state.holder(key)->token;
-    if (!*came && deadline.passed()) break;
+    if (state.ttl_ns(session) && deadline.passed() && (!may_be_dead() || interrupted())) break;
   }
-  const Session other = state.holder(key).value_or(Holder{}).session;
+  const Session other = holding();
   if (auto dropped = drop(session, key); !dropped) return tl::unexpected(dropped.error());
   return fail(Code::busy, formatted("{} is held by session {}: wait longer, or try again",
                                     quote(key.substr(1)), other));
@@ -81,6 +90,10 @@ Result<Token> Coordinator::queue_for(Session session, const std::string& key,
 
 Result<Token> Coordinator::lock(Session session, std::string_view name, uint64_t wait_ns) {
   return queue_for(session, lock_key(name), {}, wait_ns);
+}
+Result<Token> Coordinator::lock_or_outlast(Session session, std::string_view name,
+                                           uint64_t wait_ns) {
+  return queue_for(session, lock_key(name), {}, wait_ns, true);
 }
 Result<void> Coordinator::unlock(Session session, std::string_view name) {
   return drop(session, lock_key(name));

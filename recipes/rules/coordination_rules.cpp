@@ -37,6 +37,7 @@ Result<std::string> CoordinationRules::apply(std::string_view bytes, Context& co
     if (command.op == Op::close) return std::string();
     return session_ended(command.session);
   }
+  if (!of_claim) sessions_[command.session].heard = context.token().position;
   switch (command.op) {
     case Op::renew: return std::string();
     case Op::close:
@@ -115,6 +116,11 @@ std::optional<uint64_t> CoordinationRules::ttl_ns(Session session) const {
   const auto found = sessions_.find(session);
   if (found == sessions_.end()) return std::nullopt;
   return found->second.ttl_ns;
+}
+
+Position CoordinationRules::heard(Session session) const {
+  const auto found = sessions_.find(session);
+  return found == sessions_.end() ? Position{} : found->second.heard;
 }
 
 }  // namespace caisson::recipes

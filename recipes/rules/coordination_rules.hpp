@@ -33,11 +33,14 @@ class CoordinationRules final : public Machine {
   std::optional<Holder> holder(const std::string& key) const;
   Holders holders(const std::string& prefix, size_t hidden) const;  // without `hidden` first bytes
   std::optional<uint64_t> ttl_ns(Session session) const;            // none: it has ended
+  // The position of its last command that this copy has applied itself; 0: none.
+  Position heard(Session session) const;
 
  private:
   struct SessionState {
     uint64_t ttl_ns = 0;
     std::set<std::string> keys;  // that it holds, or waits for
+    Position heard;              // not replicated
     auto fields() { return std::tie(ttl_ns, keys); }
   };
   Result<std::string> take(const CoordinationCommand& command, Token now);

@@ -52,6 +52,10 @@ class Coordinator : public Handle {
   // queue. After another error the session may still wait, and get the lock; call lock() or
   // unlock().
   Result<Token> lock(Session session, std::string_view name, uint64_t wait_ns);
+  // As lock(), but `busy` also waits until the holder has renewed its session. Only a handle that
+  // stays for a whole lease ends a dead holder's session, so short waits in short-lived handles
+  // would be refused for ever. A holder with a longer lease than `session` is not awaited.
+  Result<Token> lock_or_outlast(Session session, std::string_view name, uint64_t wait_ns);
   Result<void> unlock(Session session, std::string_view name);
 
   // As lock() and unlock(). `value` tells the others how to reach the leader.
@@ -85,7 +89,7 @@ class Coordinator : public Handle {
  private:
   explicit Coordinator(Handle handle) : Handle(std::move(handle)) {}
   Result<Token> queue_for(Session session, const std::string& key, std::string_view value,
-                          uint64_t wait_ns);
+                          uint64_t wait_ns, bool outlast = false);
   Result<Token> take(Session session, const std::string& key, std::string_view value);
   Result<void> drop(Session session, const std::string& key, std::string_view value = {});
   Result<std::optional<Holder>> holder(const std::string& key);
