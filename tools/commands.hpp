@@ -23,6 +23,9 @@ void add_backup(Commands& commands);  // backup make, backup verify
 void add_restore(Commands& commands);
 void add_rocksdb(Commands& commands);  // rocksdb export
 void add_transactions(Commands& commands);
+void add_map(Commands& commands);
+void add_map_watch(Commands& commands, CLI::App& group);
+void add_lock(Commands& commands, std::vector<std::string> program);  // the words after --
 void add_doctor(Commands& commands);
 void add_cert(Commands& commands);
 void add_version(Commands& commands);

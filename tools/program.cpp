@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -33,11 +34,13 @@ Exit run_version(const NoOptions&, bool json) {
   return Exit::ok;
 }
 
-void add_commands(Commands& commands) {
+void add_commands(Commands& commands, const std::vector<std::string>& program) {
   add_cluster(commands);
   add_append(commands);
   add_read(commands);
   add_log_position(commands);
+  add_map(commands);
+  add_lock(commands, program);
   add_status(commands);
   add_member(commands);
   add_may_stop(commands);
@@ -83,7 +86,13 @@ int run_program(int argc, const char* const* argv) {
   if (command == kBenchCommand || (argc > 1 && is_bench_host_command(argv[1]))) {
     return static_cast<int>(report(become_bench(argc, argv), wants_json(argc, argv)));
   }
-  return run_command_line(argc, argv, add_commands);
+  // CLI11 must not see the program of `lock`, because it splits a word like "[ -f a,b ]".
+  const char* const* const end = argv + argc;
+  const char* const* const mark =
+      command == "lock" ? std::find(argv, end, std::string_view("--")) : end;
+  const std::vector<std::string> program(mark == end ? end : mark + 1, end);
+  return run_command_line(static_cast<int>(mark - argv), argv,
+                          [&](Commands& commands) { add_commands(commands, program); });
 }
 
 }  // namespace caisson::tools

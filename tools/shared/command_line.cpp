@@ -66,7 +66,8 @@ bool wants_json(int argc, const char* const* argv) {
                      [](const char* word) { return !std::strcmp(word, "--json"); });
 }
 
-int run_command_line(int argc, const char* const* argv, void (*add_commands)(Commands&)) {
+int run_command_line(int argc, const char* const* argv,
+                     const std::function<void(Commands&)>& add_commands) {
   CLI::App app("caisson: a replicated, durable, ordered log", "caisson");
   app.require_subcommand(1);
   app.footer("Each command explains itself: caisson COMMAND --help.");

@@ -2,6 +2,7 @@
 // The frame that the programs `caisson` and `caisson-bench` share.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 namespace caisson::tools {
@@ -20,6 +21,7 @@ bool wants_json(int argc, const char* const* argv);
 
 // Parses a command line of `caisson`, and runs the command that it names, of those that
 // `add_commands` registers. Returns the exit code.
-int run_command_line(int argc, const char* const* argv, void (*add_commands)(Commands&));
+int run_command_line(int argc, const char* const* argv,
+                     const std::function<void(Commands&)>& add_commands);
 
 }  // namespace caisson::tools

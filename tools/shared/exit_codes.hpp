@@ -38,6 +38,7 @@ enum class Exit : int {
   wrong_view = 25,
   apology = 26,
   set_back = 27,
+  lease_lost = 28,
 };
 
 struct ExitRow {
@@ -55,12 +56,14 @@ inline constexpr std::array kExitTable = {
     ExitRow{Exit::usage, "usage", "bad arguments; nothing was done"},
     ExitRow{Exit::configuration, "configuration", "a configuration or input that is not valid"},
     ExitRow{Exit::indefinite, "indefinite",
-            "`append`: the fate of some lines is unknown; the result names them"},
+            "`append`: the fate of some lines is unknown; the result names them. `map`: the fate "
+            "of a write"},
     ExitRow{Exit::timed_out, "timed_out",
             "the time given passed first, or the position is not committed yet"},
-    ExitRow{Exit::not_found, "not_found", "no such cluster, log, file or replica"},
+    ExitRow{Exit::not_found, "not_found", "no such cluster, log, file, replica or key"},
     ExitRow{Exit::exists, "exists", "would have to overwrite something"},
-    ExitRow{Exit::busy, "busy", "a port, region or directory is in use by a living process"},
+    ExitRow{Exit::busy, "busy",
+            "a port, region or directory is in use by a living process, or a lock is held"},
     ExitRow{Exit::no_space, "no_space", "the device or file system is full"},
     ExitRow{Exit::denied, "denied", "missing rights, or an identity that is not authorised"},
     ExitRow{Exit::wrong_cluster, "wrong_cluster", "belongs to another cluster, log or replica"},
@@ -87,7 +90,9 @@ inline constexpr std::array kExitTable = {
     ExitRow{Exit::apology, "apology",
             "`append`: lines acknowledged below `persisted` are lost; the result names them"},
     ExitRow{Exit::set_back, "set_back",
-            "`read`: the log no longer holds an entry that was read before"},
+            "`read`, `map watch`: the log no longer holds an entry that was read before"},
+    ExitRow{Exit::lease_lost, "lease_lost",
+            "`lock`: the lease could not be renewed; the program was ended"},
 };
 
 constexpr Exit exit_of(Code code) {
