@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "caisson/reads.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson {
@@ -60,6 +61,15 @@ std::string_view name(Persistence persistence) {
     case Persistence::adr: return "adr";
     case Persistence::eadr: return "eadr";
     case Persistence::disk: return "disk";
+  }
+  return "unknown";
+}
+
+std::string_view name(ReadPath path) {
+  switch (path) {
+    case ReadPath::log: return "log";
+    case ReadPath::leader: return "leader";
+    case ReadPath::proof: return "proof";
   }
   return "unknown";
 }

@@ -1,6 +1,23 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Clients decode views, too, and link nothing else of the log.
 caisson_add_library(caisson_views SOURCES log/view_format.cpp PUBLIC caisson_base)
+
+# tests/lint/includes_test.sh says which folder may include which.
+file(GLOB engine_messages CONFIGURE_DEPENDS client/*.proto health/*.proto links/*.proto)
+caisson_add_messages(caisson_engine_messages ${engine_messages})
+
+# All that a program needs which runs no replica. It links no library for RDMA, persistent memory or hwloc.
+file(GLOB client_sources CONFIGURE_DEPENDS api/*.cpp client/*.cpp config/*.cpp links/*.cpp threads/*.cpp)
+set(of_the_engine api/engine_api.cpp threads/placement.cpp)
+list(FILTER client_sources EXCLUDE REGEX "/(engine_api|placement)\\.cpp$")
+list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archives have it
+caisson_add_library(caisson_connecting SOURCES ${client_sources}
+  PUBLIC caisson_views caisson_openssl_use caisson_asio OpenSSL::SSL OpenSSL::Crypto
+  PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
 file(GLOB log_sources CONFIGURE_DEPENDS log/*.cpp)
 list(FILTER log_sources EXCLUDE REGEX "/view_format\\.cpp$")
 caisson_add_library(caisson_log SOURCES ${log_sources}
@@ -17,19 +34,6 @@ caisson_add_library(caisson_core SOURCES ${core_sources} ${log_objects}
 # The past of a log in files. The simulator links it, too.
 file(GLOB archive_sources CONFIGURE_DEPENDS archive/*.cpp)
 caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_core)
-
-# tests/lint/includes_test.sh says which folder may include which.
-file(GLOB engine_messages CONFIGURE_DEPENDS client/*.proto health/*.proto links/*.proto)
-caisson_add_messages(caisson_engine_messages ${engine_messages})
-
-# All that a program needs which runs no replica. It links no library for RDMA, persistent memory or hwloc.
-file(GLOB client_sources CONFIGURE_DEPENDS api/*.cpp client/*.cpp config/*.cpp links/*.cpp threads/*.cpp)
-set(of_the_engine api/engine_api.cpp threads/placement.cpp)
-list(FILTER client_sources EXCLUDE REGEX "/(engine_api|placement)\\.cpp$")
-list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archives have it
-caisson_add_library(caisson_connecting SOURCES ${client_sources}
-  PUBLIC caisson_views caisson_openssl_use caisson_asio OpenSSL::SSL OpenSSL::Crypto
-  PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
 
 # Everything else around the core.
 file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp health/*.cpp metrics/*.cpp server/*.cpp)

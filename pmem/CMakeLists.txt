@@ -1,4 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 caisson_add_library(caisson_pmem SOURCES ${sources}
   PUBLIC caisson_base PRIVATE PkgConfig::libpmem2 PkgConfig::libisal)

@@ -116,6 +116,6 @@ add_executable(embedding_host embedding/host/host_program.cpp)
 target_include_directories(embedding_host SYSTEM PRIVATE ${CAISSON_ASIO_INCLUDE_DIR})
 target_compile_options(embedding_host PRIVATE -O0)
 target_link_libraries(embedding_host PRIVATE caisson caisson_c caisson_flags OpenSSL::SSL)
-add_dependencies(test_embedding embedding_host)
+add_dependencies(test_embedding embedding_host caisson_client_c)
 
 add_subdirectory(fuzz)

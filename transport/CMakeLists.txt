@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
+# Clients need it, too, and nothing else of this folder.
+caisson_add_library(caisson_openssl_use SOURCES openssl_use.cpp PUBLIC caisson_base PRIVATE OpenSSL::Crypto)
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS *.cpp shm/*.cpp)
 list(FILTER sources EXCLUDE REGEX "/openssl_use\\.cpp$")
 caisson_add_library(caisson_transport SOURCES ${sources} PUBLIC caisson_pmem)
-
-# Clients need it, too, and nothing else of this folder.
-caisson_add_library(caisson_openssl_use SOURCES openssl_use.cpp PUBLIC caisson_base PRIVATE OpenSSL::Crypto)
 
 # The fabric of RDMA adapters.
 file(GLOB verbs_sources CONFIGURE_DEPENDS verbs/*.cpp)

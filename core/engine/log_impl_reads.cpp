@@ -4,19 +4,6 @@
 
 #include "core/engine/log_impl_await.hpp"
 
-namespace caisson {
-
-std::string_view name(ReadPath path) {
-  switch (path) {
-    case ReadPath::log: return "log";
-    case ReadPath::leader: return "leader";
-    case ReadPath::proof: return "proof";
-  }
-  return "unknown";
-}
-
-}  // namespace caisson
-
 namespace caisson::engine {
 
 void LogImpl::read_point_here(ReadPath path, uint64_t timeout_ns, uint64_t now_ns,

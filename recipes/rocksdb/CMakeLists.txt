@@ -1,4 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
 # The format, the rules and the checkpoint need no RocksDB, so their fuzzer and the commands are in every build.
 caisson_add_library(caisson_rocksdb_rules PUBLIC caisson_base SOURCES catalog.cpp checkpoint_copy.cpp
   checkpoint_files.cpp checkpoint_store.cpp local_file.cpp rocksdb_format.cpp whereabouts.cpp)

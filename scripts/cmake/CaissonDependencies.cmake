@@ -1,10 +1,29 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The libraries that caisson is built on. scripts/setup installs all of them on Debian 12.
 find_package(Threads REQUIRED)
-find_package(PkgConfig REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(tl-expected REQUIRED)
+
+# The tree uses only the headers of these libraries. Users of the installed library do not need them, and may have other
+# versions of them (CaissonPrivateSymbols.cmake).
+find_package(nlohmann_json REQUIRED)
+find_path(CAISSON_ASIO_INCLUDE_DIR asio.hpp REQUIRED)
+find_path(CAISSON_TOML_INCLUDE_DIR toml++/toml.h REQUIRED)
+find_path(CAISSON_FMT_INCLUDE_DIR fmt/core.h REQUIRED)
+add_library(caisson_asio INTERFACE)
+# Without the last definition, asio chooses its allocator by the headers that were included before it. One file then
+# allocates with aligned_alloc what another one frees with operator delete, and a program with an operator new of its
+# own aborts.
+target_compile_definitions(caisson_asio INTERFACE
+  ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
+target_include_directories(caisson_asio SYSTEM INTERFACE ${CAISSON_ASIO_INCLUDE_DIR})
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
+# Only the engine needs these. It uses only the headers of spdlog, too.
+find_package(PkgConfig REQUIRED)
 pkg_check_modules(libpmem2 REQUIRED IMPORTED_TARGET libpmem2)
 pkg_check_modules(libisal REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(hwloc REQUIRED IMPORTED_TARGET hwloc)
@@ -13,13 +32,6 @@ pkg_check_modules(librdmacm REQUIRED IMPORTED_TARGET librdmacm)
 pkg_check_modules(libdpdk QUIET IMPORTED_TARGET libdpdk>=22.11)
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(ibv_wr_flush infiniband/verbs.h CAISSON_HAVE_RDMA_FLUSH)
-
-# The tree uses only the headers of these libraries. Users of the installed library do not need them, and may have other
-# versions of them (CaissonPrivateSymbols.cmake).
-find_package(nlohmann_json REQUIRED)
-find_path(CAISSON_ASIO_INCLUDE_DIR asio.hpp REQUIRED)
-find_path(CAISSON_TOML_INCLUDE_DIR toml++/toml.h REQUIRED)
-find_path(CAISSON_FMT_INCLUDE_DIR fmt/core.h REQUIRED)
 find_path(CAISSON_SPDLOG_INCLUDE_DIR spdlog/spdlog.h REQUIRED)
 add_library(caisson_spdlog INTERFACE)
 target_compile_definitions(caisson_spdlog INTERFACE FMT_HEADER_ONLY)
@@ -27,10 +39,3 @@ target_include_directories(caisson_spdlog SYSTEM INTERFACE ${CAISSON_SPDLOG_INCL
 if(NOT EXISTS ${CAISSON_SPDLOG_INCLUDE_DIR}/spdlog/fmt/bundled)
   target_compile_definitions(caisson_spdlog INTERFACE SPDLOG_FMT_EXTERNAL=1)
 endif()
-add_library(caisson_asio INTERFACE)
-# Without the last definition, asio chooses its allocator by the headers that were included before it. One file then
-# allocates with aligned_alloc what another one frees with operator delete, and a program with an operator new of its
-# own aborts.
-target_compile_definitions(caisson_asio INTERFACE
-  ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
-target_include_directories(caisson_asio SYSTEM INTERFACE ${CAISSON_ASIO_INCLUDE_DIR})

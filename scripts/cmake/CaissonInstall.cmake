@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Installs the public headers, the libraries, the programs, a CMake package and pkg-config files. Each library comes
-# whole, and for programs that only connect. An archive holds the objects that the tree's own programs link, with some
-# of their symbols renamed.
+# whole, and light for programs that only connect (docs/packages.md). An archive holds the objects that the tree's own
+# programs link, with some of their symbols renamed.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -42,26 +42,63 @@ function(caisson_add_c_library target exported file archive)
   target_link_libraries(${target} PRIVATE ${archive} $<BUILD_INTERFACE:caisson_flags>)
   target_link_options(${target} PRIVATE
     LINKER:--version-script=${PROJECT_SOURCE_DIR}/core/c/exports.map LINKER:-z,nodelete)
+  # clang leaves the symbols of a sanitizer to the program, and a project around this one may ask for a sanitizer.
+  if(PROJECT_IS_TOP_LEVEL AND NOT CAISSON_SANITIZE AND NOT CAISSON_FUZZ AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+    target_link_options(${target} PRIVATE LINKER:-z,defs)
+  endif()
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${file} EXPORT_NAME ${exported} SOVERSION 1 LINKER_LANGUAGE CXX
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib EXCLUDE_FROM_ALL $<NOT:$<BOOL:${CAISSON_INSTALL}>>)
 endfunction()
 
 set(client_parts caisson_base caisson_views caisson_openssl_use caisson_engine_messages caisson_connecting caisson_rules
-  caisson_recipes)
+  caisson_client_recipes)
 caisson_add_archive(caisson_client client caisson-client ${client_parts})
 caisson_add_c_library(caisson_client_c client_c caisson-client-c caisson_client)
 
-caisson_add_archive(caisson caisson caisson ${client_parts} caisson_pmem caisson_transport caisson_verbs caisson_log
-  caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine)
-target_link_libraries(caisson
-  PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs PkgConfig::librdmacm)
-caisson_add_c_library(caisson_c c caisson-c caisson core/c/c_engine.cpp)
+if(NOT CAISSON_CLIENT_ONLY)
+  caisson_add_archive(caisson caisson caisson ${client_parts} caisson_pmem caisson_transport caisson_verbs caisson_log
+    caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine caisson_recipes)
+  target_link_libraries(caisson
+    PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs PkgConfig::librdmacm)
+  caisson_add_c_library(caisson_c c caisson-c caisson core/c/c_engine.cpp)
+endif()
 
 if(NOT CAISSON_INSTALL)
   return()
 endif()
+set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)
+# Relative, so that an installed tree may be moved.
+file(RELATIVE_PATH CAISSON_PREFIX_FROM_PC
+  ${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+
+# caisson_install(<export> TARGETS <target>… [PKG_CONFIG <module>…])
+# Targets with other dependencies are in another export, because CaissonConfig.cmake can load only a whole export.
+function(caisson_install export)
+  cmake_parse_arguments(ARG "" "" "TARGETS;PKG_CONFIG" ${ARGN})
+  install(TARGETS ${ARG_TARGETS} EXPORT ${export})
+  install(EXPORT ${export} NAMESPACE caisson:: DESTINATION ${package_dir})
+  foreach(module IN LISTS ARG_PKG_CONFIG)
+    configure_file(scripts/cmake/${module}.pc.in ${module}.pc @ONLY)
+    install(FILES ${PROJECT_BINARY_DIR}/${module}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+  endforeach()
+endfunction()
+
 install(DIRECTORY include/caisson DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(TARGETS caisson caisson_c EXPORT CaissonTargets)
+configure_package_config_file(scripts/cmake/CaissonConfig.cmake.in CaissonConfig.cmake
+  INSTALL_DESTINATION ${package_dir})
+write_basic_package_version_file(CaissonConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+install(FILES ${PROJECT_BINARY_DIR}/CaissonConfig.cmake
+  ${PROJECT_BINARY_DIR}/CaissonConfigVersion.cmake DESTINATION ${package_dir})
+caisson_install(CaissonClientCTargets TARGETS caisson_client_c PKG_CONFIG caisson-client-c)
+caisson_install(CaissonClientTargets TARGETS caisson_client PKG_CONFIG caisson-client)
+if(CAISSON_CLIENT_ONLY)
+  return()
+endif()
+
+caisson_install(CaissonTargets TARGETS caisson caisson_c PKG_CONFIG caisson caisson-c)
+if(TARGET caisson_rocksdb)
+  caisson_install(CaissonRocksdbTargets TARGETS caisson_rocksdb)
+endif()
 if(TARGET caisson_dpdk)
   install(TARGETS caisson_dpdk LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endif()
@@ -70,22 +107,3 @@ if(TARGET caisson_cli)
 endif()
 install(FILES scripts/monitoring/alerts.yml scripts/monitoring/dashboard.json
   DESTINATION ${CMAKE_INSTALL_DATADIR}/caisson/monitoring)
-
-set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)
-install(EXPORT CaissonTargets NAMESPACE caisson:: DESTINATION ${package_dir})
-if(TARGET caisson_rocksdb)
-  install(TARGETS caisson_rocksdb EXPORT CaissonRocksdbTargets)
-  install(EXPORT CaissonRocksdbTargets NAMESPACE caisson:: DESTINATION ${package_dir})
-endif()
-configure_package_config_file(scripts/cmake/CaissonConfig.cmake.in CaissonConfig.cmake
-  INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(CaissonConfigVersion.cmake COMPATIBILITY SameMinorVersion)
-install(FILES ${PROJECT_BINARY_DIR}/CaissonConfig.cmake
-  ${PROJECT_BINARY_DIR}/CaissonConfigVersion.cmake DESTINATION ${package_dir})
-# Relative, so that an installed tree may be moved.
-file(RELATIVE_PATH CAISSON_PREFIX_FROM_PC
-  ${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
-foreach(file caisson.pc caisson-c.pc)
-  configure_file(scripts/cmake/${file}.in ${file} @ONLY)
-  install(FILES ${PROJECT_BINARY_DIR}/${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
-endforeach()

@@ -1,15 +1,27 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Language, options and compiler flags of the whole tree.
 
-# Inside another project (FetchContent, add_subdirectory) only the library is built.
-option(CAISSON_BUILD_TOOLS "Build the programs caisson and caisson-bench" ${PROJECT_IS_TOP_LEVEL})
+option(CAISSON_CLIENT_ONLY "Build only the light client, which needs no rdma-core, PMDK, hwloc or ISA-L" OFF)
+# Inside another project (FetchContent, add_subdirectory) only the libraries are built.
+if(PROJECT_IS_TOP_LEVEL AND NOT CAISSON_CLIENT_ONLY)
+  set(with_programs ON)
+else()
+  set(with_programs OFF)
+endif()
+option(CAISSON_BUILD_TOOLS "Build the programs caisson and caisson-bench" ${with_programs})
 option(CAISSON_INSTALL "Install the library, its headers and the program" ${PROJECT_IS_TOP_LEVEL})
-option(CAISSON_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${PROJECT_IS_TOP_LEVEL})
+option(CAISSON_BUILD_TESTS "Build the tests" ${with_programs})
+option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${with_programs})
 option(CAISSON_BUILD_PEERS "Build the load generators of bench/peers, which need libraries of other logs" OFF)
 option(CAISSON_FUZZ "Build the fuzzers on libFuzzer (clang only)" OFF)
 set(CAISSON_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
 set(CAISSON_TEST_TIMEOUT_S 300 CACHE STRING "How long one test may take, in seconds")
+foreach(option CAISSON_BUILD_TOOLS CAISSON_BUILD_TESTS CAISSON_BUILD_BENCH CAISSON_BUILD_PEERS)
+  if(CAISSON_CLIENT_ONLY AND ${option})
+    message(FATAL_ERROR "${option} needs the engine, which CAISSON_CLIENT_ONLY leaves out: turn one of them off, "
+      "or configure the light client in a new build directory")
+  endif()
+endforeach()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
