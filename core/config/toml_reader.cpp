@@ -8,6 +8,7 @@
 #include <sstream>
 #include <stdexcept>
 
+#include "base/plain_text.hpp"
 #include "base/text.hpp"
 #include "core/config/utf8.hpp"
 
@@ -175,9 +176,7 @@ std::string with_invisible_named(std::string_view text) {
 
 // Text of a file goes to a terminal, so it is put on one line, with everything in it visible.
 std::string one_line(std::string text) {
-  text = with_invisible_named(put_back(text));
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return (c >= 0 && c < 0x20) || c == 0x7f; }, '?');
+  text = plain_text(with_invisible_named(put_back(text)));
   return text.size() <= kSentenceMax ? text : text.substr(0, kSentenceMax) + "…";
 }
 

@@ -240,6 +240,8 @@ Result<void> EngineImpl::host(const LogOptions& log) {
       return;
     }
     parts->archivist = archivist;
+    parts->fabric = options_.fabric;
+    parts->configured_voters = voters_of(options_);
     auto made = std::make_unique<HostedLog>(log, poller, std::move(*parts), *forwarding_);
     made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
     made->handle.reset(new Log(&made->local, &made->at_leader));

@@ -52,29 +52,17 @@ void describe_way(const Links& links, const Fabric& fabric, const Poller& poller
   peer.twin = links.twin(peer.id);
 }
 
-// Adds what only the configuration of the node explains.
-void explain(const EngineOptions& options, const LogImpl& log, monitoring::LogStatus& status) {
-  if (status.stuck)
-    status.stuck_because = Fabric::stuck_reason(options.fabric, log.published().stuck_by);
-  for (monitoring::MemberStatus& member : status.members.members) {
-    member.demoted = log.options().slow == SlowPolicy::demote && member.part == "learner" &&
-                     !member.away && voters_of(options).has(member.replica);
-  }
-}
-
 }  // namespace
 
 monitoring::NodeStatus EngineImpl::status() const {
   std::vector<monitoring::LogStatus> logs;
-  for (const HostedLog* const each : logs_.all())
-    explain(options_, each->log, logs.emplace_back(*each->log.status()));
+  for (const HostedLog* const each : logs_.all()) logs.push_back(*each->log.status());
   return status_with(std::move(logs));
 }
 
 monitoring::NodeStatus EngineImpl::published_status() const {
   std::vector<monitoring::LogStatus> logs;
-  for (const HostedLog* const each : logs_.all())
-    explain(options_, each->log, logs.emplace_back(each->log.published_status()));
+  for (const HostedLog* const each : logs_.all()) logs.push_back(each->log.published_status());
   return status_with(std::move(logs));
 }
 

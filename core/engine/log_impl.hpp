@@ -49,6 +49,9 @@ struct LogParts {
   log::Recovered recovered;
   Position founded_at;  // its first view; 0: this replica was no founder
   int numa_node = -1;   // of the ring; -1: not known
+  // From the configuration of the node.
+  FabricKind fabric{};
+  ReplicaSet configured_voters{};
 };
 
 class LogImpl {

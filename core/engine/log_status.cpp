@@ -5,6 +5,7 @@
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/archivist.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/log_impl.hpp"
 #include "core/engine/poller.hpp"
 #include "core/health/report.hpp"
@@ -146,6 +147,15 @@ void describe_lead(const Followers& followers, monitoring::LogStatus& status) {
   status.trim_holder = holder_of(status, followers);
 }
 
+// Adds the causes that only the configuration explains.
+void describe_causes(const LogImpl& log, Code stuck_by, monitoring::LogStatus& status) {
+  if (status.stuck) status.stuck_because = Fabric::stuck_reason(log.parts().fabric, stuck_by);
+  for (monitoring::MemberStatus& member : status.members.members) {
+    member.demoted = log.options().slow == SlowPolicy::demote && member.part == "learner" &&
+                     !member.away && log.parts().configured_voters.has(member.replica);
+  }
+}
+
 }  // namespace
 
 Result<monitoring::LogStatus> LogImpl::status() const {
@@ -194,6 +204,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   if (state_.time_marks().trimmed()) status.ring_trimmed = state_.trimmed();
   if (parts_.archivist != nullptr) parts_.archivist->describe(status);
   if (status.leads) describe_lead(known, status);
+  describe_causes(*this, now.stuck_by, status);
   return status;
 }
 

@@ -18,8 +18,12 @@ using monitoring::Trouble;
 struct Cause {
   std::string_view name;
   std::string_view runbook;  // the anchor of its case in docs/operations.md
-  // The replica takes part in nothing, and this does not pass by itself.
-  bool grave = false;
+  enum class Kind : uint8_t {
+    seen_by_peers,
+    own,    // only the node that has the trouble can find it
+    grave,  // also own: the replica takes part in nothing, and this does not pass by itself
+  };
+  Kind kind = Kind::seen_by_peers;
 };
 
 // Of a log.
@@ -36,31 +40,34 @@ inline constexpr Cause kSettingsDiffer{"settings_differ", "the-settings-of-nodes
 inline constexpr Cause kDuplicateIdentity{"duplicate_identity", "two-nodes-have-one-identity"};
 inline constexpr Cause kDuplicateAddress{"duplicate_address", "two-nodes-have-one-identity"};
 // Of a node.
-inline constexpr Cause kAdapter{"adapter", "a-network-fails"};
-inline constexpr Cause kCertificate{"certificate", "certificates-end"};
-inline constexpr Cause kClientsFull{"clients_full", "a-node-takes-no-more-clients"};
+inline constexpr Cause kAdapter{"adapter", "a-network-fails", Cause::Kind::own};
+inline constexpr Cause kCertificate{"certificate", "certificates-end", Cause::Kind::own};
+inline constexpr Cause kClientsFull{"clients_full", "a-node-takes-no-more-clients",
+                                    Cause::Kind::own};
 // Of a member, as its leader sees it.
 inline constexpr Cause kBehind{"behind", "a-replica-is-behind"};
 inline constexpr Cause kAway{"away", "a-replica-is-behind"};
 inline constexpr Cause kSlow{"slow", "a-replica-is-slow"};
 inline constexpr Cause kDemoted{"demoted", "a-replica-is-slow"};
 inline constexpr Cause kStandbyAtBound{"standby_at_bound", "a-standby-stops-the-appends"};
-inline constexpr Cause kNotAdmitted{"not_admitted", "a-replica-has-lost-its-region", true};
+inline constexpr Cause kNotAdmitted{"not_admitted", "a-replica-has-lost-its-region",
+                                    Cause::Kind::grave};
 // Of a replica, as it sees itself.
-inline constexpr Cause kDisk{"disk", "a-disk-has-failed", true};
-inline constexpr Cause kPoisoned{"poisoned", "a-replica-is-poisoned", true};
+inline constexpr Cause kDisk{"disk", "a-disk-has-failed", Cause::Kind::grave};
+inline constexpr Cause kPoisoned{"poisoned", "a-replica-is-poisoned", Cause::Kind::grave};
 inline constexpr Cause kDeleted{"deleted", "a-regions-file-is-deleted-while-its-replica-runs",
-                                true};
+                                Cause::Kind::grave};
 inline constexpr Cause kAmnesia{"amnesia", "a-replicas-data-were-put-back-from-an-older-copy",
-                                true};
-inline constexpr Cause kDiverged{"diverged", "acknowledged-entries-are-on-one-replica-only", true};
-inline constexpr Cause kSalvageFull{"salvage_full", "orphans", true};
-inline constexpr Cause kDamaged{"damaged", "a-replica-is-damaged"};
-inline constexpr Cause kStuck{"stuck", "a-network-fails"};
-inline constexpr Cause kCorrupt{"corrupt", "entries-are-corrupt"};
-inline constexpr Cause kArchive{"archive", "an-archive-has-trouble"};
-inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble"};
-inline constexpr Cause kRetention{"retention", "an-archive-has-trouble"};
+                                Cause::Kind::grave};
+inline constexpr Cause kDiverged{"diverged", "acknowledged-entries-are-on-one-replica-only",
+                                 Cause::Kind::grave};
+inline constexpr Cause kSalvageFull{"salvage_full", "orphans", Cause::Kind::grave};
+inline constexpr Cause kDamaged{"damaged", "a-replica-is-damaged", Cause::Kind::own};
+inline constexpr Cause kStuck{"stuck", "a-network-fails", Cause::Kind::own};
+inline constexpr Cause kCorrupt{"corrupt", "entries-are-corrupt", Cause::Kind::own};
+inline constexpr Cause kArchive{"archive", "an-archive-has-trouble", Cause::Kind::own};
+inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble", Cause::Kind::own};
+inline constexpr Cause kRetention{"retention", "an-archive-has-trouble", Cause::Kind::own};
 
 inline constexpr std::array kCauses{
     kNoLeader,       kNoCommit,          kRingFull,         kSilent,
@@ -76,10 +83,12 @@ inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;
 }
 
-inline bool is_grave(const Trouble& trouble) {
-  return std::ranges::any_of(
-      kCauses, [&](const Cause& cause) { return cause.grave && has_cause(trouble, cause); });
+inline Cause::Kind kind_of(const Trouble& trouble) {
+  const auto* const cause = std::ranges::find(kCauses, trouble.cause, &Cause::name);
+  return cause != kCauses.end() ? cause->kind : Cause::Kind::seen_by_peers;
 }
+inline bool is_own(const Trouble& trouble) { return kind_of(trouble) >= Cause::Kind::own; }
+inline bool is_grave(const Trouble& trouble) { return kind_of(trouble) == Cause::Kind::grave; }
 
 // One line for people.
 inline std::string text_of(const Trouble& trouble) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The troubles that the status of one node shows by itself.
 #include "base/text.hpp"
+#include "core/control/differences.hpp"
 #include "core/health/report.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/lost_memory.hpp"
@@ -119,21 +120,16 @@ void add_certificates(const monitoring::CertificateStatus& certificates, Trouble
 
 }  // namespace
 
-bool is_own(const Trouble& trouble) {
-  const auto& causes = {kAdapter, kCertificate, kClientsFull,  kDamaged,  kStuck,
-                        kCorrupt, kArchive,     kArchiveSpace, kRetention};
-  return is_grave(trouble) ||
-         std::ranges::any_of(causes, [&](const Cause& cause) { return has_cause(trouble, cause); });
-}
-
 std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status) {
   Troubles troubles(status.replica);
-  // The problems of the fabric come before those that repeat a difference.
-  const size_t of_fabric =
-      status.problems.size() - std::min(status.problems.size(), status.differences.size());
   std::string adapter = status.adapter_fault;
-  for (size_t i = 0; i < of_fabric; ++i)
-    adapter += (adapter.empty() ? "" : "; ") + status.problems[i];
+  for (const std::string& problem : status.problems) {
+    const auto is_repeated = [&](const monitoring::DifferenceStatus& each) {
+      return problem.starts_with(control::difference_head(each.replica, each.key));
+    };
+    if (std::ranges::none_of(status.differences, is_repeated))
+      adapter += (adapter.empty() ? "" : "; ") + problem;
+  }
   troubles.add_text(kAdapter, "", adapter);
   if (status.certificates) add_certificates(*status.certificates, troubles);
   if (status.clients && status.clients->connected >= status.clients->max) {

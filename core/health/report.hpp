@@ -76,7 +76,5 @@ Report report_of(const monitoring::NodeStatus& status, InStep in_step = InStep::
 
 // own_troubles.cpp
 std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status);
-// True if only the node that has the trouble can find it.
-bool is_own(const Trouble& trouble);
 
 }  // namespace caisson::health

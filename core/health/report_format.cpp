@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/health/report_format.hpp"
 
+#include "base/plain_text.hpp"
 #include "core/health/report.pb.h"
 
 namespace caisson::health {
@@ -12,13 +13,7 @@ constexpr size_t kProbeBytes = 9216;  // the largest MTU of common switches
 // With this limit, the reports of 256 logs fit into a frame, even if each has several troubles.
 constexpr size_t kTextBytesMax = 700;
 
-// People will read this text, which comes from elsewhere.
-std::string plain(const std::string& text) {
-  std::string kept = text.substr(0, kTextBytesMax);
-  std::ranges::replace_if(
-      kept, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
-  return kept;
-}
+std::string plain(const std::string& text) { return plain_text(text, kTextBytesMax); }
 
 void put(const PeerReport& peer, pb::Peer& out) {
   out.set_id(peer.id.value);

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/text.hpp"
+#include "core/control/differences.hpp"
 
 namespace caisson::health {
 
@@ -101,12 +102,7 @@ class WayJudge {
       if (difference.empty())
         difference = said_of(others.lowest(), &PeerReport::difference, just(id));
       add(kSettingsDiffer, id, "is refused, because " + difference,
-          difference.find(".backup is ") != std::string::npos
-              ? "move the data of the node that differs away, and restore the same backup on every "
-                "founding node"
-              : "correct the file of the node that differs. If its regions were made with the "
-                "wrong value, move them away, and create them again (with --join once the log has "
-                "had a leader)");
+          control::difference_cure(difference.find(".backup is ") != std::string::npos));
       ways_.no_entries.add(id);
       left_.remove(id);
     });

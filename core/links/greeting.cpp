@@ -5,6 +5,7 @@
 #include <exception>
 #include <utility>
 
+#include "base/plain_text.hpp"
 #include "base/text.hpp"
 #include "core/control/wire_code.hpp"
 #include "core/links/greeting.pb.h"
@@ -31,12 +32,12 @@ bool parse(std::span<const std::byte> bytes, T& out, size_t bytes_max = kGreetin
          out.magic() == kGreetingMagic;
 }
 
-// People will read this text, which comes from elsewhere. So only plain characters are kept.
-std::string plain_text(const std::string& text, size_t bytes_max = kMessageTextBytesMax) {
-  std::string out = text.substr(0, bytes_max);
-  std::replace_if(
-      out.begin(), out.end(), [](char c) { return c < 0x20 || c == 0x7f; }, '?');
-  return out;
+// Names and messages of the protocol are ASCII, so other bytes are not shown either.
+std::string plain_ascii(const std::string& text, size_t bytes_max = kMessageTextBytesMax) {
+  std::string kept = plain_text(text, bytes_max);
+  std::ranges::replace_if(
+      kept, [](unsigned char c) { return c > 0x7f; }, '?');
+  return kept;
 }
 
 std::string versions(uint32_t min, uint32_t max) {
@@ -90,7 +91,7 @@ Result<Settings> decode_settings(std::span<const std::byte> bytes) try {
   if (!parse(bytes, in, kSettingsBytesMax)) return refuse("no settings");
   Settings settings;
   for (const pb::Setting& one : in.settings()) {
-    settings[one.key()] = {plain_text(one.value(), kSettingsBytesMax), one.binding()};
+    settings[one.key()] = {plain_ascii(one.value(), kSettingsBytesMax), one.binding()};
   }
   return settings;
 } catch (const std::exception&) {
@@ -127,7 +128,7 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   if (!code || !identity || identity->role != PeerRole::node) return refuse("bad welcome");
   const bool no_clients =
       *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
-  return Welcome{*code,      in.version(), *identity, plain_text(in.message()),
+  return Welcome{*code,      in.version(), *identity, plain_ascii(in.message()),
                  no_clients, in.process()};
 } catch (const std::exception&) {
   return refuse("out of memory");

@@ -2,6 +2,7 @@
 #include "core/links/settings.hpp"
 
 #include "base/text.hpp"
+#include "core/control/differences.hpp"
 
 namespace caisson::engine {
 
@@ -17,17 +18,9 @@ std::vector<Difference> compare(const Settings& ours, ReplicaId peer, const Sett
 }
 
 std::string describe(const Difference& difference, ReplicaId self) {
-  const std::string peer = formatted("replica {}", difference.peer);
-  return formatted(
-      "{} is refused, because {} is {} there, and {} at replica {}: {}", peer, difference.key,
-      difference.theirs, difference.ours, self,
-      difference.key.ends_with(kBackupKeyEnd)
-          ? "move the data of the node that differs away, and restore the same backup on every "
-            "founding node"
-          : "correct the file of the node that differs. If its regions were made with the "
-            "wrong "
-            "value, move them away, and create them again (with --join once the log has had a "
-            "leader)");
+  return control::difference_head(difference.peer, difference.key) +
+         formatted("{} there, and {} at replica {}: {}", difference.theirs, difference.ours, self,
+                   control::difference_cure(difference.key.ends_with(kBackupKeyEnd)));
 }
 
 }  // namespace caisson::engine

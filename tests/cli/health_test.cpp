@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the commands say of the health of a cluster on one machine, and how a node stops.
+// The health of a cluster on one machine in the commands, and how a node stops.
 #include <gmock/gmock.h>
 
 #include <fstream>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a report takes from a status, and what the node's log says of a series of judgements.
+// A report as it is made from a status, and the node's log over a series of judgements.
 #include <fstream>
 
 #include "core/engine/step_watch.hpp"

@@ -9,6 +9,7 @@
 
 #include "base/text.hpp"
 #include "core/config/address.hpp"
+#include "core/replication/leader/ring_room.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/health.hpp"
@@ -269,9 +270,10 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   const auto reports = ask_cluster(cluster);
   const LogStatus* const status = leading(reports, log);
   if (status == nullptr) return "";
-  // The part of the ring that the engine keeps free for its own entries, mainly checkpoints, and
-  // for padding.
-  const uint64_t reserve_bytes = (64 << 10) + status->ring_bytes / (status->has_names ? 8 : 16);
+  // As `room_bytes`, which a node of an older release does not report. Padding and the headers of
+  // entries take a little more.
+  const uint64_t reserve_bytes =
+      replication::headroom_bytes(status->ring_bytes, status->has_names) + (32 << 10);
   if (status->ring_bytes >= status->used_bytes + payload_bytes + reserve_bytes) return "";
   const Holder holder = holder_of(reports, log, *status);
   const bool held = holder.free <= status->ring_trimmed.value_or(status->marks.trimmed);
