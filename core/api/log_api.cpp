@@ -26,6 +26,7 @@ Value answer_in_child() {
 }  // namespace
 
 bool engine::HandleAccess::inherited(const Log& log) { return log.remote_->context().inherited(); }
+bool engine::HandleAccess::of_client(const Log& log) { return log.impl_ == log.remote_; }
 bool engine::HandleAccess::reports_silence(const Log& log) {
   return log.remote_->context().reports_silence();
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The C functions of appenders, subscriptions and events.
 #include "base/text.hpp"
+#include "caisson/named_requests.hpp"
 #include "core/c/c_calls.hpp"
 
 // NOLINTBEGIN(google-build-using-namespace): C functions are in no namespace
@@ -94,6 +95,17 @@ caisson_code caisson_append_batch_async(caisson_appender* appender, const caisso
       }
       return of(appender)->append_batch_async(std::span(spans).first(count), tag, how);
     });
+  });
+}
+caisson_code caisson_log_was_repeat(caisson_log* log, const caisson_identity* request,
+                                    const caisson_completion* done, int* out) {
+  return call({log, request, done, out}, [&] {
+    const auto incarnation =
+        static_cast<uint32_t>(std::min<uint64_t>(request->incarnation, UINT32_MAX));
+    const Code code = done->code == CAISSON_OK ? Code::ok : Code::not_appended;
+    return was_repeat(*of(log), {request->client, incarnation, request->sequence},
+                      {done->tag, code, Position{done->position}, Term{done->term}})
+        .map([&](bool repeat) { *out = repeat ? 1 : 0; });
   });
 }
 caisson_code caisson_appender_completions(caisson_appender* appender, caisson_completion* out,

@@ -96,7 +96,9 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
       for_each(without_names, [&](ReplicaId id) {
         why += formatted("replica {} has not said that it reads named requests; ", id);
       });
-      return why + "start it with this release, or remove it";
+      return why +
+             "the first name of a log needs every member at once: start it with this release, or "
+             "remove it";
     case Code::too_large:
       return formatted(
           "{}an entry has at most {} bytes (log.entry_bytes_max), a name {}, and a batch at most "

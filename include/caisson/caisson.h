@@ -227,6 +227,9 @@ caisson_code caisson_append_async(caisson_appender* appender, const void* data, 
 caisson_code caisson_append_batch_async(caisson_appender* appender, const caisson_bytes* payloads,
                                         size_t count, uint64_t tag,
                                         const caisson_append_options* options);
+/* See named_requests.hpp. */
+caisson_code caisson_log_was_repeat(caisson_log* log, const caisson_identity* request,
+                                    const caisson_completion* done, int* out);
 /* Takes up to 256 at a time. With a timeout of 0 it does not wait. CAISSON_CLOSED: it would wait,
  * but the engine or client is closed. */
 caisson_code caisson_appender_completions(caisson_appender* appender, caisson_completion* out,
