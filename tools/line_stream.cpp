@@ -13,7 +13,7 @@ LineStream::LineStream(const Cluster& cluster, const LineStreamOptions& options)
 LineStream::~LineStream() { appender_.reset(); }  // before the members that its listener uses
 
 Result<void> LineStream::open_stream(AppenderOptions options) {
-  options.timeout_ns = nanoseconds_of(options_.timeout);
+  options.timeout_ns = nanoseconds_of(std::max(options_.timeout, kSearchMin));
   options.stop_at_refusal = true;
   auto opened = engine::RemoteAppender::open_patiently(client_.log(), options);
   if (!opened) return tl::unexpected(opened.error());
@@ -119,7 +119,7 @@ Result<void> LineStream::turn(std::chrono::microseconds wait) {
   collect(refusal_ == Code::ok ? nanoseconds_of(wait) : 0);
   if (refusal_ != Code::ok) return tl::unexpected(end(std::nullopt));
   if (waiting_ && offer(std::as_bytes(std::span(*waiting_)))) waiting_.reset();
-  if (waited() < options_.timeout) return {};
+  if (idle() || waited() < options_.timeout) return {};
   const auto contact = appender_->contact();
   if (!contact) return tl::unexpected(end(contact.error()));
   return tl::unexpected(end(

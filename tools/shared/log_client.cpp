@@ -36,8 +36,6 @@ LogClient::LogClient(const Cluster& cluster, std::string log, ReplicaId only, St
 }
 
 Result<LogClient::Reached> LogClient::reach(Clock::duration timeout) {
-  // A search needs a moment, also if the command has no time left for waiting.
-  constexpr std::chrono::milliseconds kSearchMin{500};
   return call<protocol::LogOpened>(protocol::OpenLog{log_.name()},
                                    std::max<Clock::duration>(timeout, kSearchMin))
       .map([&](protocol::LogOpened said) {

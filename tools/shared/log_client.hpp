@@ -15,6 +15,8 @@ using Clock = std::chrono::steady_clock;
 
 // How long a command waits for the answer to one request.
 inline constexpr std::chrono::milliseconds kCallTimeout{5'000};
+// The search for a leader gets this time, also if the command has none left for waiting.
+inline constexpr std::chrono::milliseconds kSearchMin{500};
 
 inline uint64_t nanoseconds_of(Clock::duration time) {
   return static_cast<uint64_t>(std::max<int64_t>(std::chrono::nanoseconds(time).count(), 0));
