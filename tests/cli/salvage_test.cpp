@@ -12,8 +12,10 @@
 #include <fstream>
 #include <sstream>
 
+#include "caisson/client.hpp"
 #include "core/replication/orphans.hpp"
 #include "tests/cli/region_bytes.hpp"
+#include "tests/support/must.hpp"
 #include "tests/support/program.hpp"
 #include "tests/support/small_disk.hpp"
 #include "tools/shared/exit_codes.hpp"
@@ -189,6 +191,25 @@ TEST_F(Salvage, OrphansAreListedExportedResubmittedOnceAndGone) {
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", old()}).exit, 0);
   ASSERT_EQ(replicas_({"cluster", "start", "--replica", old()}).exit, 0);
   EXPECT_TRUE(records().empty()) << "never listed again";
+}
+
+TEST_F(Salvage, ClientListsOrphansAndResubmitsThemOnce) {
+  const auto client = must(Client::connect(replicas_.directory() / "client.toml"));
+  const ReplicaId holder{static_cast<uint8_t>(old_)};
+  const Orphans all =
+      must(must(client->open_log_at("main", holder))->orphans(OrphanPayloads::copied));
+  ASSERT_EQ(all.records.size(), 1u);
+  std::string listed;
+  for (const OrphanEntry& entry : all.records[0].entries) {
+    if (!entry.data) continue;
+    listed.append(reinterpret_cast<const char*>(entry.payload.data()), entry.payload.size());
+    listed += '\n';
+  }
+  EXPECT_EQ(listed, orphans_);
+  const uint64_t record = all.records[0].id;
+  EXPECT_EQ(must(client->resubmit_orphans("main", holder, record)).appended, count_lines(orphans_));
+  EXPECT_EQ(client->resubmit_orphans("main", holder, record).error().code, Code::not_found);
+  EXPECT_EQ(replicas_({"read"}).output, log_ + orphans_);
 }
 
 TEST_F(Salvage, ExportOfADamagedRecordKeepsTheEntriesThatCanBeRead) {

@@ -102,7 +102,7 @@ TEST(Clients_R48, WithoutAQuorumReadsGoOnAndAppendsTimeOutWithAReason) {
   EXPECT_EQ(appender->append(bytes_of("late"), {.timeout_ns = kSecondNs}).code, Code::timed_out);
   EXPECT_THAT(appender->explain(Code::timed_out), HasSubstr("no node runs there"));
   expect_error(log.read_point(ReadPath::leader, kSecondNs / 10), Code::no_quorum,
-               "no leader of log 'main'");
+               "log 'main' has no leader");
   std::vector<std::byte> payload;
   EXPECT_EQ(log.read(first.position, payload), Code::ok);
   cluster.open(leader);

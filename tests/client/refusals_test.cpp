@@ -112,5 +112,43 @@ TEST(Rights, ClientMayDoOnlyWhatItsLogGrantsIt) {
       "ratmh");
 }
 
+TEST(Rights, RefusalOfAMajorityOrOfTheLeaderIsBelieved) {
+  for (const bool of_all : {true, false}) {
+    SCOPED_TRACE(of_all ? "two nodes refuse, and one is down" : "only the leader refuses");
+    const auto withdrawn = std::make_shared<bool>(false);
+    ServedCluster cluster({.adjust = [=](EngineOptions& options) {
+      if (*withdrawn && (of_all || options.replica == replica(1)))
+        options.logs[0].rights.operators = {"bob"};
+    }});
+    const auto appender = must(cluster.connect().appender());
+    *withdrawn = true;
+    for (int id = 1; id <= (of_all ? 3 : 1); ++id) cluster.close(id);
+    for (int id = 1; id <= (of_all ? 2 : 1); ++id) cluster.open(id);
+    ASSERT_TRUE(cluster.until([&] {
+      const int leader = cluster.leader();
+      if (!of_all && leader != 1) (void)cluster.log(leader).hand_over(replica(1), kSecondNs);
+      return of_all || leader == 1;
+    }));
+    // An append that a former leader has got stays in doubt.
+    const Code code = appender->append(bytes_of("x"), {.timeout_ns = 20 * kSecondNs}).code;
+    EXPECT_THAT(code, testing::AnyOf(Code::denied, Code::not_leader));
+    EXPECT_THAT(appender->explain(code), HasSubstr("client alice may not use log 'main'"));
+  }
+}
+
+TEST(Rights, ReaderCannotFillTheRingWithReadPoints) {
+  ServedCluster cluster({.replicas = 1, .adjust = [](EngineOptions& options) {
+                           options.logs[0].rights = {{"reader"}, {"writer"}, {}};
+                         }});
+  const auto growth = [&](Log& log) {
+    const Position before = cluster.log(1).tail();
+    for (int i = 0; i < 20; ++i)
+      EXPECT_GE(must(log.read_point(ReadPath::log, kPatienceNs)), before);
+    return cluster.log(1).tail().value - before.value;
+  };
+  EXPECT_GE(growth(cluster.connect("writer")), 20U);
+  EXPECT_EQ(growth(cluster.connect("reader")), 0U);
+}
+
 }  // namespace
 }  // namespace caisson::engine_test

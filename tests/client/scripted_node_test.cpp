@@ -149,6 +149,27 @@ TEST_F(ScriptedNode, LostWeakAppendBreaksTheStreamAndBringsAnApology) {
   EXPECT_TRUE(next->apologies().empty());
 }
 
+TEST_F(ScriptedNode, ForgottenStreamWithoutANameGoesOnAsANewOne) {
+  answer = in_turn({Code::ok, Code::aged_out});
+  const auto appender = must(must(connect())->appender());
+  ASSERT_EQ(appender->append(bytes_of("before")).code, Code::ok);
+  const uint64_t client = appender->last_identity().client;
+  EXPECT_EQ(appender->append(bytes_of("after")).code, Code::ok);
+  EXPECT_EQ(appender->append(bytes_of("later")).code, Code::ok);
+  EXPECT_NE(appender->acknowledged().client, client);
+  EXPECT_EQ(appender->acknowledged().sequence, 2U);
+  EXPECT_THAT(arrived(), ElementsAre("1.1", "1.2", "2.1", "2.2"));
+}
+
+TEST_F(ScriptedNode, ForgottenStreamEndsIfItHasANameOrAnAppendThatMayBeLost) {
+  answer = in_turn({Code::aged_out, Code::ok, Code::aged_out});
+  Log& log = *must(connect());
+  EXPECT_EQ(must(log.appender({.client = kClient}))->append(bytes_of("x")).code, Code::aged_out);
+  const auto weak = must(log.appender());
+  ASSERT_EQ(weak->append(bytes_of("x"), {.durability = Durability::local}).code, Code::ok);
+  EXPECT_EQ(weak->append(bytes_of("y")).code, Code::aged_out);
+}
+
 TEST_F(ScriptedNode, LeaderOfAnEarlierTermGetsNoAppend) {
   answer = in_turn({Code::closed});
   term = [](size_t connection) { return Term{connection == 0 ? 513U : 257U}; };

@@ -2,7 +2,9 @@
 /* c_program NODE.toml CLIENT.toml ARCHIVING.toml: runs the only replica of a new cluster, and uses
  * it directly and as a client; then one that has an archive. The sizes and numbers here are those
  * of libcaisson-c.so.1, and must never change. */
+#define _POSIX_C_SOURCE 200809L
 #include <assert.h>
+#include <poll.h>
 #include <string.h>
 
 #include "caisson/caisson.h"
@@ -12,7 +14,8 @@
 _Static_assert(sizeof(caisson_completion) == 32 && sizeof(caisson_entry) == 56 &&
                    sizeof(caisson_event) == 32 && sizeof(caisson_marks) == 56 &&
                    sizeof(caisson_members) == 72 && sizeof(caisson_leadership) == 24 &&
-                   sizeof(caisson_apology) == 32,
+                   sizeof(caisson_apology) == 32 && sizeof(caisson_connection) == 40 &&
+                   sizeof(caisson_client_state) == 32,
                "results keep their layout");
 
 static void append(caisson_log* log, caisson_completion* last) {
@@ -126,6 +129,103 @@ static void use(caisson_log* log) {
   assert(caisson_log_marks(log, &marks) == CAISSON_OK && marks.trimmed == number && number != 0);
 }
 
+static void count_line(void* count, const char* line) { *(int*)count += strlen(line) != 0; }
+static int always(void* unused) { return unused == NULL; }
+static int readable(int descriptor) {
+  return poll(&(struct pollfd){descriptor, POLLIN, 0}, 1, 60000);
+}
+
+/* Uses the calls for event loops, and leaves a subscription at the end of the log. */
+static caisson_subscription* wait_by_descriptors(caisson_log* log) {
+  caisson_appender* appender = NULL;
+  caisson_subscription* entries = NULL;
+  caisson_events* events = NULL;
+  caisson_completion done;
+  caisson_identity request;
+  caisson_entry entry;
+  uint64_t last = 0;
+  int descriptor = -1, repeat = 2;
+  const caisson_appender_options stream = {.size = sizeof stream, .stop_at_refusal = 1};
+  const caisson_append_options named = {.size = sizeof named, .name = {"once", 4}};
+  assert(caisson_log_appender(log, &stream, &appender) == CAISSON_OK);
+  for (int round = 0; round < 2; ++round) {
+    assert(caisson_append(appender, "x", 1, &named, &done) == CAISSON_OK);
+    assert(caisson_appender_last_identity(appender, &request) == CAISSON_OK);
+    assert(caisson_log_was_repeat(log, &request, &done, &repeat) == CAISSON_OK && repeat == round);
+  }
+  assert(caisson_append_async(appender, "y", 1, 1, NULL) == CAISSON_OK);
+  assert(caisson_appender_descriptor(appender, &descriptor) == CAISSON_OK && readable(descriptor));
+  assert(caisson_appender_flush_and_check(appender, PATIENCE_NS, &last) == CAISSON_OK &&
+         last > done.position);
+  assert(caisson_append(appender, "other", 5, &named, NULL) == CAISSON_IDENTITY_REUSED);
+  assert(caisson_append(appender, "z", 1, NULL, NULL) == CAISSON_IDENTITY_REUSED);
+  caisson_appender_free(appender);
+  assert(caisson_log_events(log, &events) == CAISSON_OK);
+  assert(caisson_events_descriptor(events, &descriptor) == CAISSON_OK && readable(descriptor));
+  caisson_events_free(events);
+  assert(caisson_log_subscribe(log, last, NULL, &entries) == CAISSON_OK);
+  assert(caisson_subscription_descriptor(entries, &descriptor) == CAISSON_OK &&
+         readable(descriptor));
+  assert(caisson_subscription_next(entries, &entry, PATIENCE_NS) == CAISSON_OK);
+  caisson_set_interrupt_check(always, NULL);
+  assert(caisson_subscription_next(entries, &entry, CAISSON_NO_DEADLINE) == CAISSON_TIMED_OUT);
+  caisson_set_interrupt_check(NULL, NULL);
+  assert(caisson_subscription_contact(entries) == CAISSON_OK);
+  return entries;
+}
+
+static int says_no_quorum(caisson_code code) {
+  return code == CAISSON_NO_QUORUM && strstr(caisson_message(), "no node runs there") != NULL;
+}
+
+/* A client of caisson_client_open reports that its node has gone. */
+static void lose_the_node(const char* node_file, const char* client_file) {
+  caisson_engine* engine = NULL;
+  caisson_client* client = NULL;
+  caisson_log *log = NULL, *of_one = NULL;
+  caisson_client_state state;
+  int lines = 0;
+  caisson_client_options options = {.size = sizeof options, .timeout_ns = 2000000000u};
+  assert(caisson_client_open(&options, &client) == CAISSON_INVALID && client == NULL);
+  options.configuration_file = client_file;
+  options.no_quorum_after_ns = 100000000;
+  options.on_log = count_line;
+  options.log_context = &lines;
+  assert(caisson_engine_open(node_file, &engine) == CAISSON_OK);
+  assert(caisson_engine_wait_ready(engine, PATIENCE_NS) == CAISSON_OK);
+  assert(caisson_client_open(&options, &client) == CAISSON_OK);
+  assert(caisson_client_open_log(client, "main", &log) == CAISSON_OK);
+  assert(caisson_client_open_log_at(client, "main", 257, &of_one) == CAISSON_NOT_FOUND);
+  assert(caisson_client_open_log_at(client, "main", 1, &of_one) == CAISSON_OK);
+  caisson_subscription* const entries = wait_by_descriptors(log);
+  assert(caisson_client_get_state(client, &state) == CAISSON_OK && state.connection_count != 0 &&
+         state.connections[0].replica == 1 && lines != 0);
+  caisson_engine_free(engine);
+
+  caisson_entry entry;
+  caisson_bytes payload;
+  caisson_leadership lead;
+  caisson_marks marks;
+  caisson_members members;
+  const char* json = NULL;
+  uint64_t number = 0;
+  assert(says_no_quorum(caisson_subscription_next(entries, &entry, CAISSON_NO_DEADLINE)));
+  assert(says_no_quorum(caisson_log_wait_for(log, 1, CAISSON_NO_DEADLINE)));
+  /* The log of one replica fails without a search, which keeps this test short. */
+  assert(says_no_quorum(caisson_log_leadership(of_one, &lead)));
+  assert(says_no_quorum(caisson_log_marks(of_one, &marks)));
+  assert(says_no_quorum(caisson_log_members(of_one, &members)));
+  assert(says_no_quorum(caisson_log_status_json(of_one, &json)));
+  assert(says_no_quorum(caisson_log_trimmable(of_one, &number)));
+  assert(says_no_quorum(caisson_log_trim(of_one, 1)));
+  assert(says_no_quorum(caisson_log_read(of_one, 1, &payload, &number)));
+  assert(caisson_client_get_state(client, &state) == CAISSON_OK && state.connection_count == 0 &&
+         strlen(state.last_problem) != 0);
+  caisson_subscription_free(entries);
+  assert(caisson_client_close_within(client, 0) == CAISSON_OK);
+  caisson_client_free(client);
+}
+
 int main(int argc, char** argv) {
   assert(argc == 4 && strlen(caisson_version()) != 0);
   caisson_engine* engine = NULL;
@@ -167,6 +267,7 @@ int main(int argc, char** argv) {
   assert(strcmp(caisson_code_name(caisson_log_wait_for(log, 1, 0)), "closed") == 0);
   caisson_client_free(client);
   caisson_engine_free(engine);
+  lose_the_node(argv[1], argv[2]);
   read_by_time(argv[3]);
   return 0;
 }
