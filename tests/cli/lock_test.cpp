@@ -137,7 +137,7 @@ TEST(LockCommand, ContendersTakeTurnsInOrderOverAFailover) {
 TEST(LockCommand, ProgramEndsBeforeItsLeaseDoes) {
   const Replicas replicas;
   for (const int fault : {SIGSTOP, SIGKILL}) {
-    Contender holder(replicas, "holder", {"--ttl", "2"}, kStubbornScript);
+    Contender holder(replicas, "holder", {"--ttl", fault == SIGSTOP ? "2" : "1"}, kStubbornScript);
     ASSERT_TRUE(holder.gets_the_lock());
     const std::string id = std::to_string(std::stoi(holder.output()));
     holder.signal(fault);

@@ -130,5 +130,15 @@ TEST(Claims, NameKeepsItsOwnerUntilTheOwnerReleasesIt) {
   EXPECT_EQ(must(names.claimant("ada")).value().value, "user 2");
 }
 
+TEST(Locks, ShortWaitOutlastsADeadHolderUnlessItsLeaseIsLonger) {
+  Site site;
+  Coordinator locks = must(Coordinator::open(site.at_leader(), kPatient));
+  must(locks.lock(must(locks.open_session(kLongNs)), "long", 0));
+  const Token dead = must(locks.lock(must(locks.open_session(300 * kMsNs)), "short", 0));
+  const Session session = must(locks.open_session(kLongNs / 2));
+  expect_error(locks.lock_or_outlast(session, "long", 0), Code::busy, "is held");
+  EXPECT_GT(must(locks.lock_or_outlast(session, "short", 0)), dead);
+}
+
 }  // namespace
 }  // namespace caisson::recipes

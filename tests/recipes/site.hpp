@@ -26,14 +26,18 @@ inline engine_test::Shape site_shape(std::vector<std::string> logs = {"main"}) {
   return shape;
 }
 
-inline std::unique_ptr<Client> connect_to(const engine_test::Cluster& cluster) {
+inline ClientOptions options_of_client(const engine_test::Cluster& cluster) {
   ClientOptions options;
   options.tls.enabled = false;
   options.cluster = cluster.options(1).cluster;
   options.timeout_ns = kPatienceNs;
   for (const PeerOptions& peer : cluster.options(1).peers)
     options.addresses.push_back("127.0.0.1:" + std::to_string(peer.port));
-  return must(Client::connect(options));
+  return options;
+}
+
+inline std::unique_ptr<Client> connect_to(const engine_test::Cluster& cluster) {
+  return must(Client::connect(options_of_client(cluster)));
 }
 
 // Replica 4, if there is one, is a spare, and follows no leader at first.
