@@ -275,6 +275,14 @@ caisson_code caisson_coordinator_lock(caisson_coordinator* coordinator, uint64_t
     });
   });
 }
+caisson_code caisson_coordinator_lock_or_outlast(caisson_coordinator* coordinator, uint64_t session,
+                                                 caisson_bytes name, uint64_t timeout_ns,
+                                                 caisson_token* out) {
+  return call_recipe(coordinator, {data_of(name), out}, [&](OpenedCoordinator& self) {
+    return self.recipe.lock_or_outlast(Position{session}, view_of(name), timeout_ns)
+        .map([&](Token token) { *out = token_in_c(token); });
+  });
+}
 caisson_code caisson_coordinator_unlock(caisson_coordinator* coordinator, uint64_t session,
                                         caisson_bytes name) {
   return call_recipe(coordinator, {data_of(name)}, [&](OpenedCoordinator& self) {

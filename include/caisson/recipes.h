@@ -138,6 +138,10 @@ caisson_code caisson_coordinator_close_session(caisson_coordinator* coordinator,
  * lock: lock again, or unlock, on the same coordinator. */
 caisson_code caisson_coordinator_lock(caisson_coordinator* coordinator, uint64_t session,
                                       caisson_bytes name, uint64_t timeout_ns, caisson_token* out);
+/* As above, but CAISSON_BUSY also waits until the holder has shown that it is alive. */
+caisson_code caisson_coordinator_lock_or_outlast(caisson_coordinator* coordinator, uint64_t session,
+                                                 caisson_bytes name, uint64_t timeout_ns,
+                                                 caisson_token* out);
 caisson_code caisson_coordinator_unlock(caisson_coordinator* coordinator, uint64_t session,
                                         caisson_bytes name);
 /* As a lock. `value` tells the others how to reach the leader. */

@@ -44,11 +44,12 @@ class Lease:
     last until `ttl` after the sending of the last renewal that has succeeded, and no longer.
     """
 
-    def __init__(self, handle: _native.Handle, client: _native.Handle, ttl: float,
-                 on_lost: Callable[[], object] | None) -> None:
+    def __init__(self, handle: _native.Handle, pool: list[_native.Handle], client: _native.Handle,
+                 ttl: float, on_lost: Callable[[], object] | None) -> None:
         self.client = client
         self.ttl = ttl
         self._handle = handle
+        self._pool = pool  # gets the handle once it has no open command
         self._on_lost = on_lost
         self._scope = _native.Scope()
         self._bell = Bell()
@@ -120,10 +121,12 @@ class Lease:
                 if self._on_lost is not None:
                     self._on_lost()
         finally:
-            with contextlib.suppress(Error):  # the lease runs out by itself
+            try:
                 _native.session_close(self._handle, self.id)
+                self._pool.append(self._handle)
+            except Error:  # the lease runs out by itself
+                self._handle.close()
             _running.discard(self)
-            self._handle.close()
 
 
 _running: set[Lease] = set()

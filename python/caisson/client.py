@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TypeAlias
 
 from . import _native
-from ._basics import Closable, nanoseconds
+from ._basics import NO_DEADLINE, Closable, nanoseconds
 from ._lease import close_leases
 from ._logging import log_pipe
 from .errors import Code, Invalid
@@ -76,7 +76,8 @@ def connect(configuration: Path | None = None, *, addresses: Iterable[str] = (),
         raise Invalid(Code.INVALID, "the timeout of a client is 0: use more, or None")
     file, ca, certificate, key = (None if path is None else os.fsencode(path)
                                   for path in (configuration, ca_file, certificate_file, key_file))
-    silence_ns = max(1, nanoseconds(no_quorum_after, what="no_quorum_after"))
+    # With NO_DEADLINE the library would hide every silence, and answer status() with "{}".
+    silence_ns = min(max(1, nanoseconds(no_quorum_after, what="no_quorum_after")), NO_DEADLINE // 4)
     handle = _native.client_open(file, tuple(map(os.fsencode, addresses)), ca, certificate, key,
                                  timeout_ns, silence_ns, log_pipe())
     return Client(handle, timeout_ns or _timeout_ms_in(file) * 1_000_000)

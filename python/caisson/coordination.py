@@ -67,7 +67,7 @@ class Coordinator(Unique):
             raise Invalid(Code.INVALID, f"ttl is out of range: use {_TTL_MIN} to {_TTL_MAX} s")
         if on_lost is not None and not callable(on_lost):
             raise TypeError(f"on_lost is a function, not {type(on_lost).__name__!r}")
-        return Session(self, Lease(self._open(), self._client, ttl, on_lost))
+        return Session(self, Lease(self._take(), self._idle, self._client, ttl, on_lost))
 
     def leader(self, election: Key) -> Leader | None:
         """Return the leader of an election, or None."""
@@ -102,7 +102,7 @@ class Session(Unique):
         self._coordinator = coordinator
         self._lease = lease
         self._claims: list[_Claim] = []  # in the order of arrival
-        weakref.finalize(self, lease.end)
+        weakref.finalize(self, lease.end).atexit = False  # the handlers of the program come first
         lease.start()
 
     @property
@@ -131,13 +131,16 @@ class Session(Unique):
             time.sleep(min(left, deadline.next_look()))
         return not left
 
-    def lock(self, name: Key, *, timeout: float | None = None) -> Lock:
+    def lock(self, name: Key, *, timeout: float | None = None, outlast: bool = False) -> Lock:
         """Wait for a lock in the order of arrival; for ever, unless `timeout` is given.
 
         Busy means that another holder has kept it. After any exception the session leaves the
         queue. Threads that share the session exclude each other, too. A lock is not reentrant.
+
+        With `outlast`, Busy also waits until the holder has renewed its session, unless that has a
+        longer `ttl`. A short-lived program needs it to get the lock of a dead holder.
         """
-        return self._acquire(False, name, b"", timeout, threading.current_thread())
+        return self._acquire(False, name, b"", timeout, threading.current_thread(), outlast)
 
     def campaign(self, election: Key, value: Bytes, *, timeout: float | None = None) -> Lock:
         """As lock(), for the lead in an election. Others see `value`. Lock.release() resigns."""
@@ -175,7 +178,7 @@ class Session(Unique):
             first.bell.ring()
 
     def _acquire(self, is_election: bool, name: Key, value: Bytes, timeout: float | None,
-                 caller: object) -> Lock:
+                 caller: object, outlast: bool = False) -> Lock:
         claim = _Claim((is_election, key_of(name)), caller)
         value = bytes_of(value)
         deadline = Deadline(nanoseconds(timeout))
@@ -184,7 +187,7 @@ class Session(Unique):
             self._claims.append(claim)
             self._await_turn(claim, deadline)
             handle = self._coordinator._take()
-            token = _native.acquire(handle, self.id, claim.name, value, deadline.left_ns())
+            token = _native.acquire(handle, self.id, claim.name, value, deadline.left_ns(), outlast)
             self.check()
             self._coordinator._idle.append(handle)
             return Lock(self, claim, Token(*token))

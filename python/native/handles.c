@@ -256,6 +256,7 @@ static bool take(Call* call, PyObject* object, Kind kind, uint64_t* timeout_ns) 
   }
   if (is_closed(handle)) return raise_closed(handle) != NULL;
   *call = (Call){.handle = handle, .native = handle->native};
+  Py_INCREF(object);
   ++handle->uses;
   if (kind >= KIND_APPENDER && handle->turn == 0) {
     handle->turn = PyThread_get_thread_ident();
@@ -292,6 +293,7 @@ bool resume(Call* call, caisson_code code) {
 PyObject* end(Call* call, PyObject* result) {
   if (call->has_turn) pass_turn(call->handle);
   if (call->handle != NULL) end_use(call->handle);
+  Py_XDECREF((PyObject*)call->handle);
   if (call->raised_type == NULL) return result;
   Py_XDECREF(result);
   PyErr_Restore(call->raised_type, call->raised_value, call->raised_traceback);

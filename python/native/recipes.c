@@ -187,19 +187,23 @@ static PyObject* session_close(PyObject* module, PyObject* arguments) {
 static PyObject* acquire(PyObject* module, PyObject* arguments) {
   PyObject* coordinator;
   uint64_t session, timeout_ns;
-  int is_election;
+  int is_election, outlast;
   caisson_bytes name, value;
   Call call;
-  if (!PyArg_ParseTuple(arguments, "OO&(pO&)O&O&", &coordinator, to_unsigned, &session,
-                        &is_election, to_bytes, &name, to_bytes, &value, to_unsigned,
-                        &timeout_ns) ||
+  if (!PyArg_ParseTuple(arguments, "OO&(pO&)O&O&p", &coordinator, to_unsigned, &session,
+                        &is_election, to_bytes, &name, to_bytes, &value, to_unsigned, &timeout_ns,
+                        &outlast) ||
       !begin(&call, coordinator, KIND_COORDINATOR, NULL))
     return NULL;
   caisson_token token;
-  const caisson_code code =
-      is_election
-          ? caisson_coordinator_campaign(call.native, session, name, value, timeout_ns, &token)
-          : caisson_coordinator_lock(call.native, session, name, timeout_ns, &token);
+  caisson_code code;
+  if (is_election) {
+    code = caisson_coordinator_campaign(call.native, session, name, value, timeout_ns, &token);
+  } else if (outlast) {
+    code = caisson_coordinator_lock_or_outlast(call.native, session, name, timeout_ns, &token);
+  } else {
+    code = caisson_coordinator_lock(call.native, session, name, timeout_ns, &token);
+  }
   return end(&call, resume(&call, code) ? Py_BuildValue("KK", token.term, token.position) : NULL);
 }
 

@@ -121,6 +121,11 @@ static void use_sessions(caisson_coordinator* locks) {
   assert(caisson_coordinator_resign(locks, first, name) == CAISSON_OK);
   assert(caisson_coordinator_leader(locks, name, &holder) == CAISSON_OK && holder.session == 0);
 
+  uint64_t dead = 0;
+  assert(caisson_coordinator_open_session(locks, 1000000000, &dead) == CAISSON_OK);
+  assert(caisson_coordinator_lock(locks, dead, text("left"), 0, &token) == CAISSON_OK);
+  assert(caisson_coordinator_lock_or_outlast(locks, first, text("left"), 0, &later) == CAISSON_OK);
+
   assert(caisson_coordinator_renew(locks, first) == CAISSON_OK);
   assert(caisson_coordinator_close_session(locks, first) == CAISSON_OK);
   assert(caisson_coordinator_renew(locks, first) == CAISSON_FENCED);

@@ -6,8 +6,8 @@ import time
 import pytest
 
 import caisson
-from support import (PATIENCE, PROMPTLY, assert_ctrl_c_ends, ending_of, in_threads, program,
-                     waiting)
+from support import (PATIENCE, PROMPTLY, assert_ctrl_c_ends, ending_of, eventually, in_threads,
+                     program, waiting)
 
 
 @pytest.mark.parametrize("sessions", [1, 3])
@@ -55,6 +55,20 @@ def test_session_renews_itself_while_another_thread_waits(locks, key):
         assert 0 < holder.remaining <= 0.9
 
 
+def test_lease_counts_from_the_sending_of_a_renewal(locks, monkeypatch):
+    renew, left = caisson._native.session_renew, []
+
+    def with_late_reply(handle, number):
+        if number == session.id:
+            left.append(session.remaining)
+        renew(handle, number)
+        time.sleep(0.5)
+    session = locks.session(1.2)
+    monkeypatch.setattr(caisson._native, "session_renew", with_late_reply)
+    eventually(lambda: len(left) >= 2)
+    assert 0 < left[1] <= 1.2 - 0.5
+
+
 def test_close_ends_a_wait_for_a_lock(locks, key):
     holder, other = locks.session(), locks.session(60)
     with holder.lock(key):
@@ -94,6 +108,14 @@ def test_paused_holder_is_fenced_and_learns_it(cluster, locks, key):
     finally:
         holder.send_signal(signal.SIGCONT)
         assert ending_of(holder) == (0, "False\nFENCED\n", "")
+
+
+def test_short_lived_program_outlasts_a_killed_holder(cluster, client, key):
+    assert ending_of(program(cluster, f"""
+        lock = client.log("locks").coordinator().session(0.6).lock({key})
+        os.kill(os.getpid(), 9)
+        """))[0] == -signal.SIGKILL
+    assert client.log("locks").coordinator().session().lock(key, timeout=0, outlast=True).held
 
 
 def test_next_candidate_leads_after_a_resignation(locks, key):

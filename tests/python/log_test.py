@@ -3,6 +3,7 @@
 import array
 import datetime
 import logging
+import math
 import os
 import re
 import shutil
@@ -45,6 +46,7 @@ def test_timeout_is_that_of_the_file_unless_given(cluster):
     changed.write_text(changed.read_text().replace("[client]", "[client]\ntimeout_ms = 42000"))
     assert caisson.connect(changed).timeout == 42
     assert caisson.connect(changed, timeout=7).timeout == 7
+    assert caisson.connect(changed, timeout=math.inf).log().append(b"x") > 0
 
 
 def test_missing_file_and_log_are_named(client, tmp_path):

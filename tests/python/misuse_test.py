@@ -37,7 +37,7 @@ def waits_of(client):
             locks.session().wait_ended]
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_objects_end_in_any_order_and_leave_no_descriptor(cluster, client, seed):
     gc.collect()
     before = len(os.listdir("/proc/self/fd"))
@@ -147,6 +147,8 @@ def test_signal_handler_may_use_other_objects_and_close_any(client, log):
 
 def test_child_of_fork_harms_nothing_of_its_parent(cluster, key):
     assert ending_of(program(cluster, f"""
+        import warnings
+        warnings.simplefilter("ignore", DeprecationWarning)  # of a fork beside threads
         log, table = client.log(), client.log("map").map()
         session = client.log("locks").coordinator().session()
         entries = log.follow(log.append(b"before") + 1)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Builds the wheel without a network, and installs it into a new virtual environment outside of the checkout. There it
-# runs the README's lines, the example, and the tests of this folder (R67). Arguments go to pytest.
+# runs the README's lines, the example, and the tests of this folder (R67).
 set -euo pipefail
 if grep -q '^CAISSON_SANITIZE:STRING=.' "$CAISSON_BUILD_DIR/CMakeCache.txt"; then
   echo 'skipped: Python without a sanitizer cannot load this library'
@@ -38,6 +38,16 @@ diff <(sed -nE 's/^[0-9]+ //p' first) <(printf '%s\n' hello 'one tea' 'zwei Tees
 "$CAISSON_PROGRAM" cluster stop --dir D >/dev/null
 
 echo '== pytest'
-PYTHONPATH=$packages /usr/bin/python3 -B -m pytest -q -p no:cacheprovider --basetemp "$work/pytest" \
-  -W error::pytest.PytestUnhandledThreadExceptionWarning -W error::pytest.PytestUnraisableExceptionWarning \
-  -o faulthandler_timeout=100 "$here" "$@"
+# NAME ARGUMENT…
+pytest() {
+  PYTHONPATH=$packages /usr/bin/python3 -B -m pytest -q -p no:cacheprovider --basetemp "$work/$1" -o faulthandler_timeout=100 \
+    -W error::pytest.PytestUnhandledThreadExceptionWarning -W error::pytest.PytestUnraisableExceptionWarning "${@:2}"
+}
+# Most tests wait, so two halves run at once.
+status=0
+half=("$here"/{faults,coordination}_test.py)
+pytest one "${half[@]}" >one.log 2>&1 &
+pytest other "$here" "${half[@]/#/--ignore=}" || status=1
+wait $! || status=1
+cat one.log
+exit $status

@@ -80,9 +80,9 @@ class Session(Closable):
             await asyncio.sleep(min(left, deadline.next_look()))
         return not left
 
-    async def lock(self, name: Key, *, timeout: float | None = None) -> Lock:
+    async def lock(self, name: Key, *, timeout: float | None = None, outlast: bool = False) -> Lock:
         """Wait for a lock. If the task is cancelled, the session leaves the queue."""
-        return await self._acquire(False, name, b"", timeout)
+        return await self._acquire(False, name, b"", timeout, outlast)
 
     async def campaign(self, election: Key, value: Bytes, *, timeout: float | None = None) -> Lock:
         """As lock(), for the lead in an election. Others see `value`. Lock.release() resigns."""
@@ -92,11 +92,11 @@ class Session(Closable):
         """End the session, and free its locks."""
         await in_thread(self._session.close)
 
-    async def _acquire(self, is_election: bool, name: Key, value: Bytes,
-                       timeout: float | None) -> Lock:
+    async def _acquire(self, is_election: bool, name: Key, value: Bytes, timeout: float | None,
+                       outlast: bool = False) -> Lock:
         task = asyncio.current_task()
         return Lock(self, await in_thread(
-            lambda: self._session._acquire(is_election, name, value, timeout, task),
+            lambda: self._session._acquire(is_election, name, value, timeout, task, outlast),
             blocking.Lock.release))
 
 
