@@ -290,7 +290,6 @@ void add_map_list(Commands& commands, CLI::App& group) {
 void add_map(Commands& commands) {
   CLI::App* group = commands.app.add_subcommand("map", "keys and values in a log");
   group->require_subcommand(1);
-  group->footer(kLogsOfRecipes);
   add_map_get(commands, *group);
   add_map_put(commands, *group);
   add_map_erase(commands, *group);
