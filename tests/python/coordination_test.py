@@ -6,8 +6,8 @@ import time
 import pytest
 
 import caisson
-from support import (PATIENCE, PROMPTLY, assert_ctrl_c_ends, ending_of, eventually, in_threads,
-                     program, waiting)
+from support import (PATIENCE, PROMPTLY, SHORT_TTL, assert_ctrl_c_ends, ending_of, eventually,
+                     in_threads, program, short_session, waiting)
 
 
 @pytest.mark.parametrize("sessions", [1, 3])
@@ -47,26 +47,26 @@ def test_ctrl_c_takes_the_session_out_of_the_queue(locks, key):
     assert interrupted.lock(key, timeout=PROMPTLY).held
 
 
-def test_session_renews_itself_while_another_thread_waits(locks, key):
-    holder, other = locks.session(0.9), locks.session()
+def test_session_renews_itself_while_another_thread_waits(client, locks, key):
+    other, holder = locks.session(), short_session(client)
     with holder.lock(key):
         with pytest.raises(caisson.Busy):
-            other.lock(key, timeout=1.2)
-        assert 0 < holder.remaining <= 0.9
+            other.lock(key, timeout=SHORT_TTL * 1.2)
+        assert 0 < holder.remaining <= SHORT_TTL
 
 
-def test_lease_counts_from_the_sending_of_a_renewal(locks, monkeypatch):
+def test_lease_counts_from_the_sending_of_a_renewal(client, monkeypatch):
     renew, left = caisson._native.session_renew, []
 
     def with_late_reply(handle, number):
         if number == session.id:
             left.append(session.remaining)
         renew(handle, number)
-        time.sleep(0.5)
-    session = locks.session(1.2)
+        time.sleep(SHORT_TTL * 0.4)
+    session = short_session(client)
     monkeypatch.setattr(caisson._native, "session_renew", with_late_reply)
     eventually(lambda: len(left) >= 2)
-    assert 0 < left[1] <= 1.2 - 0.5
+    assert 0 < left[1] <= SHORT_TTL * 0.6
 
 
 def test_close_ends_a_wait_for_a_lock(locks, key):
@@ -92,7 +92,7 @@ def test_locks_are_free_after_close_garbage_collection_and_exit(cluster, locks, 
 def test_paused_holder_is_fenced_and_learns_it(cluster, locks, key):
     holder = program(cluster, f"""
         told = threading.Event()
-        session = client.log("locks").coordinator().session(0.8, on_lost=told.set)
+        session = short_session(client, on_lost=told.set)
         try:
             with session.lock({key}) as lock:
                 print(*lock.token, flush=True)
@@ -112,7 +112,7 @@ def test_paused_holder_is_fenced_and_learns_it(cluster, locks, key):
 
 def test_short_lived_program_outlasts_a_killed_holder(cluster, client, key):
     assert ending_of(program(cluster, f"""
-        lock = client.log("locks").coordinator().session(0.6).lock({key})
+        lock = short_session(client).lock({key})
         os.kill(os.getpid(), 9)
         """))[0] == -signal.SIGKILL
     assert client.log("locks").coordinator().session().lock(key, timeout=0, outlast=True).held

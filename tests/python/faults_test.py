@@ -10,7 +10,7 @@ import pytest
 
 import caisson
 import caisson.aio
-from support import PATIENCE, PROMPTLY, assert_ctrl_c_ends, in_thread
+from support import PATIENCE, PROMPTLY, SHORT_TTL, assert_ctrl_c_ends, in_thread, short_session
 
 
 def test_failover_loses_and_repeats_nothing(fragile):
@@ -35,11 +35,11 @@ def test_silence_is_reported_and_all_objects_go_on_afterwards(fragile, caplog):
         log, table = client.log(), client.log("map").map()
         feeds = [log.follow(log.append(b"x") + 1), table.watch("after")]
         told = threading.Event()
-        session = client.log("locks").coordinator().session(1, on_lost=told.set)
+        session = short_session(client, on_lost=told.set)
         lock = session.lock("lost")
         fragile.kill_all()
         killed = time.monotonic()
-        assert session.remaining <= 1
+        assert session.remaining <= SHORT_TTL
 
         with pytest.raises(caisson.TimedOut) as caught:
             log.append(b"open", name="open", timeout=0.1)
@@ -53,7 +53,7 @@ def test_silence_is_reported_and_all_objects_go_on_afterwards(fragile, caplog):
                 call()
         assert not client.state().connected and client.state().last_problem
 
-        time.sleep(max(0, killed + 1 - time.monotonic()))
+        time.sleep(max(0, killed + SHORT_TTL - time.monotonic()))
         assert not lock.held and told.wait(PROMPTLY)
         with pytest.raises(caisson.LeaseLost, match="no renewal"):
             lock.release()

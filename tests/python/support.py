@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Clusters, threads, signals and child programs for the tests."""
 import contextlib
+import inspect
 import os
 import signal
 import subprocess
@@ -15,6 +16,7 @@ import pytest
 PATIENCE = 30
 # A wait that was told to end has ended by then, also on a busy machine. Usual timeouts are 10 s.
 PROMPTLY = 3
+SHORT_TTL = 1.5
 
 
 class Cluster:
@@ -72,6 +74,14 @@ def waiting(work, *arguments, **keywords):
     return future
 
 
+def short_session(client, **keywords):
+    """Its connections are made first, because on a busy machine they would use up the lease."""
+    locks = client.log("locks").coordinator()
+    with locks.session(60) as first:
+        first.lock(str(first.id))
+    return locks.session(SHORT_TTL, **keywords)
+
+
 def eventually(holds):
     end = time.monotonic() + PATIENCE
     while not holds():
@@ -99,8 +109,9 @@ def assert_ctrl_c_ends(work):
 
 
 def program(cluster, text):
-    """Starts a Python program that has `caisson`, and `client` connected."""
-    head = "import os, sys, threading, time, caisson\nclient = caisson.connect(sys.argv[1])\n"
+    """Starts a Python program that has `caisson`, short_session(), and `client` connected."""
+    head = (f"import os, sys, threading, time, caisson\nSHORT_TTL = {SHORT_TTL}\n"
+            f"{inspect.getsource(short_session)}client = caisson.connect(sys.argv[1])\n")
     return subprocess.Popen([sys.executable, "-c", head + textwrap.dedent(text), cluster.file],
                             text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
