@@ -37,6 +37,10 @@ bool engine::HandleAccess::inherited(const Client& client) {
   return client.impl_->context.inherited();
 }
 
+uint64_t engine::HandleAccess::timeout_ns(const Client& client) {
+  return client.impl_->context.timeout_ns();
+}
+
 Result<std::unique_ptr<Client>> Client::connect(const ClientOptions& options) {
   return guarded([&]() -> Result<std::unique_ptr<Client>> {
     if (const auto found = engine::find_violation(options))

@@ -22,6 +22,7 @@ struct HandleAccess {
   static bool in_use(const Appender& appender);  // by another thread
   // True for the log of a client with ClientOptions::no_quorum_after_ns.
   static bool reports_silence(const Log& log);
+  static uint64_t timeout_ns(const Client& client);
   static bool of_client(const Log& log);
   static RemoteLog& remote(const Log& log) { return *log.remote_; }
   static Result<std::string> status_json(const Log& log);

@@ -26,8 +26,10 @@ Result<ClientOptions> client_options_of(const caisson_client_options& in) {
   if (in.certificate_file != nullptr) options->tls.certificate_file = in.certificate_file;
   if (in.key_file != nullptr) options->tls.key_file = in.key_file;
   if (in.timeout_ns != 0) options->timeout_ns = in.timeout_ns;
-  options->no_quorum_after_ns =
-      in.no_quorum_after_ns != 0 ? in.no_quorum_after_ns : kUsualNoQuorumAfterNs;
+  // kNoDeadline would also hide the failures of the calls that ask a node.
+  options->no_quorum_after_ns = in.no_quorum_after_ns != 0
+                                    ? std::min(in.no_quorum_after_ns, kNoDeadline - 1)
+                                    : kUsualNoQuorumAfterNs;
   if (in.on_log != nullptr) {
     options->on_log = [on_log = in.on_log, context = in.log_context](std::string_view line) {
       on_log(context, std::string(line).c_str());
@@ -86,6 +88,10 @@ caisson_code caisson_client_open_log_at(caisson_client* client, const char* name
   const ReplicaId id{static_cast<uint8_t>(std::min<uint32_t>(replica, UINT8_MAX))};
   return call({client, name, out},
               [&] { return hand_out(of(client)->open_log_at(name, id), out); });
+}
+caisson_code caisson_client_timeout(caisson_client* client, uint64_t* timeout_ns) {
+  return call({client, timeout_ns},
+              [&] { *timeout_ns = engine::HandleAccess::timeout_ns(*of(client)); });
 }
 caisson_code caisson_client_get_state(caisson_client* client, caisson_client_state* out) {
   return call({client, out}, [&] {

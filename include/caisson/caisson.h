@@ -148,6 +148,7 @@ caisson_code caisson_client_connect_to(const char* const* addresses, size_t coun
 caisson_code caisson_client_open_log(caisson_client* client, const char* name, caisson_log** out);
 caisson_code caisson_client_open_log_at(caisson_client* client, const char* name, uint32_t replica,
                                         caisson_log** out);
+caisson_code caisson_client_timeout(caisson_client* client, uint64_t* timeout_ns);
 /* Client::state(). The pointers are valid until this thread asks for a state again. */
 caisson_code caisson_client_get_state(caisson_client* client, caisson_client_state* out);
 caisson_code caisson_client_close(caisson_client* client);

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The connection to a cluster."""
 import os
-import tomllib
 from collections.abc import Iterable
 from typing import TypeAlias
 
 from . import _native
-from ._basics import NO_DEADLINE, Closable, nanoseconds
+from ._basics import Closable, nanoseconds
 from ._lease import close_leases
 from ._logging import log_pipe
 from .errors import Code, Invalid
@@ -14,8 +13,6 @@ from .log import Log
 from .values import ClientState, Connection
 
 Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
-
-_USUAL_TIMEOUT_MS = 10_000
 
 
 class Client(Closable):
@@ -76,16 +73,7 @@ def connect(configuration: Path | None = None, *, addresses: Iterable[str] = (),
         raise Invalid(Code.INVALID, "the timeout of a client is 0: use more, or None")
     file, ca, certificate, key = (None if path is None else os.fsencode(path)
                                   for path in (configuration, ca_file, certificate_file, key_file))
-    # With NO_DEADLINE the library would hide every silence, and answer status() with "{}".
-    silence_ns = min(max(1, nanoseconds(no_quorum_after, what="no_quorum_after")), NO_DEADLINE // 4)
+    silence_ns = max(1, nanoseconds(no_quorum_after, what="no_quorum_after"))
     handle = _native.client_open(file, tuple(map(os.fsencode, addresses)), ca, certificate, key,
                                  timeout_ns, silence_ns, log_pipe())
-    return Client(handle, timeout_ns or _timeout_ms_in(file) * 1_000_000)
-
-
-def _timeout_ms_in(file: bytes | None) -> int:
-    """The library has checked the file, but has no call that returns this key."""
-    if file is None or not os.path.isfile(file):
-        return _USUAL_TIMEOUT_MS
-    with open(file, "rb") as opened:
-        return int(tomllib.load(opened).get("client", {}).get("timeout_ms", _USUAL_TIMEOUT_MS))
+    return Client(handle, _native.client_timeout(handle))

@@ -9,6 +9,7 @@ from . import _native
 from ._appending import Pipeline, Streams, batch_of, failure
 from ._basics import NO_DEADLINE, Unique, discard, nanoseconds
 from .coordination import Coordinator
+from .errors import Error
 from .feeds import Events, Subscription
 from .map import Map
 from .values import Bytes, Durability, Key, Marks, Token
@@ -49,6 +50,27 @@ class Log(Unique):
             raise
         streams.idle.append(stream)
         return position
+
+    def append_once(self, name: Key, payload: Bytes, *,
+                    timeout: float | None = None) -> tuple[int, bool]:
+        """As append with a name. Also return whether this call has added the entry.
+
+        It reads the entry to find out, so the client needs the right to read.
+        """
+        streams = self._streams
+        stream, options = streams.take(streams.options(Durability.PERSISTED, timeout, name))
+        try:
+            position = _native.append(stream, payload, options)
+            request = _native.last_identity(stream)
+        except BaseException as error:
+            streams.give_up(stream, error)
+            raise
+        streams.idle.append(stream)
+        try:
+            return position, not _native.log_was_repeat(self._handle, request, position)
+        except Error as error:
+            error.taken = True
+            raise
 
     def append_many(self, payloads: Iterable[Bytes], *,
                     durability: Durability = Durability.PERSISTED,

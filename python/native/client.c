@@ -68,6 +68,16 @@ static PyObject* client_state(PyObject* module, PyObject* arguments) {
   return end(&call, resume(&call, code) ? tuple_of_state(&state) : NULL);
 }
 
+static PyObject* client_timeout(PyObject* module, PyObject* arguments) {
+  PyObject* client;
+  Call call;
+  if (!PyArg_ParseTuple(arguments, "O", &client) || !begin(&call, client, KIND_CLIENT, NULL))
+    return NULL;
+  uint64_t timeout_ns;
+  const caisson_code code = caisson_client_timeout(call.native, &timeout_ns);
+  return end(&call, resume(&call, code) ? PyLong_FromUnsignedLongLong(timeout_ns) : NULL);
+}
+
 static PyObject* log_open(PyObject* module, PyObject* arguments) {
   PyObject* client;
   const char* name;
@@ -162,8 +172,24 @@ static PyObject* log_trim(PyObject* module, PyObject* arguments) {
   return end(&call, resume(&call, code) ? Py_NewRef(Py_None) : NULL);
 }
 
-PyMethodDef client_functions[] = {
-    FUNCTION(client_open),   FUNCTION(client_state),   FUNCTION(log_open),
-    FUNCTION(log_read),      FUNCTION(log_read_point), FUNCTION(log_position_at),
-    FUNCTION(log_wait_for),  FUNCTION(log_marks),      FUNCTION(log_status),
-    FUNCTION(log_trimmable), FUNCTION(log_trim),       {0}};
+static PyObject* log_was_repeat(PyObject* module, PyObject* arguments) {
+  PyObject* log;
+  caisson_identity request;
+  caisson_completion done = {0};
+  Call call;
+  if (!PyArg_ParseTuple(arguments, "O(KKK)K", &log, &request.client, &request.incarnation,
+                        &request.sequence, &done.position) ||
+      !begin(&call, log, KIND_LOG, NULL))
+    return NULL;
+  int repeat;
+  const caisson_code code = caisson_log_was_repeat(call.native, &request, &done, &repeat);
+  return end(&call, resume(&call, code) ? PyBool_FromLong(repeat) : NULL);
+}
+
+PyMethodDef client_functions[] = {FUNCTION(client_open),    FUNCTION(client_state),
+                                  FUNCTION(log_open),       FUNCTION(log_read),
+                                  FUNCTION(log_read_point), FUNCTION(log_position_at),
+                                  FUNCTION(log_wait_for),   FUNCTION(log_marks),
+                                  FUNCTION(log_status),     FUNCTION(log_trimmable),
+                                  FUNCTION(log_trim),       FUNCTION(client_timeout),
+                                  FUNCTION(log_was_repeat), {0}};

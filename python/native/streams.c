@@ -52,6 +52,17 @@ static PyObject* append(PyObject* module, PyObject* arguments) {
   return result;
 }
 
+static PyObject* last_identity(PyObject* module, PyObject* arguments) {
+  PyObject* appender;
+  Call call;
+  if (!PyArg_ParseTuple(arguments, "O", &appender) || !begin(&call, appender, KIND_APPENDER, NULL))
+    return NULL;
+  caisson_identity last;
+  const bool known = resume(&call, caisson_appender_last_identity(call.native, &last));
+  return end(&call,
+             known ? Py_BuildValue("KKK", last.client, last.incarnation, last.sequence) : NULL);
+}
+
 /* The payloads of a tuple. Their memory stays in place while the GIL is released. */
 typedef struct {
   size_t count;
@@ -301,6 +312,7 @@ static PyObject* descriptor(PyObject* module, PyObject* arguments) {
 
 PyMethodDef stream_functions[] = {FUNCTION(appender_open),
                                   FUNCTION(append),
+                                  FUNCTION(last_identity),
                                   FUNCTION(submit),
                                   FUNCTION(completions),
                                   FUNCTION(explain),

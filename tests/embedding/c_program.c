@@ -195,6 +195,9 @@ static void lose_the_node(const char* node_file, const char* client_file) {
   assert(caisson_engine_wait_ready(engine, PATIENCE_NS) == CAISSON_OK);
   assert(caisson_client_open(&options, &client) == CAISSON_OK);
   assert(caisson_client_open_log(client, "main", &log) == CAISSON_OK);
+  uint64_t timeout_ns = 0;
+  assert(caisson_client_timeout(client, &timeout_ns) == CAISSON_OK &&
+         timeout_ns == options.timeout_ns);
   assert(caisson_client_open_log_at(client, "main", 257, &of_one) == CAISSON_NOT_FOUND);
   assert(caisson_client_open_log_at(client, "main", 1, &of_one) == CAISSON_OK);
   caisson_subscription* const entries = wait_by_descriptors(log);

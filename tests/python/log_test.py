@@ -43,7 +43,8 @@ def test_client_connects_without_a_file(cluster):
 
 def test_timeout_is_that_of_the_file_unless_given(cluster):
     changed = shutil.copy(cluster.file, cluster.directory / "patient.toml")
-    changed.write_text(changed.read_text().replace("[client]", "[client]\ntimeout_ms = 42000"))
+    text = changed.read_text().replace("[client]", "[client]\ntimeout_ms = 42000")
+    changed.write_text(text, encoding="utf-8-sig", newline="\r\n")
     assert caisson.connect(changed).timeout == 42
     assert caisson.connect(changed, timeout=7).timeout == 7
     assert caisson.connect(changed, timeout=math.inf).log().append(b"x") > 0
@@ -77,10 +78,12 @@ def test_any_buffer_is_read_back(log, payload):
 def test_name_makes_an_append_happen_once(log, key):
     position = log.append(b"tea", name=key)
     assert log.append(b"tea", name=key.decode()) == position
+    assert log.append_once(key, b"tea") == (position, False)
     with pytest.raises(caisson.NameReused) as caught:
         log.append(b"coffee", name=key)
     assert not caught.value.taken
     assert payloads_from(log, position) == [b"tea"]
+    assert log.append_once(key + b"2", b"tea")[1]
 
 
 def test_every_durability_reaches_the_log(log):

@@ -39,6 +39,12 @@ class Log(Unique):
         options = self._streams.options(durability, timeout, name)
         return await self._shared.append((payload,), options)
 
+    async def append_once(self, name: Key, payload: Bytes, *,
+                          timeout: float | None = None) -> tuple[int, bool]:
+        """As append with a name. Also return whether this call has added the entry."""
+        return await self._waits.call(
+            lambda: self._log.append_once(name, payload, timeout=timeout))
+
     async def append_many(self, payloads: Iterable[Bytes], *,
                           durability: Durability = Durability.PERSISTED,
                           timeout: float | None = None) -> list[int]:
