@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/links/link_dialer.hpp"
 
+#include <algorithm>
 #include <asio/ip/address.hpp>
 #include <span>
 #include <utility>
@@ -10,12 +11,32 @@
 
 namespace caisson::engine {
 
+// The connection to one address. Closing its stream ends all calls of it.
+struct Dial::Attempt final : FrameStream::Owner {
+  explicit Attempt(const std::shared_ptr<Dial>& of)
+      : dial(of),
+        stream(std::make_shared<FrameStream>(of->io_, FrameStream::Socket(of->io_),
+                                             of->options_.tls, of->who_)) {}
+  void on_stream_frame(std::string frame) override {
+    if (const auto alive = dial.lock()) alive->on_welcome(*this, frame);
+  }
+  void on_stream_closed(const Error& why) override {
+    if (const auto alive = dial.lock()) alive->lose(*this, why);
+  }
+
+  const std::weak_ptr<Dial> dial;
+  std::shared_ptr<FrameStream> stream;  // null: the attempt is over
+  Stage stage = Stage::connecting;
+};
+
 Dial::Dial(asio::io_context& io, DialOptions options, Done done)
-    : options_(std::move(options)),
+    : io_(io),
+      options_(std::move(options)),
       who_(address_text(options_.host, options_.port)),
       done_(std::move(done)),
-      resolver_(io),
-      timer_(io) {}
+      lookup_(io),
+      timer_(io),
+      next_(io) {}
 
 std::shared_ptr<Dial> Dial::start(asio::io_context& io, DialOptions options, Done done) {
   auto dial = std::make_shared<Dial>(io, std::move(options), std::move(done));
@@ -23,14 +44,22 @@ std::shared_ptr<Dial> Dial::start(asio::io_context& io, DialOptions options, Don
   dial->timer_.async_wait([dial](const asio::error_code& error) {
     if (!error) dial->finish(tl::unexpected(dial->too_late()));
   });
-  dial->stream_ =
-      std::make_shared<FrameStream>(io, asio::ip::tcp::socket(io), dial->options_.tls, dial->who_);
   dial->resolve();
   return dial;
 }
 
+bool Dial::reached(Stage stage) const {
+  return std::ranges::any_of(attempts_, [&](const auto& each) { return each->stage >= stage; });
+}
+
 Error Dial::too_late() const {
-  if (!connected_) return explain(asio::error::timed_out, nullptr, who_);
+  if (!resolved_) {
+    return {Code::timed_out, who_ +
+                                 ": the name server does not answer: check it, or put the name "
+                                 "into /etc/hosts"};
+  }
+  if (!reached(Stage::shaking))
+    return refused_ ? *failure_ : explain(asio::error::timed_out, nullptr, who_);
   return {Code::timed_out,
           who_ +
               " does not answer, although its machine takes the connection: its process is frozen "
@@ -40,50 +69,68 @@ Error Dial::too_late() const {
 void Dial::resolve() {
   asio::error_code not_numeric;
   const auto address = asio::ip::make_address(options_.host, not_numeric);
-  if (!not_numeric) {  // a numeric address needs no resolver thread
-    const asio::ip::tcp::endpoint endpoint(address, options_.port);
-    return connect(asio::ip::tcp::resolver::results_type::create(endpoint, options_.host, {}));
-  }
-  resolver_.async_resolve(
-      options_.host, std::to_string(options_.port),
-      [self = shared_from_this()](const asio::error_code& error, const auto& endpoints) {
-        if (!self->done_) return;
-        if (error) return self->finish(tl::unexpected(explain(error, nullptr, self->who_)));
-        self->connect(endpoints);
-      });
+  if (!not_numeric) return on_resolved(Endpoints{{address, options_.port}});
+  auto started = lookup_.start(options_.find, options_.host, options_.port,
+                               [self = shared_from_this()](Result<Endpoints> found) {
+                                 self->on_resolved(std::move(found));
+                               });
+  if (!started) finish(tl::unexpected(std::move(started.error())));
 }
 
-void Dial::connect(const asio::ip::tcp::resolver::results_type& endpoints) {
-  endpoints_.assign(endpoints.begin(), endpoints.end());
-  connect_next(asio::error::not_found);
+void Dial::on_resolved(Result<Endpoints> found) {
+  if (!done_) return;
+  if (!found) return finish(tl::unexpected(std::move(found.error())));
+  lookup_.cancel();
+  resolved_ = true;
+  endpoints_.assign(found->begin(), found->end());
+  connect_next();
 }
 
-// Tries one address of the host after the other. `before` is the failure of the last one.
-void Dial::connect_next(asio::error_code before) {
-  if (endpoints_.empty()) return finish(tl::unexpected(explain(before, nullptr, who_)));
+// Precondition: an address is left.
+void Dial::connect_next() {
   const asio::ip::tcp::endpoint endpoint = endpoints_.front();
   endpoints_.pop_front();
+  const auto attempt = attempts_.emplace_back(std::make_shared<Attempt>(shared_from_this()));
   asio::error_code error;
-  stream_->socket().close(error);
-  open_private(stream_->socket(), endpoint.protocol(), error);
-  if (error) return connect_next(error);
-  stream_->socket().async_connect(
-      endpoint, [self = shared_from_this()](const asio::error_code& refused) {
-        if (!self->done_) return;
-        if (refused) return self->connect_next(refused);
-        self->connected_ = true;
-        self->stream_->configure(0);
-        self->stream_->handshake(FrameStream::Side::dialled, [self](Result<void> shaken) {
-          if (!self->done_) return;
-          if (!shaken) return self->finish(tl::unexpected(std::move(shaken.error())));
-          self->greet();
-        });
+  open_private(attempt->stream->socket(), endpoint.protocol(), error);
+  if (error) return lose(*attempt, explain(error, nullptr, who_));
+  attempt->stream->socket().async_connect(
+      endpoint, [self = shared_from_this(), attempt](const asio::error_code& refused) {
+        if (!attempt->stream) return;
+        if (refused) return self->lose(*attempt, explain(refused, nullptr, self->who_));
+        self->on_connected(attempt);
       });
+  await_next();
 }
 
-Result<void> Dial::check_certificate() {
-  if (!stream_->tls()) return {};
-  const auto identity = stream_->proven();
+// A refusal does not wait until the deadline for machines that take no connection.
+void Dial::await_next() {
+  if (endpoints_.empty() && !refused_) return;
+  next_.expires_after(endpoints_.empty() ? 4 * kNextAddressAfter : kNextAddressAfter);
+  next_.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
+    if (cancelled || !self->done_) return;
+    if (!self->endpoints_.empty()) return self->connect_next();
+    if (self->refused_ && !self->reached(Stage::shaking))
+      self->finish(tl::unexpected(*self->failure_));
+  });
+}
+
+void Dial::on_connected(const std::shared_ptr<Attempt>& attempt) {
+  attempt->stage = Stage::shaking;
+  const auto stream = attempt->stream;
+  stream->configure(0);
+  stream->handshake(FrameStream::Side::dialled,
+                    [self = shared_from_this(), attempt](Result<void> shaken) {
+                      if (shaken) shaken = self->check_certificate(*attempt->stream);
+                      if (!shaken) return self->lose(*attempt, shaken.error());
+                      attempt->stage = Stage::proven;
+                      self->greet();
+                    });
+}
+
+Result<void> Dial::check_certificate(FrameStream& stream) const {
+  if (!stream.tls()) return {};
+  const auto identity = stream.proven();
   if (!identity) return fail(identity.error().code, who_ + ": " + identity.error().message);
   if (identity->cluster != options_.self.cluster) {
     return fail(Code::wrong_cluster, who_ + " belongs to cluster " + to_hex(identity->cluster) +
@@ -102,60 +149,89 @@ Result<void> Dial::check_certificate() {
   return {};
 }
 
+// A node greets on one connection at a time, because its peer keeps only the newest one.
 void Dial::greet() {
-  if (auto checked = check_certificate(); !checked) {
-    return finish(tl::unexpected(std::move(checked.error())));
-  }
+  const auto found = std::ranges::find(attempts_, Stage::proven, &Attempt::stage);
+  if (found == attempts_.end()) return;
+  if (options_.self.role == PeerRole::node && reached(Stage::greeted)) return;
+  const auto attempt = *found;
+  const auto stream = attempt->stream;
+  attempt->stage = Stage::greeted;
   auto queue = std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse);
   queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
                               options_.socket, options_.process, options_.brief}));
-  stream_->open(shared_from_this(), std::move(queue), kGreetingBytesMax);
-  stream_->pump();
+  stream->open(attempt, std::move(queue), kGreetingBytesMax);
+  stream->pump();
 }
 
-void Dial::on_stream_frame(std::string frame) {
+Result<Welcome> Dial::check_welcome(const std::string& frame) const {
   auto welcome = decode_welcome(std::as_bytes(std::span(frame)));
-  if (!welcome) return finish(fail(welcome.error().code, who_ + ": " + welcome.error().message));
+  if (!welcome) return fail(welcome.error().code, who_ + ": " + welcome.error().message);
   if (welcome->code != Code::ok) {
     if (options_.no_clients != nullptr) *options_.no_clients = welcome->no_clients;
-    return finish(fail(
+    return fail(
         welcome->code,
         who_ + " refuses: " + welcome->message +
-            (welcome->no_clients ? ", or set server.enabled = true in its configuration" : "")));
+            (welcome->no_clients ? ", or set server.enabled = true in its configuration" : ""));
   }
   const Identity& node = welcome->self;
   if (node.cluster != options_.self.cluster ||
       (options_.expected_node.value != 0 && node.node != options_.expected_node)) {
-    return finish(fail(Code::wrong_cluster, who_ + " is " + describe(node) + " of cluster " +
-                                                to_hex(node.cluster) + ": check the address"));
+    return fail(Code::wrong_cluster, who_ + " is " + describe(node) + " of cluster " +
+                                         to_hex(node.cluster) + ": check the address");
   }
   if (welcome->version < kLinkVersionMin || welcome->version > kLinkVersion) {
-    return finish(fail(
+    return fail(
         Code::wrong_version,
         formatted(
             "{} chooses protocol version {}, which this side did not offer: upgrade the older node",
-            who_, welcome->version)));
+            who_, welcome->version));
   }
-  finish(Dialled{stream_, node.node, welcome->version, welcome->process});
+  return welcome;
 }
 
-void Dial::on_stream_closed(const Error& why) { finish(tl::unexpected(why)); }
+void Dial::on_welcome(Attempt& attempt, const std::string& frame) {
+  if (!attempt.stream) return;
+  const auto welcome = check_welcome(frame);
+  if (!welcome) return lose(attempt, welcome.error());
+  finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->version,
+                 welcome->process});
+}
+
+// The caller keeps `attempt` alive.
+void Dial::lose(Attempt& attempt, const Error& why) {
+  if (!attempt.stream) return;
+  if (!refused_) {
+    failure_ = why;
+    refused_ = attempt.stage != Stage::connecting && why.code != Code::closed;
+  }
+  std::exchange(attempt.stream, nullptr)->close();
+  std::erase_if(attempts_, [](const auto& each) { return !each->stream; });
+  if (!endpoints_.empty()) {
+    connect_next();
+  } else if (attempts_.empty()) {
+    finish(tl::unexpected(*failure_));
+  } else {
+    await_next();
+  }
+  greet();
+}
 
 void Dial::cancel() {
-  if (!done_) return;
   done_ = nullptr;
   timer_.cancel();
-  resolver_.cancel();
-  stream_->close();
+  next_.cancel();
+  lookup_.cancel();
+  for (const auto& attempt : std::exchange(attempts_, {})) {
+    if (attempt->stream) std::exchange(attempt->stream, nullptr)->close();
+  }
 }
 
 void Dial::finish(Result<Dialled> result) {
   if (!done_) return;
   const auto self = shared_from_this();
-  const Done done = std::exchange(done_, nullptr);
-  timer_.cancel();
-  if (!result) stream_->close();
-  stream_.reset();
+  const Done done = std::move(done_);
+  cancel();
   done(std::move(result));
 }
 

@@ -9,11 +9,14 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "core/config/address.hpp"
 #include "core/links/frame_stream.hpp"
 #include "core/links/greeting.hpp"
+#include "core/links/name_lookup.hpp"
 
 namespace caisson::engine {
 
@@ -29,6 +32,7 @@ struct DialOptions {
   std::optional<SocketEnds> socket{};
   uint64_t process = 0;
   bool brief = false;
+  FindAddresses find = find_addresses;  // of a host that is not numeric
 };
 
 struct Dialled {
@@ -38,10 +42,12 @@ struct Dialled {
   uint64_t process = 0;  // as in the Welcome
 };
 
-// One attempt. The object exists as long as the attempt is under way.
-class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial> {
+// The object exists as long as the dial is under way. If a name has several addresses, the next one
+// is tried when an attempt fails or is late. Late attempts go on, and the first welcome wins.
+class Dial : public std::enable_shared_from_this<Dial> {
  public:
   using Done = std::function<void(Result<Dialled>)>;
+  static constexpr std::chrono::milliseconds kNextAddressAfter{250};  // as in RFC 8305
 
   // Calls `done` once, from the io_context's thread, unless cancelled first.
   static std::shared_ptr<Dial> start(asio::io_context& io, DialOptions options, Done done);
@@ -51,23 +57,34 @@ class Dial : public FrameStream::Owner, public std::enable_shared_from_this<Dial
   Dial(asio::io_context& io, DialOptions options, Done done);
 
  private:
+  struct Attempt;
+  enum class Stage : uint8_t { connecting, shaking, proven, greeted };
+
   void resolve();
-  void connect(const asio::ip::tcp::resolver::results_type& endpoints);
-  void connect_next(asio::error_code before);
+  void on_resolved(Result<Endpoints> found);
+  void connect_next();
+  void await_next();
+  void on_connected(const std::shared_ptr<Attempt>& attempt);
+  Result<void> check_certificate(FrameStream& stream) const;
   void greet();
-  Result<void> check_certificate();
-  void on_stream_frame(std::string frame) override;
-  void on_stream_closed(const Error& why) override;
+  Result<Welcome> check_welcome(const std::string& frame) const;
+  void on_welcome(Attempt& attempt, const std::string& frame);
+  void lose(Attempt& attempt, const Error& why);
+  bool reached(Stage stage) const;  // by an attempt that is under way
   void finish(Result<Dialled> result);
 
+  asio::io_context& io_;
   DialOptions options_;
   std::string who_;
   Done done_;
-  bool connected_ = false;
-  asio::ip::tcp::resolver resolver_;
-  std::deque<asio::ip::tcp::endpoint> endpoints_;  // of the host, not tried yet
+  NameLookup lookup_;
+  bool resolved_ = false;
+  std::deque<asio::ip::tcp::endpoint> endpoints_;   // of the host, not tried yet
+  std::vector<std::shared_ptr<Attempt>> attempts_;  // under way
+  std::optional<Error> failure_;                    // the most telling one so far
+  bool refused_ = false;                            // failure_ is the answer of a process
   asio::steady_timer timer_;
-  std::shared_ptr<FrameStream> stream_;
+  asio::steady_timer next_;
 };
 
 }  // namespace caisson::engine

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/links/name_lookup.hpp"
+
+#include <fcntl.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <memory>
+#include <mutex>
+#include <system_error>
+
+#include "base/own_thread.hpp"
+#include "core/config/address.hpp"
+#include "core/links/link_tls.hpp"
+#include "core/links/private_sockets.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+// The thread of a lookup touches nothing else, because the io_context may end before it.
+struct LookupAnswer {
+  LookupAnswer() = default;
+  ~LookupAnswer() {
+    if (event >= 0) ::close(event);
+  }
+  LookupAnswer(const LookupAnswer&) = delete;
+  LookupAnswer& operator=(const LookupAnswer&) = delete;
+
+  void give(Result<Endpoints> result) {
+    const std::lock_guard lock(mutex);
+    found = std::move(result);
+    (void)::eventfd_write(event, 1);  // it fails only if the counter overflows
+  }
+  Result<Endpoints> take() {
+    const std::lock_guard lock(mutex);
+    return std::move(found);
+  }
+
+  const int event = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  std::mutex mutex;
+  Result<Endpoints> found;  // guarded by mutex
+};
+
+tl::unexpected<Error> lookup_failed(const std::string& host, const std::string& why) {
+  return fail(Code::io, host + " cannot be looked up (" + why +
+                            "): raise the limits on threads and open files");
+}
+
+}  // namespace
+
+Result<Endpoints> find_addresses(const std::string& host, uint16_t port) try {
+  asio::io_context unused(1);
+  asio::error_code error;
+  const auto found = asio::ip::tcp::resolver(unused).resolve(host, std::to_string(port), error);
+  if (!error && found.empty()) error = asio::error::host_not_found;
+  if (error) return tl::unexpected(explain(error, nullptr, address_text(host, port)));
+  return Endpoints(found.begin(), found.end());
+} catch (const std::exception& error) {
+  return lookup_failed(host, error.what());
+}
+
+Result<void> NameLookup::start(FindAddresses find, const std::string& host, uint16_t port,
+                               Done done) {
+  const auto answer = std::make_shared<LookupAnswer>();
+  const int watched = answer->event >= 0 ? ::fcntl(answer->event, F_DUPFD_CLOEXEC, 0) : -1;
+  if (watched < 0) return lookup_failed(host, last_socket_error().message());
+  asio::error_code error;
+  finished_.assign(watched, error);
+  if (error) {
+    ::close(watched);
+    return lookup_failed(host, error.message());
+  }
+  try {
+    own_thread("caisson-lookup", [answer, find = std::move(find), host, port] {
+      answer->give(find(host, port));
+    }).detach();
+  } catch (const std::system_error& refused) {
+    return lookup_failed(host, refused.what());
+  }
+  finished_.async_wait(asio::posix::stream_descriptor::wait_read,
+                       [answer, done = std::move(done)](const asio::error_code& cancelled) {
+                         if (!cancelled) done(answer->take());
+                       });
+  return {};
+}
+
+void NameLookup::cancel() {
+  asio::error_code ignored;  // no remedy exists for a descriptor that does not close
+  finished_.close(ignored);
+}
+
+}  // namespace caisson::engine

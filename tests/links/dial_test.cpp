@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Dials to names. The test plays the name server, and gives each address a port of its own.
+#include <gmock/gmock.h>
+
+#include <future>
+#include <list>
+
+#include "core/links/link_dialer.hpp"
+#include "tests/links/cluster_fixture.hpp"
+
+namespace caisson::tests {
+namespace {
+
+class DialToAName : public LinksTest {
+ protected:
+  using Endpoint = asio::ip::tcp::endpoint;
+  using Steady = std::chrono::steady_clock;
+
+  static Endpoint at(uint16_t port) { return {asio::ip::address_v4::loopback(), port}; }
+
+  // The kernel takes connections there, and no process reads them.
+  Endpoint frozen(int backlog = 8) {
+    auto& acceptor = acceptors_.emplace_back(sockets_io_, asio::ip::tcp::v4());
+    acceptor.bind(at(0));
+    acceptor.listen(backlog);
+    return acceptor.local_endpoint();
+  }
+  // The kernel answers no SYN while the backlog is full.
+  Endpoint switched_off() {
+    const Endpoint endpoint = frozen(0);
+    fillers_.emplace_back(sockets_io_).connect(endpoint);
+    return endpoint;
+  }
+  Endpoint serving(const engine::LinksOptions& options) {
+    return at(nodes_.emplace_back(start(options, told_))->port());
+  }
+  Endpoint refusing() {
+    auto options = node_options(two_);
+    options.cluster = other_cluster_;
+    options.tls = tls(engine::Identity::of_node(other_cluster_, two_));
+    return serving(options);
+  }
+
+  engine::DialOptions to(engine::Endpoints endpoints) {
+    engine::DialOptions options;
+    options.host = "logs";
+    options.port = 7;
+    options.self = engine::Identity::of_client(cluster_, "ops");
+    options.tls = *engine::make_tls_context(tls(options.self));
+    options.timeout = kPatience;
+    options.find = [endpoints = std::move(endpoints)](const std::string&, uint16_t) {
+      return Result<engine::Endpoints>(endpoints);
+    };
+    return options;
+  }
+  // Returns the node that has welcomed the dial. The io_context ends within the time that it takes.
+  Result<ReplicaId> dial(engine::DialOptions options) {
+    const auto begun = Steady::now();
+    Result<ReplicaId> outcome = fail(Code::internal, "the dial has not called back");
+    {
+      asio::io_context io(1);
+      engine::Dial::start(io, std::move(options), [&](const Result<engine::Dialled>& dialled) {
+        outcome = dialled.map([](const engine::Dialled& to) { return to.node; });
+        if (dialled) dialled->stream->close();
+      });
+      io.run();  // returns only once every attempt has ended
+    }
+    took_ = Steady::now() - begun;
+    return outcome;
+  }
+
+  NodeRecorder told_;
+  Steady::duration took_{};
+
+ private:
+  asio::io_context sockets_io_;
+  std::list<asio::ip::tcp::acceptor> acceptors_;
+  std::list<asio::ip::tcp::socket> fillers_;
+  std::vector<std::unique_ptr<engine::Links>> nodes_;
+};
+
+TEST_F(DialToAName, LastAddressIsReachedPastEveryKindOfFailure) {
+  const auto node = dial(
+      to({switched_off(), frozen(), at(unused_port_), refusing(), serving(node_options(one_))}));
+  ASSERT_TRUE(node) << node.error().message;
+  EXPECT_EQ(*node, one_);
+  EXPECT_GE(took_, 2 * engine::Dial::kNextAddressAfter);
+  EXPECT_LT(took_, kPatience / 4);
+}
+
+TEST_F(DialToAName, AddressThatIsSilentAfterAPlainGreetingIsPassed) {
+  auto plain = node_options(one_);
+  plain.tls.enabled = false;
+  auto options = to({frozen(), serving(plain)});
+  options.tls = nullptr;
+  EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
+}
+
+TEST_F(DialToAName, LateAttemptGoesOnAndWins) {
+  auto options = to({serving(node_options(one_)), frozen()});
+  // The node's thread waits for this lock before it welcomes a client.
+  std::promise<void> locked;
+  const std::jthread delay([&] {
+    const std::lock_guard lock(told_.mutex);
+    locked.set_value();
+    std::this_thread::sleep_for(3 * engine::Dial::kNextAddressAfter);
+  });
+  locked.get_future().wait();
+  EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
+}
+
+TEST_F(DialToAName, RefusalIsReportedLongBeforeASilentAddressTimesOut) {
+  const auto node = dial(to({switched_off(), refusing(), at(unused_port_)}));
+  ASSERT_FALSE(node);
+  EXPECT_EQ(node.error().code, Code::wrong_cluster) << node.error().message;
+  EXPECT_LT(took_, kPatience / 4);
+}
+
+TEST_F(DialToAName, SilentNameServerHoldsNeitherTheDialNorItsContext) {
+  std::promise<void> test_ends;
+  auto options = to({});
+  options.timeout = std::chrono::milliseconds(50);
+  options.find = [ended = test_ends.get_future().share()](const std::string&, uint16_t) {
+    ended.wait_for(kPatience);
+    return Result<engine::Endpoints>({at(unused_port_)});
+  };
+  const auto node = dial(options);
+  ASSERT_FALSE(node);
+  EXPECT_EQ(node.error().code, Code::timed_out);
+  EXPECT_THAT(node.error().message, testing::HasSubstr("logs:7: the name server does not answer"));
+  EXPECT_LT(took_, kPatience / 4);
+}
+
+TEST_F(DialToAName, SystemFindsLocalhost) {
+  auto options = to({});
+  options.host = "localhost";
+  options.port = serving(node_options(one_)).port();
+  options.find = engine::DialOptions().find;
+  EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
+}
+
+}  // namespace
+}  // namespace caisson::tests
