@@ -10,7 +10,7 @@ namespace caisson::tools {
 
 namespace {
 
-void print_client_run(const bench::ClientRunResult& result) {
+void print_small_appends(const bench::ClientRunResult& result) {
   std::printf("64 B through a client, persisted on a quorum of 3 replicas of this machine\n");
   std::printf("  one at a time     p50 %s, p99 %s\n", human_ns(result.append.p50_ns).c_str(),
               human_ns(result.append.p99_ns).c_str());
@@ -28,12 +28,30 @@ void print_client_run(const bench::ClientRunResult& result) {
               human_count(result.pipelined_per_s).c_str(),
               100 * result.pipelined_per_s / result.embedded_per_s,
               human_count(result.embedded_per_s).c_str());
+}
+
+void print_large_appends(const bench::ClientRunResult& result) {
+  std::printf("64 KiB through a client\n");
+  std::printf("  pipelined         %.2f GB/s, %.0f %% of a bare TLS stream's %.2f GB/s\n",
+              result.large_bytes_per_s / 1e9,
+              100 * result.large_bytes_per_s / result.tls_bytes_per_s,
+              result.tls_bytes_per_s / 1e9);
+}
+
+void print_crowd(const bench::ClientRunResult& result) {
+  std::printf("64 B through many clients, whose key exchange is %s\n", result.tls_group.c_str());
   std::printf("  %-18s%s appends/s, no error; the slowest gets %.0f %% of the mean\n",
               (std::to_string(result.options.clients) + " clients").c_str(),
               human_count(result.crowd.appends_per_s).c_str(), 100 * result.crowd.slowest_of_mean);
   std::printf("    leader killed   the longest append takes %s; %" PRIu64
               " entries are there once and in order\n",
               human_ns(result.crowd.failover_s * 1e9).c_str(), result.crowd.verified);
+}
+
+void print_client_run(const bench::ClientRunResult& result) {
+  if (result.options.has("small")) print_small_appends(result);
+  if (result.options.has("large")) print_large_appends(result);
+  if (result.options.has("crowd")) print_crowd(result);
 }
 
 Exit run_bench_client(const bench::ClientRunOptions& options, bool json) {
@@ -53,12 +71,14 @@ void add_bench_client(Commands& commands, CLI::App& group) {
       options, run_bench_client);
   command
       ->add_option("--seconds", options->seconds,
-                   "of each measurement; three times as long for many clients")
+                   "of each measurement; many clients take ten times as long")
       ->check(CLI::Range(0.1, 600.0))
       ->capture_default_str();
   command->add_option("--clients", options->clients, "at once")
       ->check(CLI::Range(1, 4000))
       ->capture_default_str();
+  command->add_option("--only", options->only, "one part: 64 B, 64 KiB, or many clients")
+      ->check(CLI::IsMember({"small", "large", "crowd"}));
   command->add_option("--redis", options->redis, "the program redis-server, to measure it, too")
       ->check(CLI::ExistingFile);
   add_history(command, options->history);

@@ -36,7 +36,7 @@ class Crowd {
   Crowd(const tools::Cluster& cluster, Log& log, uint32_t clients, tools::HistoryFile* history)
       : cluster_(cluster), log_(log), members_(clients), history_(history) {}
 
-  Result<CrowdResult> run(double seconds) {
+  Result<CrowdResult> run(double warm_up_seconds, double seconds) {
     std::counting_semaphore<> arrivals(4);  // all at once they come only after the kill
     together(
         [&](Member& member) {
@@ -46,7 +46,7 @@ class Crowd {
           return connected;
         },
         [] {});
-    if (outcome_) share(seconds);
+    if (outcome_) share(warm_up_seconds, seconds);
     const Position before = log_.tail();
     if (outcome_) survive();
     if (outcome_) outcome_ = verify(before);
@@ -112,10 +112,12 @@ class Crowd {
     return done;
   }
 
-  void share(double seconds) {
+  void share(double warm_up_seconds, double seconds) {
     std::atomic<size_t> warm{0};
-    std::atomic<uint64_t> end_ns{UINT64_MAX};  // is set once every client appends
-    std::atomic<uint64_t> since_ticks{0};
+    std::atomic<uint64_t> end_ns{
+        UINT64_MAX};  // is set after the warm-up, once every client appends
+    uint64_t since_ticks = 0;
+    const uint64_t warm_ns = monotonic_ns() + static_cast<uint64_t>(warm_up_seconds * 1e9);
     const std::string payload = payload_of({});
     together(
         [&](Member& member) -> Result<void> {
@@ -124,15 +126,16 @@ class Crowd {
               return tl::unexpected(done.error());
             if (monotonic_ns() >= end_ns) break;
             if (end_ns != UINT64_MAX) ++member.counted;
-            if (first && ++warm == members_.size()) {
-              since_ticks = ticks();
-              end_ns = monotonic_ns() + static_cast<uint64_t>(seconds * 1e9);
-            }
+            if (first) ++warm;
           }
           return {};
         },
         [&] {
           for (uint64_t now = monotonic_ns(); !failed_ && now < end_ns; now = monotonic_ns()) {
+            if (end_ns == UINT64_MAX && now >= warm_ns && warm == members_.size()) {
+              since_ticks = ticks();
+              end_ns = now + static_cast<uint64_t>(seconds * 1e9);
+            }
             std::this_thread::sleep_for(
                 std::chrono::nanoseconds(std::min(kCrowdTrimEveryNs, end_ns - now)));
             (void)log_.trim(log_.trimmable());  // the next one makes up for a failure
@@ -226,10 +229,10 @@ class Crowd {
 }  // namespace
 
 Result<CrowdResult> run_crowd(const tools::Cluster& cluster, Log& log, uint32_t clients,
-                              double seconds, const std::string& history) {
+                              double warm_up_seconds, double seconds, const std::string& history) {
   const auto file = tools::open_history(history);
   if (!file) return tl::unexpected(file.error());
-  return Crowd(cluster, log, clients, file->get()).run(seconds);
+  return Crowd(cluster, log, clients, file->get()).run(warm_up_seconds, seconds);
 }
 
 }  // namespace caisson::bench

@@ -16,9 +16,10 @@ struct CrowdResult {
                           // were acknowledged
 };
 
-// Appends for `seconds`, and then some more while the leader is killed. Any append that fails is an
-// error. `history`: a file for the second part; empty: none.
+// Appends for `warm_up_seconds`, counts the appends of `seconds`, and then appends some more while
+// the leader is killed. Any append that fails is an error. `history`: a file for the last part;
+// empty: none.
 Result<CrowdResult> run_crowd(const tools::Cluster& cluster, Log& log, uint32_t clients,
-                              double seconds, const std::string& history);
+                              double warm_up_seconds, double seconds, const std::string& history);
 
 }  // namespace caisson::bench

@@ -7,6 +7,7 @@
 
 #include <thread>
 
+#include "base/clock.hpp"
 #include "bench/loopback_socket.hpp"
 #include "core/links/link_tls.hpp"
 #include "tools/shared/files.hpp"
@@ -42,27 +43,53 @@ class EchoEnd {
  public:
   EchoEnd(const engine::TlsContext& context, const LoopbackSocket& socket)
       : socket_(socket), ssl_(SSL_new(context->native_handle()), &SSL_free) {
-    SSL_set_fd(ssl_.get(), socket.fd());
+    SSL_set_default_read_buffer_len(ssl_.get(), 2 * kClientLargeBytes);
+    // Four records leave with one system call, which makes a stream much faster.
+    BIO* const out = BIO_new(BIO_f_buffer());
+    BIO_set_write_buffer_size(out, 2 * kClientLargeBytes);
+    SSL_set_bio(ssl_.get(), BIO_new_socket(socket.fd(), BIO_NOCLOSE),
+                BIO_push(out, BIO_new_socket(socket.fd(), BIO_NOCLOSE)));
   }
   bool shake_hands(int (*as)(SSL*)) {
     const bool shaken = as(ssl_.get()) == 1;
-    SSL_set_read_ahead(ssl_.get(), 1);  // one system call reads a whole record
+    SSL_set_read_ahead(ssl_.get(), 1);  // one system call reads whole records
     return shaken;
   }
-  bool send() { return SSL_write(ssl_.get(), bytes_.data(), kClientPayloadBytes) > 0; }
+  bool send(size_t bytes = kClientPayloadBytes) {
+    return SSL_write(ssl_.get(), bytes_.data(), static_cast<int>(bytes)) > 0 &&
+           BIO_flush(SSL_get_wbio(ssl_.get())) == 1;
+  }
+  // Waits for the next small payload, and drops the full records of a stream before it.
   bool receive() {
-    return socket_.await_bytes() && SSL_read(ssl_.get(), bytes_.data(), kClientPayloadBytes) > 0;
+    if (!socket_.await_bytes()) return false;
+    for (;;) {
+      const int bytes = SSL_read(ssl_.get(), bytes_.data(), SSL3_RT_MAX_PLAIN_LENGTH);
+      if (bytes != SSL3_RT_MAX_PLAIN_LENGTH) return bytes > 0;
+    }
+  }
+  std::string group() const {
+    const char* const name =
+        SSL_group_to_name(ssl_.get(), static_cast<int>(SSL_get_negotiated_group(ssl_.get())));
+    return name != nullptr ? name : "unknown";
   }
 
  private:
   const LoopbackSocket& socket_;
   const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
-  std::array<char, kClientPayloadBytes> bytes_{};
+  std::vector<char> bytes_ = std::vector<char>(kClientLargeBytes);
 };
 
-struct TlsRoundTrip final : RoundTrip {
+struct TlsRoundTrip final : TlsPeer {
   explicit TlsRoundTrip(const engine::TlsContext& context) : end(context, socket) {}
   bool run() override { return end.send() && end.receive(); }
+  uint64_t stream(uint64_t slice_ns) override {
+    uint64_t pieces = 0;
+    for (const uint64_t end_ns = monotonic_ns() + slice_ns; monotonic_ns() < end_ns; ++pieces) {
+      if (!end.send(kClientLargeBytes)) return 0;
+    }
+    return run() ? pieces : 0;
+  }
+  std::string group() const override { return end.group(); }
   PeerProcesses processes;
   LoopbackSocket socket;
   EchoEnd end;
@@ -108,7 +135,7 @@ int run_tls_echo(const std::string& node_file) {
   return 0;
 }
 
-Result<std::unique_ptr<RoundTrip>> start_tls_echo(const tools::Cluster& cluster) {
+Result<std::unique_ptr<TlsPeer>> start_tls_echo(const tools::Cluster& cluster) {
   const auto context = engine::make_tls_context(cluster.client_tls());
   if (!context) return tl::unexpected(context.error());
   auto trip = std::make_unique<TlsRoundTrip>(*context);

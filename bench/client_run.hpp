@@ -13,6 +13,9 @@ struct ClientRunOptions {
   uint32_t clients = 1000;
   std::string redis;  // the program; empty: Redis is not measured
   std::string history;
+  std::string only;  // "small", "large" or "crowd"; empty: all three parts
+
+  bool has(std::string_view part) const { return only.empty() || only == part; }
 };
 
 struct ClientRunResult {
@@ -22,6 +25,9 @@ struct ClientRunResult {
   std::optional<Percentiles> redis;
   double pipelined_per_s = 0;
   double embedded_per_s = 0;
+  double large_bytes_per_s = 0;
+  double tls_bytes_per_s = 0;
+  std::string tls_group;
   CrowdResult crowd;
 };
 
