@@ -2,6 +2,7 @@
 #include "core/client/append_window.hpp"
 
 #include <bit>
+#include <cstring>
 
 namespace caisson::engine {
 
@@ -22,16 +23,16 @@ AppendWindow::AppendWindow(uint32_t entries_max)
 bool AppendWindow::fits(size_t entries, bool is_awaited) const {
   return refused_ == 0 && next_ - first_ + entries <= entries_max_ &&
          (is_awaited || unreported_ + completed.size() < entries_max_) &&
-         (empty() || bytes_from_ + bytes_.size() - slot(first_).at < kWindowBytesMax);
+         (empty() || bytes_.end() - slot(first_).at < kWindowBytesMax);
 }
 
 void AppendWindow::add(Payloads payloads, const uint64_t* tag, const AppendOptions& options,
                        uint64_t deadline_ns) {
   // The window changes only after the last allocation, which may fail.
-  uint64_t at = bytes_from_ + bytes_.size();
-  size_t needed = bytes_.size() + options.name.size();
+  size_t needed = options.name.size();
   for (const auto payload : payloads) needed += payload.size();
-  if (needed > bytes_.capacity()) bytes_.reserve(2 * needed);
+  if (empty()) bytes_.clear();
+  uint64_t at = bytes_.add(needed, empty() ? bytes_.end() : slot(first_).at);
   auto left = static_cast<uint16_t>(payloads.size());
   for (const auto payload : payloads) {
     // Field by field, because the copy of a structure would wait for the stores that build it.
@@ -46,10 +47,10 @@ void AppendWindow::add(Payloads payloads, const uint64_t* tag, const AppendOptio
     added.level = options.durability;
     added.report = Report::none;
     added.resolved = false;
-    bytes_.append(reinterpret_cast<const char*>(payload.data()), payload.size());
+    if (!payload.empty()) std::memcpy(bytes_.at(at), payload.data(), payload.size());
     at += payload.size();
   }
-  if (!options.name.empty()) bytes_.append(options.name);
+  if (!options.name.empty()) options.name.copy(bytes_.at(at), options.name.size());
   slot(next_ - 1).report = tag != nullptr ? Report::by_tag : Report::to_caller;
   ++unreported_;
   deadline_ns_ = std::min(deadline_ns_, deadline_ns);
@@ -85,7 +86,7 @@ void AppendWindow::expire_awaited() {
 bool AppendWindow::worth_sending() const {
   if (unsent_ == next_ || unsent_ + kMessageEntries > first_ + kStreamWindow) return false;
   return unanswered_ == 0 || next_ - unsent_ >= kMessageEntries ||
-         bytes_from_ + bytes_.size() - slot(unsent_).at >= kMessageBytes;
+         bytes_.end() - slot(unsent_).at >= kMessageBytes;
 }
 
 // A message holds one batch, one named request, or single appends with the same options.
@@ -93,18 +94,20 @@ uint64_t AppendWindow::message_end() const {
   const Slot& head = slot(unsent_);
   uint64_t end = unsent_ + head.batch;
   if (head.batch > 1 || head.name_bytes != 0) return end;
+  const uint64_t lap_end = bytes_.lap_end(head.at);
   for (const uint64_t most = std::min({next_, unsent_ + kMessageEntries, first_ + kStreamWindow});
        end < most; ++end) {
     const Slot& more = slot(end);
     if (end == compared_end_ || more.resolved || more.batch > 1 || more.name_bytes != 0 ||
-        more.level != head.level || more.view != head.view ||
+        more.level != head.level || more.view != head.view || more.at >= lap_end ||
+        more.at != slot(end - 1).at + slot(end - 1).bytes ||
         more.at + more.bytes - head.at > kMessageBytes)
       break;
   }
   return end;
 }
 
-std::optional<client::Append> AppendWindow::next_message() {
+std::optional<client::Append> AppendWindow::next_message(std::string_view& packed) {
   while (unsent_ != next_ && slot(unsent_).resolved) ++unsent_;
   if (unsent_ == next_ || refused_ != 0) return std::nullopt;
   if (first_ < compared_end_ && unsent_ >= compared_end_) return std::nullopt;
@@ -118,9 +121,8 @@ std::optional<client::Append> AppendWindow::next_message() {
   message.durability = head.level;
   message.view = head.view;
   message.atomic = head.batch > 1;
-  message.packed.assign(bytes_, head.at - bytes_from_,
-                        slot(end - 1).at + slot(end - 1).bytes - head.at);
-  message.name.assign(bytes_, head.at - bytes_from_ + head.bytes, head.name_bytes);
+  packed = {bytes_.at(head.at), slot(end - 1).at + slot(end - 1).bytes - head.at};
+  if (head.name_bytes != 0) message.name.assign(bytes_.at(head.at + head.bytes), head.name_bytes);
   if (unsent_ < sent_end_) sent_again_ += std::min(end, sent_end_) - unsent_;
   message.lengths.reserve(end - unsent_);
   for (; unsent_ != end; ++unsent_) message.lengths.push_back(slot(unsent_).bytes);
@@ -138,10 +140,6 @@ void AppendWindow::rewind() {
 void AppendWindow::drop_resolved() {
   while (first_ != next_ && slot(first_).resolved) ++first_;
   unsent_ = std::max(unsent_, first_);
-  const uint64_t unused = empty() ? bytes_.size() : slot(first_).at - bytes_from_;
-  if (!empty() && unused < std::max<uint64_t>(bytes_.size() / 4 * 3, kMessageBytes)) return;
-  bytes_.erase(0, unused);
-  bytes_from_ += unused;
 }
 
 void AppendWindow::answer(const client::AppendOutcome& outcome, Term led) {

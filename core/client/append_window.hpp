@@ -7,6 +7,7 @@
 #include <deque>
 #include <optional>
 
+#include "core/client/byte_ring.hpp"
 #include "core/client/client_protocol.hpp"
 #include "core/client/handles.hpp"
 
@@ -47,8 +48,9 @@ class AppendWindow {
   // ---- The connection ----
   // True if no answer is awaited, or a whole message waits.
   bool worth_sending() const;
-  // The next message, without log and stream. Empty: nothing may be sent now.
-  std::optional<client::Append> next_message();
+  // The next message, without log and stream. Its payloads are `packed`, until the next add().
+  // Empty: nothing may be sent now.
+  std::optional<client::Append> next_message(std::string_view& packed);
   // The entries that were sent so far may arrive without an answer. They are all sent again.
   void rewind();
   // The code is ok, or a refusal. `led`: the term of the node that answers.
@@ -70,7 +72,7 @@ class AppendWindow {
   struct Slot {
     uint64_t tag = 0;
     uint64_t deadline_ns = 0;
-    uint64_t at = 0;  // of its payload among all bytes of the stream; its name follows
+    uint64_t at = 0;  // of its payload in bytes_; its name follows
     View view;
     uint32_t bytes = 0;
     uint16_t batch = 1;  // the entries of its batch from this one on
@@ -87,8 +89,7 @@ class AppendWindow {
 
   const uint32_t entries_max_;
   std::vector<Slot> slots_;
-  std::string bytes_;
-  uint64_t bytes_from_ = 0;  // the place of bytes_[0] among all bytes of the stream
+  ByteRing bytes_;
   // Sequence numbers.
   uint64_t first_ = 1;      // the oldest entry that is not resolved
   uint64_t unsent_ = 1;     // the next one for this connection

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "base/clock.hpp"
 #include "base/text.hpp"
+#include "core/client/client_protocol_appends.hpp"
 #include "core/client/leader_link_impl.hpp"
 #include "core/links/links.hpp"
 
@@ -19,6 +20,8 @@ constexpr uint64_t kRetryMaxNs = 200'000'000;
 constexpr uint64_t kLookNs = 50'000'000;
 constexpr uint64_t kCountedPauseMaxNs = 500'000'000;  // see unserved_ns()
 constexpr size_t kRepliesBytesMax = size_t{1} << 20;
+// Smaller payloads are copied into their frame, so that several frames share a system call.
+constexpr size_t kUncopiedBytesMin = size_t{32} << 10;
 
 void double_patience(uint64_t& ns) { ns = std::min(2 * ns, kPatienceMaxNs); }
 
@@ -358,6 +361,16 @@ uint64_t LeaderLink::send(client::RequestBody body) {
       body);
   Impl::send(*impl_->current, ++impl_->last_id, std::move(body));
   return impl_->last_id;
+}
+
+void LeaderLink::send(client::Append append, std::string_view packed) {
+  append.log = opened().log;
+  if (packed.size() < kUncopiedBytesMin) {
+    append.packed = packed;
+    return Impl::send(*impl_->current, ++impl_->last_id, std::move(append));
+  }
+  auto frame = client::encode_around(++impl_->last_id, append, packed.size());
+  impl_->current->stream->send_around(std::move(frame.bytes), frame.gap, packed);
 }
 
 std::optional<client::Reply> LeaderLink::receive() {

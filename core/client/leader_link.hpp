@@ -56,8 +56,9 @@ class LeaderLink {
   // These three need a connection.
   ReplicaId node() const;
   const client::LogOpened& opened() const;
-  uint64_t send(client::RequestBody body);  // returns the id of the request
-  void cancel(uint64_t id);                 // the caller waits for that request no more
+  uint64_t send(client::RequestBody body);                    // returns the id of the request
+  void send(client::Append append, std::string_view packed);  // `append` lacks its payloads
+  void cancel(uint64_t id);  // the caller waits for that request no more
 
   std::optional<client::Reply> receive();
   // Restarts the count of the node's silence, because the caller has expected no reply until now.

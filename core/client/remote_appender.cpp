@@ -11,12 +11,11 @@ namespace {
 constexpr uint64_t kReopenPauseNs = 50'000'000;
 
 // A node of release 0.1.0 takes each payload as a field of its own.
-void unpack(client::Append& message) {
+void unpack(client::Append& message, std::string_view packed) {
   size_t at = 0;
   for (const uint32_t length : message.lengths)
-    message.payloads.push_back(message.packed.substr(std::exchange(at, at + length), length));
+    message.payloads.emplace_back(packed.substr(std::exchange(at, at + length), length));
   message.lengths.clear();
-  message.packed.clear();
 }
 
 }  // namespace
@@ -81,13 +80,18 @@ void RemoteAppender::send() {
     ++opening_->unanswered;
     return;
   }
-  while (auto message = window_.next_message()) {
+  std::string_view packed;
+  while (auto message = window_.next_message(packed)) {
     message->client = client_;
     message->incarnation = incarnation_;
     const uint64_t first =
         std::exchange(message->first_sequence, message->first_sequence - skipped_);
-    if (!limits_.details.known) unpack(*message);
-    if (limits_.details.known || (message->name.empty() && message->view == View{})) {
+    if (limits_.details.known) {
+      link_->send(std::move(*message), packed);
+      continue;
+    }
+    unpack(*message, packed);
+    if (message->name.empty() && message->view == View{}) {
       link_->send(std::move(*message));
       continue;
     }
