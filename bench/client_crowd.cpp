@@ -68,7 +68,7 @@ class Crowd {
     try {
       for (Member& member : members_) {
         threads.emplace_back([&] {
-          let_the_nodes_go_first();
+          if (member.appender) let_the_nodes_go_first();  // those that connect come a few at a time
           started.wait();
           if (!failed_) note(each(member));
         });
@@ -114,8 +114,7 @@ class Crowd {
 
   void share(double warm_up_seconds, double seconds) {
     std::atomic<size_t> warm{0};
-    std::atomic<uint64_t> end_ns{
-        UINT64_MAX};  // is set after the warm-up, once every client appends
+    std::atomic<uint64_t> end_ns{UINT64_MAX};  // is set once every client has warmed up
     uint64_t since_ticks = 0;
     const uint64_t warm_ns = monotonic_ns() + static_cast<uint64_t>(warm_up_seconds * 1e9);
     const std::string payload = payload_of({});
