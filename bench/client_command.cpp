@@ -71,7 +71,7 @@ void add_bench_client(Commands& commands, CLI::App& group) {
       options, run_bench_client);
   command
       ->add_option("--seconds", options->seconds,
-                   "of each measurement; many clients take ten times as long")
+                   "of each measurement; many clients take four times as long")
       ->check(CLI::Range(0.1, 600.0))
       ->capture_default_str();
   command->add_option("--clients", options->clients, "at once")

@@ -23,8 +23,6 @@ constexpr uint64_t kClientLargeSliceNs = 500'000'000;
 // With a thousand threads on a few cores, the kernel lets single ones wait for more than a second.
 // In a short run that wait would decide which share the slowest client gets.
 constexpr double kCrowdLonger = 3;
-// By default the crowd has time to make its spare connections, even with a slow key exchange.
-constexpr double kCrowdWarmUpLonger = 7;
 constexpr uint64_t kFilesOfClient = 6;  // three for its events, and a socket for each node
 
 class ClientRun {
@@ -186,7 +184,7 @@ class ClientRun {
 
   Result<void> time_crowd() {
     const ClientRunOptions& options = result_.options;
-    return run_crowd(cluster_, *log_, options.clients, kCrowdWarmUpLonger * options.seconds,
+    return run_crowd(cluster_, *log_, options.clients, options.seconds,
                      kCrowdLonger * options.seconds, options.history)
         .map([&](const CrowdResult& crowd) { result_.crowd = crowd; });
   }
