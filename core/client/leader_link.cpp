@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include "base/clock.hpp"
 #include "base/text.hpp"
 #include "core/client/client_protocol_appends.hpp"
@@ -15,6 +18,9 @@ constexpr uint64_t kUnansweredNs = 10'000'000'000;
 constexpr uint64_t kPatienceMaxNs = 120'000'000'000;
 // The likely leader has this head start, so that a search mostly needs one handshake.
 constexpr uint64_t kHeadStartNs = 250'000'000;
+// After the loss of a leader, the head start lasts so long if the node's machine has taken the
+// connection. All clients of that leader dial at once, and each further handshake delays them all.
+constexpr uint64_t kCrowdHeadStartNs = 2'000'000'000;
 constexpr uint64_t kRetryMaxNs = 200'000'000;
 // The longest wait before a look at ClientContext::closed(), and at an interrupt.
 constexpr uint64_t kLookNs = 50'000'000;
@@ -22,6 +28,14 @@ constexpr uint64_t kCountedPauseMaxNs = 500'000'000;  // see unserved_ns()
 constexpr size_t kRepliesBytesMax = size_t{1} << 20;
 // Smaller payloads are copied into their frame, so that several frames share a system call.
 constexpr size_t kUncopiedBytesMin = size_t{32} << 10;
+
+// True if the other machine has not acknowledged all bytes that were sent.
+bool is_unacknowledged(FrameStream& stream) {
+  int queued = 0, unsent = 0;
+  const int socket = stream.socket().native_handle();
+  return ::ioctl(socket, SIOCOUTQ, &queued) != 0 || ::ioctl(socket, SIOCOUTQNSD, &unsent) != 0 ||
+         queued > unsent;
+}
 
 void double_patience(uint64_t& ns) { ns = std::min(2 * ns, kPatienceMaxNs); }
 
@@ -58,8 +72,11 @@ void LeaderLink::Impl::hang_up(Node& node) {
 void LeaderLink::Impl::rest(Node& node, ReplicaId suggested) {
   node.due_ns = monotonic_ns() + node.pause_ns;
   node.pause_ns = std::min(2 * node.pause_ns, kRetryMaxNs);
+  const auto under_way = [&](const auto& other) { return other->dial || other->stream; };
+  if (suggested == ReplicaId{} && in_failover() && std::ranges::any_of(nodes, under_way)) return;
   for (const auto& other : nodes) {
-    if (other.get() != &node && !other->tried &&
+    const bool is_second = doubted() && other->place == current->place;
+    if (other.get() != &node && !other->tried && !is_second &&
         (suggested == ReplicaId{} || other->known.id == suggested))
       other->due_ns = 0;
   }
@@ -94,6 +111,7 @@ void LeaderLink::Impl::adopt(Node& node) {
   if (current.get() == &node) return;
   if (current != nullptr) hang_up(*current);
   current = nodes[node.place];
+  used_ = node.known.id;
   replies.clear();
   replies_bytes = 0;
   node.heard_ns = monotonic_ns();
@@ -122,6 +140,8 @@ void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
   const uint64_t took_ns = asked_ns != 0 ? node.said_ns - asked_ns : 0;
   node.said = std::move(opened);
   if (node.said->details.known) known.note(node.said->details.members.voters);
+  suspected_ = node.said->details.condition.suspected;
+  named_ = leader;
   if (current.get() == &node && !doubted()) publish(false);
   if (leads(node)) {
     silence_ns_ = std::clamp(std::max(2 * took_ns, silence_ns_ / 2), kSilenceNs, kSilenceMaxNs);
@@ -206,21 +226,43 @@ void LeaderLink::Impl::list_nodes() {
   }
 }
 
-void LeaderLink::Impl::search(uint64_t now_ns) {
-  if (search_ns == 0) {
-    search_ns = now_ns;
-    if (current != nullptr) current->stream->set_driven(false);
-    list_nodes();
-    if (connections == 0 && !nodes.empty()) {
-      const ReplicaId id = only != ReplicaId{} ? only : known.id();
-      const auto likely = std::ranges::find_if(
-          nodes, [&](const auto& node) { return id != ReplicaId{} && node->known.id == id; });
-      (likely != nodes.end() ? *likely : nodes.front())->due_ns = 0;
-    }
+// The leader, if this link has met none yet. Otherwise a voter, which leads or names the leader.
+LeaderLink::Impl::Node* LeaderLink::Impl::likely_leader() const {
+  const ReplicaSet successors = known.voters() - just(used_) - suspected_;
+  const ReplicaId id = only != ReplicaId{}                        ? only
+                       : connections == 0                         ? known.id()
+                       : named_ != used_ && named_ != ReplicaId{} ? named_
+                                                                  : successors.lowest();
+  const auto likely = std::ranges::find_if(
+      nodes, [&](const auto& node) { return id != ReplicaId{} && node->known.id == id; });
+  if (likely != nodes.end()) return likely->get();
+  return connections == 0 && !nodes.empty() ? nodes.front().get() : nullptr;
+}
+
+void LeaderLink::Impl::begin_search(uint64_t now_ns) {
+  search_ns = now_ns;
+  if (current != nullptr) current->stream->set_driven(false);
+  list_nodes();
+  Node* const likely = likely_leader();
+  if (likely == nullptr) return;
+  for (const auto& node : nodes) {
+    const bool was_used = node->known.id == used_;
+    if (connections != 0 && !was_used) node->due_ns = now_ns + kHeadStartNs;
   }
+  likely->due_ns = 0;
+}
+
+void LeaderLink::Impl::search(uint64_t now_ns) {
+  if (search_ns == 0) begin_search(now_ns);
+  const bool head_start = in_failover() && std::ranges::any_of(nodes, [&](const auto& node) {
+                            return node->asked_ns != 0 && !node->said && node->known.id != used_ &&
+                                   now_ns < node->asked_ns + kCrowdHeadStartNs &&
+                                   (node->stream || (node->dial && node->dial->connected()));
+                          });
   Node* farthest = nullptr;
   for (const auto& node : std::vector(nodes)) {  // a copy, because an answer may add nodes
     if (!may_ask(*node)) continue;
+    if (head_start && !node->stream && node->due_ns != 0) continue;
     if (node->stream && node->asked_ns != 0 &&
         now_ns > std::max(node->asked_ns, node->heard_ns) + node->patience_ns) {
       double_patience(node->patience_ns);
@@ -256,6 +298,9 @@ void LeaderLink::Impl::doubt() {
   if (doubted()) return;
   const auto& second = nodes[current->place] = std::make_shared<Node>(*this, current->place);
   second->known = current->known;
+  // If its machine acknowledges the bytes, the node is likely to be busy, and a handshake would
+  // make that worse. But a proxy that has lost the connection acknowledges them, too.
+  if (!is_unacknowledged(*current->stream)) second->due_ns = current->heard_ns + 6 * silence_ns_;
   page.failed(formatted("replica {} at {} is silent, so all nodes are asked anew",
                         current->known.id, current->who()));
 }

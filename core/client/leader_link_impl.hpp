@@ -102,6 +102,9 @@ class LeaderLink::Impl {
   void tend(uint64_t now_ns);
   void doubt();
   void end_doubt();
+  bool in_failover() const { return connections != 0 && !takes_any(); }  // during a search
+  Node* likely_leader() const;
+  void begin_search(uint64_t now_ns);
   void search(uint64_t now_ns);
   void end_search();
   void list_nodes();
@@ -116,6 +119,9 @@ class LeaderLink::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work_{io.get_executor()};
   uint64_t due_ns_ = 0;  // of the next tend()
   uint64_t tended_ns_ = 0;
+  ReplicaId used_;        // the node of the last connection
+  ReplicaId named_;       // the leader in the last answer
+  ReplicaSet suspected_;  // in that answer
   uint64_t silence_ns_ = kSilenceNs;
   uint64_t replace_ns_ = kReplaceNs;
 };

@@ -52,7 +52,8 @@ class Dial : public std::enable_shared_from_this<Dial> {
   // Calls `done` once, from the io_context's thread, unless cancelled first.
   static std::shared_ptr<Dial> start(asio::io_context& io, DialOptions options, Done done);
   void cancel();
-  Error too_late() const;  // the result if the time ran out now
+  Error too_late() const;                                     // the result if the time ran out now
+  bool connected() const { return reached(Stage::shaking); }  // a machine has taken the connection
 
   Dial(asio::io_context& io, DialOptions options, Done done);
 

@@ -25,6 +25,7 @@ namespace {
 // higher limit, because they all come at once after a failover.
 constexpr size_t kIncomingMax = 64;
 constexpr auto kAcceptPause = std::chrono::milliseconds(100);
+constexpr int kAcceptsInARowMax = 16;
 
 tl::unexpected<Error> listen_failed(const LinksOptions& options, const asio::error_code& error) {
   const std::string address = address_text(options.listen_host, options.listen_port);
@@ -293,14 +294,15 @@ monitoring::ClientsStatus Links::Impl::clients() const {
 void Links::Impl::accept() {
   acceptor_.async_wait(asio::socket_base::wait_read, [this](asio::error_code error) {
     if (!acceptor_.is_open()) return;
-    asio::ip::tcp::socket socket(io);
-    if (!error) accept_private(acceptor_, socket, error);
-    if (error == asio::error::would_block) return accept();
-    if (!error) {
+    // Several at once, because the next turn may come only after all other connections were served.
+    for (int taken = 0; !error && taken < kAcceptsInARowMax; ++taken) {
+      asio::ip::tcp::socket socket(io);
+      accept_private(acceptor_, socket, error);
+      if (error) break;
       on_accepted(std::move(socket));
       told_of_files_ = false;
-      return accept();
     }
+    if (!error || error == asio::error::would_block) return accept();
     const bool no_files = error.value() == EMFILE || error.value() == ENFILE;
     if (no_files && !std::exchange(told_of_files_, true)) {
       handler.on_problem(
