@@ -13,6 +13,7 @@
 #include "tools/map_text.hpp"
 #include "tools/recipe_client.hpp"
 #include "tools/shared/files.hpp"
+#include "tools/shared/standard_streams.hpp"
 
 namespace caisson::tools {
 
@@ -93,6 +94,8 @@ Result<void> get_key(recipes::Map& map, const MapOptions& options, bool json) {
 
 // Stops once it has more than `bytes_max`.
 Result<std::string> value_from_input(size_t bytes_max) {
+  if (standard_input_was_closed())
+    return fail(Code::io, "standard input is closed: give the value as an argument, or in a pipe");
   if (isatty(STDIN_FILENO) == 1) std::fputs("type the value, and end it with Ctrl-D\n", stderr);
   std::string value;
   std::array<char, 65'536> part;

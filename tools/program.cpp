@@ -90,6 +90,11 @@ int run_program(int argc, const char* const* argv) {
   const char* const* const end = argv + argc;
   const char* const* const mark =
       command == "lock" ? std::find(argv, end, std::string_view("--")) : end;
+  // An empty variable in a script must not hold the lock for ever.
+  if (end - mark == 1) {
+    return static_cast<int>(
+        report_usage("no program follows --: name one, or leave out --", wants_json(argc, argv)));
+  }
   const std::vector<std::string> program(mark == end ? end : mark + 1, end);
   return run_command_line(static_cast<int>(mark - argv), argv,
                           [&](Commands& commands) { add_commands(commands, program); });

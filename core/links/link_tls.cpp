@@ -15,6 +15,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/links/open_files.hpp"
 #include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
 #include "transport/openssl_use.hpp"
@@ -311,6 +312,9 @@ Error explain(const asio::error_code& error, SSL* ssl, const std::string& who) {
                  who +
                      " refuses connections: no node runs there, start it or check the "
                      "address"};
+  }
+  if (error == asio::error::no_descriptors) {
+    return Error{Code::io, who + " cannot be dialled: " + error.message() + ": " + kOpenFilesCure};
   }
   if (error == asio::error::timed_out) {
     return Error{Code::timed_out, who + " does not answer: check the address and the network"};

@@ -25,6 +25,8 @@ class Scope:
         """Call `work`. After cancel() or the timeout, its waits end as if their time were up."""
     def cancel(self) -> None: ...
 
+def within(work: Callable[[], _T], timeout_ns: int, /) -> _T:
+    """As Scope.run(), but the Scope that runs this thread can still cancel `work`."""
 def cancelled() -> bool:
     """True if the Scope that runs this thread wants its waits to end."""
 def version() -> str: ...

@@ -14,8 +14,8 @@ import weakref
 from collections.abc import Callable, Iterator
 
 from . import _native
-from ._basics import (LOOK_SECONDS, Deadline, Unique, bytes_of, in_background, key_of,
-                      nanoseconds)
+from ._basics import (LOOK_SECONDS, NO_DEADLINE, Deadline, Unique, bytes_of, in_background,
+                      key_of, nanoseconds)
 from ._lease import Bell, Lease
 from .errors import Busy, Code, Error, Invalid, LeaseLost, NoQuorum, TimedOut, TooLarge
 from .values import Bytes, Key, Leader, Token
@@ -23,6 +23,12 @@ from .values import Bytes, Key, Leader, Token
 _TTL_MIN, _TTL_MAX = 0.1, 86_400
 # An interrupted call waits so long until its session has left the queue. A thread then goes on.
 _WITHDRAWAL_SECONDS = 0.5
+# A wait with a timeout gets so much longer for its requests to the log.
+_REQUESTS_NS = 2_000_000_000
+
+
+def _with_requests(wait_ns: int) -> int:
+    return min(wait_ns + _REQUESTS_NS, NO_DEADLINE)
 
 
 def _leader_of(value: bytes, term: int, position: int, session: int) -> Leader:
@@ -78,9 +84,11 @@ class Coordinator(Unique):
     def await_leader(self, election: Key, *, after: Token | None = None,
                      timeout: float | None = None) -> Leader:
         """Wait for a leader with a token above `after`; for ever, unless `timeout` is given."""
+        wait_ns = nanoseconds(timeout)
         with self._for_query() as handle:
-            return _leader_of(*_native.await_leader(handle, key_of(election), after or (0, 0),
-                                                    nanoseconds(timeout)))
+            wait = functools.partial(_native.await_leader, handle, key_of(election),
+                                     after or (0, 0), wait_ns)
+            return _leader_of(*_native.within(wait, _with_requests(wait_ns)))
 
 
 class _Claim:
@@ -187,7 +195,10 @@ class Session(Unique):
             self._claims.append(claim)
             self._await_turn(claim, deadline)
             handle = self._coordinator._take()
-            token = _native.acquire(handle, self.id, claim.name, value, deadline.left_ns(), outlast)
+            wait_ns = deadline.left_ns()
+            wait = functools.partial(_native.acquire, handle, self.id, claim.name, value, wait_ns,
+                                     outlast)
+            token = _native.within(wait, NO_DEADLINE if outlast else _with_requests(wait_ns))
             self.check()
             self._coordinator._idle.append(handle)
             return Lock(self, claim, Token(*token))

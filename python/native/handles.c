@@ -348,6 +348,21 @@ static PyObject* scope_run(PyObject* self, PyObject* arguments) {
   return result;
 }
 
+static PyObject* within(PyObject* module, PyObject* arguments) {
+  PyObject* work;
+  uint64_t timeout_ns;
+  if (!PyArg_ParseTuple(arguments, "OO&", &work, to_unsigned, &timeout_ns)) return NULL;
+  Scope never_cancelled = {.cancelled = false};
+  Scope* const outer = running_scope;
+  const uint64_t outer_deadline_ns = scope_deadline_ns, deadline_ns = deadline_in(timeout_ns);
+  if (outer == NULL) running_scope = &never_cancelled;
+  if (outer == NULL || deadline_ns < outer_deadline_ns) scope_deadline_ns = deadline_ns;
+  PyObject* const result = PyObject_CallNoArgs(work);
+  running_scope = outer;
+  scope_deadline_ns = outer_deadline_ns;
+  return result;
+}
+
 static PyObject* cancelled(PyObject* module, PyObject* unused) {
   return PyBool_FromLong(scope_has_ended(running_scope));
 }
@@ -357,7 +372,8 @@ static PyObject* set_main_thread(PyObject* module, PyObject* arguments) {
   Py_RETURN_NONE;
 }
 
-PyMethodDef handle_functions[] = {FUNCTION(cancelled), FUNCTION(set_main_thread), {0}};
+PyMethodDef handle_functions[] = {
+    FUNCTION(within), FUNCTION(cancelled), FUNCTION(set_main_thread), {0}};
 
 bool add_handle_types(PyObject* module) {
   static PyMethodDef of_handle[] = {{"close", handle_close, METH_NOARGS, NULL},

@@ -41,6 +41,7 @@ TEST(Arguments, BadOnesAreRefusedWithTheUsageCodeAndNothingOnStandardOutput) {
       {"map", "erase", "--dir", "/nowhere"},
       {"map", "watch", "--dir", "/nowhere", "--from", "1", "--initial"},
       {"lock", "--dir", "/nowhere", "--", "true"},
+      {"lock", "--dir", "/nowhere", "name", "--"},
       {"lock", "--dir", "/nowhere", "name", "--ttl", "0"},
       {"cluster"},
       {"cluster", "start"},

@@ -27,6 +27,10 @@ TEST(MapCommand, KeysAreWrittenReadListedAndErased) {
   std::string bytes;
   for (int i = 0; i < 256; ++i) bytes += static_cast<char>(i);
   map_says(replicas, {"put", "bytes"}, bytes + "\n");
+  const Outcome without_input =
+      run_other({"/bin/bash", "-c", R"("$0" map put bytes --dir "$1" <&-)", program(),
+                 replicas.directory().string()});
+  EXPECT_EQ(without_input.exit, code(Exit::io)) << without_input.errors;
   EXPECT_EQ(replicas({"map", "get", "bytes"}).output, bytes + "\n");
   const std::string empty = map_says(replicas, {"put", "a/empty", ""}, "not this");
   EXPECT_EQ(map_says(replicas, {"get", "a/empty"}), "");

@@ -37,6 +37,7 @@ def test_silence_is_reported_and_all_objects_go_on_afterwards(fragile, caplog):
         told = threading.Event()
         session = short_session(client, on_lost=told.set)
         lock = session.lock("lost")
+        locks = client.log("locks").coordinator()
         fragile.kill_all()
         killed = time.monotonic()
         assert session.remaining <= SHORT_TTL
@@ -52,6 +53,10 @@ def test_silence_is_reported_and_all_objects_go_on_afterwards(fragile, caplog):
             with pytest.raises(caisson.NoQuorum, match="127.0.0.1"):
                 call()
         assert not client.state().connected and client.state().last_problem
+        asked = time.monotonic()
+        with pytest.raises((caisson.NoQuorum, caisson.TimedOut)):
+            locks.await_leader("nobody", timeout=0)
+        assert time.monotonic() - asked < client.timeout
 
         time.sleep(max(0, killed + SHORT_TTL - time.monotonic()))
         assert not lock.held and told.wait(PROMPTLY)

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -12,6 +13,9 @@
 namespace caisson::tools {
 
 namespace {
+
+// Marks the /dev/null in place of a closed standard input. No shell opens an input in this way.
+constexpr int kStandIn = O_RDWR | O_APPEND;
 
 // The write function of a stdio stream whose cookie is a descriptor. 0 is an error.
 ssize_t write_cookie(void* cookie, const char* bytes, size_t count) {
@@ -54,11 +58,19 @@ int write_waiting(int fd, std::string_view bytes) {
 void prepare_standard_streams() {
   // An open takes the lowest free number.
   int fd = 0;
-  while (fd >= 0 && fd <= STDERR_FILENO) fd = open("/dev/null", O_RDWR);
+  while (fd >= 0 && fd <= STDERR_FILENO) fd = open("/dev/null", kStandIn);
   if (fd > STDERR_FILENO) close(fd);
   const bool terminal = isatty(STDOUT_FILENO) == 1;
   wait_where_it_would_not(STDOUT_FILENO, stdout, terminal ? _IOLBF : _IOFBF);
   wait_where_it_would_not(STDERR_FILENO, stderr, _IONBF);
+}
+
+bool standard_input_was_closed() {
+  struct stat input {
+  }, null{};
+  return (fcntl(STDIN_FILENO, F_GETFL) & kStandIn) == kStandIn &&
+         fstat(STDIN_FILENO, &input) == 0 && stat("/dev/null", &null) == 0 &&
+         S_ISCHR(input.st_mode) && input.st_rdev == null.st_rdev;
 }
 
 }  // namespace caisson::tools

@@ -11,6 +11,8 @@ namespace caisson::tools {
 // standard output or standard error is non-blocking, stdio then waits for its reader instead of
 // dropping text.
 void prepare_standard_streams();
+// True if standard input is such a /dev/null, and not one that the user has chosen.
+bool standard_input_was_closed();
 
 // Writes all bytes, and waits while the descriptor takes no more. Returns 0 or errno.
 int write_waiting(int fd, std::string_view bytes);
