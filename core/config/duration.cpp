@@ -18,12 +18,12 @@ struct Unit {
   std::array<std::string_view, 4> names;  // longer ones than a letter may also end in an s
 };
 constexpr std::array<Unit, 7> kDurationUnits{{{365 * kDayMs, {"y", "yr", "year"}},
-                                      {7 * kDayMs, {"w", "wk", "week"}},
-                                      {kDayMs, {"d", "day"}},
-                                      {3'600'000, {"h", "hr", "hour"}},
-                                      {60'000, {"m", "min", "minute"}},
-                                      {1'000, {"s", "sec", "second"}},
-                                      {1, {"ms", "msec", "millisecond"}}}};
+                                              {7 * kDayMs, {"w", "wk", "week"}},
+                                              {kDayMs, {"d", "day"}},
+                                              {3'600'000, {"h", "hr", "hour"}},
+                                              {60'000, {"m", "min", "minute"}},
+                                              {1'000, {"s", "sec", "second"}},
+                                              {1, {"ms", "msec", "millisecond"}}}};
 
 std::optional<uint64_t> unit_ms_of(std::string word) {
   if (word == "M") return std::nullopt;  // some mean months, some minutes

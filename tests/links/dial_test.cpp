@@ -4,6 +4,7 @@
 
 #include <future>
 #include <list>
+#include <thread>
 
 #include "core/links/link_dialer.hpp"
 #include "tests/links/cluster_fixture.hpp"
