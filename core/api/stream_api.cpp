@@ -2,6 +2,7 @@
 // The public classes that a Log hands out. They only pass calls on, and turn exceptions (memory,
 // threads) into errors.
 #include <array>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -16,12 +17,28 @@ namespace caisson {
 
 namespace {
 
+// Runs `work`, unless the handle has come through a fork, or another thread is in one of its calls.
+// `refusal` makes the result of the code that says so.
+template <class Impl, class Work, class Refusal = std::identity>
+auto alone(Impl& impl, const Work& work, const Refusal& refusal = {}) -> decltype(work()) {
+  if (impl.inherited()) [[unlikely]]
+    return refusal(Code::closed);
+  const engine::OneCaller::Call call(impl.caller());
+  if (!call) [[unlikely]]
+    return refusal(Code::busy);
+  return work();
+}
+
+Completion as_completion(Code code) { return {0, code, {}, {}}; }
+size_t as_none(Code /*code*/) { return 0; }
+tl::unexpected<Error> as_error(Code code) {
+  return code == Code::busy ? fail(code, engine::kSecondCallerMessage) : engine::refuse_inherited();
+}
+
 template <class Impl>
 Result<int> descriptor_of(Impl& impl) {
-  if (impl.inherited()) return engine::refuse_inherited();
-  const engine::OneCaller::Call call(impl.caller());
-  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
-  return guarded([&] { return impl.descriptor(); });
+  const auto work = [&] { return guarded([&] { return impl.descriptor(); }); };
+  return alone(impl, work, as_error);
 }
 
 // `usual` has the words for a code of which the object knows nothing more.
@@ -47,58 +64,39 @@ Appender::~Appender() {
 
 Code Appender::append_async(std::span<const std::byte> payload, uint64_t tag,
                             const AppendOptions& options) {
-  if (impl_->inherited()) [[unlikely]]
-    return Code::closed;
-  if (const Code code = engine::check(options, true); code != Code::ok) [[unlikely]]
-    return code;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return impl_->append_async(payload, tag, options);
+  return alone(*impl_, [&] {
+    const Code code = engine::check(options, true);
+    return code == Code::ok ? impl_->append_async(payload, tag, options) : code;
+  });
 }
 
 Code Appender::append_batch_async(std::span<const std::span<const std::byte>> payloads,
                                   uint64_t tag, const AppendOptions& options) {
-  if (impl_->inherited()) return Code::closed;
-  if (const Code code = engine::check(options, false); code != Code::ok) return code;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return impl_->append_batch_async(payloads, tag, options);
+  return alone(*impl_, [&] {
+    const Code code = engine::check(options, false);
+    return code == Code::ok ? impl_->append_batch_async(payloads, tag, options) : code;
+  });
 }
 
 Completion Appender::append(std::span<const std::byte> payload, const AppendOptions& options) {
-  if (impl_->inherited()) [[unlikely]]
-    return {0, Code::closed, {}, {}};
-  if (const Code code = engine::check(options, true); code != Code::ok) [[unlikely]]
-    return {0, code, {}, {}};
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return {0, Code::busy, {}, {}};
-  return impl_->append(payload, options);
+  const auto work = [&] {
+    const Code code = engine::check(options, true);
+    return code == Code::ok ? impl_->append(payload, options) : as_completion(code);
+  };
+  return alone(*impl_, work, as_completion);
 }
 
 size_t Appender::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return 0;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return 0;
-  return impl_->completions_wait(out, timeout_ns);
+  const auto work = [&] { return impl_->completions_wait(out, timeout_ns); };
+  return alone(*impl_, work, as_none);
 }
 
 size_t Appender::completions(std::span<Completion> out) {
-  if (impl_->inherited()) return 0;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return 0;
-  return impl_->completions(out);
+  const auto work = [&] { return impl_->completions(out); };
+  return alone(*impl_, work, as_none);
 }
 Code Appender::flush(uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return impl_->flush(timeout_ns);
+  return alone(*impl_, [&] { return impl_->flush(timeout_ns); });
 }
 Result<Position> Appender::flush_and_check(uint64_t timeout_ns) {
   if (const Code code = flush(timeout_ns); code != Code::ok)
@@ -120,11 +118,7 @@ Result<Position> Appender::flush_and_check(uint64_t timeout_ns) {
   });
 }
 Code Appender::make_durable(uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return impl_->make_durable(timeout_ns);
+  return alone(*impl_, [&] { return impl_->make_durable(timeout_ns); });
 }
 Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns) {
   if (appenders.empty()) return Code::ok;
@@ -173,18 +167,11 @@ Subscription::~Subscription() {
   if (impl_->inherited()) engine::leave(impl_);
 }
 Code Subscription::next(Entry& out) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return guarded_code([&] { return impl_->next(out); });
+  return alone(*impl_, [&] { return guarded_code([&] { return impl_->next(out); }); });
 }
 Code Subscription::next_wait(Entry& out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) [[unlikely]]
-    return Code::busy;
-  return guarded_code([&] { return impl_->next_wait(out, timeout_ns); });
+  const auto work = [&] { return impl_->next_wait(out, timeout_ns); };
+  return alone(*impl_, [&] { return guarded_code(work); });
 }
 Code Subscription::flush(uint64_t timeout_ns) {
   return impl_->inherited() ? Code::closed : impl_->flush(timeout_ns);
@@ -192,10 +179,8 @@ Code Subscription::flush(uint64_t timeout_ns) {
 Position Subscription::passed() const { return impl_->inherited() ? Position{} : impl_->passed(); }
 Token Subscription::seen() const { return impl_->inherited() ? Token{} : impl_->seen(); }
 Result<void> Subscription::contact() const {
-  if (impl_->inherited()) return engine::refuse_inherited();
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
-  return guarded([&] { return impl_->contact(); });
+  const auto work = [&] { return guarded([&] { return impl_->contact(); }); };
+  return alone(*impl_, work, as_error);
 }
 std::string Subscription::explain(Code code) const {
   return explanation_of(*impl_, code, [&] {
@@ -235,10 +220,7 @@ Code Events::next(LogEvent& out) {
   return code == Code::timed_out ? Code::not_yet : code;
 }
 Code Events::next_wait(LogEvent& out, uint64_t timeout_ns) {
-  if (impl_->inherited()) return Code::closed;
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) return Code::busy;
-  return guarded_code([&] { return impl_->next(out, timeout_ns); });
+  return alone(*impl_, [&] { return guarded_code([&] { return impl_->next(out, timeout_ns); }); });
 }
 std::string Events::explain(Code code) const {
   return explanation_of(*impl_, code, [&] {
