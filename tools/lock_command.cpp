@@ -58,7 +58,7 @@ class LockHolder {
   LockHolder(const LockOptions& options, recipes::Coordinator& locks, SignalQueue& signals,
              Job* job, LeaseGuard* guard)
       : options_(options),
-        plan_{ns_of_seconds(options.ttl_s)},
+        plan_{nanoseconds_of(milliseconds_of(options.ttl_s))},
         locks_(locks),
         signals_(signals),
         job_(job),
@@ -96,9 +96,10 @@ Result<void> LockHolder::renew() {
 }
 
 Result<Token> LockHolder::acquire() {
-  const uint64_t end_ns = options_.no_wait      ? 0
-                          : options_.wait_s < 0 ? kNoDeadline
-                                                : monotonic_ns() + ns_of_seconds(options_.wait_s);
+  const uint64_t end_ns = options_.no_wait ? 0
+                          : options_.wait_s < 0
+                              ? kNoDeadline
+                              : monotonic_ns() + nanoseconds_of(milliseconds_of(options_.wait_s));
   for (;;) {
     const auto session = locks_.open_session(plan_.ttl_ns);
     if (!session) return tl::unexpected(session.error());
@@ -275,7 +276,8 @@ Exit run_lock(const LockOptions& options, bool json) {
   }
   auto job = Job::prepare(options.program);
   if (!job) return report(job.error(), json);
-  auto guard = LeaseGuard::start(job->group(), LeasePlan{ns_of_seconds(options.ttl_s)}.grace_ns());
+  auto guard = LeaseGuard::start(
+      job->group(), LeasePlan{nanoseconds_of(milliseconds_of(options.ttl_s))}.grace_ns());
   if (!guard) return report(guard.error(), json);
   return lock_and_run(options, json, *signals, &*job, &*guard);
 }

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/recipe_client.hpp"
 
-#include "core/config/address.hpp"
-
 namespace caisson::tools {
 
 uint64_t RecipeChoice::timeout_ns() const {
-  // A connection needs a moment, also if the command has no time for waiting.
-  constexpr double kTimeoutMinS = 0.5;
-  return ns_of_seconds(std::max(timeout_s, kTimeoutMinS));
+  return nanoseconds_of(std::max(milliseconds_of(timeout_s), kSearchMin));
 }
 
 void add_recipe_choice(CLI::App* command, RecipeChoice& choice) {
@@ -21,15 +17,8 @@ Result<RecipeClient> connect_for_recipe(const RecipeChoice& choice) {
   if (!cluster) return tl::unexpected(cluster.error());
   const auto named = cluster->log(choice.log.log);
   if (!named) return tl::unexpected(named.error());
-  ClientOptions options{.addresses = {},
-                        .tls = cluster->client_tls(),
-                        .cluster = cluster->uuid,
-                        .name = cluster->client_name,
-                        .timeout_ns = choice.timeout_ns(),
-                        .no_quorum_after_ns = choice.timeout_ns()};
-  for (const ClusterReplica& replica : cluster->replicas)
-    options.addresses.push_back(engine::address_text(replica.host, replica.port));
-  auto client = Client::connect(options);
+  const std::chrono::nanoseconds timeout(choice.timeout_ns());
+  auto client = Client::connect(client_options_of(*cluster, timeout, choice.timeout_ns()));
   if (!client) return tl::unexpected(client.error());
   return (*client)->open_log((*named)->name).map([&](Log* log) {
     return RecipeClient{std::move(*client), log};

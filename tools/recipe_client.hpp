@@ -4,11 +4,10 @@
 
 #include "caisson/client.hpp"
 #include "caisson/recipes/state_machine.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 
 namespace caisson::tools {
-
-inline uint64_t ns_of_seconds(double seconds) { return static_cast<uint64_t>(seconds * 1e9); }
 
 struct RecipeChoice {
   LogChoice log;

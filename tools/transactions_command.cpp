@@ -5,8 +5,8 @@
 
 #include "caisson/client.hpp"
 #include "caisson/recipes/transactions.hpp"
-#include "core/config/address.hpp"
 #include "tools/commands.hpp"
+#include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
 
 namespace caisson::tools {
@@ -43,10 +43,8 @@ class VerdictSource {
 };
 
 Result<Json> transactions_of(const Cluster& cluster, const std::string& only, uint64_t timeout_ns) {
-  ClientOptions options{{}, cluster.client_tls(), cluster.uuid, cluster.client_name, timeout_ns};
-  for (const ClusterReplica& replica : cluster.replicas)
-    options.addresses.push_back(engine::address_text(replica.host, replica.port));
-  const auto client = Client::connect(options);
+  const auto client =
+      Client::connect(client_options_of(cluster, std::chrono::nanoseconds(timeout_ns)));
   if (!client) return tl::unexpected(client.error());
   VerdictSource verdicts(**client, timeout_ns);
   Json all = Json::array();

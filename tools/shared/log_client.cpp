@@ -2,22 +2,23 @@
 #include "tools/shared/log_client.hpp"
 
 #include "base/text.hpp"
+#include "core/config/address.hpp"
 #include "core/links/link_tls.hpp"
 
 namespace caisson::tools {
 
-namespace {
-
-ClientOptions client_options_of(const Cluster& cluster, uint64_t no_quorum_after_ns) {
-  return {.addresses = {},
-          .tls = cluster.client_tls(),
-          .cluster = cluster.uuid,
-          .name = cluster.client_name,
-          .timeout_ns = nanoseconds_of(kCallTimeout),
-          .no_quorum_after_ns = no_quorum_after_ns};
+ClientOptions client_options_of(const Cluster& cluster, Clock::duration timeout,
+                                uint64_t no_quorum_after_ns) {
+  ClientOptions options{.addresses = {},
+                        .tls = cluster.client_tls(),
+                        .cluster = cluster.uuid,
+                        .name = cluster.client_name,
+                        .timeout_ns = nanoseconds_of(timeout),
+                        .no_quorum_after_ns = no_quorum_after_ns};
+  for (const ClusterReplica& replica : cluster.replicas)
+    options.addresses.push_back(engine::address_text(replica.host, replica.port));
+  return options;
 }
-
-}  // namespace
 
 Result<void> check_client_files(const Cluster& cluster) {
   const auto context = engine::make_tls_context(cluster.client_tls());
@@ -27,7 +28,7 @@ Result<void> check_client_files(const Cluster& cluster) {
 
 LogClient::LogClient(const Cluster& cluster, std::string log, ReplicaId only, Stay stay,
                      uint64_t no_quorum_after_ns)
-    : context_(client_options_of(cluster, no_quorum_after_ns)),
+    : context_(client_options_of(cluster, kCallTimeout, no_quorum_after_ns)),
       log_(context_, std::move(log), only) {
   if (stay == Stay::brief) context_.stay_briefly();
   for (const ClusterReplica& replica : cluster.replicas)

@@ -25,6 +25,9 @@ inline uint64_t nanoseconds_of(Clock::duration time) {
 // A node that has its most clients still takes a few brief connections.
 enum class Stay : uint8_t { brief, lasting };
 
+ClientOptions client_options_of(const Cluster& cluster, Clock::duration timeout,
+                                uint64_t no_quorum_after_ns = kNoDeadline);
+
 // Checks the certificate and key files with which this program connects to nodes: they exist, are
 // readable and whole. denied, not_found, invalid.
 Result<void> check_client_files(const Cluster& cluster);
