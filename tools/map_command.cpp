@@ -40,9 +40,6 @@ Exit with_map(const MapOptions& options, bool json, bool read_only, MapAction st
   return done ? Exit::ok : report(done.error(), json);
 }
 
-// finish_output() reports a failure.
-void print_map_text(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
-
 std::string key_named(std::string_view key) { return "key '" + as_field(key) + "'"; }
 
 Result<recipes::Outcome> write_map(recipes::Map& map, const recipes::Transaction& steps) {
@@ -86,9 +83,9 @@ Result<void> get_key(recipes::Map& map, const MapOptions& options, bool json) {
     print_json(object);
     return {};
   }
-  if (options.versions) print_map_text(formatted("{}\t", value.version));
-  print_map_text(value.bytes);
-  if (isatty(STDOUT_FILENO) == 1 && !value.bytes.ends_with('\n')) print_map_text("\n");
+  if (options.versions) print_text(formatted("{}\t", value.version));
+  print_text(value.bytes);
+  if (isatty(STDOUT_FILENO) == 1 && !value.bytes.ends_with('\n')) print_text("\n");
   return {};
 }
 
@@ -128,7 +125,7 @@ Result<void> put_key(recipes::Map& map, const MapOptions& options, bool json) {
   return write_map_if(map, options, recipes::Transaction().put(options.key, *value))
       .map([&](const recipes::Outcome& outcome) {
         if (json) return print_json({{"ok", true}, {"version", outcome.version.value}});
-        print_map_text(formatted("{}\n", outcome.version));
+        print_text(formatted("{}\n", outcome.version));
       });
 }
 
@@ -165,7 +162,7 @@ Result<void> erase_keys(recipes::Map& map, const MapOptions& options, bool json)
   return erased.map([&](size_t count) {
     if (json)
       return print_json({{"ok", true}, {"erased", count}, {"version", map.applied().value}});
-    print_map_text(formatted("{}\n", count));
+    print_text(formatted("{}\n", count));
   });
 }
 
@@ -182,10 +179,10 @@ Result<void> list_keys(recipes::Map& map, const MapOptions& options, bool json) 
     print_json({{"ok", true}, {"version", map.applied().value}, {"keys", std::move(keys)}});
     return {};
   }
-  if (options.versions) print_map_text(formatted("{}\n", map.applied()));
+  if (options.versions) print_text(formatted("{}\n", map.applied()));
   for (const auto& [key, value] : *found) {
-    if (options.versions) print_map_text(formatted("{}\t", value.version));
-    print_map_text(as_field(key) + (options.keys_only ? "" : "\t" + as_field(value.bytes)) + "\n");
+    if (options.versions) print_text(formatted("{}\t", value.version));
+    print_text(as_field(key) + (options.keys_only ? "" : "\t" + as_field(value.bytes)) + "\n");
   }
   return {};
 }

@@ -90,6 +90,14 @@ TEST(MapCommand, KeysAreWrittenReadListedAndErased) {
   EXPECT_EQ(piped.output, first + "\tput\tlist\n");
 }
 
+TEST(MapCommand, LargeValueThatFindsNoRoomOnStandardOutputSaysSo) {
+  const Replicas replicas;
+  map_says(replicas, {"put", "large"}, std::string(20'000, 'x'));
+  const Outcome lost = run_other({"/bin/bash", "-c", R"("$0" map get large --dir "$1" >/dev/full)",
+                                  program(), replicas.directory().string()});
+  EXPECT_EQ(lost.exit, code(Exit::no_space)) << lost.errors;
+}
+
 TEST(MapCommand, WatchGoesOnFromAListOverAFailoverAndReportsADeadCluster) {
   const Replicas replicas;
   const std::string listed = map_says(replicas, {"put", "a/listed", "0"});

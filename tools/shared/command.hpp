@@ -42,6 +42,8 @@ struct Commands {
   }
 };
 
+// Writes to standard output. finish_output() reports a failure.
+void print_text(std::string_view text);
 // One JSON object on standard output, and a line feed.
 void print_json(const Json& object);
 // Writes out buffered output. io, no_space: some of the output is lost · closed: its reader has

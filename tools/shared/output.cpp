@@ -42,13 +42,15 @@ int why_it_failed() {
 
 }  // namespace
 
-void print_json(const Json& object) {
-  const std::string text =
-      object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+void print_text(std::string_view text) {
   errno = 0;
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() && lost_output == 0) {
     lost_output = errno;
   }
+}
+
+void print_json(const Json& object) {
+  print_text(object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
   (void)finish_output();
 }
 
