@@ -120,8 +120,8 @@ Result<void> LineStream::turn(std::chrono::microseconds wait) {
   if (refusal_ != Code::ok) return tl::unexpected(end(std::nullopt));
   if (waiting_ && offer(std::as_bytes(std::span(*waiting_)))) waiting_.reset();
   if (idle() || waited() < options_.timeout) return {};
-  const auto contact = appender_->contact();
-  if (!contact) return tl::unexpected(end(contact.error()));
+  if (const auto found = appender_->leader_found(); !found)
+    return tl::unexpected(end(found.error()));
   return tl::unexpected(end(
       Error{Code::timed_out, formatted("line {} was not acknowledged within {} s",
                                        lines_.front().number, options_.timeout.count() / 1000)}));

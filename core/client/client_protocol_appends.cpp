@@ -54,15 +54,14 @@ void put_list_of_one(auto& out, int field, uint64_t value) {
   out.varint(value);
 }
 
-// A Request or a Reply. `put_body` is called twice: to count, and to write. It leaves out
-// `gap_bytes` of the body.
-std::string put_message(uint64_t id, int body_field, const auto& put_body, size_t gap_bytes = 0) {
+// A Request or a Reply. `put_body` is called twice: to count, and to write.
+std::string put_message(uint64_t id, int body_field, const auto& put_body) {
   FieldCounter body;
   put_body(body);
   const auto put_envelope = [&](auto& out) {
     put_number(out, pb::Request::kVersionFieldNumber, kClientProtocolVersion);
     put_number(out, pb::Request::kIdFieldNumber, id);
-    put_head(out, body_field, body.size + gap_bytes);
+    put_head(out, body_field, body.size);
   };
   FieldCounter all = body;
   put_envelope(all);
@@ -147,54 +146,29 @@ class FieldReader {
 static_assert(int{pb::Request::kVersionFieldNumber} == pb::Reply::kVersionFieldNumber &&
               int{pb::Request::kIdFieldNumber} == pb::Reply::kIdFieldNumber);
 
-// The fields of an Append before the bytes of its payloads, and those after them.
-void put_front(auto& out, const Append& append, size_t lengths_bytes, size_t packed_bytes) {
-  using Field = pb::Append;
-  put_number(out, Field::kLogFieldNumber, append.log);
-  put_number(out, Field::kClientFieldNumber, append.client);
-  put_number(out, Field::kIncarnationFieldNumber, append.incarnation);
-  put_number(out, Field::kFirstSequenceFieldNumber, append.first_sequence);
-  put_number(out, Field::kDurabilityFieldNumber, static_cast<uint32_t>(append.durability));
-  put_number(out, Field::kTimeoutUsFieldNumber, append.timeout_us);
-  put_number(out, Field::kAtomicFieldNumber, append.atomic ? 1 : 0);
-  put_head(out, Field::kLengthsFieldNumber, lengths_bytes);
-  for (const uint32_t length : append.lengths) out.varint(length);
-  if (packed_bytes != 0) put_head(out, Field::kPackedFieldNumber, packed_bytes);
-}
-
-void put_back(auto& out, const Append& append) {
-  put_number(out, pb::Append::kViewFieldNumber, append.view.value);
-  put_bytes(out, pb::Append::kNameFieldNumber, append.name);
-}
-
-// `gap_bytes` of payloads follow `packed`, and are left out.
-std::string put_append(uint64_t id, const Append& append, std::string_view packed,
-                       size_t gap_bytes) {
-  FieldCounter lengths;
-  for (const uint32_t length : append.lengths) lengths.varint(length);
-  const auto put_body = [&](auto& out) {
-    put_front(out, append, lengths.size, packed.size() + gap_bytes);
-    if (!packed.empty()) out.raw(packed);
-    put_back(out, append);
-  };
-  return put_message(id, pb::Request::kAppendFieldNumber, put_body, gap_bytes);
-}
-
 }  // namespace
 
 std::optional<std::string> encode_usual(const Request& request) {
+  using Field = pb::Append;
   const auto* const append = std::get_if<Append>(&request.body);
   if (append == nullptr || append->lengths.empty() || !append->payloads.empty())
     return std::nullopt;
-  return put_append(request.id, *append, append->packed, 0);
-}
-
-FrameWithGap encode_around(uint64_t id, const Append& append, size_t packed_bytes) {
-  FieldCounter back;
-  put_back(back, append);
-  FrameWithGap frame{put_append(id, append, {}, packed_bytes)};
-  frame.gap = frame.bytes.size() - back.size;
-  return frame;
+  FieldCounter lengths;
+  for (const uint32_t length : append->lengths) lengths.varint(length);
+  return put_message(request.id, pb::Request::kAppendFieldNumber, [&](auto& out) {
+    put_number(out, Field::kLogFieldNumber, append->log);
+    put_number(out, Field::kClientFieldNumber, append->client);
+    put_number(out, Field::kIncarnationFieldNumber, append->incarnation);
+    put_number(out, Field::kFirstSequenceFieldNumber, append->first_sequence);
+    put_number(out, Field::kDurabilityFieldNumber, static_cast<uint32_t>(append->durability));
+    put_number(out, Field::kTimeoutUsFieldNumber, append->timeout_us);
+    put_number(out, Field::kAtomicFieldNumber, append->atomic ? 1 : 0);
+    put_head(out, Field::kLengthsFieldNumber, lengths.size);
+    for (const uint32_t length : append->lengths) out.varint(length);
+    put_bytes(out, Field::kPackedFieldNumber, append->packed);
+    put_number(out, Field::kViewFieldNumber, append->view.value);
+    put_bytes(out, Field::kNameFieldNumber, append->name);
+  });
 }
 
 std::optional<Request> decode_usual_request(std::span<const std::byte> bytes) {

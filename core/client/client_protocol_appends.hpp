@@ -12,12 +12,6 @@ namespace caisson::engine::client {
 
 // The form: an Append with packed payloads.
 std::optional<std::string> encode_usual(const Request& request);
-// The same frame for payloads of `packed_bytes` that lie elsewhere. They belong at `gap`.
-struct FrameWithGap {
-  std::string bytes;
-  size_t gap = 0;
-};
-FrameWithGap encode_around(uint64_t id, const Append& append, size_t packed_bytes);
 // The caller checks the Append's limits.
 std::optional<Request> decode_usual_request(std::span<const std::byte> bytes);
 

@@ -4,7 +4,6 @@
 
 #include "base/clock.hpp"
 #include "base/text.hpp"
-#include "core/client/client_protocol_appends.hpp"
 #include "core/client/leader_link_impl.hpp"
 #include "core/links/links.hpp"
 
@@ -26,8 +25,6 @@ constexpr uint64_t kRetryMaxNs = 200'000'000;
 constexpr uint64_t kLookNs = 50'000'000;
 constexpr uint64_t kCountedPauseMaxNs = 500'000'000;  // see unserved_ns()
 constexpr size_t kRepliesBytesMax = size_t{1} << 20;
-// Smaller payloads are copied into their frame, so that several frames share a system call.
-constexpr size_t kUncopiedBytesMin = size_t{32} << 10;
 
 // True if the other machine has not acknowledged all bytes that were sent.
 bool is_unacknowledged(FrameStream& stream) {
@@ -66,6 +63,7 @@ void LeaderLink::Impl::hang_up(Node& node) {
   if (node.stream) std::exchange(node.stream, nullptr)->close();
   node.said.reset();
   node.asked_ns = 0;
+  node.spare = false;
 }
 
 // The node does not lead. The search goes on at the node that it names, or else at all others.
@@ -83,6 +81,7 @@ void LeaderLink::Impl::rest(Node& node, ReplicaId suggested) {
 }
 
 void LeaderLink::Impl::lose(Node& node, const Error& why) {
+  if (node.spare) return lose_spare(node);
   if (node.no_clients) context.note_node_without_clients();
   node.problem = why;
   const uint64_t now_ns = monotonic_ns();
@@ -187,7 +186,12 @@ void LeaderLink::Impl::ask_connected(Node& node) {
 
 void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
   node->tried = true;
+  node->spare = false;
   if (node->stream) return ask_connected(*node);
+  if (!node->dial) dial(node);
+}
+
+void LeaderLink::Impl::dial(const std::shared_ptr<Node>& node) {
   const auto credentials = context.credentials();
   if (!credentials) return lose(*node, credentials.error());
   DialOptions options;
@@ -200,21 +204,23 @@ void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
   options.no_clients = &node->no_clients;
   options.timeout = std::chrono::milliseconds(kUnansweredNs / 1'000'000);
   node->asked_ns = monotonic_ns();
-  auto dial = Dial::start(io, std::move(options), [this, node](Result<Dialled> dialled) {
+  auto begun = Dial::start(io, std::move(options), [this, node](Result<Dialled> dialled) {
     node->dial.reset();
     if (!dialled) return lose(*node, dialled.error());
     node->known.id = dialled->node;
     context.learn(node->known);
     node->heard_ns = monotonic_ns();
-    // An overloaded node must not get a second handshake because its first answer is late.
-    node->patience_ns = std::max(node->patience_ns, 4 * (node->heard_ns - node->asked_ns));
     // The callers of send() bound what they send.
     node->queue = std::make_shared<FrameQueue>(SIZE_MAX, FrameQueue::Overflow::refuse);
     node->stream = dialled->stream;
     node->stream->open(node, node->queue, kFrameBytesMax);
-    if (node->stream) ask_connected(*node);
+    if (!node->stream) return;
+    if (node->spare) return keep_spare(*node, dialled->version);
+    // An overloaded node must not get a second handshake because its first answer is late.
+    node->patience_ns = std::max(node->patience_ns, 4 * (node->heard_ns - node->asked_ns));
+    ask_connected(*node);
   });
-  if (node->asked_ns != 0) node->dial = std::move(dial);  // else it has failed at once
+  if (node->asked_ns != 0) node->dial = std::move(begun);  // else it has failed at once
 }
 
 void LeaderLink::Impl::list_nodes() {
@@ -268,7 +274,7 @@ void LeaderLink::Impl::search(uint64_t now_ns) {
       double_patience(node->patience_ns);
       lose(*node, explain(asio::error::timed_out, nullptr, node->who()));
     }
-    if (node->asked_ns == 0 && now_ns >= node->due_ns) ask(node);
+    if ((node->asked_ns == 0 || node->spare) && now_ns >= node->due_ns) ask(node);
     if (node->asked_ns == 0) due_ns_ = std::min(due_ns_, node->due_ns);
     if (node->said && (farthest == nullptr || node->said->committed > farthest->said->committed))
       farthest = node.get();
@@ -282,13 +288,13 @@ void LeaderLink::Impl::end_search() {
   for (const auto& node : nodes) {
     node->tried = false;
     if (node == current) continue;
-    hang_up(*node);
-    node->due_ns = node->refuses_ns = 0;
+    if (!node->spare) hang_up(*node);
+    node->due_ns = node->refuses_ns = node->spare_due_ns = 0;
     node->insists = node->turned_away = false;
     node->pause_ns = kRetryMinNs;
     node->problem.reset();
   }
-  // One connection is left, so the io_context only has to release the others.
+  // One connection is in use, so the io_context only has to release the others.
   const auto left = current;
   left->stream->set_driven(true);
   io.poll();
@@ -334,7 +340,9 @@ void LeaderLink::Impl::tend(uint64_t now_ns) {
   // Only a new answer can say that the missing voters are back.
   if (!served() && current->asked_ns == 0 && now_ns >= current->said_ns + silence_ns_)
     ask_connected(*current);
-  if (search_ns != 0) end_search();
+  if (search_ns != 0) return end_search();
+  if (now_ns >= spares_due_ns_) [[unlikely]]
+    tend_spares(now_ns);
 }
 
 void LeaderLink::Impl::read_on() {
@@ -408,16 +416,6 @@ uint64_t LeaderLink::send(client::RequestBody body) {
   return impl_->last_id;
 }
 
-void LeaderLink::send(client::Append append, std::string_view packed) {
-  append.log = opened().log;
-  if (packed.size() < kUncopiedBytesMin) {
-    append.packed = packed;
-    return Impl::send(*impl_->current, ++impl_->last_id, std::move(append));
-  }
-  auto frame = client::encode_around(++impl_->last_id, append, packed.size());
-  impl_->current->stream->send_around(std::move(frame.bytes), frame.gap, packed);
-}
-
 std::optional<client::Reply> LeaderLink::receive() {
   impl_->read_on();
   if (impl_->replies.empty()) return std::nullopt;
@@ -433,6 +431,8 @@ void LeaderLink::begin_waiting() {
   // The outcome of an append would be in doubt if it were sent on a connection that has ended.
   if (now_ns > std::exchange(impl_->current->heard_ns, now_ns) + kBelievedNs) impl_->exchange(0);
 }
+
+void LeaderLink::note_progress() { impl_->unserved_ns = 0; }
 
 void LeaderLink::recheck() {
   Impl::Node* const node = impl_->current.get();
@@ -461,6 +461,9 @@ void LeaderLink::hang_up() {
   if (const auto node = std::exchange(impl_->current, nullptr)) {
     Impl::hang_up(*node);
     impl_->page.ended();
+  }
+  for (const auto& node : impl_->nodes) {
+    if (node->spare) Impl::hang_up(*node);
   }
 }
 

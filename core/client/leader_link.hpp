@@ -56,9 +56,8 @@ class LeaderLink {
   // These three need a connection.
   ReplicaId node() const;
   const client::LogOpened& opened() const;
-  uint64_t send(client::RequestBody body);                    // returns the id of the request
-  void send(client::Append append, std::string_view packed);  // `append` lacks its payloads
-  void cancel(uint64_t id);  // the caller waits for that request no more
+  uint64_t send(client::RequestBody body);  // returns the id of the request
+  void cancel(uint64_t id);                 // the caller waits for that request no more
 
   std::optional<client::Reply> receive();
   // Restarts the count of the node's silence, because the caller has expected no reply until now.
@@ -86,6 +85,8 @@ class LeaderLink {
   // How long this link has run since it was served last. Pauses between calls count only in part,
   // because they say nothing about the nodes.
   uint64_t unserved_ns() const;
+  // Restarts that count. What the link knows of the other nodes may be older than this news.
+  void note_progress();
   // The reason for not being served, with the answer of each node.
   Error failure() const;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a LeaderLink. leader_link.cpp changes it, and leader_link_verdicts.cpp judges it.
+// The state of a LeaderLink. leader_link.cpp changes it, leader_link_verdicts.cpp judges it, and
+// leader_link_spares.cpp prepares it for a failover.
 #pragma once
 
 #include <asio/executor_work_guard.hpp>
@@ -54,6 +55,9 @@ class LeaderLink::Impl {
     bool turned_away = false;              // its last connection has ended before any answer
     bool unresolved = false;  // its host has no address, as in some networks while it is down
     bool no_clients = false;
+    bool spare = false;           // its connection was dialled in advance, and is unused
+    uint64_t spare_due_ns = 0;    // of the next such dial; 0: not drawn yet
+    uint32_t spare_failures = 0;  // in a row
   };
 
   Impl(ClientContext& of, std::string name, KnownLeader& leader, ReplicaId replica)
@@ -109,6 +113,11 @@ class LeaderLink::Impl {
   void end_search();
   void list_nodes();
   void ask(const std::shared_ptr<Node>& node);
+  void dial(const std::shared_ptr<Node>& node);
+  void tend_spares(uint64_t now_ns);
+  bool wants_spare(const Node& node) const;
+  static void keep_spare(Node& node, uint32_t link_version);
+  static void lose_spare(Node& node);
   void on_frame(Node& node, const std::string& frame);
   void on_opened(Node& node, client::LogOpened opened);
   bool replaces_current(const Node& node);
@@ -119,9 +128,10 @@ class LeaderLink::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> work_{io.get_executor()};
   uint64_t due_ns_ = 0;  // of the next tend()
   uint64_t tended_ns_ = 0;
-  ReplicaId used_;        // the node of the last connection
-  ReplicaId named_;       // the leader in the last answer
-  ReplicaSet suspected_;  // in that answer
+  uint64_t spares_due_ns_ = 0;  // of the next tend_spares()
+  ReplicaId used_;              // the node of the last connection
+  ReplicaId named_;             // the leader in the last answer
+  ReplicaSet suspected_;        // in that answer
   uint64_t silence_ns_ = kSilenceNs;
   uint64_t replace_ns_ = kReplaceNs;
 };

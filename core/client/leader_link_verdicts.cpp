@@ -8,12 +8,11 @@ namespace caisson::engine {
 
 namespace {
 
-// The voters that the leader suspects, if it cannot commit without them.
-ReplicaSet missed_for_quorum(const client::LogDetails& details) {
+// True if the leader can commit without the voters that it suspects.
+bool hears_a_quorum(const client::LogDetails& details) {
   const Members& members = details.members;
-  const ReplicaSet missed = members.voters & details.condition.suspected;
-  const auto heard = static_cast<uint32_t>((members.voters - missed).count());
-  return heard < members.commit_quorum ? missed : ReplicaSet{};
+  const ReplicaSet heard = members.voters - details.condition.suspected;
+  return heard == members.voters || static_cast<uint32_t>(heard.count()) >= members.commit_quorum;
 }
 
 }  // namespace
@@ -25,7 +24,7 @@ bool LeaderLink::Impl::refuses_for_good(Code code) {
 
 bool LeaderLink::Impl::served() const {
   return current != nullptr && !doubted() && leads(*current) &&
-         (takes_any() || missed_for_quorum(current->said->details).empty());
+         (takes_any() || hears_a_quorum(current->said->details));
 }
 
 bool LeaderLink::answered() const { return impl_->current != nullptr && !impl_->doubted(); }

@@ -87,7 +87,8 @@ void RemoteAppender::send() {
     const uint64_t first =
         std::exchange(message->first_sequence, message->first_sequence - skipped_);
     if (limits_.details.known) {
-      link_->send(std::move(*message), packed);
+      message->packed = packed;
+      link_->send(std::move(*message));
       continue;
     }
     unpack(*message, packed);
@@ -419,7 +420,7 @@ RemoteAppender::Facts RemoteAppender::facts() const {
           window_.sent_again(), ended_};
 }
 
-Result<void> RemoteAppender::contact() const {
+Result<void> RemoteAppender::leader_found() const {
   const std::lock_guard lock(mutex_);
   if (link_->connection(Needs::leader) != 0) return {};
   return tl::unexpected(link_->failure());

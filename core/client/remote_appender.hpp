@@ -51,7 +51,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
     Code ended = Code::ok;       // not ok: the stream takes no more appends
   };
   Facts facts() const;
-  Result<void> contact() const;  // as Subscription::contact()
+  Result<void> leader_found() const;  // also one that hears too few voters
   // Ends the stream, and sends nothing more. Outstanding appends complete with not_appended, or
   // with not_leader if they may be in the log.
   void abandon();

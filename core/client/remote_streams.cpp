@@ -103,6 +103,7 @@ class RemoteSubscription final : public AnySubscription {
   Result<void> fetch(uint64_t deadline_ns) {
     auto page = request_.next<client::Entries>(deadline_ns);
     if (!page) return tl::unexpected(page.error());
+    if (page->next > page_.next) request_.link().note_progress();
     page_ = std::move(*page);
     taken_ = 0;
     return {};

@@ -41,7 +41,8 @@ void FrameQueue::take(std::string& out, size_t enough_bytes) {
   wake_pending_ = false;
   while (!frames_.empty() && out.size() < enough_bytes) {
     const std::string& frame = frames_.front();
-    put_length(out, frame.size());
+    const auto length = static_cast<uint32_t>(frame.size());
+    for (int shift = 0; shift < 32; shift += 8) out.push_back(static_cast<char>(length >> shift));
     out += frame;
     frames_.pop_front();
   }

@@ -56,9 +56,4 @@ class FrameQueue {
 
 inline constexpr size_t kFrameHeaderBytes = 4;
 
-// Appends the header of a frame.
-inline void put_length(std::string& out, size_t length) {
-  for (int shift = 0; shift < 32; shift += 8) out.push_back(static_cast<char>(length >> shift));
-}
-
 }  // namespace caisson::engine

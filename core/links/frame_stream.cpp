@@ -23,9 +23,8 @@ namespace {
 
 constexpr size_t kInputBytes = size_t{64} << 10;
 constexpr size_t kWriteBytes = size_t{256} << 10;  // coalesced into one write, if so much waits
-constexpr size_t kPieceBytes = size_t{128} << 10;
-// A string doubles its capacity when it grows, so one that has held a piece may have this much.
-constexpr size_t kKeptBytesMax = 2 * kPieceBytes + (size_t{8} << 10);
+// A string doubles its capacity when it grows, and a client's large messages have 128 KiB.
+constexpr size_t kKeptBytesMax = size_t{264} << 10;
 constexpr int kReadsInARowMax = 32;  // enough for the largest frame
 constexpr auto kLinger = std::chrono::seconds(1);
 
@@ -236,35 +235,6 @@ void FrameStream::pump() {
   if (!error) error = send();
   empty(frames_);
   write_ = Write{queue_, bytes, error};
-  await_output();
-}
-
-asio::error_code FrameStream::put(std::string_view plain) {
-  if (tls_ && !plain.empty()) return tls_->encrypt(plain);
-  output_ += plain;
-  return {};
-}
-
-void FrameStream::send_around(std::string around, size_t gap, std::string_view body) {
-  if (closed_ || !queue_) return;
-  const size_t taken = write_ ? write_->bytes : 0;
-  if (queue_->bytes() != taken || (write_ && (write_->error || write_->queue != queue_))) {
-    queue_->push(std::move(around.insert(gap, body)));
-    return pump();
-  }
-  std::string front;
-  put_length(front, around.size() + body.size());
-  asio::error_code error = put(front.append(around, 0, gap));
-  // In pieces, so that the output stays in the cache, and keeps its memory.
-  for (; !error && body.size() > kPieceBytes; body.remove_prefix(kPieceBytes)) {
-    error = put(body.substr(0, kPieceBytes));
-    if (!error) error = send();
-    if (error == asio::error::would_block) error.clear();
-  }
-  if (!error) error = put(body);
-  if (!error) error = put(std::string_view(around).substr(gap));
-  if (!error) error = send();
-  write_ = Write{queue_, taken, error};
   await_output();
 }
 

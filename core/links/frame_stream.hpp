@@ -50,6 +50,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void handshake(Side side, std::function<void(Result<void>)> done,
                  uint64_t records_per_key = TlsSession::kRecordsPerKey);
   Result<Identity> proven() { return proven_identity(tls_->native()); }
+  bool still_accepted_by(asio::ssl::context& context) {
+    return still_accepts_client(context, tls_->native());
+  }
   // After the handshake. Nothing without TLS.
   std::optional<LinkKey> key() { return tls_ ? derive_key(tls_->native()) : std::nullopt; }
 
@@ -64,10 +67,6 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void take_over(std::shared_ptr<Owner> owner, size_t frame_bytes_max);
   // Sends queued frames, unless earlier ones are still leaving. It never calls the owner itself.
   void pump();
-  // As a push to the queue and pump(), for the frame that `around` becomes if `body` is inserted at
-  // `gap`. Unless earlier frames wait, it encrypts `body` where it lies. Only for a queue without a
-  // limit.
-  void send_around(std::string around, size_t gap, std::string_view body);
   void pause_reading(bool paused);
 
   // A thread that waits for this stream alone can do without the io_context, and saves three system
@@ -101,7 +100,6 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void make_room(size_t bytes);
   void deliver();
   asio::error_code send();
-  asio::error_code put(std::string_view plain);
   void finish_write();
   void await_output();
   Error explain(const asio::error_code& error) const;

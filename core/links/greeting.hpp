@@ -22,13 +22,14 @@ namespace caisson::engine {
 // 2: several control messages in a frame (core/control/batch_format.hpp).
 // 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
 //    Pieces of archives (core/archive/piece_format.hpp), and reports of health
-//    (core/health/report_format.hpp).
+//    (core/health/report_format.hpp). Spare connections of clients take no seat.
 inline constexpr uint32_t kLinkVersion = 3;     // newest spoken
 inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
 inline constexpr uint32_t kLinkVersionBatches = 2;
 inline constexpr uint32_t kLinkVersionSettings = 3;
 inline constexpr uint32_t kLinkVersionArchives = 3;
 inline constexpr uint32_t kLinkVersionReports = 3;
+inline constexpr uint32_t kLinkVersionSpares = 3;
 inline constexpr size_t kGreetingBytesMax = 4096;
 
 struct Greeting {

@@ -70,6 +70,20 @@ std::optional<Identity> identity_of(X509* certificate) {
   return identity;
 }
 
+// X509_V_OK, or why the authorities of `context` do not vouch for the certificate now.
+int verification_of(SSL_CTX* context, X509* certificate, STACK_OF(X509) * chain) {
+  using Judge = std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)>;
+  const Judge judge(X509_STORE_CTX_new(), &X509_STORE_CTX_free);
+  const bool accepted =
+      judge != nullptr &&
+      X509_STORE_CTX_init(judge.get(), SSL_CTX_get_cert_store(context), certificate, chain) == 1 &&
+      X509_verify_cert(judge.get()) == 1;
+  ERR_clear_error();
+  if (accepted) return X509_V_OK;
+  const int error = judge != nullptr ? X509_STORE_CTX_get_error(judge.get()) : X509_V_OK;
+  return error != X509_V_OK ? error : X509_V_ERR_OUT_OF_MEM;
+}
+
 Error denied(std::string message) { return Error{Code::denied, std::move(message)}; }
 
 // Returns an error if the certificate of the cluster's authority has expired, by the clock of this
@@ -178,7 +192,7 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
   const TlsContext context(new asio::ssl::context(asio::ssl::context::tls), free_context);
   SSL_CTX* native = context->native_handle();
   SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION);
-  SSL_CTX_set_num_tickets(native, 0);  // links stay up, so no session is ever resumed
+  SSL_CTX_set_num_tickets(native, 0);  // no session is ever resumed
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_verify(native, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_verify_depth(native, 1);
@@ -250,22 +264,26 @@ Result<void> check_acceptable(const TlsOptions& options, asio::ssl::context& con
   const transport::OpenSslUse use;
   if (!use) return openssl_has_ended();
   SSL_CTX* native = context.native_handle();
-  using Judge = std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)>;
-  const Judge judge(X509_STORE_CTX_new(), &X509_STORE_CTX_free);
-  const bool accepted = judge != nullptr &&
-                        X509_STORE_CTX_init(judge.get(), SSL_CTX_get_cert_store(native),
-                                            SSL_CTX_get0_certificate(native), nullptr) == 1 &&
-                        X509_verify_cert(judge.get()) == 1;
-  ERR_clear_error();
-  if (accepted) return {};
-  const int error =
-      judge != nullptr ? X509_STORE_CTX_get_error(judge.get()) : X509_V_ERR_OUT_OF_MEM;
+  const int error = verification_of(native, SSL_CTX_get0_certificate(native), nullptr);
+  if (error == X509_V_OK) return {};
   const bool term = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
   return fail(term ? Code::denied : Code::wrong_cluster,
               options.certificate_file + " would be refused by others (" +
                   X509_verify_cert_error_string(error) + "): " +
                   (term ? std::string("check the clock, or ") + kRenewCure
                         : "name the authority that signed it in " + options.ca_file));
+}
+
+bool still_accepts_client(asio::ssl::context& context, SSL* ssl) {
+  const transport::OpenSslUse use;
+  if (!use) return false;
+  // With the same authorities only the time can have changed the result, and signatures are dear.
+  const STACK_OF(X509)* const chain = SSL_get0_verified_chain(ssl);
+  bool unchanged = SSL_get_SSL_CTX(ssl) == context.native_handle();
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    unchanged &= X509_cmp_current_time(X509_get0_notAfter(sk_X509_value(chain, i))) > 0;
+  return unchanged || verification_of(context.native_handle(), SSL_get0_peer_certificate(ssl),
+                                      SSL_get_peer_cert_chain(ssl)) == X509_V_OK;
 }
 
 Result<Identity> proven_identity(SSL* ssl) {

@@ -34,6 +34,9 @@ std::optional<CertificateEnds> certificate_ends(SSL_CTX* context);
 // certificate is outside its term; wrong_cluster: another authority signed it.
 Result<void> check_acceptable(const TlsOptions& options, asio::ssl::context& context);
 
+// True if a handshake with `context` would accept the certificate that a client has shown on `ssl`.
+bool still_accepts_client(asio::ssl::context& context, SSL* ssl);
+
 // The identity that the other side's certificate proves. denied: it proves none.
 Result<Identity> proven_identity(SSL* ssl);
 

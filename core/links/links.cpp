@@ -278,6 +278,16 @@ std::optional<Seat> Links::Impl::seat_for(bool of_node, bool brief) {
 void Links::Impl::add(const std::shared_ptr<ClientSession>& session) {
   sessions_.insert(session);
   ++seated_[static_cast<size_t>(session->seat())];
+  const uint64_t spares = seated_[static_cast<size_t>(Seat::spare)].load();
+  if (spares == 0 || clients().connected + spares <= options.clients_max) return;
+  const auto spare = *std::ranges::find(sessions_, Seat::spare, &ClientSession::seat);
+  spare->end({Code::closed, "a new connection has taken the place of this unused one"});
+}
+
+void Links::Impl::reseat(ClientSession& session, Seat seat) {
+  --seated_[static_cast<size_t>(session.seat())];
+  session.set_seat(seat);
+  ++seated_[static_cast<size_t>(seat)];
 }
 
 void Links::Impl::forget(const std::shared_ptr<ClientSession>& session) {
@@ -363,6 +373,7 @@ LinksOptions links_options(const EngineOptions& options) {
   out.listen_host = options.listen_host;
   out.listen_port = options.listen_port;
   out.tls = with_absolute_paths(options.tls);
+  out.serves_clients = options.server.enabled;
   out.clients_max = std::min<uint64_t>(options.server.clients_max,
                                        std::max<uint64_t>(out.clients_max, open_files().limit / 2));
   for (const PeerOptions& peer : options.peers) {

@@ -56,6 +56,7 @@ struct LinksOptions {
   size_t client_queue_bytes_max = size_t{8}
                                   << 20;  // then send() answers `again`, and reading pauses
   size_t clients_max = 256;               // connections; a quarter as many may be greeting
+  bool serves_clients = false;  // then the handler refuses them only while it starts or ends
   uint32_t backoff_min_ms = 5;
   uint32_t backoff_max_ms = 500;
   uint32_t greeting_timeout_ms = 5'000;  // from accept, or connect, to an authorised link

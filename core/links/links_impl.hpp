@@ -26,8 +26,10 @@
 
 namespace caisson::engine {
 
-// The limit against which the connection of a client counts.
-enum class Seat : uint8_t { ordinary, of_command, of_node };
+// The limit against which the connection of a client counts. An ordinary connection that has sent
+// nothing in its first second is a spare, which its client keeps for a failover. Spares use the
+// ordinary seats that are free, and lose them to new connections.
+enum class Seat : uint8_t { ordinary, of_command, of_node, spare };
 
 // The sending half of the link to one peer. It is dialled again and again until it is up.
 class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<PeerLink> {
@@ -162,6 +164,7 @@ class ClientSession : public FrameStream::Owner,
                 std::shared_ptr<FrameStream> stream, std::shared_ptr<ClientChannelImpl> channel);
   void start(std::shared_ptr<ClientHandler> handler);
   Seat seat() const { return seat_; }
+  void set_seat(Seat seat) { seat_ = seat; }
   void pump() { stream_->pump(); }
   void pause(bool by_owner);
   void pause_until_drained();
@@ -175,7 +178,9 @@ class ClientSession : public FrameStream::Owner,
 
   Links::Impl& links_;
   const std::string name_;
-  const Seat seat_;
+  Seat seat_;
+  asio::steady_timer unused_;  // runs until the connection counts as a spare
+  bool used_ = false;
   std::shared_ptr<FrameStream> stream_;
   const std::shared_ptr<ClientChannelImpl> channel_;
   std::shared_ptr<ClientHandler> handler_;
@@ -211,6 +216,7 @@ class Links::Impl {
   std::optional<Seat> seat_for(bool of_node, bool brief);
   void add(const std::shared_ptr<ClientSession>& session);
   void forget(const std::shared_ptr<ClientSession>& session);
+  void reseat(ClientSession& session, Seat seat);
   monitoring::ClientsStatus clients() const;  // any thread
 
   const LinksOptions options;
@@ -234,7 +240,7 @@ class Links::Impl {
   bool told_of_files_ = false;  // a lack of descriptors was reported since the last connection
   std::deque<std::shared_ptr<Incoming>> incoming_;
   std::set<std::shared_ptr<ClientSession>> sessions_;
-  std::array<std::atomic<uint64_t>, 3> seated_{};  // by Seat
+  std::array<std::atomic<uint64_t>, 4> seated_{};  // by Seat
   std::atomic<uint64_t> clients_refused_{0};
   Refusals refusals_;
   asio::steady_timer refusals_timer_{io};

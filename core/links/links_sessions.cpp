@@ -21,6 +21,7 @@ constexpr unsigned kPeerLostAfterMs = 5'000;
 constexpr size_t kFramesKeptOverReconnect = 16;
 
 constexpr uint64_t kSlowFrameNs = 100'000'000;
+constexpr std::chrono::seconds kSpareAfter{1};  // see Seat
 
 }  // namespace
 
@@ -286,7 +287,12 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
     welcome.message =
         "too many clients are connected: try later, or raise server.clients_max and the limit on "
         "open files";
-  } else if (!take_client(name, of_node, *seat, welcome)) {
+  } else if (take_client(name, of_node, *seat, welcome)) {
+    return;
+  } else if (links_.options.serves_clients) {
+    welcome.code = Code::closed;
+    welcome.message = "this node is starting or ending: try again, or try another node";
+  } else {
     welcome.code = Code::denied;
     welcome.message = "this node takes no clients: try another node";
     welcome.no_clients = true;
@@ -418,12 +424,20 @@ ClientSession::ClientSession(Links::Impl& links, std::string name, Seat seat,
     : links_(links),
       name_(std::move(name)),
       seat_(seat),
+      unused_(links.io),
       stream_(std::move(stream)),
       channel_(std::move(channel)) {}
 
 void ClientSession::start(std::shared_ptr<ClientHandler> handler) {
   handler_ = std::move(handler);
   links_.add(shared_from_this());
+  if (seat_ == Seat::ordinary) {
+    unused_.expires_after(kSpareAfter);
+    unused_.async_wait([weak = weak_from_this()](const asio::error_code&) {
+      const auto self = weak.lock();
+      if (self && self->handler_ && !self->used_) self->links_.reseat(*self, Seat::spare);
+    });
+  }
   stream_->open(shared_from_this(), channel_->queue(), kFrameBytesMax);
   stream_->pump();
 }
@@ -449,6 +463,12 @@ void ClientSession::on_stream_bytes() {
 void ClientSession::on_stream_frame(std::string frame) {
   within_frame_ = false;
   slow_at_ns_ = 0;
+  if (!std::exchange(used_, true) && seat_ == Seat::spare) {
+    // The use of a spare stands for a new connection, and its handshake may be months old.
+    if (stream_->tls() && !stream_->still_accepted_by(*links_.tls()))
+      return end({Code::denied, "its certificate is no longer accepted"});
+    links_.reseat(*this, Seat::ordinary);
+  }
   handler_->on_frame(std::move(frame));
 }
 

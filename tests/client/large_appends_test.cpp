@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bytes of an append on their way through the client, which copies large ones only once.
+// The bytes of an append on their way through the window of the client.
 #include <random>
 
 #include "tests/client/served_cluster.hpp"

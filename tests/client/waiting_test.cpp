@@ -40,8 +40,6 @@ TEST(Interrupts_R48, EveryWaitOfAClientEndsAndTakenAppendsArriveOnce) {
   EXPECT_EQ(interrupting([&] { return events->next_wait(event, kPatienceNs); }), Code::timed_out);
   EXPECT_EQ(interrupting([&] { return log.wait_for(Position{99}, kPatienceNs); }), Code::timed_out);
 
-  // A node that ends refuses a connection whose handshake an interrupt has left half done.
-  ASSERT_TRUE(log.ask_overview());
   cluster.close(1);
   std::vector<std::byte> payload;
   std::array<Completion, 2> done;

@@ -33,6 +33,28 @@ class ClientTest : public LinksTest {
     return connection ? std::move(*connection) : nullptr;
   }
 
+  // A connection that has sent nothing would become a spare.
+  std::unique_ptr<ClientConnection> connect_and_use() {
+    auto connection = connect();
+    if (connection) use(*connection);
+    return connection;
+  }
+  static void use(ClientConnection& connection) {
+    EXPECT_EQ(connection.send("a request"), Code::ok);
+    EXPECT_EQ(connection.flush(0, kPatience), Code::ok);
+  }
+  static bool is_ended_at_its_use(ClientConnection& connection) {
+    EXPECT_EQ(connection.receive(milliseconds(1)).error().code, Code::timed_out);
+    (void)connection.send("a request");  // it may see the end already
+    return connection.receive(kPatience).error().code == Code::closed;
+  }
+  bool comes_to_count(uint64_t clients) {
+    const auto until = std::chrono::steady_clock::now() + kPatience;
+    while (node_->clients().connected != clients && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(milliseconds(5));
+    return node_->clients().connected == clients;
+  }
+
   Error connect_error(const engine::ClientConnectionOptions& options) {
     const auto connection = ClientConnection::connect(options);
     EXPECT_FALSE(connection.has_value());
@@ -231,8 +253,8 @@ TEST_F(ClientTest, OnlySoManyClientsAreTaken) {
   node_.reset();
   options_.clients_max = 2;
   node_ = start(options_, told_);
-  auto first = connect();
-  auto second = connect();
+  auto first = connect_and_use();
+  auto second = connect_and_use();
   const Error third = connect_error(client_options(node_->port()));
   EXPECT_EQ(third.code, Code::again) << third.message;
   first.reset();
@@ -245,7 +267,7 @@ TEST_F(ClientTest, OnlySoManyClientsAreTaken) {
 TEST_F(ClientTest, FullNodeKeepsAReserveForBriefCommands) {
   options_.clients_max = 1;
   node_ = start(options_, told_);
-  const auto ordinary = connect();
+  const auto ordinary = connect_and_use();
   auto brief = client_options(node_->port());
   brief.brief = true;
   std::vector<std::unique_ptr<ClientConnection>> commands;
@@ -257,6 +279,60 @@ TEST_F(ClientTest, FullNodeKeepsAReserveForBriefCommands) {
   EXPECT_EQ(connect_error(brief).code, Code::again);
   EXPECT_EQ(node_->clients().connected, 1U);
   EXPECT_EQ(node_->clients().refused, 1U);
+}
+
+TEST_F(ClientTest, SpareCountsOnlyOnceItIsUsedAndUntilThenYieldsItsSeat) {
+  options_.clients_max = 3;
+  node_ = start(options_, told_);
+  const auto busy = connect_and_use();
+  const std::array spares{connect(), connect()};
+  ASSERT_TRUE(comes_to_count(1));
+  use(*spares[0]);
+  ASSERT_TRUE(comes_to_count(2));
+  const auto newcomer = connect_and_use();
+  ASSERT_NE(newcomer, nullptr);
+  EXPECT_EQ(spares[1]->receive(kPatience).error().code, Code::closed);
+  EXPECT_EQ(connect_error(client_options(node_->port())).code, Code::again);
+  EXPECT_EQ(node_->clients().connected, 3U);
+}
+
+TEST_F(ClientTest, SpareIsRefusedAtItsFirstUseIfItsCertificateHasEnded) {
+  auto options = client_options(node_->port());
+  options.tls = tls(Identity::of_client(cluster_, "ops"), {.ends_in = std::chrono::seconds(4)});
+  const auto ends = std::chrono::steady_clock::now() + milliseconds(4'100);
+  const auto ending = ClientConnection::connect(options);
+  ASSERT_TRUE(ending.has_value()) << ending.error().message;
+  const auto valid = connect();
+  std::this_thread::sleep_until(ends);
+  ASSERT_TRUE(comes_to_count(0));
+  EXPECT_TRUE(is_ended_at_its_use(**ending));
+  use(*valid);
+  EXPECT_TRUE(comes_to_count(1));
+}
+
+TEST_F(ClientTest, SpareIsJudgedByTheAuthoritiesOfTheTimeOfItsFirstUse) {
+  const std::array spares{connect(), connect()};
+  ASSERT_TRUE(comes_to_count(0));
+  ASSERT_TRUE(node_->reload_certificates());
+  use(*spares[0]);
+  ASSERT_TRUE(comes_to_count(1));
+
+  const engine::KeyPairFiles other{directory_ / "other.pem", directory_ / "other.key"};
+  ASSERT_TRUE(engine::make_authority(cluster_, other));
+  const TlsOptions renewed = tls(Identity::of_node(cluster_, one_), other, other);
+  for (const auto file :
+       {&TlsOptions::ca_file, &TlsOptions::certificate_file, &TlsOptions::key_file})
+    std::filesystem::rename(renewed.*file, options_.tls.*file);
+  ASSERT_TRUE(node_->reload_certificates());
+  EXPECT_TRUE(is_ended_at_its_use(*spares[1]));
+  EXPECT_EQ(node_->clients().connected, 1U);
+}
+
+TEST_F(ClientTest, NodeThatStartsOrEndsDeniesNothing) {
+  options_.serves_clients = true;
+  node_ = start(options_, told_);
+  told_.take_clients = false;
+  EXPECT_EQ(connect_error(client_options(node_->port())).code, Code::closed);
 }
 
 TEST_F(ClientTest, ANodeMayTakeNoClients) {

@@ -188,21 +188,5 @@ TEST_F(FrameStreams, GentleCloseSendsCloseNotifyAfterTheLastFrame) {
   EXPECT_EQ(client_->ended->code, Code::closed) << client_->ended->message;
 }
 
-TEST_F(FrameStreams, FramesAroundABodyKeepTheirPlaceAlsoWhileTheSocketIsFull) {
-  ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
-  client_->stream->socket().set_option(asio::socket_base::send_buffer_size(64 << 10));
-  std::vector<std::string> sent;
-  for (const size_t bytes : {10U, 200'000U, 1'000'000U, 1'000'000U, 0U, 50'000U}) {
-    std::string body(bytes, ' ');
-    for (size_t i = 0; i < bytes; ++i) body[i] = static_cast<char>(i % 251);
-    client_->stream->send_around("<<>", 2, body);
-    sent.push_back("<<" + body + ">");
-    if (sent.size() > 2) client_->send(sent.emplace_back("queued"));
-  }
-  ASSERT_TRUE(run_until([&] { return node_->frames.size() == sent.size(); }));
-  EXPECT_TRUE(node_->frames == sent);
-  EXPECT_TRUE(run_until([&] { return client_->queue->bytes() == 0; }));
-}
-
 }  // namespace
 }  // namespace caisson::tests
