@@ -13,6 +13,7 @@
 #include "bench/client_peers.hpp"
 #include "bench/ticks.hpp"
 #include "bench/verified_rate.hpp"
+#include "core/links/open_files.hpp"
 #include "tools/shared/history_file.hpp"
 
 namespace caisson::bench {
@@ -21,14 +22,22 @@ namespace {
 
 constexpr uint64_t kCrowdPatienceNs = 120'000'000'000;
 constexpr uint64_t kCrowdTrimEveryNs = 200'000'000;
+constexpr double kSettlingLonger = 25;  // than the warm-up, at most
+constexpr uint64_t kSettlingAppendsPerS = 3000;
 constexpr size_t kAppendsAroundKill =
     10;  // of each client on average before it, and of each after it
 
 // The kernel shares the cores evenly between threads, unless it groups them by session. A node
 // would then get a thousandth of a core, and finish no handshake before its client gives up.
-void let_the_nodes_go_first() {
-  const sched_param none{};
-  (void)sched_setscheduler(0, SCHED_IDLE, &none);  // without it the run is only slower
+// A low priority is no cure, because single clients then wait for a core for many seconds.
+void leave_half_of_the_cores_to_the_nodes() {
+  cpu_set_t cores;
+  if (sched_getaffinity(0, sizeof cores, &cores) != 0) return;
+  for (int core = 0, left = CPU_COUNT(&cores) / 2; left > 0; ++core) {
+    if (CPU_ISSET(core, &cores)) --left;
+    CPU_CLR(core, &cores);
+  }
+  (void)sched_setaffinity(0, sizeof cores, &cores);  // without it the run is only slower
 }
 
 class Crowd {
@@ -46,6 +55,7 @@ class Crowd {
           return connected;
         },
         [] {});
+    if (outcome_) settle(kSettlingLonger * warm_up_seconds);
     if (outcome_) share(warm_up_seconds, seconds);
     const Position before = log_.tail();
     if (outcome_) survive();
@@ -68,7 +78,8 @@ class Crowd {
     try {
       for (Member& member : members_) {
         threads.emplace_back([&] {
-          if (member.appender) let_the_nodes_go_first();  // those that connect come a few at a time
+          // Clients that connect come a few at a time.
+          if (member.appender) leave_half_of_the_cores_to_the_nodes();
           started.wait();
           if (!failed_) note(each(member));
         });
@@ -110,6 +121,34 @@ class Crowd {
                                                     {.timeout_ns = kCrowdPatienceNs});
     if (done.code != Code::ok) return fail(done.code, member.appender->explain(done.code));
     return done;
+  }
+
+  // The clients append at leisure until they have their spare connections, as clients have that run
+  // for long. A process that has no idle core makes hardly any.
+  void settle(double seconds_max) {
+    const uint64_t end_ns = monotonic_ns() + static_cast<uint64_t>(seconds_max * 1e9);
+    const uint64_t spares = (cluster_.replicas.size() - 1) * members_.size();
+    const uint64_t files_left = engine::open_files().left;
+    const std::chrono::milliseconds pause(1 + 1000 * members_.size() / kSettlingAppendsPerS);
+    const std::string payload = payload_of({});
+    std::atomic<bool> settled{false};
+    together(
+        [&](Member& member) -> Result<void> {
+          std::this_thread::sleep_for(pause * (&member - members_.data()) / members_.size());
+          for (; !settled; std::this_thread::sleep_for(pause)) {
+            if (const auto done = append(member, payload); !done)
+              return tl::unexpected(done.error());
+          }
+          return {};
+        },
+        [&] {
+          while (!failed_ && monotonic_ns() < end_ns &&
+                 engine::open_files().left + spares > files_left) {
+            std::this_thread::sleep_for(std::chrono::nanoseconds(kCrowdTrimEveryNs));
+            (void)log_.trim(log_.trimmable());  // the next one makes up for a failure
+          }
+          settled = true;
+        });
   }
 
   void share(double warm_up_seconds, double seconds) {
