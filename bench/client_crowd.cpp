@@ -22,7 +22,7 @@ namespace {
 
 constexpr uint64_t kCrowdPatienceNs = 120'000'000'000;
 constexpr uint64_t kCrowdTrimEveryNs = 200'000'000;
-constexpr double kSettlingLonger = 25;  // than the warm-up, at most
+constexpr double kSettlingLonger = 50;  // than the warm-up, at most
 constexpr uint64_t kSettlingAppendsPerS = 3000;
 constexpr size_t kAppendsAroundKill =
     10;  // of each client on average before it, and of each after it
