@@ -85,7 +85,7 @@ class LeaderLink {
   // How long this link has run since it was served last. Pauses between calls count only in part,
   // because they say nothing about the nodes.
   uint64_t unserved_ns() const;
-  // Restarts that count. What the link knows of the other nodes may be older than this news.
+  // Restarts that count, because the last answers of the other nodes may be older than this news.
   void note_progress();
   // The reason for not being served, with the answer of each node.
   Error failure() const;
