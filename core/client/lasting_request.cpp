@@ -27,12 +27,14 @@ Result<client::ReplyBody> LastingRequest::next_any(uint64_t deadline_ns) {
 
 Result<client::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
   const uint64_t began_ns = monotonic_ns();
-  // A handshake takes several steps, and would time out if a caller that polls rarely made one each
-  // time.
-  if (link_->connection(needs_) == 0 && began_ns > called_ns_ + kRarelyNs)
-    deadline_ns = std::max(deadline_ns, began_ns + kRarelyNs / 10);
+  const bool called_rarely = began_ns > called_ns_ + kRarelyNs;
   for (bool ran = false; !ran || !link_->hopeless(needs_); ran = true) {
-    if (const uint64_t now_on = link_->connection(needs_); now_on != 0 && now_on != sent_on_) {
+    const uint64_t now_on = link_->connection(needs_);
+    // A handshake takes several steps, and would time out if a caller that polls rarely made one
+    // each time.
+    if (now_on == 0 && called_rarely)
+      deadline_ns = std::max(deadline_ns, began_ns + kRarelyNs / 10);
+    if (now_on != 0 && now_on != sent_on_) {
       Result<client::RequestBody> request = make_(link_->opened());
       if (!request) return tl::unexpected(request.error());
       id_ = link_->send(std::move(*request));

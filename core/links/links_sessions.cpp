@@ -195,7 +195,9 @@ void Incoming::start() {
     if (error || !self->stream_) return;
     self->stream_->close();  // no protocol was agreed on in which to send a reason
     self->refuse(
-        Error{Code::timed_out, self->stream_->who() + " connected and did not greet in time"});
+        Error{Code::timed_out, self->stream_->who() +
+                                   " connected and did not greet in time: it is another program, "
+                                   "or a client that has paused and will connect again"});
   });
   stream_->socket().async_wait(FrameStream::Socket::wait_read,
                                [self](const asio::error_code&) { self->on_first_bytes(); });
