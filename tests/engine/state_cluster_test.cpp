@@ -85,9 +85,10 @@ class StateCluster : public testing::Test {
     ASSERT_TRUE(cluster.until([&] {
       const int leads = cluster.leader({}, {id});
       if (leads == 0) return false;
-      // It takes its time; that it was taken is enough.
-      const Code code = cluster.log(leads).change_members({.add = whom}, 1'000'000);
-      return code == Code::ok || code == Code::timed_out;
+      // It takes its time. A timeout does not say that it was taken, but the leader's view does.
+      (void)cluster.log(leads).change_members({.add = whom}, 1'000'000);
+      const Members now = cluster.log(leads).members();
+      return now.committed && !((now.voters | now.joining) & whom).empty();
     }));
   }
 
