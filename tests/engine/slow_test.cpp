@@ -11,7 +11,7 @@ namespace caisson::engine_test {
 namespace {
 
 constexpr uint64_t kSlowTurnNs = 50'000'000;
-constexpr uint64_t kEntriesPerSlowTurn = 1024;  // twice as many as a follower validates in a turn
+constexpr uint64_t kEntriesPerSlowTurn = 16384;  // a lap of the ring
 
 uint64_t now_ns() {
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
