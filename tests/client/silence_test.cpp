@@ -42,7 +42,7 @@ class RelayedClient : public testing::Test {
 TEST_F(RelayedClient, SlowLinkCarriesALargeEntryBothWaysOnOneConnection) {
   const auto appender = must(log_->appender());
   const std::string large(120'000, 'x');
-  relay_.limit(80'000);
+  relay_.limit(30'000);  // longer than a client waits before it replaces a silent connection
   ASSERT_EQ(appender->append(bytes_of(large), {.timeout_ns = 20 * kSecondNs}).code, Code::ok);
   EXPECT_EQ(client_->state().reconnections, 0U) << lines();
   const auto entries = must(log_->subscribe(Position{0}));

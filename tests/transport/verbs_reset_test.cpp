@@ -59,6 +59,12 @@ TEST_F(VerbsReset_R19, IdleWriterLearnsThatItsGrantHasEnded) {
   EXPECT_TRUE(await_fenced());
 }
 
+TEST_F(VerbsReset_R19, IdleWriterThatLosesItsAdapterIsFenced) {
+  ASSERT_NO_FATAL_FAILURE(start(Making::by_adapter));
+  writer().leave_device();
+  EXPECT_TRUE(await_fenced());
+}
+
 TEST_F(VerbsReset_R19, WriterCountsNothingMoreAndCannotUseAnOldGrant) {
   ASSERT_NO_FATAL_FAILURE(start(Making::by_target));
   ASSERT_EQ(target().revoke_all(), Code::ok);
