@@ -260,7 +260,11 @@ TEST_P(Conformance, BytesOfTheOwnRingAreWrittenToOneTargetAndReadBack) {
     }
     EXPECT_EQ(persisted, at + bytes.size());
     Bytes back(bytes.size());
-    ASSERT_TRUE(leader.read(kB, at, back.data(), back.size()));
+    // A read gives up after 20 ms, which an adapter in software may need for one piece.
+    for (int moments = 0; !leader.read(kB, at, back.data(), back.size()); ++moments) {
+      ASSERT_LT(moments, kMomentsMax);
+      bench.pass();
+    }
     EXPECT_TRUE(back == bytes);
     EXPECT_FALSE(leader.read(ReplicaId{9}, at, back.data(), 64));
   });
