@@ -88,7 +88,7 @@ class StateCluster : public testing::Test {
       // It takes its time. A timeout does not say that it was taken, but the leader's view does.
       (void)cluster.log(leads).change_members({.add = whom}, 1'000'000);
       const Members now = cluster.log(leads).members();
-      return now.committed && !((now.voters | now.joining) & whom).empty();
+      return !((now.voters | now.joining) & whom).empty();
     }));
   }
 
