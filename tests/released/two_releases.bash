@@ -6,7 +6,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 root=$PWD tree=$PWD/build-$release
 new=$root/build/bin/caisson old=$tree/build/bin/caisson
 scripts/build release caisson_cli caisson_c "${also[@]}"
-if [[ ! -x $old ]]; then
+built=$tree/built-${also[*]}
+if [[ ! -e $built ]]; then
   scripts/setup libpmem-dev  # the releases link it
   mkdir -p "$tree"
   git archive "$release" | tar -x -C "$tree"
@@ -17,6 +18,7 @@ if [[ ! -x $old ]]; then
   { cmake -G Ninja -S "$tree" -B "$tree/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_FLAGS=-w \
       -DCAISSON_BUILD_TESTS=OFF -DCAISSON_BUILD_BENCH="${also[0]:+ON}" -DCMAKE_CXX_COMPILER_LAUNCHER=env &&
       cmake --build "$tree/build" --target "${also[@]}" caisson_cli; } >"$tree/log" 2>&1 || { tail -n 40 "$tree/log" >&2; exit 1; }
+  touch "$built"
 fi
 
 work=$(mktemp -d)
