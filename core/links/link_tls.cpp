@@ -189,8 +189,15 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
   }
   const transport::OpenSslUse use;
   if (!use) return openssl_has_ended();
-  const TlsContext context(new asio::ssl::context(asio::ssl::context::tls), free_context);
-  SSL_CTX* native = context->native_handle();
+  // OPENSSL_cleanup() refuses new contexts before it waits for `use`, and gives no reason. asio
+  // would take that for a success.
+  SSL_CTX* const native = SSL_CTX_new(TLS_method());
+  if (native == nullptr && OPENSSL_init_crypto(0, nullptr) == 0) return openssl_has_ended();
+  if (native == nullptr) {
+    ERR_clear_error();
+    return fail(Code::io, "OpenSSL cannot start TLS: check its configuration, and the free memory");
+  }
+  const TlsContext context(new asio::ssl::context(native), free_context);
   SSL_CTX_set_min_proto_version(native, TLS1_3_VERSION);
   SSL_CTX_set_num_tickets(native, 0);  // no session is ever resumed
   SSL_CTX_set_session_cache_mode(native, SSL_SESS_CACHE_OFF);
