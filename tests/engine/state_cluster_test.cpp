@@ -85,10 +85,9 @@ class StateCluster : public testing::Test {
     ASSERT_TRUE(cluster.until([&] {
       const int leads = cluster.leader({}, {id});
       if (leads == 0) return false;
-      // It takes its time. A timeout does not say that it was taken, but the leader's view does.
+      // The leader may know only the lost region yet. A repeated request admits the new one.
       (void)cluster.log(leads).change_members({.add = whom}, 1'000'000);
-      const Members now = cluster.log(leads).members();
-      return !((now.voters | now.joining) & whom).empty();
+      return disks[static_cast<size_t>(id - 1)]->begun != 0;
     }));
   }
 

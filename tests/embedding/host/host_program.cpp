@@ -99,11 +99,15 @@ void end_openssl_under_handles() {
   const auto appender = log.appender().value();
   assert(append_one(*appender) == Code::ok);
   std::atomic<int> handshakes{0};
+  std::atomic<bool> cleaned_up{false};
   std::thread connecting([&] {
     while (Client::connect(g_options)) ++handshakes;
+    // OpenSSL itself crashes if a thread that has used it ends during the cleanup.
+    while (!cleaned_up) usleep(100);
   });
   while (handshakes == 0) usleep(100);
   OPENSSL_cleanup();
+  cleaned_up = true;
   connecting.join();
   assert(append_one(*appender) == Code::closed);
   assert(Client::connect(g_options).error().code == Code::closed);
