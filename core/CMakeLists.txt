@@ -8,8 +8,8 @@ caisson_add_messages(caisson_engine_messages ${engine_messages})
 
 # All that a program needs which runs no replica. It links no library for RDMA, persistent memory or hwloc.
 file(GLOB client_sources CONFIGURE_DEPENDS api/*.cpp client/*.cpp config/*.cpp links/*.cpp threads/*.cpp)
-set(of_the_engine api/engine_api.cpp threads/placement.cpp)
-list(FILTER client_sources EXCLUDE REGEX "/(engine_api|placement)\\.cpp$")
+set(of_the_engine api/engine_api.cpp api/mirror_api.cpp threads/placement.cpp)
+list(FILTER client_sources EXCLUDE REGEX "/(engine_api|mirror_api|placement)\\.cpp$")
 list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archives have it
 caisson_add_library(caisson_connecting SOURCES ${client_sources}
   PUBLIC caisson_views caisson_openssl_use caisson_asio OpenSSL::SSL OpenSSL::Crypto
@@ -24,19 +24,20 @@ caisson_add_library(caisson_log SOURCES ${log_sources}
   PUBLIC caisson_views caisson_pmem PkgConfig::libisal)
 
 # The core of the engine. Nodes and the simulator link this same archive.
-file(GLOB core_messages CONFIGURE_DEPENDS log/*.proto replication/*.proto control/*.proto)
+file(GLOB core_messages CONFIGURE_DEPENDS log/*.proto replication/*.proto control/*.proto feed/*.proto)
 caisson_add_messages(caisson_messages ${core_messages})
 file(GLOB core_sources CONFIGURE_DEPENDS replication/*.cpp replication/leader/*.cpp control/*.cpp)
 caisson_objects(log_objects caisson_log)
 caisson_add_library(caisson_core SOURCES ${core_sources} ${log_objects}
   PUBLIC caisson_views caisson_transport PkgConfig::libisal PRIVATE caisson_messages)
 
-# The past of a log in files. The simulator links it, too.
-file(GLOB archive_sources CONFIGURE_DEPENDS archive/*.cpp)
-caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_core)
+# The past of a log in files, and its copies at mirrors. The simulators link it, too.
+file(GLOB archive_sources CONFIGURE_DEPENDS archive/*.cpp feed/*.cpp)
+caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_core PRIVATE caisson_messages)
 
 # Everything else around the core.
-file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp health/*.cpp metrics/*.cpp server/*.cpp)
+file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp health/*.cpp metrics/*.cpp server/*.cpp
+  mirror/*.cpp)
 caisson_add_library(caisson_engine SOURCES ${engine_sources} ${of_the_engine}
   PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric caisson_spdlog PkgConfig::hwloc
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)

@@ -29,6 +29,10 @@ std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const 
   if (status->poison.poisoned) {
     return "its region is damaged or deleted, and it takes part in nothing";
   }
+  if (status->given_up) {
+    return "it was given up by a takeover or a recovery; for the remedy run " +
+           command_on(cluster, "status");
+  }
   if (status->replaced) {
     return "its region was recreated, and has no vote; for the remedy run " +
            command_on(cluster, "status");

@@ -7,6 +7,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_rescue.hpp"
@@ -15,6 +16,7 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/options.hpp"
+#include "tools/shared/status.hpp"
 
 namespace caisson::tools {
 
@@ -54,6 +56,38 @@ Result<Subject> subject_of(const RecoverOptions& options) {
   if (!node) return tl::unexpected(node.error());
   return Subject{std::move(*cluster), std::move(*node)};
 }
+
+// The answers of the peers whose regions this machine cannot see. They are asked once.
+class UnseenPeers {
+ public:
+  explicit UnseenPeers(const RecoverOptions& options) : options_(options) {}
+
+  std::vector<std::pair<ReplicaId, LogStatus>> of(const std::string& log) {
+    if (!reports_) reports_ = ask();
+    std::vector<std::pair<ReplicaId, LogStatus>> found;
+    for (const ReplicaReport& report : *reports_) {
+      if (const LogStatus* const status = report.log(log)) found.emplace_back(report.id, *status);
+    }
+    return found;
+  }
+
+ private:
+  static constexpr uint64_t kAnswerWithinMs = 3'000;  // a handshake with another site takes long
+
+  std::vector<ReplicaReport> ask() const {
+    auto subject = subject_of(options_);
+    if (!subject) return {};
+    const bool sees_near = transport::traits_of(subject->options.fabric).shared_memory;
+    const ReplicaSet far = engine::far_peers_of(subject->options);
+    std::erase_if(subject->cluster.replicas, [&](const ClusterReplica& replica) {
+      return replica.id == subject->id() || (sees_near && !far.has(replica.id));
+    });
+    return ask_cluster(subject->cluster, kAnswerWithinMs);
+  }
+
+  const RecoverOptions& options_;
+  std::optional<std::vector<ReplicaReport>> reports_;
+};
 
 void print_recovered(const std::string& log, unsigned replica, const log::Recovered& recovered) {
   std::printf("log %s: replica %u goes on alone, in view %" PRIu64 "\n", log.c_str(), replica,
@@ -218,6 +252,20 @@ Json takeover_object(const replication::Takeover& takeover) {
             {"committed_through", beyond ? Json(takeover.beyond.value) : Json(nullptr)}}}};
 }
 
+Result<void> expect_primary_silent(UnseenPeers& peers, const std::string& log) {
+  for (const auto& [id, status] : peers.of(log)) {
+    const auto& members = status.members.members;
+    const auto own = std::ranges::find(members, id, &MemberStatus::replica);
+    if (status.given_up || own == members.end() || own->part != "voter") continue;
+    return fail(Code::busy,
+                formatted("log '{}': replica {} of the primary answers. Two of them must never go "
+                          "on at once: stop what is left of the primary, or change over without "
+                          "loss, by caisson member add and caisson leader transfer",
+                          log, id));
+  }
+  return {};
+}
+
 Exit run_promote(const RecoverOptions& options, bool json) {
   if (!options.accept_loss) {
     const auto subject = subject_of(options);
@@ -228,9 +276,12 @@ Exit run_promote(const RecoverOptions& options, bool json) {
             (subject ? ":\n" + change_over(*subject) : ""),
         json);
   }
+  UnseenPeers peers(options);
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
+        if (const auto silent = expect_primary_silent(peers, log.name); !silent)
+          return tl::unexpected(silent.error());
         const auto takeover = engine::promote_log(engine, log, trial, options.highest.term);
         if (!takeover) return tl::unexpected(takeover.error());
         if (!json && trial == engine::Trial::no) {
@@ -244,10 +295,16 @@ Exit run_promote(const RecoverOptions& options, bool json) {
 // ---- A replica that was given up returns ------------------------------------------------------
 
 Exit run_readmit(const RecoverOptions& options, bool json) {
+  UnseenPeers peers(options);
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const auto agreed = engine::readmit_log(engine, log, trial);
+        std::vector<engine::WentOn> told;
+        for (const auto& [id, status] : peers.of(log.name)) {
+          if (const auto& was = status.recovered)
+            told.push_back({was->view, was->adopted_through, status.promised});
+        }
+        const auto agreed = engine::readmit_log(engine, log, trial, std::move(told));
         if (!agreed) return tl::unexpected(agreed.error());
         if (!json && trial == engine::Trial::no) {
           std::printf("log %s: replica %u agrees through position %" PRIu64

@@ -153,6 +153,9 @@ class Endpoint : public Introducible {
   // them in the targets' rings.
   virtual void fan_out_own(ReplicaSet targets, Offset at, size_t n) = 0;
 
+  // Another endpoint of the same ring has stored, or lent, the bytes below `end`.
+  virtual void note_stored(Offset /*end*/) {}
+
   // Places bytes of our own ring, already persistent here, into one target's ring: repair,
   // catch-up.
   virtual void write(ReplicaId target, Offset at, size_t n) = 0;

@@ -24,6 +24,7 @@ struct HandleAccess {
   static bool reports_silence(const Log& log);
   static uint64_t timeout_ns(const Client& client);
   static bool of_client(const Log& log);
+  static MirrorImpl& impl(const Mirror& mirror) { return *mirror.impl_; }
   static RemoteLog& remote(const Log& log) { return *log.remote_; }
   static Result<std::string> status_json(const Log& log);
 };

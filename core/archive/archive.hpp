@@ -53,6 +53,8 @@ class Archive {
   Turn poll(const log::LogState& log, Dropped dropped, uint64_t now_ns);
   void take(ReplicaId from, const Piece& piece, const log::LogState& log, uint64_t now_ns);
 
+  // The segments that were found, before the first poll().
+  const Segments& found() const { return shelf_.all(); }
   const Catalog& catalog() const { return catalog_; }
   // Nothing above this position may leave the ring.
   Position hold() const { return hold_; }

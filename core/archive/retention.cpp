@@ -34,9 +34,12 @@ Expiry expired(std::span<const Segment> segments, const Retention& retention,
   Expiry expiry;
   for (const Segment& segment : segments) {
     const log::PlacedMark& last = segment.summary.mark;
+    if (retention.by_segments && retention.bytes != 0 && end >= segment.end.end + retention.bytes)
+      expiry.through = segment.end.position;
     if (last.position == Position{} || last.position > segment.end.position) continue;
     const bool too_far = retention.bytes != 0 && end >= last.end + retention.bytes;
-    if (too_far || too_old(last.mark, latest, retention.age_ns)) expiry.through = last.position;
+    if (too_far || too_old(last.mark, latest, retention.age_ns))
+      expiry.through = std::max(expiry.through, last.position);
   }
   return expiry;
 }

@@ -13,6 +13,8 @@ namespace caisson::archive {
 struct Retention {
   uint64_t bytes = 0;
   uint64_t age_ns = 0;
+  // `bytes` also counts without time marks, which only a leader can append.
+  bool by_segments = false;
   bool any() const { return bytes != 0 || age_ns != 0; }
 };
 

@@ -52,7 +52,7 @@ Result<ClientContext::Credentials> ClientContext::read_credentials() const {
                                          to_hex(own->cluster) + ", not for " + to_hex(cluster) +
                                          ": correct cluster.uuid, or the certificate");
   }
-  return Credentials{*tls, own->role == PeerRole::node ? Identity::of_command_at(*own) : *own};
+  return Credentials{*tls, own->role == PeerRole::client ? *own : Identity::of_command_at(*own)};
 }
 
 Result<ClientContext::Credentials> ClientContext::credentials() {

@@ -67,6 +67,7 @@ class ClientContext {
   void note_node_without_clients() { without_clients_.store(true); }
   ConnectionBook& book() { return book_; }
 
+  bool of_mirrors() const { return options_.mirrors; }
   uint64_t timeout_ns() const { return options_.timeout_ns; }
   uint64_t no_quorum_after_ns() const { return options_.no_quorum_after_ns; }
   // The application has asked to be told when no node answers.

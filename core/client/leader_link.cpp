@@ -153,6 +153,8 @@ void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
   node.problem = {Code::no_quorum,
                   formatted("replica {} at {} ", node.known.id, node.who()) +
                       (follows ? formatted("follows replica {}", leader) : "knows no leader")};
+  if (context.of_mirrors())
+    node.problem->message = "the mirror at " + node.who() + " hears of no leader: see its status";
   rest(node, follows ? leader : ReplicaId{});
 }
 
@@ -201,6 +203,7 @@ void LeaderLink::Impl::dial(const std::shared_ptr<Node>& node) {
   options.self = credentials->self;
   if (node->known.fixed || only != ReplicaId{}) options.expected_node = node->known.id;
   options.brief = context.brief();
+  if (context.of_mirrors()) options.wanted = DialOptions::Wanted::mirror;
   options.no_clients = &node->no_clients;
   options.timeout = std::chrono::milliseconds(kUnansweredNs / 1'000'000);
   node->asked_ns = monotonic_ns();
@@ -400,7 +403,8 @@ uint64_t LeaderLink::connection(Needs needs) const {
   if (impl_->leads(*impl_->current)) return impl_->connections;
   const bool searched =
       impl_->search_ns != 0 && monotonic_ns() >= impl_->search_ns + Impl::kSearchNs;
-  return needs == Needs::any_node && searched ? impl_->connections : 0;
+  const bool any_will_do = needs == Needs::any_node || impl_->context.of_mirrors();
+  return any_will_do && searched ? impl_->connections : 0;
 }
 
 ReplicaId LeaderLink::node() const { return impl_->current->known.id; }

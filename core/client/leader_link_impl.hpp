@@ -67,7 +67,10 @@ class LeaderLink::Impl {
   Impl& operator=(const Impl&) = delete;
 
   // A deposed leader may not know it yet. Its refusals would be wrong, and its reads stale.
+  // Among mirrors, each one counts as the leader that hears of it.
   bool leads(const Node& node) const {
+    if (node.said && context.of_mirrors() && !log.empty())
+      return node.said->details.condition.leader != ReplicaId{};
     return node.said &&
            (takes_any() || (node.said->leader == node.known.id && node.said->term >= known.term()));
   }

@@ -44,6 +44,7 @@ void fields(Of<PeerStatus> /*type*/, Visit&& field) {
   field("link_problem", &S::link_problem, kIfSet, "why the control link to it is down");
   field("twin", &S::twin, kIfSet,
         "the address of a second process that runs as this replica, and is refused");
+  field("site", &S::site, kIfSet, "as configured");
 }
 
 template <class Visit>

@@ -216,6 +216,18 @@ void fields(Of<HolderStatus> /*type*/, Visit&& field) {
 }
 
 template <class Visit>
+void fields(Of<MirrorLag> /*type*/, Visit&& field) {
+  using S = MirrorLag;
+  field("name", &S::name, kAlways, "of the mirror");
+  field("source", &S::source, kAlways, "the address from which it copies");
+  field("through", &S::through, kAlways, "its last entry");
+  field("behind_entries", &S::behind_entries, kAlways, "the committed entries that it lacked");
+  field("behind_bytes", &S::behind_bytes, kAlways, "their bytes");
+  field("unheard_ms", &S::unheard_ms, kAlways,
+        "the age of this report. A mirror that copies reports each second");
+}
+
+template <class Visit>
 void fields(Of<LogStatus> /*type*/, Visit&& field) {
   using S = LogStatus;
   field("name", &S::name, kAlways, "of the log");
@@ -267,6 +279,8 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("replaced", &S::replaced, kAlways,
         "true: the region was recreated. The vote still belongs to the first region, so the "
         "replica has none");
+  field("given_up", &S::given_up, kIfSet,
+        "true: another replica went on without this voter, so it takes part in nothing");
   field("contradiction", &S::contradiction, kAlways,
         "null, or the committed entries that this replica holds and the log lacks");
   field("poison", &S::poison, kAlways, "lost pages of the region");
@@ -287,6 +301,8 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
         "in a log with archives: the last entry that has left the ring");
   field("archive", &S::archive, kIfSet, "this replica's [archive](archive.md)");
   field("retention", &S::retention, kIfSet, "the limits by which it trims when it leads");
+  field("mirrors", &S::mirrors, kIfSet,
+        "the [mirrors](mirrors.md) that copy from this replica, directly or not");
 }
 
 }  // namespace caisson::engine::status_table

@@ -16,7 +16,8 @@ using Json = nlohmann::json;
 template <class T>
 bool is_set(const T& value) {
   if constexpr (std::is_constructible_v<bool, T>) return static_cast<bool>(value);
-  if constexpr (std::is_same_v<T, std::string>) return !value.empty();
+  if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, std::vector<MirrorLag>>)
+    return !value.empty();
   return true;
 }
 
@@ -81,6 +82,19 @@ std::string json_of(const monitoring::LogStatus& status) {
 
 std::string json_of(const monitoring::Health& health) {
   return status_table::text_of(status_table::encoded(health));
+}
+
+std::string json_of(const monitoring::MirrorStatus& status) {
+  return status_table::text_of(status_table::encoded(status));
+}
+
+Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json) try {
+  monitoring::MirrorStatus status;
+  status_table::decode(nlohmann::json::parse(json), status);
+  return status;
+} catch (const nlohmann::json::exception& error) {
+  return fail(Code::invalid,
+              std::string("a mirror answered with a status of an unknown form: ") + error.what());
 }
 
 Result<monitoring::NodeStatus> decode_status(std::string_view json) try {

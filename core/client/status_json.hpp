@@ -12,10 +12,12 @@ namespace caisson::engine {
 std::string json_of(const monitoring::NodeStatus& status);
 std::string json_of(const monitoring::LogStatus& status);
 std::string json_of(const monitoring::Health& health);
+std::string json_of(const monitoring::MirrorStatus& status);
 
 // The answer of a node of any release. A field that it lacks stays empty, and an unknown one is
 // ignored. invalid: this is no status.
 Result<monitoring::NodeStatus> decode_status(std::string_view json);
+Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json);  // the same
 // The part of that answer about one log, with all its fields; "{}": there is none.
 std::string log_part_of(std::string_view json, std::string_view log);
 

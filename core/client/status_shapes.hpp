@@ -5,7 +5,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "core/client/status_fields.hpp"
+#include "core/client/status_fields_of_mirror.hpp"
 
 namespace caisson::engine::status_table {
 

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "core/config/address.hpp"
+#include "core/config/mirror_config.hpp"
 #include "core/config/toml_reader.hpp"
 
 namespace caisson::engine {
@@ -18,6 +19,7 @@ void read_client(Table& table, ClientOptions& options) {
   if (options.addresses.empty())
     table.missing("addresses", R"(list some nodes, as ["10.0.0.1:7711"])");
   table.text("name", options.name);
+  table.flag("mirrors", options.mirrors);
   uint64_t timeout_ms = options.timeout_ns / 1'000'000;
   table.number_within("timeout_ms", timeout_ms, 1, kClientTimeoutMsMax);
   options.timeout_ns = timeout_ms * 1'000'000;
@@ -86,6 +88,14 @@ bool is_client_config(std::string_view text) {
 
 Result<ClientOptions> parse_client_config(std::string_view text, std::string_view source,
                                           const std::filesystem::path& base) {
+  if (is_mirror_config(text)) {
+    const auto mirror = parse_mirror_config(text, source, base);
+    if (mirror && mirror->listen_port == 0) {
+      return fail(Code::invalid,
+                  std::string(source) + ": this mirror serves no clients: set mirror.listen_port");
+    }
+    return mirror.map([](const MirrorOptions& of) { return client_beside(of); });
+  }
   ClientOptions options;
   bool of_node = false;
   const auto read = read_toml(text, source, base, "docs/configuration.md", [&](Table& root) {
@@ -100,8 +110,8 @@ Result<ClientOptions> parse_client_config(std::string_view text, std::string_vie
       root.findings().refuse(found->key, found->sentence);
   });
   if (!read) return tl::unexpected(read.error());
-  if (of_node) return parse_config(text, source, base).map(client_beside);
-  return options;
+  if (!of_node) return options;
+  return parse_config(text, source, base).map([](const auto& of) { return client_beside(of); });
 }
 
 Result<ClientOptions> load_client_config(const std::filesystem::path& path) {

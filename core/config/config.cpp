@@ -8,7 +8,7 @@
 #include <iterator>
 #include <sstream>
 
-#include "core/config/duration.hpp"
+#include "core/config/toml_writer.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
@@ -19,41 +19,6 @@ int hex_digit(char c) {
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;
   if (c >= 'A' && c <= 'F') return c - 'A' + 10;
   return -1;
-}
-
-// A TOML basic string.
-std::string toml_string(std::string_view text) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (byte < 0x20 || byte == 0x7f) {
-      out += "\\u00";
-      out += kDigits[byte >> 4];
-      out += kDigits[byte & 15];
-    } else {
-      out += c;
-    }
-  }
-  return out + '"';
-}
-
-std::string toml_bytes(uint64_t bytes) {
-  return bytes % kKiB == 0 && bytes != 0 ? toml_string(bytes_text(bytes)) : std::to_string(bytes);
-}
-
-void write_text(std::ostream& out, std::string_view key, const std::string& value) {
-  if (!value.empty()) out << key << " = " << toml_string(value) << "\n";
-}
-
-void write_words(std::ostream& out, std::string_view key, const std::vector<std::string>& words) {
-  if (words.empty()) return;
-  out << key << " = [";
-  for (const std::string& word : words)
-    out << toml_string(word) << (&word == &words.back() ? "]\n" : ", ");
 }
 
 void write_dpdk(std::ostream& out, const DpdkOptions& dpdk) {
@@ -78,31 +43,17 @@ void write_node(std::ostream& out, const EngineOptions& options) {
       << "\npersistence = " << toml_string(name(options.persistence))
       << "\nfabric = " << toml_string(name(options.fabric)) << "\n";
   if (options.fabric == FabricKind::dpdk) write_dpdk(out, options.dpdk);
-  if (options.fabric == FabricKind::verbs) {
-    out << "\n[verbs]\n";
-    write_text(out, "address", options.verbs.address);
-    write_text(out, "device", options.verbs.device);
-    if (!options.verbs.device.empty()) out << "port = " << options.verbs.port << "\n";
-    if (options.verbs.gid_index >= 0) out << "gid_index = " << options.verbs.gid_index << "\n";
-    if (options.verbs.traffic_class != 0) {
-      out << "traffic_class = " << options.verbs.traffic_class << "\n";
-    }
-    if (options.verbs.past_caches) out << "past_caches = true\n";
-    if (options.verbs.persists_by != RemotePersistence::automatic) {
-      out << "persists_by = " << toml_string(name(options.verbs.persists_by)) << "\n";
-    }
-  }
+  if (options.fabric == FabricKind::verbs) write_verbs(out, options.verbs);
   for (const PeerOptions& peer : options.peers) {
     out << "\n[[peer]]\nid = " << int{peer.id.value} << "\n";
     write_text(out, "host", peer.host);
     out << "port = " << peer.port << "\n";
     write_text(out, "directory", peer.directory);
     if (peer.spare) out << "spare = true\n";
+    write_text(out, "site", peer.site);
+    if (peer.round_trip_us != 0) out << "round_trip_us = " << peer.round_trip_us << "\n";
   }
-  out << "\n[tls]\nenabled = " << (options.tls.enabled ? "true" : "false") << "\n";
-  write_text(out, "ca", options.tls.ca_file);
-  write_text(out, "certificate", options.tls.certificate_file);
-  write_text(out, "key", options.tls.key_file);
+  write_tls(out, options.tls);
 }
 
 void write_logs(std::ostream& out, const EngineOptions& options) {
@@ -134,13 +85,7 @@ void write_logs(std::ostream& out, const EngineOptions& options) {
       out << "absent = " << toml_string(name(log.absent)) << "\n";
     if (log.voters_min != 0) out << "voters_min = " << log.voters_min << "\n";
     if (log.name_entries != 0) out << "name_entries = " << log.name_entries << "\n";
-    write_text(out, "archive", log.archive);
-    if (log.archive_segment_bytes != LogOptions().archive_segment_bytes)
-      out << "archive_segment_bytes = " << toml_bytes(log.archive_segment_bytes) << "\n";
-    if (log.retention_bytes != 0)
-      out << "retention_bytes = " << toml_bytes(log.retention_bytes) << "\n";
-    if (log.retention_age_ms != 0)
-      write_text(out, "retention_age", duration_text(log.retention_age_ms));
+    write_history(out, log);
     write_words(out, "readers", log.rights.readers);
     write_words(out, "appenders", log.rights.appenders);
     write_words(out, "operators", log.rights.operators);
@@ -339,11 +284,7 @@ std::string to_toml(const EngineOptions& options) {
     out << "\n[server]\nenabled = " << (options.server.enabled ? "true" : "false")
         << "\nclients_max = " << options.server.clients_max << "\n";
   }
-  if (options.metrics.port != 0) {
-    out << "\n[metrics]\n";
-    write_text(out, "listen_host", options.metrics.listen_host);
-    out << "port = " << options.metrics.port << "\n";
-  }
+  write_metrics(out, options.metrics);
   out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us
       << "\nlink_hint_us = " << options.link_hint_us
       << "\nround_trip_us = " << options.round_trip_us << "\n\n[logging]\n";

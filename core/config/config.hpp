@@ -128,6 +128,12 @@ std::optional<Violation> find_dpdk_violation(const EngineOptions& options);
 // The same for [tls], which clients have, too.
 void read_tls(Table& table, TlsOptions& tls);
 std::optional<Violation> find_tls_violation(const TlsOptions& tls);
+// The same for the parts that mirrors have, too.
+void read_cluster(Table& table, EngineOptions& options);
+void read_verbs(Table& table, VerbsOptions& verbs);
+void read_history(Table& table, LogOptions& log);
+void read_metrics(Table& table, MetricsOptions& metrics);
+void read_logging(Table& table, EngineOptions& options);
 Result<void> check(const EngineOptions& options);
 
 // Text that parse_config() reads back as the same options. Precondition: check() is ok.

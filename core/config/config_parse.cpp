@@ -8,24 +8,11 @@
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
 #include "core/config/duration.hpp"
+#include "core/config/sites.hpp"
 #include "core/config/toml_reader.hpp"
 
 namespace caisson::engine {
 namespace {
-
-void read_cluster(Table& table, EngineOptions& options) {
-  std::string text;
-  if (!table.text("uuid", text)) {
-    table.missing("uuid", "write 32 hexadecimal digits, the same on every node");
-    return;
-  }
-  const auto uuid = parse_cluster_uuid(text);
-  if (!uuid) {
-    table.findings().refuse(table.key("uuid"), uuid.error().message);
-    return;
-  }
-  options.cluster = *uuid;
-}
 
 void read_node(Table& table, EngineOptions& options) {
   if (!table.replica("replica", options.replica)) {
@@ -48,21 +35,6 @@ void read_node(Table& table, EngineOptions& options) {
   options.choose_fabric(options.fabric);
 }
 
-void read_verbs(Table& table, VerbsOptions& verbs) {
-  table.text("address", verbs.address);
-  table.text("device", verbs.device);
-  table.number("port", verbs.port, 1, kVerbsPortMax);
-  uint32_t gid_index = 0;
-  if (table.number("gid_index", gid_index, 0, kGidIndexMax)) {
-    verbs.gid_index = static_cast<int>(std::min(gid_index, kGidIndexMax + 1));
-  }
-  table.number("traffic_class", verbs.traffic_class, 0, kTrafficClassMax);
-  table.flag("past_caches", verbs.past_caches);
-  table.choice("persists_by", verbs.persists_by,
-               {RemotePersistence::automatic, RemotePersistence::flush,
-                RemotePersistence::read_after_write, RemotePersistence::target_flush});
-}
-
 void read_peer(Table& table, EngineOptions& options) {
   PeerOptions peer;
   if (!table.replica("id", peer.id)) table.missing("id", "write the node's number, 1 to 63");
@@ -72,22 +44,9 @@ void read_peer(Table& table, EngineOptions& options) {
     table.missing("port", "write its listen_port");
   table.path("directory", peer.directory);
   table.flag("spare", peer.spare);
+  table.text("site", peer.site);
+  table.number_within("round_trip_us", peer.round_trip_us, kFarRoundTripUsMin, kRoundTripUsMax);
   options.peers.push_back(std::move(peer));
-}
-
-void read_history(Table& table, LogOptions& log) {
-  table.path("archive", log.archive);
-  table.bytes("archive_segment_bytes", log.archive_segment_bytes);
-  table.bytes("retention_bytes", log.retention_bytes);
-  const toml::node* const node = table.find("retention_age");
-  if (node == nullptr) return;
-  const auto age_ms = duration_ms_of(node->value_exact<std::string_view>().value_or(""));
-  log.retention_age_ms = age_ms.value_or(0);
-  if (log.retention_age_ms != 0) return;
-  table.findings().refuse(table.key("retention_age"),
-                          found_text(*node) +
-                              " is no age: write a number with s, m, h, d, w or y in quotes, such "
-                              "as \"7d\", or leave the key out");
 }
 
 void read_log(Table& table, EngineOptions& options) {
@@ -164,29 +123,18 @@ void read_failure_detection(Table& table, EngineOptions& options) {
   table.number("round_trip_us", options.round_trip_us, kRoundTripUsMin, kRoundTripUsMax);
 }
 
-void read_metrics(Table& table, MetricsOptions& metrics) {
-  table.text("listen_host", metrics.listen_host);
-  metrics.listen_host = plain_host(metrics.listen_host);
-  if (!table.number("port", metrics.port, 1, UINT16_MAX)) {
-    table.missing("port", "write the port for HTTP, for example 9711");
-  } else if (metrics.port == 0) {
-    table.findings().refuse(table.key("port"),
-                            "0 is not allowed: use a whole number from 1 to 65535, or leave "
-                            "[metrics] out to serve none");
-  }
-}
-
-void read_logging(Table& table, EngineOptions& options) {
-  table.text("level", options.log_level);
-  table.path("file", options.log_file);
-}
-
 void read_all(Table& root, EngineOptions& options) {
   if (root.has("client") && !root.has("node")) {
     root.find("client");
     return root.findings().refuse("client",
                                   "this is the file of a client, but the files of a replica are "
                                   "needed: name the file of a node, on its machine");
+  }
+  if (root.has("mirror") && !root.has("node")) {
+    root.find("mirror");
+    return root.findings().refuse("mirror",
+                                  "this is the file of a mirror, which only caisson mirror, read "
+                                  "and tail take: name the file of a node");
   }
   with_table(root, "cluster", [&](Table& table) { read_cluster(table, options); });
   with_table(root, "node", [&](Table& table) { read_node(table, options); });
@@ -218,6 +166,67 @@ void fill_listen(EngineOptions& options) {
 }
 
 }  // namespace
+
+void read_cluster(Table& table, EngineOptions& options) {
+  std::string text;
+  if (!table.text("uuid", text)) {
+    table.missing("uuid", "write 32 hexadecimal digits, the same on every node");
+    return;
+  }
+  const auto uuid = parse_cluster_uuid(text);
+  if (!uuid) {
+    table.findings().refuse(table.key("uuid"), uuid.error().message);
+    return;
+  }
+  options.cluster = *uuid;
+}
+
+void read_verbs(Table& table, VerbsOptions& verbs) {
+  table.text("address", verbs.address);
+  table.text("device", verbs.device);
+  table.number("port", verbs.port, 1, kVerbsPortMax);
+  uint32_t gid_index = 0;
+  if (table.number("gid_index", gid_index, 0, kGidIndexMax)) {
+    verbs.gid_index = static_cast<int>(std::min(gid_index, kGidIndexMax + 1));
+  }
+  table.number("traffic_class", verbs.traffic_class, 0, kTrafficClassMax);
+  table.flag("past_caches", verbs.past_caches);
+  table.choice("persists_by", verbs.persists_by,
+               {RemotePersistence::automatic, RemotePersistence::flush,
+                RemotePersistence::read_after_write, RemotePersistence::target_flush});
+}
+
+void read_history(Table& table, LogOptions& log) {
+  table.path("archive", log.archive);
+  table.bytes("archive_segment_bytes", log.archive_segment_bytes);
+  table.bytes("retention_bytes", log.retention_bytes);
+  const toml::node* const node = table.find("retention_age");
+  if (node == nullptr) return;
+  const auto age_ms = duration_ms_of(node->value_exact<std::string_view>().value_or(""));
+  log.retention_age_ms = age_ms.value_or(0);
+  if (log.retention_age_ms != 0) return;
+  table.findings().refuse(table.key("retention_age"),
+                          found_text(*node) +
+                              " is no age: write a number with s, m, h, d, w or y in quotes, such "
+                              "as \"7d\", or leave the key out");
+}
+
+void read_metrics(Table& table, MetricsOptions& metrics) {
+  table.text("listen_host", metrics.listen_host);
+  metrics.listen_host = plain_host(metrics.listen_host);
+  if (!table.number("port", metrics.port, 1, UINT16_MAX)) {
+    table.missing("port", "write the port for HTTP, for example 9711");
+  } else if (metrics.port == 0) {
+    table.findings().refuse(table.key("port"),
+                            "0 is not allowed: use a whole number from 1 to 65535, or leave "
+                            "[metrics] out to serve none");
+  }
+}
+
+void read_logging(Table& table, EngineOptions& options) {
+  table.text("level", options.log_level);
+  table.path("file", options.log_file);
+}
 
 void read_tls(Table& table, TlsOptions& tls) {
   table.flag("enabled", tls.enabled);

@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/config/duration.hpp"
+#include "core/config/sites.hpp"
 #include "core/log/entry_format.hpp"
 #include "transport/fabric_traits.hpp"
 
@@ -44,13 +45,32 @@ Found check_port(const std::string& key, uint16_t port) {
   return violation(key, "0 is no port that others could reach: use 1 to 65535, for example 7711");
 }
 
+Found check_site(const EngineOptions& options, const PeerOptions& peer, const std::string& key) {
+  if (!peer.site.empty() && !log_name_allowed(peer.site)) {
+    return violation(key + "site",
+                     in_quotes(peer.site) + " is no name of a site: use 1 to 64 of a-z 0-9 - _");
+  }
+  if (peer.round_trip_us == 0) return std::nullopt;
+  if (std::ranges::all_of(options.peers, [&](const auto& it) { return it.site == peer.site; })) {
+    return violation(key + "round_trip_us",
+                     "is for the way to another site, and all peers are at one: give this one a "
+                     "site, or set failure_detection.round_trip_us");
+  }
+  if (peer.round_trip_us >= kFarRoundTripUsMin && peer.round_trip_us <= kRoundTripUsMax)
+    return std::nullopt;
+  return violation(key + "round_trip_us",
+                   formatted("{} is not allowed: use {} to {} microseconds", peer.round_trip_us,
+                             kFarRoundTripUsMin, kRoundTripUsMax));
+}
+
 Found check_peer(const EngineOptions& options, size_t index) {
   const PeerOptions& peer = options.peers[index];
   const std::string key = formatted("peer[{}].", index);
-  if (auto found = check_replica_id(key + "id", peer.id)) return found;
   if (auto found = check_host(key + "host", peer.host)) return found;
   if (auto found = check_port(key + "port", peer.port)) return found;
-  if (transport::traits_of(options.fabric).shared_memory && peer.directory.empty()) {
+  if (auto found = check_site(options, peer, key)) return found;
+  const bool near = !far_peers_of(options).has(peer.id);
+  if (transport::traits_of(options.fabric).shared_memory && near && peer.directory.empty()) {
     return violation(key + "directory",
                      formatted("is missing: with fabric = \"shm\" every node must know its peers' "
                                "data directories; write peer {}'s node.directory here",
@@ -67,7 +87,8 @@ Found check_peer(const EngineOptions& options, size_t index) {
                        formatted("{}:{} is also the address of peer {}: give each node its own",
                                  peer.host, peer.port, earlier.id));
     }
-    if (!peer.directory.empty() && earlier.directory == peer.directory) {
+    if (!peer.directory.empty() && earlier.directory == peer.directory &&
+        earlier.site == peer.site) {
       return violation(key + "directory",
                        formatted("{} is also the directory of peer {}: give each node its own",
                                  in_quotes(peer.directory), earlier.id));
@@ -87,6 +108,10 @@ Found check_peers(const EngineOptions& options) {
   if (options.peers.size() > kPeersMax) {
     return violation("peer", formatted("names {} nodes: list at most {}, spares included",
                                        options.peers.size(), kPeersMax));
+  }
+  for (size_t i = 0; i < options.peers.size(); ++i) {
+    if (auto found = check_replica_id(formatted("peer[{}].id", i), options.peers[i].id))
+      return found;
   }
   for (size_t i = 0; i < options.peers.size(); ++i) {
     if (auto found = check_peer(options, i)) return found;

@@ -42,7 +42,8 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
       // An idle peer beats seldom. It was woken when its link dropped, so its silence counts from
       // then on.
       const uint64_t hint_from_ns = std::max(peer.heard_ns, peer.dropped_ns);
-      if (silence_ns >= options_.suspect_after_ns) {
+      if (silence_ns >=
+          std::max(options_.suspect_after_ns, options_.far_suspect_after_ns[id.value])) {
         evidence = Evidence::silence;
       } else if (peer.link_down && !beat.connected &&
                  now_ns - hint_from_ns >= options_.link_hint_ns) {

@@ -21,6 +21,8 @@ struct FailureDetectorOptions {
   uint64_t link_hint_ns = 2'000'000;       // the same, once the control link to it has dropped
   // A peer is unreachable once its control link has been down for so long, whatever its heartbeat.
   uint64_t unreachable_after_ns = UINT64_MAX;
+  // In place of suspect_after_ns, for each peer at another site; 0: the peer is near.
+  std::array<uint64_t, kReplicaIdMax + 1> far_suspect_after_ns{};
 };
 
 // Thread: one poller.

@@ -137,6 +137,7 @@ struct Succeed {
 struct Fenced {
   Term promised;
   uint64_t holder = 0;  // not 0: the region that has the receiver's place (P17)
+  View went_on_in{};    // not 0: the sender has given up the voters of all earlier views
 };
 
 // "Up to where do I have to read, to miss nothing that was acknowledged before I asked?" (R31).
@@ -160,8 +161,18 @@ struct Holds {
   std::optional<Position> free{};  // set in the answer
 };
 
-using Message = std::variant<PreSeal, PreSealReply, Seal, SealReply, GrantRequest, GrantReply,
-                             Hello, Fenced, Rebase, Succeed, ReadRequest, ReadReply, Holds>;
+// A leader tells the other voters that a far standby has persisted the committed entries through
+// `position`. The next leader can then take appends before it has reached that standby (R56).
+struct StandbyHolds {
+  ReplicaId standby;
+  uint64_t birth = 0;  // of its region
+  Position position;
+  Offset end;
+};
+
+using Message =
+    std::variant<PreSeal, PreSealReply, Seal, SealReply, GrantRequest, GrantReply, Hello, Fenced,
+                 Rebase, Succeed, ReadRequest, ReadReply, Holds, StandbyHolds>;
 
 // Sends a replica's messages. Sending may fail silently, because every exchange is repeated after
 // some time.

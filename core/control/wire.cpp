@@ -152,6 +152,7 @@ void put(const Succeed& message, pb::Envelope& envelope) {
 void put(const Fenced& message, pb::Envelope& envelope) {
   envelope.mutable_fenced()->set_promised(message.promised.value);
   envelope.mutable_fenced()->set_holder(message.holder);
+  envelope.mutable_fenced()->set_went_on_in(message.went_on_in.value);
 }
 
 void put(const ReadRequest& message, pb::Envelope& envelope) {
@@ -165,6 +166,14 @@ void put(const ReadReply& message, pb::Envelope& envelope) {
   out.set_nonce(message.nonce);
   out.set_code(code_to_wire(message.code));
   out.set_position(message.position.value);
+}
+
+void put(const StandbyHolds& message, pb::Envelope& envelope) {
+  pb::StandbyHolds& out = *envelope.mutable_standby_holds();
+  out.set_standby(message.standby.value);
+  out.set_birth(message.birth);
+  out.set_position(message.position.value);
+  out.set_end(message.end.value);
 }
 
 void put(const Holds& message, pb::Envelope& envelope) {
@@ -335,6 +344,12 @@ Result<Message> get(const pb::Holds& in) {
   return checked(out);
 }
 
+Result<Message> get(const pb::StandbyHolds& in) {
+  const auto standby = replica_of(in.standby());
+  if (!standby) return refuse("StandbyHolds.standby is no replica id");
+  return checked(StandbyHolds{*standby, in.birth(), Position{in.position()}, Offset{in.end()}});
+}
+
 Result<Message> message_of(const pb::Envelope& in) {
   switch (in.message_case()) {
     case pb::Envelope::kPreSeal: return get(in.pre_seal());
@@ -349,13 +364,15 @@ Result<Message> message_of(const pb::Envelope& in) {
       return checked(Hello{Term{in.hello().promised()}, Incarnation{in.hello().incarnation()},
                            in.hello().birth(), in.hello().region_id(), in.hello().reads_names()});
     case pb::Envelope::kFenced:
-      return checked(Fenced{Term{in.fenced().promised()}, in.fenced().holder()});
+      return checked(Fenced{Term{in.fenced().promised()}, in.fenced().holder(),
+                            View{in.fenced().went_on_in()}});
     case pb::Envelope::kRebase: return get(in.rebase());
     case pb::Envelope::kSucceed: return checked(Succeed{Term{in.succeed().term()}});
     case pb::Envelope::kReadRequest:
       return checked(ReadRequest{in.read_request().nonce(), in.read_request().through_log()});
     case pb::Envelope::kReadReply: return get(in.read_reply());
     case pb::Envelope::kHolds: return get(in.holds());
+    case pb::Envelope::kStandbyHolds: return get(in.standby_holds());
     case pb::Envelope::MESSAGE_NOT_SET: break;
   }
   return refuse("it holds no message of this protocol version");

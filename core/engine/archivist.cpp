@@ -44,9 +44,10 @@ archive::Cuts cuts_of(const LogOptions& log) {
 }
 
 Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
-                                                   const LogOptions& log, Hooks hooks) {
+                                                   const LogOptions& log, Hooks hooks,
+                                                   bool of_mirror) {
   archive::ArchiveOptions wanted;
-  wanted.retention = {log.retention_bytes, log.retention_age_ms * kMsNs};
+  wanted.retention = {log.retention_bytes, log.retention_age_ms * kMsNs, of_mirror};
   if (log.archive.empty() && !wanted.retention.any()) return nullptr;
   wanted.log = {options.cluster, log.id};
   wanted.cuts = cuts_of(log);

@@ -28,12 +28,14 @@ class Archivist {
   // Null: the log has neither an archive nor retention. busy: another node uses the directory ·
   // wrong_cluster: it has segments of another log · wrong_version · denied · io.
   static Result<std::unique_ptr<Archivist>> open(const EngineOptions& options,
-                                                 const LogOptions& log, Hooks hooks);
+                                                 const LogOptions& log, Hooks hooks,
+                                                 bool of_mirror = false);
   Archivist(const LogOptions& log, Hooks hooks) : log_(log), hooks_(std::move(hooks)) {}
   ~Archivist() { stop(); }
   Archivist(const Archivist&) = delete;
   Archivist& operator=(const Archivist&) = delete;
 
+  const archive::Segments& found() const { return archive_->found(); }  // before start()
   // `on_news` is called when hold() or expired() have moved.
   Result<void> start(const log::LogState& state, std::function<void()> on_news);
   // No hook is called once it returns, and other nodes may use the directory.

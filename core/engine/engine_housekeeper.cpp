@@ -58,7 +58,8 @@ class Housekeeper::LogFile final : public spdlog::sinks::base_sink<std::mutex> {
   std::unique_ptr<File> file_;  // guarded by mutex_
 };
 
-Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& options) {
+Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& options,
+                                                        const std::string& who) {
   std::unique_ptr<Housekeeper> keeper(new Housekeeper);
   try {
     spdlog::sink_ptr sink;
@@ -67,8 +68,8 @@ Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& opt
     } else {
       sink = keeper->file_ = std::make_shared<LogFile>(options.log_file);
     }
-    keeper->logger_ =
-        std::make_shared<spdlog::logger>(formatted("replica {}", options.replica), std::move(sink));
+    keeper->logger_ = std::make_shared<spdlog::logger>(
+        who.empty() ? formatted("replica {}", options.replica) : who, std::move(sink));
   } catch (const spdlog::spdlog_ex& error) {
     return fail(Code::denied,
                 std::string(error.what()) + "; correct logging.file, or its directory's rights");

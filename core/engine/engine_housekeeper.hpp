@@ -26,8 +26,10 @@ std::string stray_message(ReplicaId from);
 
 class Housekeeper {
  public:
-  // denied, not_found, io: the log file; invalid: the log level.
-  static Result<std::unique_ptr<Housekeeper>> start(const EngineOptions& options);
+  // denied, not_found, io: the log file; invalid: the log level. `who` begins each line; empty: the
+  // replica.
+  static Result<std::unique_ptr<Housekeeper>> start(const EngineOptions& options,
+                                                    const std::string& who = "");
   ~Housekeeper();  // stops, after a last look
   Housekeeper(const Housekeeper&) = delete;
   Housekeeper& operator=(const Housekeeper&) = delete;

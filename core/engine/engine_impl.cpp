@@ -6,10 +6,12 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/health_keeper.hpp"
 #include "core/engine/node_settings.hpp"
+#include "core/engine/replica_feeds.hpp"
 #include "core/links/open_files.hpp"
 #include "pmem/lost_memory.hpp"
 
@@ -106,7 +108,7 @@ Result<void> EngineImpl::make_pollers() {
   const auto site = Fabric::site(options_, *topology_);
   if (!site) return tl::unexpected(site.error());
   adapter_site_ = *site;
-  auto placement = topology_->place(options_, adapter_site_);
+  auto placement = topology_->place(near_part_of(options_), adapter_site_);
   if (!placement) return tl::unexpected(placement.error());
   placement_ = std::move(*placement);
   if (!placement_.warning.empty()) housekeeper_->say(true, placement_.warning);
@@ -143,6 +145,11 @@ Result<void> EngineImpl::make_pollers() {
                         std::max(kUnreachableAfterNs, 2 * options_.suspect_after_us * 1000)};
     poller.self = options_.replica;
     poller.peers = others_of(options_);
+    poller.far = far_peers_of(options_);
+    for_each(poller.far, [&](ReplicaId peer) {
+      poller.detection.far_suspect_after_ns[peer.value] =
+          suspect_after_us_of(options_, peer) * 1000;
+    });
     pollers_.push_back(std::make_unique<Poller>(
         poller, *fabric_,
         std::make_unique<BeatGate>(fabric_->heartbeats(), beats_arrived_, i, count)));
@@ -172,7 +179,7 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
   std::vector<std::string> paths{options_.directory};
   for (const std::string& log : logs_.names())
     paths.push_back(region_path(options_.directory, log));
-  for (const PeerOptions& peer : options_.peers) {
+  for (const PeerOptions& peer : near_part_of(options_).peers) {
     if (peer.id != options_.replica) paths.push_back(peer.directory);
   }
   return paths;
@@ -180,7 +187,11 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
 
 Result<void> EngineImpl::start_links() {
   LinksOptions options = links_options(options_);
-  options.settings = [this] { return settings_of(options_, logs_); };
+  options.settings = [this](ReplicaId peer) { return settings_of(options_, logs_, peer); };
+  feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_);
+  options.on_mirror = [this](std::unique_ptr<transport::OpenSocket> socket) {
+    if (const auto taken = feeds_->feeder().take(std::move(socket)); !taken) report(taken.error());
+  };
   auto links = Links::start(options, fault_hooks().arrivals(static_cast<LinksHandler&>(*router_)));
   if (!links) return tl::unexpected(links.error());
   links_ = std::move(*links);
@@ -230,6 +241,7 @@ void EngineImpl::close() {
   if (closed_.exchange(true, std::memory_order_acq_rel)) return;
   if (forwarding_ != nullptr) forwarding_->close();
   server_.reset();
+  if (feeds_ != nullptr) feeds_->feeder().stop();
   if (courier_ != nullptr) courier_->stop();
   for (const HostedLog* const each : logs_.all()) {
     if (const auto& archivist = each->log.parts().archivist) archivist->stop();

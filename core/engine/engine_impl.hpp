@@ -24,6 +24,7 @@
 namespace caisson::engine {
 
 class HealthKeeper;
+class ReplicaFeeds;
 
 using Creation = Engine::Creation;
 
@@ -115,6 +116,7 @@ class EngineImpl {
   std::unique_ptr<Links> links_;
   std::unique_ptr<ClientContext> forwarding_;
   LogTable logs_;
+  std::unique_ptr<ReplicaFeeds> feeds_;
   std::unique_ptr<StateCourier> courier_;
   std::unique_ptr<ClientAcceptor> server_;
 

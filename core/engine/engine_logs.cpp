@@ -9,6 +9,7 @@
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
@@ -48,6 +49,14 @@ void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
   }
 }
 
+void stretch_for_far_peers(replication::ReplicaOptions& replica, const EngineOptions& options) {
+  replica.far = far_peers_of(options);
+  for_each(replica.far, [&](ReplicaId peer) {
+    replica.stretch[peer.value] = static_cast<uint32_t>(
+        (round_trip_us_to(options, peer) + options.round_trip_us - 1) / options.round_trip_us);
+  });
+}
+
 void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOptions& options) {
   if (transport::traits_of(options.fabric).sockets) {
     replica.proves_reads = false;  // that takes a round trip for each entry
@@ -80,6 +89,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.peers = others_of(options);
   replica.seed = random_word();
   set_pace(replica, options.round_trip_us);
+  stretch_for_far_peers(replica, options);
   replica.stall_patience_ns = std::max(kStallPatienceMinNs, 5 * replica.quorum_patience_ns);
   replica.own_copy_patience_ns = std::max(replica.own_copy_patience_ns, replica.quorum_patience_ns);
   suit_fabric_and_medium(replica, options);

@@ -10,6 +10,7 @@
 #include "base/chance.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
@@ -75,12 +76,18 @@ Result<ReplicaSet> still_there(const EngineOptions& options, const LogOptions& l
                                : unseen.reason.message);
     flags += formatted(" --lost {}", unseen.id);
   }
+  for_each((far_peers_of(options) & view.electors()) - lost, [&](ReplicaId id) {
+    unsure.add(id);
+    reasons += formatted("; replica {} is at another site, so its region cannot be seen", id);
+    flags += formatted(" --lost {}", id);
+  });
   const ReplicaSet self = just(options.replica);
   if (view.suffices(there | self) || !view.suffices(there | unsure | self)) return there;
-  return fail(Code::denied, "a quorum may still exist" + reasons +
-                                ". Mount it, or give this user the right to read it. If its "
-                                "regions are gone for good, say so with" +
-                                flags);
+  const char* const cure = (unsure - far_peers_of(options)).empty()
+                               ? ". Start it, or mend the network"
+                               : ". Mount it, or give this user the right to read it";
+  return fail(Code::denied, "a quorum may still exist" + reasons + cure +
+                                ". If its regions are gone for good, say so with" + flags);
 }
 
 std::string names_of(ReplicaSet set) {
@@ -168,7 +175,7 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
-  for (const PeerOptions& peer : options.peers) {
+  for (const PeerOptions& peer : near_part_of(options).peers) {
     if (peer.id == options.replica || !view.electors().has(peer.id)) continue;
     const auto taken = NodeLock::taken(peer.directory);
     if (!taken) {
@@ -192,8 +199,8 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
   return taken;
 }
 
-Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& named,
-                                 Trial trial) {
+Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& named, Trial trial,
+                                 std::vector<WentOn> told) {
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
@@ -207,14 +214,20 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
                           peer.id, peer.reason.message));
   }
   for (const PeerRegion& peer : peers.seen) {
-    if (peer.superblock.recovered.view <= view.view) continue;
-    through = std::min(through, Position{peer.superblock.recovered.position.value - 1});
-    term = std::max(term, peer.superblock.promised);
+    const log::Recovered& was = peer.superblock.recovered;
+    told.push_back({was.view, Position{was.position.value - 1}, peer.superblock.promised});
+  }
+  for (const WentOn& peer : told) {
+    if (peer.view <= view.view) continue;
+    through = std::min(through, peer.adopted_through);
+    term = std::max(term, peer.promised);
   }
   if (term == Term{}) {
-    return fail(Code::not_found, where +
-                                     ": no peer's region says that it was given up. Start it as "
-                                     "it is; or have it come back empty, with --create --join");
+    return fail(Code::not_found,
+                where +
+                    ": no peer's region says that it was given up, and no peer that answers. Start "
+                    "the replica that went on, if it is on another machine. Otherwise start this "
+                    "one as it is; or have it come back empty, with --create --join");
   }
   const auto birth = random_id();
   if (!birth) return tl::unexpected(birth.error());
@@ -242,8 +255,9 @@ Result<replication::Takeover> promote_log(const EngineOptions& options, const Lo
                   promote_stopped(options, log, trial, term_known_outside(named)));
 }
 
-Result<Position> readmit_log(const EngineOptions& options, const LogOptions& log, Trial trial) {
-  return forgiven(options, log, trial, readmit_stopped(options, log, trial));
+Result<Position> readmit_log(const EngineOptions& options, const LogOptions& log, Trial trial,
+                             std::vector<WentOn> told) {
+  return forgiven(options, log, trial, readmit_stopped(options, log, trial, std::move(told)));
 }
 
 Result<void> expect_not_left_behind(const EngineOptions& options, const LogOptions& log,

@@ -36,12 +36,20 @@ Result<log::Recovered> recover_log(const EngineOptions& options, const LogOption
 Result<replication::Takeover> promote_log(const EngineOptions& options, const LogOptions& log,
                                           Trial trial = Trial::no, Term named = {});
 
+// The last takeover or recovery of a peer, as its region or its status says.
+struct WentOn {
+  View view;
+  Position adopted_through;
+  Term promised;
+};
+
 // Prepares the stopped replica of `options`, which was given up in `log`, to be admitted again.
 // Entries that the others' log lacks go to its salvage area. Returns the last position that it has
-// in common with them. not_found: no peer's region says that it was given up · busy, trimmed,
-// damaged, no_space, amnesia, wrong_cluster, io; denied, io …: a peer's region cannot be read.
+// in common with them. `told` comes from peers whose regions cannot be seen. not_found: no peer
+// says that it was given up · busy, trimmed, damaged, no_space, amnesia, wrong_cluster, io; denied,
+// io …: a peer's region cannot be read.
 Result<Position> readmit_log(const EngineOptions& options, const LogOptions& log,
-                             Trial trial = Trial::no);
+                             Trial trial = Trial::no, std::vector<WentOn> told = {});
 
 // wrong_view, if a peer's region says that a quorum was given up, and this replica's vote with it.
 // Its log is out of date then.

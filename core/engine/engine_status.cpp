@@ -3,7 +3,6 @@
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/health_keeper.hpp"
-#include "core/links/utc.hpp"
 
 namespace caisson::engine {
 
@@ -30,15 +29,25 @@ monitoring::PollerStatus poller_status(const Poller& poller, const PollerSeat& s
 
 void describe_links(const Links& links, monitoring::NodeStatus& status) {
   status.clients = links.clients();
-  if (const auto ends = links.certificate_ends()) {
-    const auto now = std::chrono::system_clock::now();
-    status.certificates = {utc_text(ends->own), utc_text(ends->authority),
-                           ending_text(ends->first(), now),
-                           std::chrono::floor<std::chrono::seconds>(ends->first() - now).count()};
-  }
+  status.certificates = certificate_status(links);
   for (const Difference& each : links.differences()) {
     status.problems.push_back(describe(each, status.replica));
     status.differences.push_back({each.peer, each.key, each.ours, each.theirs});
+  }
+}
+
+// A status has to fit into one reply. The mirrors that were heard of longest ago, and then those
+// that are farthest behind, stay.
+void limit_mirrors(std::vector<monitoring::LogStatus>& logs) {
+  constexpr size_t kMirrorsOfNodeMax = 2048;
+  size_t all = 0;
+  for (const monitoring::LogStatus& log : logs) all += log.mirrors.size();
+  if (all <= kMirrorsOfNodeMax) return;
+  for (monitoring::LogStatus& log : logs) {
+    std::ranges::sort(log.mirrors, std::greater(), [](const monitoring::MirrorLag& mirror) {
+      return std::pair(mirror.unheard_ms / 10'000, mirror.behind_bytes);
+    });
+    log.mirrors.resize(log.mirrors.size() * kMirrorsOfNodeMax / all);
   }
 }
 
@@ -88,6 +97,7 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
     status.pollers.push_back(poller_status(*pollers_[i], placement_.seats[i]));
   for (const PeerOptions& peer : peers()) {
     status.peers.push_back({peer.id, peer.host, peer.port, peer.spare});
+    status.peers.back().site = peer.site;
     if (peer.id == options_.replica) continue;
     status.links[std::to_string(peer.id.value)] = !closed() && links_->up(peer.id) ? "up" : "down";
     if (!closed()) describe_way(*links_, *fabric_, first_poller(), status.peers.back());
@@ -97,6 +107,7 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   const DirectMessages& direct = router_->direct_messages();
   status.express = {direct.sent(), direct.received(), direct.refused()};
   status.logs = std::move(logs);
+  limit_mirrors(status.logs);
   // Only frames that bypass the kernel need an address of their own.
   if (fabric_->traits().needs_peers_poller && !fabric_->traits().sockets)
     status.fabric_address = options_.dpdk.address.substr(0, options_.dpdk.address.find('/'));

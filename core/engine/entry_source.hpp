@@ -23,6 +23,13 @@ class EntrySource {
         past_(past != nullptr && past->archive() != nullptr ? past : nullptr),
         passed_{Position{from.value - 1}, Offset{}, Term{}, 0} {}
 
+  // For a ring in ordinary memory.
+  EntrySource(const log::LogState& state, Position from, const LogPast& past)
+      : state_(&state),
+        region_(nullptr),
+        past_(past.archive() != nullptr ? &past : nullptr),
+        passed_{Position{from.value - 1}, Offset{}, Term{}, 0} {}
+
   // The next entry, in place. It stays the next one until pass(). not_yet · trimmed · damaged. With
   // an archive, readers hold nothing in the ring, so the entry is a copy, valid until the next
   // call.
@@ -48,17 +55,18 @@ class EntrySource {
  private:
   struct Copies;
 
+  bool poisoned() const { return region_ != nullptr && region_->poisoned(); }
   Code peek_in_ring(log::EntryView& out) const {
     const Code code =
         placed_ ? state_->read_next(passed_, out) : state_->read(passed_.position + 1, out);
-    return region_->poisoned() ? Code::damaged : code;
+    return poisoned() ? Code::damaged : code;
   }
   Code confirm_in_ring(const log::EntryView& entry) const {
     // Orders the copy before the look at the trim point. Bytes are reused only after the trim point
     // has moved.
     std::atomic_thread_fence(std::memory_order_acquire);
     if (state_->trimmed() >= entry.cursor.position) return Code::trimmed;
-    return region_->poisoned() ? Code::damaged : Code::ok;  // a lost page reads as zeros
+    return poisoned() ? Code::damaged : Code::ok;  // a lost page reads as zeros
   }
   Code copy_next(log::EntryView& out);
 

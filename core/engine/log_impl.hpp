@@ -21,6 +21,7 @@
 #include "core/engine/reader_holds.hpp"
 #include "core/engine/reporter.hpp"
 #include "core/engine/stage_watch.hpp"
+#include "core/feed/roster.hpp"
 #include "core/log/superblock_format.hpp"
 #include "core/replication/orphans.hpp"
 #include "core/replication/replica.hpp"
@@ -43,6 +44,7 @@ struct LogParts {
   std::unique_ptr<MemoryMark> mark;
   std::shared_ptr<Archivist> archivist;       // null: the log has neither an archive nor retention
   std::shared_ptr<const FlushTimer> flushes;  // null: the region is not on a disk
+  std::shared_ptr<feed::Roster> mirrors = std::make_shared<feed::Roster>();
   // As read when the log was opened.
   Position committed_at_open;
   Offset committed_end_at_open;

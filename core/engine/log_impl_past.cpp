@@ -25,27 +25,30 @@ Code LogImpl::committed_term(Position position, Term& out) const {
   return code;
 }
 
-Result<Position> LogImpl::position_at(int64_t wall_ns) const {
-  const auto refuse = [&](Code code, const std::string& why) {
-    return fail(code, formatted("log '{}' at replica {}: {}", name(), self_, why));
-  };
-  if (closed()) return fail(Code::closed, "the engine is closed");
-  const log::PlacedMark latest = state_.time_marks().committed();
-  if (parts_.archivist == nullptr) {
-    return refuse(Code::unsupported,
-                  "it knows no times: give it an archive, or retention_age or retention_bytes");
-  }
-  if (latest.position == Position{}) {
-    return refuse(Code::not_yet, "no leader has marked the time yet: give every voter an archive");
-  }
-  if (wall_ns > wall_clock_ns()) return state_.committed() + 1;
-  const Position floor = trimmed();
-  const auto mark = parts_.archivist->catalog().mark_before(wall_ns, floor);
+Result<Position> position_by_time(const log::LogState& state, const archive::Catalog& catalog,
+                                  Position floor, int64_t wall_ns) {
+  const log::PlacedMark latest = state.time_marks().committed();
+  if (latest.position == Position{})
+    return fail(Code::not_yet, "no leader has marked the time yet: give every voter an archive");
+  if (wall_ns > wall_clock_ns()) return state.committed() + 1;
+  const auto mark = catalog.mark_before(wall_ns, floor);
   if (mark) return *mark + 1;
-  if (mark.error().code != Code::not_found) return refuse(mark.error().code, mark.error().message);
+  if (mark.error().code != Code::not_found) return mark;
   if (latest.mark.wall_ns < wall_ns || latest.position <= floor)
     return std::max(latest.position, floor) + 1;
-  return refuse(Code::not_yet, "its archive has not reached that time: see caisson status");
+  return fail(Code::not_yet, "its archive has not reached that time: see caisson status");
+}
+
+Result<Position> LogImpl::position_at(int64_t wall_ns) const {
+  if (closed()) return fail(Code::closed, "the engine is closed");
+  const Result<Position> found =
+      parts_.archivist != nullptr
+          ? position_by_time(state_, parts_.archivist->catalog(), trimmed(), wall_ns)
+          : fail(Code::unsupported,
+                 "it knows no times: give it an archive, or retention_age or retention_bytes");
+  if (found) return found;
+  return fail(found.error().code,
+              formatted("log '{}' at replica {}: {}", name(), self_, found.error().message));
 }
 
 Result<Position> LogImpl::position_at_and_wait(int64_t wall_ns) const {

@@ -23,6 +23,8 @@ class LogPast {
   const archive::Catalog* archive() const { return archive_; }
   // Readers get `trimmed` through here.
   Position trimmed() const {
+    if (const uint64_t own = own_.load(std::memory_order_acquire); own != kNotMarked)
+      return Position{own};
     const Position ring = state_.trimmed();
     const auto marked = state_.time_marks().trimmed();
     if (!marked) return ring;
@@ -43,6 +45,8 @@ class LogPast {
     dropped_.store(std::max(before, std::min(*marked, held)).value, std::memory_order_release);
     return true;
   }
+  // For a mirror, which follows no trim point of the user.
+  void drop_through(Position p) { own_.store(p.value, std::memory_order_release); }
 
  private:
   static constexpr uint64_t kNotMarked = UINT64_MAX;
@@ -50,6 +54,12 @@ class LogPast {
   const log::LogState& state_;
   const archive::Catalog* const archive_;
   std::atomic<uint64_t> dropped_{kNotMarked};
+  std::atomic<uint64_t> own_{kNotMarked};
 };
+
+// The first position at or after a time, as Log::position_at(). `catalog` knows the time marks, and
+// no entry through `floor` is held. not_yet: ask again soon.
+Result<Position> position_by_time(const log::LogState& state, const archive::Catalog& catalog,
+                                  Position floor, int64_t wall_ns);
 
 }  // namespace caisson::engine

@@ -2,6 +2,7 @@
 // The status of one log.
 #include <algorithm>
 
+#include "base/clock.hpp"
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/archivist.hpp"
@@ -115,6 +116,7 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.stuck = now.stuck;
   status.forgot = now.forgot;
   status.replaced = now.replaced;
+  status.given_up = now.given_up;
   status.contradiction = contradiction_of(now.contradiction);
   status.poison = {now.poisoned, now.poison.pages, now.poison.at, false};
   status.scrub = {now.scrub.through, now.scrub.rounds, now.scrub.findings, now.scrub.repaired,
@@ -203,6 +205,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   status.numa_node = parts_.numa_node;
   if (state_.time_marks().trimmed()) status.ring_trimmed = state_.trimmed();
   if (parts_.archivist != nullptr) parts_.archivist->describe(status);
+  status.mirrors = parts_.mirrors->rows(monotonic_ns());
   if (status.leads) describe_lead(known, status);
   describe_causes(*this, now.stuck_by, status);
   return status;

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/log_backend.hpp"
 #include "transport/fabric_traits.hpp"
 
@@ -45,12 +46,18 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
 
 }  // namespace
 
-Settings settings_of(const EngineOptions& options, const LogTable& logs) {
+Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer) {
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
-  Settings settings{{"node.fabric", {in_quotes(name(options.fabric))}}};
-  // One copy in memory would count for a quorum whose entries have to be on disks.
-  settings["node.persistence"] = {in_quotes(name(options.persistence)),
-                                  options.persistence == PersistenceMode::disk};
+  const bool far = far_peers_of(options).has(peer);
+  Settings settings{{"peer.site", {far ? "not that of the other node" : "that of the other node"}}};
+  if (!far) settings["node.fabric"] = {in_quotes(name(options.fabric))};
+  // One copy in memory would count for a quorum whose entries have to be on disks. A spare at
+  // another site has no vote, unless an operator gives it one.
+  const ReplicaSet founders = voters_of(options);
+  if (!far || (founders.has(peer) && founders.has(options.replica))) {
+    settings["node.persistence"] = {in_quotes(name(options.persistence)),
+                                    options.persistence == PersistenceMode::disk};
+  }
   std::set<std::string> names;
   bool founding = false;
   for (const HostedLog* const each : logs.all()) {
@@ -60,13 +67,13 @@ Settings settings_of(const EngineOptions& options, const LogTable& logs) {
     settings[prefix + ".id"] = {std::to_string(of.id)};
     settings[prefix + ".ring_bytes"] = {bytes_text(of.ring_bytes)};
     settings[prefix + ".quorum"] = {quorum_setting(of)};
-    if (transport::traits_of(options.fabric).shared_memory)
+    if (transport::traits_of(options.fabric).shared_memory && !far)
       settings[prefix + ".segment_bytes"] = {bytes_text(of.segment_bytes)};
     founding = add_founding(options, each->log, prefix, settings) || founding;
     names.insert(of.name);
   }
   // A log needs all of its founders. A node that joins later may have only some of the logs.
-  if (voters_of(options).has(options.replica)) {
+  if (founders.has(options.replica)) {
     std::string all;
     for (const std::string& each : names) all += (all.empty() ? "" : ", ") + in_quotes(each);
     settings["logs"] = {"[" + all + "]", founding};

@@ -8,6 +8,7 @@
 
 namespace caisson::engine {
 
-Settings settings_of(const EngineOptions& options, const LogTable& logs);  // any thread
+Settings settings_of(const EngineOptions& options, const LogTable& logs,
+                     ReplicaId peer);  // any thread
 
 }  // namespace caisson::engine

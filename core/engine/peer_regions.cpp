@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/log_backend.hpp"
 #include "pmem/backing_file.hpp"
 #include "transport/shm/cells.hpp"
@@ -86,7 +87,7 @@ Result<std::string> trace_of(const EngineOptions& options, const LogOptions& log
 std::map<ReplicaId, std::string> peer_paths(const EngineOptions& options, const LogOptions& log) {
   std::map<ReplicaId, std::string> paths;
   if (!transport::traits_of(options.fabric).shared_memory) return paths;
-  for (const PeerOptions& peer : options.peers) {
+  for (const PeerOptions& peer : near_part_of(options).peers) {
     if (peer.id != options.replica) paths[peer.id] = region_path(peer.directory, log.name);
   }
   return paths;

@@ -207,8 +207,8 @@ void Poller::report_suspicions() {
       alerted_ = true;
       expects_until_ns_ = now_ns_ + kExpectNs;
     }
-    if (sockets_ && detector_.evidence(peer) == control::Evidence::silence &&
-        heartbeats_->read(peer).connected) {
+    if (detector_.evidence(peer) == control::Evidence::silence &&
+        (sockets_ || options_.far.has(peer)) && heartbeats_->read(peer).connected) {
       fabric_.hang_up(options_.index, peer);
       tell_silence_(peer);
     }

@@ -66,6 +66,7 @@ struct PollerOptions {
   control::FailureDetectorOptions detection;
   ReplicaId self;
   transport::ReplicaSet peers;  // without self
+  transport::ReplicaSet far{};  // those at other sites
 };
 
 // The one peer of `live` whose death ends a sleep of node `self`: the one with the next lower id,
@@ -103,7 +104,7 @@ class Poller {
   void host(std::function<void()> guest) { guest_ = std::move(guest); }
   // Messages of its logs to other nodes. They are sent on the poller's thread.
   MessageBatcher& outgoing() { return outgoing_; }
-  // Called with each peer whose heartbeats have stopped, if the fabric has sockets.
+  // Called with each peer whose heartbeats have stopped, if they come by a socket.
   void on_silence(std::function<void(ReplicaId)> tell) { tell_silence_ = std::move(tell); }
   Result<void> start();
 

@@ -205,8 +205,8 @@ bool Poller::Idler::sleep(const Pause& pause) {
     share_.pause();
   }
   note_depth(pause.deep());
-  const ReplicaId watched =
-      watched_by(options_.self, options_.peers - ReplicaSet{poller_.suspected_bits_});
+  const ReplicaId watched = watched_by(
+      options_.self, options_.peers - options_.far - ReplicaSet{poller_.suspected_bits_});
   if (!pause.deep()) return sleep_once(pause.ns, watched);
   // A word costs the kernel time in every sleep, and no death is urgent for a leader.
   const bool follows = std::ranges::any_of(

@@ -61,6 +61,7 @@ inline constexpr Cause kAmnesia{"amnesia", "a-replicas-data-were-put-back-from-a
                                 Cause::Kind::grave};
 inline constexpr Cause kDiverged{"diverged", "acknowledged-entries-are-on-one-replica-only",
                                  Cause::Kind::grave};
+inline constexpr Cause kGivenUp{"given_up", "the-old-primary-returns", Cause::Kind::grave};
 inline constexpr Cause kSalvageFull{"salvage_full", "orphans", Cause::Kind::grave};
 inline constexpr Cause kDamaged{"damaged", "a-replica-is-damaged", Cause::Kind::own};
 inline constexpr Cause kStuck{"stuck", "a-network-fails", Cause::Kind::own};
@@ -77,7 +78,8 @@ inline constexpr std::array kCauses{
     kSlow,           kDemoted,           kStandbyAtBound,   kNotAdmitted,
     kDisk,           kPoisoned,          kDeleted,          kAmnesia,
     kDiverged,       kSalvageFull,       kDamaged,          kStuck,
-    kCorrupt,        kArchive,           kArchiveSpace,     kRetention};
+    kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
+    kGivenUp};
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;

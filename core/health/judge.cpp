@@ -128,7 +128,8 @@ class LogJudge {
     ReplicaSet withdrawn;
     for (const Trouble& trouble : own_) {
       // A replica that was removed may still hold the only copy of some entries.
-      const bool counts = log_.members.has(trouble.replica) || has_cause(trouble, kDiverged);
+      const bool counts = log_.members.has(trouble.replica) || has_cause(trouble, kDiverged) ||
+                          has_cause(trouble, kGivenUp);
       if (trouble.log != log_.name || !counts) continue;
       troubles_.push_back(trouble);
       if (is_grave(trouble) || has_cause(trouble, kDamaged) || has_cause(trouble, kStuck))

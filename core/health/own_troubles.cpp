@@ -58,6 +58,12 @@ void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
                                   log.poison.at_byte),
                         pmem::kLostMemoryCure);
   }
+  if (log.given_up) {
+    return troubles.add(kGivenUp, log.name,
+                        " was given up by a takeover or a recovery, and takes part in nothing",
+                        "stop the node, keep the entries that only it holds (caisson member "
+                        "readmit), start it, and admit it (caisson member add)");
+  }
   if (log.replaced) {
     return troubles.add(
         kNotAdmitted, log.name,

@@ -51,6 +51,14 @@ CertificateKeeper::Seen CertificateKeeper::see() const {
   return seen;
 }
 
+std::optional<monitoring::CertificateStatus> certificate_status(const Links& links) {
+  const auto ends = links.certificate_ends();
+  if (!ends) return std::nullopt;
+  const auto now = std::chrono::system_clock::now();
+  return {{utc_text(ends->own), utc_text(ends->authority), ending_text(ends->first(), now),
+           std::chrono::floor<std::chrono::seconds>(ends->first() - now).count()}};
+}
+
 void CertificateKeeper::look(Links& links, Time now) {
   if (!files_.enabled) return;
   take_new(links);

@@ -21,6 +21,8 @@ inline constexpr std::chrono::hours kCertificateWarningAhead{24 * 30};
 std::string ending_text(std::chrono::system_clock::time_point end,
                         std::chrono::system_clock::time_point now);
 
+std::optional<monitoring::CertificateStatus> certificate_status(const Links& links);
+
 // For one thread.
 class CertificateKeeper {
  public:

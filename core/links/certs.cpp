@@ -311,7 +311,7 @@ bool sign_authority(X509* certificate, EVP_PKEY* key, const ClusterUuid& cluster
 bool sign_with(const Pair& authority, X509* certificate, const Identity& identity) {
   X509* signer = authority.certificate.get();
   // Nodes accept connections and open them. A client never serves.
-  const char* usage = identity.role == PeerRole::node ? "serverAuth,clientAuth" : "clientAuth";
+  const char* usage = identity.role == PeerRole::client ? "clientAuth" : "serverAuth,clientAuth";
   return X509_set_issuer_name(certificate, X509_get_subject_name(signer)) == 1 &&
          add_extension(certificate, signer, NID_basic_constraints, "critical,CA:FALSE") &&
          add_extension(certificate, signer, NID_key_usage, "critical,digitalSignature") &&
@@ -364,9 +364,10 @@ Result<void> make_authority(const ClusterUuid& cluster, const KeyPairFiles& file
 Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& identity,
                                const KeyPairFiles& files, const Validity& validity) {
   if (!parse_identity(to_uri(identity))) {
-    return fail(Code::invalid, describe(identity) +
-                                   " is no identity: use a node number from 1 to 63, or a client "
-                                   "name of 1 to 64 of A-Z a-z 0-9 - _ . @");
+    return fail(Code::invalid,
+                describe(identity) +
+                    " is no identity: use a node number from 1 to 63, or a client "
+                    "name of 1 to 64 of A-Z a-z 0-9 - _ . @, of which a mirror may have 56");
   }
   if (auto absent = expect_absent(files); !absent) return absent;
   auto issuer = read_authority(authority, identity.cluster);

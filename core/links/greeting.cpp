@@ -125,7 +125,7 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   if (!parse(bytes, in)) return refuse("no welcome");
   const auto code = control::code_from_wire(in.code());
   const auto identity = parse_identity(in.identity());
-  if (!code || !identity || identity->role != PeerRole::node) return refuse("bad welcome");
+  if (!code || !identity || identity->role == PeerRole::client) return refuse("bad welcome");
   const bool no_clients =
       *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
   return Welcome{*code,      in.version(), *identity, plain_ascii(in.message()),
@@ -138,11 +138,13 @@ namespace {
 
 // A node may do everything that a client may, and more. So its certificate also admits a command
 // that runs beside it (R41). Such a command greets as a client, and never takes the node's place on
-// a link.
+// a link. The certificate of a mirror admits such a command at mirrors only.
 bool is_command_of_node(const Greeting& greeting, const Identity& certificate, const Identity& self,
                         transport::ReplicaSet peers) {
+  if (certificate.role == PeerRole::client || greeting.self != Identity::of_command_at(certificate))
+    return false;
+  if (self.role == PeerRole::mirror) return true;
   return certificate.role == PeerRole::node &&
-         greeting.self == Identity::of_command_at(certificate) &&
          (certificate.node == self.node || peers.has(certificate.node));
 }
 
@@ -176,6 +178,11 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
   if (greeting.expected_node.value != 0 && greeting.expected_node != self.node) {
     return refused(Code::wrong_cluster, formatted("this is {}, not node {}: check the address",
                                                   describe(self), greeting.expected_node));
+  }
+  if (greeting.self.role == PeerRole::mirror && greeting.self == self) {
+    return refused(Code::invalid, who +
+                                      " is its own source, or two mirrors have one name: "
+                                      "correct mirror.sources, or give each its own certificate");
   }
   if (greeting.self.role == PeerRole::node &&
       (greeting.self.node == self.node || !peers.has(greeting.self.node))) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "core/config/mirror_config.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -21,14 +22,19 @@ Identity Identity::of_client(const ClusterUuid& cluster, std::string name) {
   return Identity{cluster, PeerRole::client, ReplicaId{}, std::move(name)};
 }
 
+Identity Identity::of_mirror(const ClusterUuid& cluster, std::string name) {
+  return Identity{cluster, PeerRole::mirror, ReplicaId{}, std::move(name)};
+}
+
 Identity Identity::of_command_at(const Identity& node) {
+  if (node.role == PeerRole::mirror) return of_client(node.cluster, "mirror-" + node.client);
   return of_client(node.cluster, formatted("node-{}", node.node));
 }
 
 std::string to_uri(const Identity& identity) {
   const std::string start = std::string(kScheme) + to_hex(identity.cluster);
   if (identity.role == PeerRole::node) return formatted("{}/node/{}", start, identity.node);
-  return start + "/client/" + identity.client;
+  return start + (identity.role == PeerRole::mirror ? "/mirror/" : "/client/") + identity.client;
 }
 
 std::optional<Identity> parse_identity(std::string_view uri) {
@@ -44,6 +50,11 @@ std::optional<Identity> parse_identity(std::string_view uri) {
     if (!client_name_allowed(uri)) return std::nullopt;
     return Identity::of_client(*cluster, std::string(uri));
   }
+  if (uri.starts_with("/mirror/")) {
+    uri.remove_prefix(8);
+    if (!mirror_name_allowed(uri)) return std::nullopt;
+    return Identity::of_mirror(*cluster, std::string(uri));
+  }
   if (!uri.starts_with("/node/")) return std::nullopt;
   uri.remove_prefix(6);
   uint8_t id = 0;
@@ -57,7 +68,7 @@ std::optional<Identity> parse_identity(std::string_view uri) {
 
 std::string describe(const Identity& identity) {
   if (identity.role == PeerRole::node) return formatted("node {}", identity.node);
-  return "client " + identity.client;
+  return (identity.role == PeerRole::mirror ? "mirror " : "client ") + identity.client;
 }
 
 }  // namespace caisson::engine

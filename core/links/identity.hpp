@@ -2,6 +2,7 @@
 // The identity of one end of a link, as a URI. Only a certificate proves it (R41).
 //   caisson://<cluster uuid, 32 hex digits>/node/<1 … 63>
 //   caisson://<cluster uuid, 32 hex digits>/client/<name>
+//   caisson://<cluster uuid, 32 hex digits>/mirror/<name>
 #pragma once
 
 #include <optional>
@@ -13,26 +14,28 @@
 
 namespace caisson::engine {
 
-enum class PeerRole : uint8_t { node = 1, client = 2 };
+// A mirror gets the bytes of rings, with the secret that no client may know (P14).
+enum class PeerRole : uint8_t { node = 1, client = 2, mirror = 3 };
 
 struct Identity {
   ClusterUuid cluster{};
   PeerRole role = PeerRole::client;
   ReplicaId node;      // role node
-  std::string client;  // role client: 1 to 64 of A-Z a-z 0-9 - _ . @
+  std::string client;  // the name of a client or a mirror
   bool operator==(const Identity&) const = default;
 
   static Identity of_node(const ClusterUuid& cluster, ReplicaId id);
   static Identity of_client(const ClusterUuid& cluster, std::string name);
-  // The identity of a command that runs beside a node and shows its certificate: the client
-  // "node-2".
+  static Identity of_mirror(const ClusterUuid& cluster, std::string name);
+  // The identity of a command that runs beside a node or a mirror, and shows its certificate: the
+  // client "node-2", or "mirror-NAME".
   static Identity of_command_at(const Identity& node);
 };
 
 std::string to_uri(const Identity& identity);
 std::optional<Identity> parse_identity(std::string_view uri);
 
-// "node 2" or "client ops", for people.
+// "node 2", "client ops" or "mirror west", for people.
 std::string describe(const Identity& identity);
 
 }  // namespace caisson::engine

@@ -137,16 +137,28 @@ Result<void> Dial::check_certificate(FrameStream& stream) const {
                                          ", not to " + to_hex(options_.self.cluster) +
                                          ": check the address");
   }
-  if (identity->role != PeerRole::node) {
-    return fail(Code::denied, who_ + " shows the certificate of " + describe(*identity) +
-                                  ": a node needs a node's certificate");
-  }
+  if (auto fits = check_role(*identity); !fits) return fits;
   if (options_.expected_node.value != 0 && identity->node != options_.expected_node) {
     return fail(Code::denied,
                 formatted("{} is {}, not node {}: check the address and the certificate there",
                           who_, describe(*identity), options_.expected_node));
   }
   return {};
+}
+
+Result<void> Dial::check_role(const Identity& other) const {
+  using Wanted = DialOptions::Wanted;
+  if (other.role == PeerRole::client) {
+    return fail(Code::denied, who_ + " shows the certificate of " + describe(other) +
+                                  ": a node needs a node's certificate");
+  }
+  if (options_.wanted != (other.role == PeerRole::node ? Wanted::mirror : Wanted::node)) return {};
+  const char* const cure = options_.self.role != PeerRole::client ? "check the address"
+                           : other.role == PeerRole::node
+                               ? "check the address, or leave out client.mirrors"
+                               : "check the address, or set client.mirrors = true to read there";
+  return fail(Code::denied, formatted("{} is {}, and no {}: {}", who_, describe(other),
+                                      other.role == PeerRole::node ? "mirror" : "node", cure));
 }
 
 // A node greets on one connection at a time, because its peer keeps only the newest one.
@@ -175,6 +187,7 @@ Result<Welcome> Dial::check_welcome(const std::string& frame) const {
             (welcome->no_clients ? ", or set server.enabled = true in its configuration" : ""));
   }
   const Identity& node = welcome->self;
+  if (auto fits = check_role(node); !fits) return tl::unexpected(fits.error());
   if (node.cluster != options_.self.cluster ||
       (options_.expected_node.value != 0 && node.node != options_.expected_node)) {
     return fail(Code::wrong_cluster, who_ + " is " + describe(node) + " of cluster " +

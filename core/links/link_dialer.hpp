@@ -33,6 +33,8 @@ struct DialOptions {
   uint64_t process = 0;
   bool brief = false;
   FindAddresses find = find_addresses;  // of a host that is not numeric
+  // A mirror must not pass for a node, because it could then acknowledge appends.
+  enum class Wanted : uint8_t { node, mirror, either } wanted = Wanted::node;
 };
 
 struct Dialled {
@@ -67,6 +69,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   void await_next();
   void on_connected(const std::shared_ptr<Attempt>& attempt);
   Result<void> check_certificate(FrameStream& stream) const;
+  Result<void> check_role(const Identity& other) const;
   void greet();
   Result<Welcome> check_welcome(const std::string& frame) const;
   void on_welcome(Attempt& attempt, const std::string& frame);

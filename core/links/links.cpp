@@ -29,6 +29,15 @@ constexpr int kAcceptsInARowMax = 16;
 
 tl::unexpected<Error> listen_failed(const LinksOptions& options, const asio::error_code& error) {
   const std::string address = address_text(options.listen_host, options.listen_port);
+  if (!options.mirror.empty()) {
+    const bool taken = error == asio::error::address_in_use;
+    return fail(taken                                 ? Code::busy
+                : error == asio::error::access_denied ? Code::denied
+                                                      : Code::io,
+                address + ": cannot listen: " + error.message() +
+                    ": correct mirror.listen_host or mirror.listen_port" +
+                    (taken ? ", or stop the process that is there" : ""));
+  }
   if (error == asio::error::address_in_use) {
     return fail(Code::busy,
                 address +
@@ -148,8 +157,10 @@ void Links::Impl::warn_of_loopback(const asio::ip::address& address) {
 
 Result<void> Links::Impl::open() {
   if (auto loaded = load_certificates(false); !loaded) return loaded;
-  if (auto listening = listen(); !listening) return listening;
-  accept();
+  if (options.listens) {
+    if (auto listening = listen(); !listening) return listening;
+    accept();
+  }
   for (const LinkPeer& peer : options.peers) set_peer(peer);
   thread_ = own_thread("caisson-links", [this] {
     prefer_short_turns();
@@ -383,11 +394,13 @@ LinksOptions links_options(const EngineOptions& options) {
   return out;
 }
 
+Result<void> check_certificates(const TlsOptions& tls, const Identity& self) {
+  return make_tls_context(tls).and_then(
+      [&](const TlsContext& context) { return expect_identity(context, tls, self); });
+}
+
 Result<void> check_certificates(const EngineOptions& options) {
-  const auto context = make_tls_context(options.tls);
-  if (!context) return tl::unexpected(context.error());
-  return expect_identity(*context, options.tls,
-                         Identity::of_node(options.cluster, options.replica));
+  return check_certificates(options.tls, Identity::of_node(options.cluster, options.replica));
 }
 
 Links::Links(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -431,6 +444,22 @@ void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
 void Links::dial_socket(ReplicaId peer, SocketEnds ends) {
   if (const auto to = impl_->link(peer))
     asio::post(impl_->io, [to, ends] { to->sockets().want(ends); });
+}
+void Links::dial_source(const std::string& host, uint16_t port, OnSource done) {
+  DialOptions options;
+  options.host = host;
+  options.port = port;
+  options.tls = impl_->tls();
+  options.self = impl_->self();
+  options.wanted = DialOptions::Wanted::either;
+  asio::post(impl_->io, [&io = impl_->io, options = std::move(options), done = std::move(done)] {
+    Dial::start(io, options, [done](Result<Dialled> dialled) {
+      if (!dialled) return done(tl::unexpected(dialled.error()));
+      auto socket = dialled->stream->release();
+      if (socket == nullptr) return done(fail(Code::closed, "it has hung up"));
+      done(std::move(socket));
+    });
+  });
 }
 void Links::hang_up(ReplicaId peer) {
   if (const auto to = impl_->link(peer)) asio::post(impl_->io, [to] { to->hang_up(); });

@@ -60,12 +60,19 @@ struct LinksOptions {
   uint32_t backoff_min_ms = 5;
   uint32_t backoff_max_ms = 500;
   uint32_t greeting_timeout_ms = 5'000;  // from accept, or connect, to an authorised link
-  std::function<Settings()> settings = [] { return Settings(); };  // called on the links thread
+  // Not empty: these are the links of the mirror with this name, which has no `self` and no peers.
+  std::string mirror{};
+  bool listens = true;
+  // Takes the connection of a mirror that wants to copy. Called on the links thread. Null: refused.
+  std::function<void(std::unique_ptr<transport::OpenSocket>)> on_mirror{};
+  // Those that this node has to share with `peer`. Called on the links thread.
+  std::function<Settings(ReplicaId peer)> settings = [](ReplicaId) { return Settings(); };
 };
 
 LinksOptions links_options(const EngineOptions& options);
 // Checks that the node's certificate files exist, and were made for it. Errors as of start().
 Result<void> check_certificates(const EngineOptions& options);
+Result<void> check_certificates(const TlsOptions& tls, const Identity& self);
 
 // One connected client. Any thread.
 class ClientChannel {
@@ -75,7 +82,8 @@ class ClientChannel {
   // closed · too_large.
   [[nodiscard]] virtual Code send(std::string frame) = 0;
   virtual size_t queued_bytes() const = 0;
-  // True if the client has shown the certificate of a node. Without TLS: if it has named itself so.
+  // True if the client has shown the certificate of a node or a mirror. Without TLS: if it has
+  // named itself so.
   virtual bool of_node() const = 0;
   // While paused no further frame is read, and the client's sends meet TCP's back-pressure. A frame
   // or two that had already been read may still arrive.
@@ -149,6 +157,10 @@ class Links {
 
   // Dials until the handler has got one such connection. Any thread.
   void dial_socket(ReplicaId peer, SocketEnds ends);
+  // For a mirror: dials a member or a mirror once. `done` is called on the links thread, unless the
+  // links stop first. Any thread.
+  using OnSource = std::function<void(Result<std::unique_ptr<transport::OpenSocket>>)>;
+  void dial_source(const std::string& host, uint16_t port, OnSource done);
   // Ends the link to a peer that has fallen silent, and dials it again. After a partition, TCP
   // would wait for many seconds before it sends again. Any thread.
   void hang_up(ReplicaId peer);

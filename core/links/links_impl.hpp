@@ -200,7 +200,10 @@ class Links::Impl {
   Result<void> load_certificates(bool acceptable);
 
   TlsContext tls() const;  // any thread
-  Identity self() const { return Identity::of_node(options.cluster, options.self); }
+  Identity self() const {
+    return options.mirror.empty() ? Identity::of_node(options.cluster, options.self)
+                                  : Identity::of_mirror(options.cluster, options.mirror);
+  }
   transport::ReplicaSet peers() const;                   // any thread
   std::shared_ptr<PeerLink> link(ReplicaId peer) const;  // any thread
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }

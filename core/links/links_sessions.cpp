@@ -85,7 +85,7 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   const bool understands = dialled->version >= version();
   queue_->keep_newest(understands ? kFramesKeptOverReconnect : 0);
   if (dialled->version >= kLinkVersionSettings)
-    queue_->push_first(encode(links_.options.settings()));
+    queue_->push_first(encode(links_.options.settings(peer_.id)));
   stream_->open(shared_from_this(), queue_, kGreetingBytesMax);
   version_.store(dialled->version, std::memory_order_release);
   up_.store(true, std::memory_order_release);
@@ -248,7 +248,12 @@ void Incoming::on_stream_frame(std::string frame) {
   Welcome welcome = judge(*greeting, certificate_, links_.self(), links_.peers());
   const bool client = greeting->self.role == PeerRole::client;
   welcome.process = links_.process;
-  if (welcome.code == Code::ok)
+  const bool mirror = greeting->self.role == PeerRole::mirror;
+  if (welcome.code == Code::ok && mirror && !links_.options.on_mirror) {
+    welcome.code = Code::denied;
+    welcome.message = "this node feeds no mirrors";
+  }
+  if (welcome.code == Code::ok && !mirror)
     client ? answer_client(*greeting, welcome) : answer_node(*greeting, welcome);
   if (welcome.code != Code::ok) {
     queue_->push(encode(welcome));
@@ -259,9 +264,14 @@ void Incoming::on_stream_frame(std::string frame) {
   timer_.cancel();
   links_.forget(self);
   if (client) return;
-  stream_->configure(kPeerLostAfterMs);
+  stream_->configure(mirror ? 0 : kPeerLostAfterMs);  // a mirror may wait for its readers
   queue_->push(encode(welcome));
   stream_->pump();
+  if (mirror) {
+    if (auto socket = std::exchange(stream_, nullptr)->release())
+      links_.options.on_mirror(std::move(socket));
+    return;
+  }
   if (const auto& ends = greeting->socket) {
     if (auto socket = std::exchange(stream_, nullptr)->release())
       links_.handler.on_socket(greeting->self.node, {ends->there, ends->here}, std::move(socket));
@@ -281,8 +291,9 @@ void Incoming::answer_node(const Greeting& greeting, Welcome& welcome) {
 
 void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
   const std::string& name = greeting.self.client;
-  const bool of_node =
-      certificate_ ? certificate_->role == PeerRole::node : name.starts_with("node-");
+  const bool of_node = certificate_
+                           ? certificate_->role != PeerRole::client
+                           : name.starts_with("node-") || name == "mirror-" + links_.options.mirror;
   const auto seat = links_.seat_for(of_node, greeting.brief);
   if (!seat) {
     welcome.code = Code::again;
@@ -357,7 +368,7 @@ void PeerInput::take_settings(const std::string& frame) {
     stream_->close();
     return links_.on_peer_lost(this, peer_);
   }
-  std::vector<Difference> differences = compare(links_.options.settings(), peer_, *theirs);
+  std::vector<Difference> differences = compare(links_.options.settings(peer_), peer_, *theirs);
   if (differences.empty()) return admit();
   state_ = State::refused;
   for (const Difference& each : differences) {

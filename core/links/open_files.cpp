@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/text.hpp"
+#include "core/config/sites.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
@@ -21,7 +22,9 @@ uint64_t open_files_needed(const EngineOptions& options) {
   const uint64_t replicas = options.peers.size();
   const uint64_t own = options.persistence == PersistenceMode::disk ? 2 : 1;  // file and memory
   const uint64_t regions = transport::traits_of(options.fabric).shared_memory ? replicas : own;
-  return kOfNode + links_of_peer * (replicas - (replicas > 0 ? 1 : 0)) +
+  const uint64_t far_sockets =
+      links_of_peer == 2 ? 2 * static_cast<uint64_t>(far_peers_of(options).count()) : 0;
+  return kOfNode + far_sockets + links_of_peer * (replicas - (replicas > 0 ? 1 : 0)) +
          options.logs.size() * regions;
 }
 

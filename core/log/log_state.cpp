@@ -43,7 +43,8 @@ void LogState::reset(const Cursor& trim, const ViewRun& view) {
   time_marks_.rollback(Position{0});
   for (uint64_t i = 0; i <= index_mask_; ++i)
     index_[i].position.store(0, std::memory_order_relaxed);
-  committed_end_.store(trim.end.value, std::memory_order_release);
+  bounds_.based_end.store(trim.end.value, std::memory_order_release);
+  bounds_.committed_end.store(trim.end.value, std::memory_order_release);
   committed_.store(trim.position.value, std::memory_order_release);
   publish_trim();
 }
@@ -76,6 +77,13 @@ Cursor LogState::published_trim() const {
     std::atomic_thread_fence(std::memory_order_acquire);
     if (turn % 2 == 0 && trim_turn_.load(std::memory_order_relaxed) == turn) return cursor;
   }
+}
+
+void LogState::extend_copy(const EntryHeader& header, const Cursor& next) {
+  if (header.kind == static_cast<uint8_t>(Kind::noop)) open_noop(header);
+  if (next.position.value % kIndexStride == 0) remember(next.position, tail_.end);
+  tail_ = next;
+  if ((header.flags & kFlagBatchEnd) != 0) batch_tail_ = next;
 }
 
 void LogState::take_own(const EntryHeader& header) {
@@ -186,7 +194,7 @@ void LogState::truncate(const Cursor& keep) {
 
 void LogState::commit(Position p, Offset end) {
   if (p.value <= committed_.load(std::memory_order_relaxed)) return;
-  committed_end_.store(end.value, std::memory_order_release);
+  bounds_.committed_end.store(end.value, std::memory_order_release);
   committed_.store(p.value, std::memory_order_release);
   if (p >= pending_last_) [[unlikely]]
     settle_checkpoint();
@@ -255,7 +263,7 @@ Result<Cursor> LogState::cursor_at(Position p) const {
 }
 
 Code LogState::verified(const Cursor& cursor, EntryView& out) const {
-  const Offset committed_end{committed_end_.load(std::memory_order_acquire)};
+  const Offset committed_end{bounds_.committed_end.load(std::memory_order_acquire)};
   const Step next = step(ring_, cursor, committed_end);
   if (next.reason != Break::none) {
     return cursor.position < trimmed() ? Code::trimmed : Code::damaged;
@@ -283,11 +291,14 @@ Code LogState::read_next(const Cursor& cursor, EntryView& out) const {
 }
 
 Code LogState::committed_term(Position p, Term& out) const {
-  if (p > committed()) return Code::not_yet;
   Cursor cursor;
-  const Code code = find(p, cursor);
+  const Code code = committed_cursor(p, cursor);
   if (code == Code::ok) out = cursor.term;
   return code;
+}
+
+Code LogState::committed_cursor(Position p, Cursor& out) const {
+  return p > committed() ? Code::not_yet : find(p, out);
 }
 
 Position committed_beyond(const Ring& ring, const Cursor& tail, Offset window_end) {

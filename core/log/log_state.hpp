@@ -62,6 +62,9 @@ class LogState {
     if ((header.flags & kFlagBatchEnd) != 0) move(batch_tail_, next);
   }
 
+  // As extend(), for a mirror. Of caisson's own entries, it heeds only time marks.
+  void extend_copy(const EntryHeader& header, const Cursor& next);
+
   // Adds the entries after the tail that continue the chain: at most `entries_max`, and none of a
   // later term than `term_max`. Only reads the ring.
   Scan take_on(uint32_t entries_max = UINT32_MAX, Term term_max = Term{UINT64_MAX});
@@ -107,7 +110,17 @@ class LogState {
   // ---- [any thread] ----
   Position committed() const { return Position{committed_.load(std::memory_order_acquire)}; }
   // End of the entry at committed(), or of a later one.
-  Offset committed_end() const { return Offset{committed_end_.load(std::memory_order_acquire)}; }
+  Offset committed_end() const {
+    return Offset{bounds_.committed_end.load(std::memory_order_acquire)};
+  }
+  // All bytes between these two offsets were committed in this ring. Those below the trim point may
+  // have been overwritten since. A reader looks at `based_end` after its copy, and verifies the
+  // copy.
+  struct Bounds {
+    std::atomic<uint64_t> committed_end{0};
+    std::atomic<uint64_t> based_end{0};  // of the last reset()
+  };
+  const Bounds& bounds() const { return bounds_; }
   Position trimmed() const { return Position{trimmed_.load(std::memory_order_acquire)}; }
   Cursor published_trim() const;  // the same with its cursor
 
@@ -119,6 +132,7 @@ class LogState {
   Code read_next(const Cursor& cursor, EntryView& out) const;
   // The term of the committed entry at p, which may also be the trim point. Same results as read().
   Code committed_term(Position p, Term& out) const;
+  Code committed_cursor(Position p, Cursor& out) const;  // the same for the place after it
 
  private:
   friend class RunWriter;
@@ -164,7 +178,7 @@ class LogState {
   Position pending_last_ = kNoPosition;
   StreamTable streams_;
   std::atomic<uint64_t> committed_{0};
-  std::atomic<uint64_t> committed_end_{0};
+  Bounds bounds_;
   std::atomic<uint64_t> trimmed_{0};
   std::atomic<uint64_t> trim_turn_{0};     // odd while the words below change
   std::atomic<uint64_t> trim_words_[3]{};  // end, term, chain of the trim cursor

@@ -7,6 +7,7 @@
 
 #include "core/health/judge.hpp"
 #include "core/metrics/exposition.hpp"
+#include "core/metrics/mirror_families.hpp"
 
 namespace caisson::metrics {
 
@@ -64,6 +65,7 @@ class Families {
     archives();
     flushes();
     repairs();
+    mirrors();
     return out_.take();
   }
 
@@ -303,6 +305,13 @@ class Families {
             [](const LogStatus& log) { return log.scrub.findings; });
     of_logs("caisson_scrub_repaired_total", "The corrupt entries that were repaired from a peer.",
             [](const LogStatus& log) { return log.scrub.repaired; });
+  }
+
+  void mirrors() {
+    std::vector<MirrorsOfLog> logs;
+    for (const LogReading& log : reading_.logs)
+      logs.push_back({log.status.name, log.status.mirrors});
+    write_lags(out_, logs);
   }
 
   const Reading& reading_;

@@ -51,6 +51,8 @@ struct Context {
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).
   std::array<log::Remembered, kReplicaIdMax + 1> remembered{};
+  // The committed entries that each far standby holds, as a leader has said last.
+  std::array<control::StandbyHolds, kReplicaIdMax + 1> standbys_hold{};
   ReplicaSet reads_names{};  // the peers that said last that they read named requests (R49)
 
   // The region id under which the view in force names this region, or else the one in the
@@ -75,6 +77,16 @@ struct Context {
   Position history_free() const {
     return std::min({durable.superblock().applied, reader_hold, history_hold});
   }
+
+  // A time limit of the options, stretched for the farthest of these peers.
+  uint64_t toward(ReplicaSet peers, uint64_t ns) const {
+    uint32_t most = 1;
+    for_each(peers & options.far,
+             [&](ReplicaId id) { most = std::max(most, options.stretch[id.value]); });
+    return ns * most;
+  }
+  uint64_t among_voters(uint64_t ns) const { return toward(membership().electors(), ns); }
+  uint64_t retry_ns(ReplicaId peer) const { return toward(just(peer), options.retry_ns); }
 
   const log::Membership& membership() const { return state.membership(); }
   // True if the view in force gives a vote to this very region, and not to another one of this

@@ -63,8 +63,8 @@ void Election::ask(Term suspect, uint64_t now_ns) {
   nonce_ = c_.random.next();
   replies_ = {};
   answered_ = agreed_ = just(c_.options.self);
-  deadline_ns_ = now_ns + kRetriesMax * c_.options.retry_ns;
-  retry_ns_ = now_ns + c_.options.retry_ns;
+  deadline_ns_ = now_ns + kRetriesMax * c_.among_voters(c_.options.retry_ns);
+  retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   seen_ = std::max(seen_, c_.durable.superblock().promised);
   send_to_silent(control::PreSeal{suspect_, owner(suspect_), nonce_, c_.membership().view});
   if (would_do(agreed_) && seal(seen_, now_ns) != Code::ok) give_up();
@@ -127,8 +127,8 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   send_seals(known() - answered_);
   if (const Code code = follower_.seal_ring(Follower::Extent::tail); code != Code::ok) return code;
   stage_ = Stage::sealing;
-  deadline_ns_ = now_ns + kRetriesMax * c_.options.retry_ns;
-  retry_ns_ = now_ns + c_.options.retry_ns;
+  deadline_ns_ = now_ns + kRetriesMax * c_.among_voters(c_.options.retry_ns);
+  retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   const Code own = follower_.damaged() ? Code::damaged : Code::ok;
   on_seal_reply(c_.options.self, follower_.seal_reply(term_, nonce_, own), now_ns);
   return Code::ok;
@@ -243,7 +243,7 @@ void Election::adopt(ReplicaId from, uint64_t now_ns) {
     return;
   }
   stage_ = Stage::fetching;
-  retry_ns_ = now_ns + c_.options.retry_ns;
+  retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   if (best.grant.has_value()) return fetch_under(*best.grant);
   ask_holder();
 }
@@ -312,7 +312,7 @@ void Election::poll(uint64_t now_ns) {
     return;
   }
   if (now_ns < retry_ns_) return;
-  retry_ns_ = now_ns + c_.options.retry_ns;
+  retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   switch (stage_) {
     case Stage::asking:
       send_to_silent(control::PreSeal{suspect_, owner(suspect_), nonce_, c_.membership().view});

@@ -7,11 +7,15 @@ namespace caisson::replication {
 
 bool Mender::mend(const log::Cursor& at, Offset end) {
   bool mended = false;
-  for_each(c_.options.peers, [&](ReplicaId peer) {
+  const auto ask = [&](ReplicaId peer) {
     if (mended || !fetch(peer, at, end)) return;
     mended = store_differing(at) == Code::ok &&
              log::step(c_.state.ring(), at, end).reason == log::Break::none;
-  });
+  };
+  const ReplicaSet near = c_.options.peers - c_.options.far;
+  for_each(near, ask);
+  // The poller stands still until a peer answers, which the other voters of a site would notice.
+  if (!c_.elector() || (near & c_.membership().electors()).empty()) for_each(c_.options.far, ask);
   return mended;
 }
 

@@ -20,7 +20,8 @@ Reads::Reads(Context& context, std::optional<Leader>& leader, const Follower& fo
 }
 
 ReadPoint Reads::begin(ReadPath path, uint64_t tag, uint64_t timeout_ns, uint64_t now_ns) {
-  if (path == ReadPath::proof && !c_.options.proves_reads) path = ReadPath::leader;
+  const bool voters_near = (c_.state.possible_voters() & c_.options.far).empty();
+  if (path == ReadPath::proof && !(c_.options.proves_reads && voters_near)) path = ReadPath::leader;
   const uint64_t round = path != ReadPath::log && leader_ ? ask_voters() : 0;
   if (path != ReadPath::log && leader_) {
     const ReadPoint point = leader_->prove(round);
@@ -134,7 +135,7 @@ uint32_t Reads::lead(Leader& leader, uint64_t now_ns) {
   }
   // A question may be lost with its connection.
   if (answers_wanted && now_ns >= ask_voters_ns_) {
-    ask_voters_ns_ = now_ns + c_.options.retry_ns;
+    ask_voters_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
     (void)ask_voters();
   }
   return entry_wanted ? work + append_entry(leader) : work;
@@ -156,6 +157,11 @@ void Reads::prove() {
   Proof proof{Code::not_yet, {}};
   for (Waiting& w : waiting_) {
     if (w.path != ReadPath::proof) continue;
+    // A far replica has become a voter since the read began.
+    if (!(c_.state.possible_voters() & c_.options.far).empty() && w.position == Position{}) {
+      w.path = ReadPath::leader;
+      continue;
+    }
     // The position may be that of an entry of an older term, which may never be committed. So a new
     // position is needed.
     if (w.proven != promised) w.position = Position{};
@@ -177,7 +183,7 @@ uint32_t Reads::ask(bool through_log, uint64_t now_ns) {
   const ReplicaId known =
       follower_.granted() ? follower_.leader() : owner(c_.durable.superblock().promised);
   if (known == ReplicaId{} || known == c_.options.self) return 0;
-  question = {++nonce_, now_ns + c_.options.retry_ns};
+  question = {++nonce_, now_ns + c_.retry_ns(known)};
   for (Waiting& w : waiting_) {
     if (wants(w) && w.ticket == 0) w.ticket = nonce_;
   }

@@ -21,7 +21,8 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
 // Starts no candidacy for a while, because another replica may be about to lead.
 void ReplicaImpl::settle(uint64_t now_ns, uint64_t wait_ns) {
   suspicion_ = leader_resigned_ = false;
-  quiet_until_ns_ = now_ns + wait_ns + c_.random.below(c_.options.election_jitter_ns + 1);
+  quiet_until_ns_ =
+      now_ns + c_.among_voters(wait_ns + c_.random.below(c_.options.election_jitter_ns + 1));
   hello_ns_ = now_ns;
 }
 
@@ -68,7 +69,8 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
     work += follower_.poll(now_ns);
     // While entries arrive, wait longer before an election, because catching up may take long.
     if (follower_.unsure() && c_.state.tail().end > tail) {
-      quiet_until_ns_ = std::max(quiet_until_ns_, now_ns + c_.options.leaderless_patience_ns);
+      quiet_until_ns_ =
+          std::max(quiet_until_ns_, now_ns + c_.among_voters(c_.options.leaderless_patience_ns));
     }
     c_.state.streams().keep_spare();
     election_.poll(now_ns);
@@ -111,7 +113,10 @@ void ReplicaImpl::say_hello(uint64_t now_ns) {
   // term that it has promised; see handle(Hello).
   const bool sealing =
       election_.stage() != Election::Stage::idle && election_.stage() != Election::Stage::asking;
-  if (attached || sealing || now_ns < hello_ns_ + c_.options.retry_ns) return;
+  if (attached || sealing) return;
+  const uint64_t pause_ns =
+      follower_.granted() ? c_.retry_ns(follower_.leader()) : c_.options.retry_ns;
+  if (now_ns < hello_ns_ + pause_ns) return;
   hello_ns_ = now_ns;
   // While entries arrive, a Hello would make the leader take this replica for lost.
   const bool arrives =
@@ -146,7 +151,7 @@ void ReplicaImpl::watch(uint64_t now_ns) {
   if (silent && !suspicion_) {
     suspicion_ = true;
     evidence_ = c_.detector.evidence(expected);
-    const uint64_t turn_ns = now_ns + rank_after(expected) * c_.options.stagger_ns;
+    const uint64_t turn_ns = now_ns + rank_after(expected) * c_.among_voters(c_.options.stagger_ns);
     // The first suspicion may shorten the wait. After a failed candidacy the back-off stays.
     if (failures_ == 0) quiet_until_ns_ = turn_ns;
   }
@@ -155,7 +160,8 @@ void ReplicaImpl::watch(uint64_t now_ns) {
   // Each further attempt waits longer, until this replica leads or follows a live leader.
   ++failures_;
   const uint64_t spread = c_.options.election_jitter_ns << std::min<uint64_t>(failures_, 4);
-  quiet_until_ns_ = now_ns + c_.options.leaderless_patience_ns + c_.random.below(spread + 1);
+  quiet_until_ns_ =
+      now_ns + c_.among_voters(c_.options.leaderless_patience_ns + c_.random.below(spread + 1));
   if (silent && owner(promised()) == expected &&
       c_.detector.evidence(expected) == control::Evidence::death_notice) {
     election_.succeed(expected, promised(), now_ns);
@@ -227,10 +233,25 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   now_ns = steady(now_ns);
   learn(c_.remembered[from.value], message);
   learn(c_.reads_names, from, message);
-  if (!heeds(c_, leader_.has_value(), from, message)) return;
+  if (!heeds(c_, leader_.has_value(), from, message) || turns_away(from, message)) return;
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
+}
+
+// After a takeover or a recovery, the old voters may still be a quorum of their own view. They must
+// not depose this replica, and they learn from it that they were given up.
+bool ReplicaImpl::turns_away(ReplicaId from, const control::Message& message) {
+  const View since = c_.durable.superblock().recovered.view;
+  if (since == View{}) return false;
+  const auto* const hello = std::get_if<control::Hello>(&message);
+  const auto* const seal = std::get_if<control::Seal>(&message);
+  const auto* const pre_seal = std::get_if<control::PreSeal>(&message);
+  const bool outdated =
+      (seal != nullptr && seal->view < since) || (pre_seal != nullptr && pre_seal->view < since);
+  if (outdated || (hello != nullptr && !member(from, *hello)))
+    c_.outbox.send(from, control::Fenced{promised(), 0, since});
+  return outdated;
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
@@ -348,6 +369,10 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
+  if (m.went_on_in > c_.membership().view && c_.elector() && !std::exchange(given_up_, true)) {
+    step_down(now_ns);
+    (void)follower_.seal_ring(Follower::Extent::tail);  // even if this fails, it follows no more
+  }
   if (m.holder != 0) replaced_ = m.holder != c_.durable.superblock().region_id;
   if (leader_ && m.promised > leader_->term() && c_.membership().members().has(from)) {
     met_higher(m.promised, now_ns);

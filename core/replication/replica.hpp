@@ -84,6 +84,8 @@ struct ReplicaStatus {
   // Its region was recreated under the number of a founder. The place belongs to the first region
   // (P17), so this one has no vote until it is admitted as a new one.
   bool replaced = false;
+  // A peer has gone on without this voter, by a takeover or a recovery. It has no vote any more.
+  bool given_up = false;
   // Not 0: the leader's log begins after this position. The application has to install a state
   // that covers it (mark_installed) before this replica can follow.
   Position base_wanted;

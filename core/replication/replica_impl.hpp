@@ -148,6 +148,10 @@ class ReplicaImpl final : public Replica {
     if (!m.free) return c_.outbox.send(from, control::Holds{m.term, m.nonce, c_.history_free()});
     if (leader_) leader_->history().on_answer(from, m);
   }
+  void handle(ReplicaId, const control::StandbyHolds& m, uint64_t) {
+    c_.standbys_hold[m.standby.value] = m;
+  }
+  bool turns_away(ReplicaId from, const control::Message& message);
   // The sender is the candidate or leader to which this replica has promised its term.
   template <class M>
   bool promised_to(ReplicaId from, const M& m) const {
@@ -192,8 +196,11 @@ class ReplicaImpl final : public Replica {
            (!follower_.unsure() || now_ns < quiet_until_ns_);
   }
   bool leader_unreachable() const;
-  // It neither votes nor stands, because it could only delay the others (R63, R61).
-  bool abstains(uint64_t now_ns) const { return now_ns < abstains_until_ns_ || c_.region.hangs(); }
+  // It neither votes nor stands, because it could only delay the others (R63, R61), or would
+  // continue a second history.
+  bool abstains(uint64_t now_ns) const {
+    return now_ns < abstains_until_ns_ || c_.region.hangs() || given_up_;
+  }
   void lead(uint64_t now_ns);
   void settle(uint64_t now_ns, uint64_t wait_ns);
   // A leader has a grant now, so its log holds all entries that are committed here.
@@ -226,6 +233,7 @@ class ReplicaImpl final : public Replica {
   uint64_t now_ns_ = 0, reading_ns_ = 0;
   bool founding_ = false;        // our term is the first of this log
   bool replaced_ = false;        // another region has this replica's place
+  bool given_up_ = false;        // a peer has gone on without this voter
   uint64_t quiet_until_ns_ = 0;  // no candidacy before this
   uint64_t abstains_until_ns_ = 0;
   uint64_t hello_ns_ = 0;

@@ -2,6 +2,7 @@
 // Limits, times and policies of one replica of one log.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 
@@ -76,6 +77,9 @@ struct ReplicaOptions {
   uint64_t mark_after_bytes = uint64_t{4}
                               << 20;         // the same; at most a sixteenth of the ring counts
   uint64_t idle_mark_after_ns = UINT64_MAX;  // between two marks without entries
+  // The peers at other sites (R56). Time limits toward each are `stretch` times as long.
+  ReplicaSet far{};
+  std::array<uint32_t, kReplicaIdMax + 1> stretch{};
   // Values of the region that are remembered outside of it (P27); incarnation 0: none.
   log::Remembered remembered;
 };

@@ -42,6 +42,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.has_names = c_.state.names().used();
   s.region_id = c_.durable.superblock().region_id;
   s.replaced = replaced_ && c_.birth() == 0;
+  s.given_up = given_up_;
   s.base_wanted = follower_.granted() ? Position{0} : base_wanted_;
   const SalvageArea& aside = follower_.salvaged();
   s.orphans = {aside.records().size(), aside.kept_bytes(), aside.full()};

@@ -5,26 +5,12 @@
 
 #include "base/text.hpp"
 #include "core/engine/archivist.hpp"
-#include "core/log/view_entry.hpp"
 #include "core/server/node_server_session.hpp"
+#include "core/server/pages.hpp"
 
 namespace caisson::engine {
 
 namespace {
-
-// Room in a reply for everything beside its entries.
-constexpr size_t kEnvelopeBytes = 1024;
-
-size_t encoded_bytes(size_t payload_bytes, size_t entries) {
-  return payload_bytes + entries * client::kEntryOverheadBytes + kEnvelopeBytes;
-}
-
-bool wanted(const client::Read& asked, const log::EntryView& entry) {
-  const auto kind = static_cast<log::Kind>(entry.header.kind);
-  if (kind != log::Kind::view || !asked.views) return kind == log::Kind::data;
-  const auto view = log::decode_view(entry.payload);
-  return view && !log::names_regions(entry.header, *view);
-}
 
 std::string why_damaged(const LogImpl& log, Position p) {
   if (log.poisoned()) {
@@ -79,35 +65,10 @@ void ServerSession::find_time(uint64_t id, int64_t wall_ns, const LogImpl& log) 
                                     log.leadership().term, false, true});
 }
 
-// Adds the committed entries to the reply, as far as they fit. ok: the reply is full, or `to` is
-// reached · not_yet: there are no more · trimmed, set_back, damaged.
+// As fill_page(), or set_back.
 Code ServerSession::gather(Reading& reading, client::Entries& entries) {
   if (const Code code = reading.continuity.check(*reading.log); code != Code::ok) return code;
-  size_t payload_bytes = 0;
-  while (entries.entries.size() < reading.asked.entries_max) {
-    if (reading.asked.to.value != 0 && reading.next() > reading.asked.to) return Code::ok;
-    log::EntryView view;
-    if (const Code code = reading.source.peek(view); code != Code::ok) return code;
-    if (wanted(reading.asked, view)) {
-      const size_t with_it = payload_bytes + view.payload.size();
-      const size_t count = entries.entries.size() + 1;
-      if (count > 1 &&
-          (with_it > reading.asked.bytes_max || encoded_bytes(with_it, count) > kFrameBytesMax)) {
-        return Code::ok;
-      }
-      client::ReadEntry entry;
-      entry.position = view.cursor.position;
-      entry.term = Term{view.header.term};
-      entry.kind = static_cast<log::Kind>(view.header.kind);
-      entry.identity = {view.header.client, view.header.incarnation, view.header.sequence};
-      entry.payload.assign(reinterpret_cast<const char*>(view.payload.data()), view.payload.size());
-      if (const Code code = reading.source.confirm_copy(view); code != Code::ok) return code;
-      payload_bytes = with_it;
-      entries.entries.push_back(std::move(entry));
-    }
-    reading.source.pass(view);
-  }
-  return Code::ok;
+  return fill_page(reading.source, reading.asked, entries);
 }
 
 uint64_t ServerSession::hold_ns(const Reading& reading) {
@@ -153,11 +114,8 @@ bool ServerSession::advance(Reading& reading) {
     reading.done = true;
     return true;
   }
-  const bool reached = reading.asked.to.value != 0 && reading.next() > reading.asked.to;
-  const bool dry = code == Code::not_yet && !reading.asked.follow &&
-                   ((reading.asked.to.value == 0 && (reading.sent || !entries.entries.empty())) ||
-                    Clock::instance().now_ns() >= reading.deadline_ns);
-  entries.last = reached || dry;
+  entries.last = is_last_page(reading.asked, entries, code, reading.sent,
+                              Clock::instance().now_ns() >= reading.deadline_ns);
   if (code == Code::not_yet && !entries.last) reading.log->expect_entries();
   const bool progress = reading.asked.progress && (!reading.sent || reading.next() != from);
   if (entries.entries.empty() && !entries.last && !progress) return false;

@@ -43,6 +43,7 @@
 #include "caisson/interrupt.hpp"
 #include "caisson/log.hpp"
 #include "caisson/members.hpp"
+#include "caisson/mirror.hpp"
 #include "caisson/options.hpp"
 #include "caisson/orphans.hpp"
 #include "caisson/state_transfer.hpp"

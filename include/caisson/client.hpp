@@ -51,6 +51,9 @@ struct ClientOptions {
   // Gets a line whenever a connection is made, falls silent or ends. Any thread that uses the
   // client may call it, and so may the client's own. It must not throw, or call caisson.
   std::function<void(std::string_view line)> on_log{};
+  // true: `addresses` are those of mirrors (caisson/mirror.hpp). The client can then only read, and
+  // what it reads may be stale.
+  bool mirrors = false;
 };
 
 // The connections of a client, as it knows them without asking a node.

@@ -117,6 +117,11 @@ struct PeerOptions {
   std::string directory;  // shm: the peer's data directory on this machine
   // true: takes part in nothing until Log::change_members admits it.
   bool spare = false;
+  // Nodes of one site use EngineOptions::fabric, and nodes of different sites use TCP (R56).
+  std::string site{};
+  // As EngineOptions::round_trip_us, between this node and those of other sites. Of two nodes, the
+  // higher value counts. 0 at both: 100 ms.
+  uint64_t round_trip_us = 0;
 };
 
 struct TlsOptions {

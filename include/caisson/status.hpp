@@ -170,6 +170,16 @@ struct HolderStatus {
   Position free_through;
 };
 
+// A mirror, by its last report.
+struct MirrorLag {
+  std::string name;
+  std::string source;
+  Position through;
+  uint64_t behind_entries = 0;
+  uint64_t behind_bytes = 0;
+  uint64_t unheard_ms = 0;
+};
+
 // One replica of a log.
 struct LogStatus {
   std::string name;
@@ -219,6 +229,8 @@ struct LogStatus {
   std::optional<uint64_t> room_bytes;
   std::optional<uint64_t> blocked_ms;
   std::optional<HolderStatus> trim_holder;
+  bool given_up = false;
+  std::vector<MirrorLag> mirrors;
 };
 
 struct PollerStatus {
@@ -250,6 +262,7 @@ struct PeerStatus {
   bool loses_full_frames = false;
   std::string link_problem{};
   std::string twin{};
+  std::string site{};
 };
 
 struct CertificateStatus {
@@ -309,6 +322,46 @@ struct NodeStatus {
   std::optional<ClientsStatus> clients;
   std::optional<Health> health;
   std::optional<bool> ready;
+};
+
+// A node or a mirror from which a mirror may copy.
+struct SourceStatus {
+  std::string address;
+  bool followed = false;
+  std::string problem;
+};
+
+// One log of a mirror.
+struct MirroredLogStatus {
+  std::string name;
+  uint64_t id = 0;
+  std::string state;
+  std::string fault;
+  Position trimmed;
+  Position through;
+  std::optional<uint64_t> behind_entries;
+  std::optional<uint64_t> behind_bytes;
+  std::optional<uint64_t> depth;
+  std::string copies_by;
+  std::string verbs_problem;
+  uint64_t ring_bytes = 0;
+  uint64_t copied_bytes = 0;
+  uint64_t source_changes = 0;
+  uint64_t skipped_entries = 0;
+  std::vector<SourceStatus> sources;
+  std::vector<ReaderStatus> readers;
+  std::vector<MirrorLag> mirrors;
+  std::optional<ArchiveStatus> archive;
+  std::optional<RetentionStatus> retention;
+};
+
+struct MirrorStatus {
+  std::string version;
+  std::string cluster;
+  std::string mirror;
+  uint16_t port = 0;
+  std::optional<CertificateStatus> certificates;
+  std::vector<MirroredLogStatus> logs;
 };
 
 }  // namespace monitoring

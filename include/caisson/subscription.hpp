@@ -20,6 +20,7 @@ struct HandleAccess;
 }  // namespace engine
 
 class Log;
+class Mirror;
 
 // An entry in the ring, not a copy. Subscription::next says how long it is valid.
 struct Entry {
@@ -97,6 +98,7 @@ class Subscription {
 
  private:
   friend class Log;
+  friend class Mirror;
   friend struct engine::HandleAccess;
   explicit Subscription(std::unique_ptr<engine::AnySubscription> impl);
   std::unique_ptr<engine::AnySubscription> impl_;

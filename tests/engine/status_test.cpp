@@ -34,11 +34,11 @@ void walk(const std::string& path, const Row& row) {
 }
 
 template <class T>
-std::string manual_table() {
+std::string manual_table(const std::set<std::string>& explained_elsewhere = {"logs"}) {
   std::string table = "| field | meaning |\n| --- | --- |\n";
   walk<T>("", [&](const std::string& path, Presence presence, const char* meaning) {
     table += "| `" + path + (presence == kIfSet ? "`? | " : "` | ") + meaning + " |\n";
-    return path != "logs";
+    return !explained_elsewhere.contains(path);
   });
   return table + "\n";
 }
@@ -52,7 +52,10 @@ std::string source_text(const std::string& path) {
 
 TEST(StatusFields, TheManualRepeatsTheTable) {
   const std::string page = source_text("docs/status.md") + "\n";
-  for (const std::string& table : {manual_table<NodeStatus>(), manual_table<LogStatus>()})
+  for (const std::string& table :
+       {manual_table<NodeStatus>(), manual_table<LogStatus>(),
+        manual_table<monitoring::MirrorStatus>({"certificates", "logs[].readers", "logs[].mirrors",
+                                                "logs[].archive", "logs[].retention"})})
     EXPECT_NE(page.find(table), std::string::npos) << "docs/status.md lacks this:\n" << table;
 }
 

@@ -30,8 +30,8 @@ constexpr std::array kReceived{
     at("received.seal_reply"), at("received.grant_request"),  at("received.grant_reply"),
     at("received.hello"),      at("received.fenced"),         at("received.rebase"),
     at("received.succeed"),    at("received.read_request"),   at("received.read_reply")};
-// The last message, Holds, has no point, because no script has an archive. The simulator loses it.
-static_assert(kSent.size() + 1 == std::variant_size_v<control::Message>);
+// The last two messages have no point, because no script has an archive or a far standby.
+static_assert(kSent.size() + 2 == std::variant_size_v<control::Message>);
 static_assert(kReceived.size() == kSent.size());
 template <class Message>
 constexpr size_t kIndexOf = control::Message(Message{}).index();

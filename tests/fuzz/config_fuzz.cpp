@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "core/config/client_config.hpp"
+#include "core/config/mirror_config.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -16,6 +17,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     require(client ? !engine::find_violation(*client)
                    : client.error().message.find_first_of("\n\r\x1b") == std::string::npos,
             "a client's file keeps the rules, or is refused on one plain line");
+  }
+  if (const auto mirror = engine::parse_mirror_config(text, "fuzz.toml", "/base")) {
+    const auto again = engine::parse_mirror_config(engine::to_toml(*mirror), "again.toml", "/base");
+    require(again && engine::to_toml(*again) == engine::to_toml(*mirror),
+            "a mirror's file can be written and read again");
   }
   const auto parsed = engine::parse_config(text, "fuzz.toml", "/base");
   if (!parsed) {

@@ -35,6 +35,7 @@ void control_seeds(const AddSeed& add) {
       control::ReadRequest{77, true},
       control::ReadReply{77, Code::ok, Position{91}},
       control::Holds{Term{258}, 5, Position{91}},
+      control::StandbyHolds{ReplicaId{4}, 7, Position{91}, Offset{8192}},
       control::Seal{Term{258}, 9, View{1}, Term{257}},
       control::Seal{Term{258},
                     9,

@@ -13,6 +13,9 @@ namespace caisson::fuzz {
 void config_seeds(const AddSeed& add) {
   add("[client]\naddresses = ['a:1', '[::1]:2']\ntimeout_ms = 5\n[tls]\nca = 'a'\ncertificate = "
       "'b'\nkey = 'c'\n");
+  add("[cluster]\nuuid = '0123456789abcdef0123456789abcdef'\n[mirror]\nname = 'm'\nsources = "
+      "['a:1']\nlisten_port = 2\n[tls]\nenabled = false\n[[log]]\nname = 'main'\nid = 1\narchive = "
+      "'a'\n");
   EngineOptions options;
   options.cluster.fill(0x5a);
   options.replica = ReplicaId{1};
@@ -58,6 +61,9 @@ void status_seeds(const AddSeed& add) {
   add(engine::json_of(status));
   status.logs.emplace_back().name = "main";
   add(engine::json_of(status));
+  monitoring::MirrorStatus mirror;
+  mirror.logs.emplace_back().sources.push_back({"a:1", true, ""});
+  add(engine::json_of(mirror));
 }
 
 void hosts_seeds(const AddSeed& add) {

@@ -51,6 +51,7 @@ int main(int argc, char** argv) {
       {"status_fuzz", caisson::fuzz::status_seeds},
       {"direct_messages_fuzz", caisson::fuzz::direct_messages_seeds},
       {"greeting_fuzz", caisson::fuzz::greeting_seeds},
+      {"feed_fuzz", caisson::fuzz::feed_seeds},
       {"client_fuzz", caisson::fuzz::client_seeds},
       {"segment_fuzz", caisson::fuzz::segment_seeds},
       {"state_fuzz", caisson::fuzz::state_seeds},

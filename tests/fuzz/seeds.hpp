@@ -26,6 +26,7 @@ void report_seeds(const AddSeed& add);
 void status_seeds(const AddSeed& add);
 void direct_messages_seeds(const AddSeed& add);
 void greeting_seeds(const AddSeed& add);
+void feed_seeds(const AddSeed& add);
 void client_seeds(const AddSeed& add);
 void state_seeds(const AddSeed& add);
 void rocksdb_seeds(const AddSeed& add);

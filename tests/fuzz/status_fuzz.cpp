@@ -11,6 +11,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using caisson::fuzz::require;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   require(engine::log_part_of(text, "main").starts_with('{'), "the part of a log is an object");
+  if (const auto mirror = engine::decode_mirror_status(text))
+    require(engine::decode_mirror_status(engine::json_of(*mirror)).has_value(),
+            "that of a mirror can be read again");
   const auto status = engine::decode_status(text);
   if (!status) return 0;
   const std::string written = engine::json_of(*status);

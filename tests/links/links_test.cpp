@@ -43,8 +43,10 @@ TEST_F(LinksTest, FramesArriveInOrderBothWays) {
 TEST_F(LinksTest, NoFrameIsTakenFromAPeerWhoseSettingsDiffer) {
   NodeRecorder a_told, b_told;
   auto a_options = node_options(one_, {two_}), b_options = node_options(two_, {one_});
-  a_options.settings = [] { return engine::Settings{{"ring", {"1"}}, {"only at a", {"x"}}}; };
-  b_options.settings = [] { return engine::Settings{{"ring", {"2"}}}; };
+  a_options.settings = [](ReplicaId) {
+    return engine::Settings{{"ring", {"1"}}, {"only at a", {"x"}}};
+  };
+  b_options.settings = [](ReplicaId) { return engine::Settings{{"ring", {"2"}}}; };
   auto a = start(a_options, a_told);
   auto b = start(b_options, b_told);
   a->send(two_, "queued before the link");

@@ -22,16 +22,17 @@ allowed() {
     core/archive/* | core/health/* | core/config/* | core/threads/*)
       local folder=${1#core/}
       echo "^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
+    core/feed/*) echo '^(caisson|base|core/(log|control|archive|feed))/' ;;
     core/links/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/* | core/engine/peer_regions.cpp)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|health|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
     core/metrics/*) echo '^(caisson|base|core/(health|config|engine|metrics))/' ;;
-    core/server/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
+    core/server/* | core/mirror/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
     recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
     recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
     recipes/*) echo '^(caisson|base|recipes)/' ;;

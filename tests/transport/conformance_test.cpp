@@ -33,6 +33,8 @@ const Fabric kFabrics[] = {
     {"frames", 12, make_frames_bench, true},
     {"tcp", 1, [](uint64_t) { return make_tcp_bench(false); }, true},
     {"tcp_disk", 1, [](uint64_t) { return make_tcp_bench(true); }, true},
+    {"mixed_far_writer", 1, [](uint64_t) { return make_mixed_bench(kA); }, true},
+    {"mixed_far_target", 1, [](uint64_t) { return make_mixed_bench(kC); }},
     {"dpdk", 1, [](uint64_t) { return make_dpdk_bench(); }, true, test::why_no_dpdk},
     {"verbs", 1, [](uint64_t) { return make_verbs_bench(Making::by_adapter); }, true, why_no_verbs},
     {"verbs_connecting_once", 1,

@@ -63,6 +63,8 @@ std::unique_ptr<FabricBench> make_frames_bench(uint64_t seed);
 std::unique_ptr<FabricBench> make_dpdk_bench();
 // The message fabric on TCP over loopback, with regions in memory or on disks.
 std::unique_ptr<FabricBench> make_tcp_bench(bool on_disks);
+// TCP to and from this replica, and shared memory between the other two.
+std::unique_ptr<FabricBench> make_mixed_bench(ReplicaId far);
 // The part that persists bytes written over RDMA: the adapter, by a read after the write (regions
 // are emulated); the target's processor; RDMA FLUSH (regions are persistent memory); or the
 // target's disk.

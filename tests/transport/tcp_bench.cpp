@@ -9,6 +9,8 @@
 #include "tests/transport/loopback_pair.hpp"
 #include "transport/message/message_endpoint.hpp"
 #include "transport/message/system_platform.hpp"
+#include "transport/mixed_endpoint.hpp"
+#include "transport/shm/shm_endpoint.hpp"
 #include "transport/tcp/tcp_carrier.hpp"
 
 namespace caisson::transport::testing {
@@ -18,12 +20,12 @@ namespace {
 // Three endpoints of one thread, on loopback. While one waits, the others serve.
 class TcpBench final : public FabricBench, private message::SystemPlatform {
  public:
-  explicit TcpBench(bool on_disks)
-      : on_disks_(on_disks), directory_(on_disks ? "/var/tmp" : "/dev/shm") {
-    for (const ReplicaId id : {kA, kB, kC}) {
+  // The replicas of `site` reach each other by shared memory.
+  explicit TcpBench(bool on_disks, ReplicaSet site = {})
+      : on_disks_(on_disks), site_(site), directory_(on_disks ? "/var/tmp" : "/dev/shm") {
+    for (const ReplicaId id : {kA, kB, kC})
       must(pmem::FileRegion::create(path(id), pmem::testing::small_region(kRingBytes)));
-      open(id);
-    }
+    for (const ReplicaId id : {kA, kB, kC}) open(id);
     connect();
   }
 
@@ -72,7 +74,8 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
         : carrier(id, 0, std::move(dial)), dispatcher(carrier, platform) {}
     tcp::TcpCarrier carrier;
     message::Dispatcher dispatcher;
-    std::unique_ptr<message::MessageEndpoint> endpoint;
+    std::unique_ptr<Endpoint> endpoint;
+    shm::ShmEndpoint* near = nullptr;  // a part of it
   };
 
   void pause() override {
@@ -91,12 +94,25 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
     } else {
       made.open_mapped(path(id), pmem::PersistenceChoice::emulated);
     }
-    made.endpoint = std::make_unique<message::MessageEndpoint>(
+    const ReplicaSet far = set_of({kA, kB, kC}) - (site_.has(id) ? site_ : ReplicaSet{});
+    auto on_tcp = std::make_unique<message::MessageEndpoint>(
         made.dispatcher, std::make_unique<message::MappedRing>(*made.region),
-        message::MessageOptions{id, set_of({kA, kB, kC}), 10'000'000});
-    must(made.endpoint->open());
+        message::MessageOptions{id, far | just(id), 10'000'000});
+    must(on_tcp->open());
+    made.endpoint = std::move(on_tcp);
+    if (!site_.has(id)) return;
+    shm::ShmOptions options;
+    options.self = id;
+    for_each(site_, [&](ReplicaId peer) { options.peers[peer] = path(peer); });
+    auto near =
+        std::make_unique<shm::ShmEndpoint>(dynamic_cast<pmem::FileRegion&>(*made.region), options);
+    made.near = near.get();
+    made.endpoint = std::make_unique<MixedEndpoint>(std::move(near), std::move(made.endpoint), far);
   }
   void connect() {
+    for_each(site_, [&](ReplicaId id) {
+      for_each(site_ - just(id), [&](ReplicaId peer) { must(node(id)->near->warm(peer)); });
+    });
     const uint64_t until_ns = now_ns() + 30'000'000'000;
     std::byte first{};
     settle();
@@ -110,6 +126,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
   }
 
   const bool on_disks_;
+  const ReplicaSet site_;
   pmem::testing::ScratchDirectory directory_;
   std::vector<std::pair<ReplicaId, ReplicaId>> dials_;
   std::vector<pollfd> polled_;
@@ -120,6 +137,10 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
 
 std::unique_ptr<FabricBench> make_tcp_bench(bool on_disks) {
   return std::make_unique<TcpBench>(on_disks);
+}
+
+std::unique_ptr<FabricBench> make_mixed_bench(ReplicaId far) {
+  return std::make_unique<TcpBench>(false, set_of({kA, kB, kC}) - just(far));
 }
 
 }  // namespace caisson::transport::testing

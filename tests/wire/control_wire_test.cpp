@@ -64,7 +64,7 @@ bool same(const Hello& a, const Hello& b) {
 }
 template <>
 bool same(const Fenced& a, const Fenced& b) {
-  return a.promised == b.promised && a.holder == b.holder;
+  return a.promised == b.promised && a.holder == b.holder && a.went_on_in == b.went_on_in;
 }
 
 template <>
@@ -86,6 +86,9 @@ bool same(const ReadReply& a, const ReadReply& b) {
 }
 
 template <>
+bool same(const StandbyHolds& a, const StandbyHolds& b) {
+  return a.standby == b.standby && a.birth == b.birth && a.position == b.position && a.end == b.end;
+}
 bool same(const Holds& a, const Holds& b) {
   return a.term == b.term && a.nonce == b.nonce && a.free == b.free;
 }
@@ -197,7 +200,7 @@ Seal any_seal() {
 }
 
 Message any_message() {
-  switch (*rc::gen::inRange(0, 14)) {
+  switch (*rc::gen::inRange(0, 15)) {
     case 0: return PreSeal{Term{wide()}, any_replica(0), any(), View{wide()}};
     case 1: return PreSealReply{any(), *rc::gen::arbitrary<bool>(), Term{wide()}};
     case 2: return any_seal();
@@ -217,7 +220,8 @@ Message any_message() {
     case 10: return ReadReply{any(), any_code(), Position{wide()}};
     case 11: return Holds{Term{wide()}, any()};
     case 12: return Holds{Term{wide()}, any(), Position{wide()}};
-    default: return Fenced{Term{wide()}, any()};
+    case 13: return StandbyHolds{any_replica(1), any(), Position{wide()}, Offset{wide()}};
+    default: return Fenced{Term{wide()}, any(), View{wide()}};
   }
 }
 

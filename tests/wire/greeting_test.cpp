@@ -120,7 +120,7 @@ RC_GTEST_PROP(Greeting, HostileBytesAreRefusedOrValid, ()) {
   }
   const std::string more = tests::mutated(encode(Welcome{Code::ok, 1, kSelf, {}}));
   if (const auto welcome = decode_welcome(as_bytes(more))) {
-    RC_ASSERT(welcome->self.role == PeerRole::node);
+    RC_ASSERT(welcome->self.role != PeerRole::client);
   }
 }
 
@@ -167,6 +167,22 @@ TEST(Judge, ANodesCertificateAdmitsACommandBesideItAndNoOtherClient) {
   EXPECT_EQ(judged(Identity::of_command_at(stranger), stranger), Code::denied) << "no peer";
   const Identity client = Identity::of_command_at(peer);
   EXPECT_EQ(judged(peer, client), Code::denied) << "a client called node-3 is no node";
+}
+
+// R57: a mirror gets the secret of P14.
+TEST(Judge, OnlyAMirrorsCertificateMakesAMirrorAndItMakesNothingElse) {
+  const auto judged = [](const Identity& says, const Identity& proves) {
+    Greeting greeting;
+    greeting.self = says;
+    return judge(greeting, proves, kSelf, peers()).code;
+  };
+  const Identity mirror = Identity::of_mirror(uuid(1), "west");
+  const Identity client = Identity::of_client(uuid(1), "west");
+  EXPECT_EQ(judged(mirror, mirror), Code::ok);
+  EXPECT_EQ(judged(mirror, client), Code::denied);
+  EXPECT_EQ(judged(client, mirror), Code::denied);
+  EXPECT_EQ(judged(from_node(3).self, mirror), Code::denied);
+  EXPECT_EQ(judged(Identity::of_command_at(mirror), mirror), Code::denied) << "at a node";
 }
 
 TEST(Judge, RefusesOtherClustersNodesAndVersions) {

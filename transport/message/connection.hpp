@@ -14,6 +14,8 @@ struct MessageOptions {
   ReplicaSet peers;
   // The longest round trip between healthy nodes. All time limits of the fabric follow from it.
   uint64_t round_trip_ns = 1'000'000;
+  // The same toward each peer at another site; 0: the peer is near.
+  std::array<uint64_t, kReplicaIdMax + 1> far_round_trip_ns{};
 };
 
 // Thread: the poller's.
@@ -23,7 +25,8 @@ class Connection {
       : dispatcher_(dispatcher),
         self_(options.self),
         peer_(peer),
-        round_trip_ns_(options.round_trip_ns),
+        far_(options.far_round_trip_ns[peer.value] != 0),
+        round_trip_ns_(far_ ? options.far_round_trip_ns[peer.value] : options.round_trip_ns),
         ordered_(dispatcher.carrier().ordered()) {}
 
   // Comes before all other calls. io: the platform has no random bytes.
@@ -36,6 +39,8 @@ class Connection {
   [[nodiscard]] Code meet(Bytes introduction);
 
   ReplicaId peer() const { return peer_; }
+  bool far() const { return far_; }
+  uint64_t round_trip_ns() const { return round_trip_ns_; }
   uint64_t own_instance() const { return ours_.instance; }
   uint64_t peer_instance() const { return theirs_.instance; }  // 0: not met yet
   // The ring bytes in a full frame that both ends can carry.
@@ -54,6 +59,7 @@ class Connection {
   Dispatcher& dispatcher_;
   const ReplicaId self_;
   const ReplicaId peer_;
+  const bool far_;
   const uint64_t round_trip_ns_;
   const bool ordered_;
   Introduction ours_;

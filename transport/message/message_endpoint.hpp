@@ -46,6 +46,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   void detach(ReplicaId target) override;
   void fan_out(ReplicaSet targets, Offset at, const void* source, size_t n) override;
   void fan_out_own(ReplicaSet targets, Offset at, size_t n) override;
+  void note_stored(Offset end) override { stored_end_ = std::max(stored_end_, end); }
   void write(ReplicaId, Offset, size_t) override {}  // complete_through() sends the bytes
   void complete_through(ReplicaSet targets, bool own, Offset end) override;
   size_t poll(std::span<Completion> out) override;

@@ -31,7 +31,7 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
   question_ = {&peer,    kind == Kind::read ? Kind::data : Kind::standing,
                ++nonce_, static_cast<uint32_t>((uint64_t{1} << frames) - 1),
                at,       into};
-  uint64_t waited_ns = 0, pause_ns = options_.round_trip_ns / kQuestionsPerRoundTrip;
+  uint64_t waited_ns = 0, pause_ns = peer.connection.round_trip_ns() / kQuestionsPerRoundTrip;
   uint32_t missing = question_.wanted;
   uint64_t asked_in = 0;  // the number of an ordered carrier's connection
   for (uint64_t ask_at_ns = 0; question_.wanted != 0; dispatcher_.serve()) {
@@ -40,14 +40,14 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
       dispatcher_.platform().pause();
       continue;
     }
-    if (waited_ns >= kPatienceRoundTrips * options_.round_trip_ns) {
+    if (waited_ns >= kPatienceRoundTrips * peer.connection.round_trip_ns()) {
       ++counts_.reads_late;
       peer.heard.silent = true;
       once_silent_.add(peer.connection.peer());
       question_.wanted = 0;
       return false;
     }
-    if (waited_ns >= options_.round_trip_ns) pause_ns = options_.round_trip_ns;
+    if (waited_ns >= peer.connection.round_trip_ns()) pause_ns = peer.connection.round_trip_ns();
     waited_ns += pause_ns;
     ask_at_ns = dispatcher_.now_ns() + pause_ns;
     // While pieces arrive, a repetition would only make a slow link carry them twice.
@@ -69,7 +69,7 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
 // Asks for the cell without waiting, if none has come for a round trip.
 void MessageEndpoint::ask_in_passing(Peer& peer) const {
   if (dispatcher_.look_at_clock() < peer.heard.ask_at_ns) return;
-  peer.heard.ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns;
+  peer.heard.ask_at_ns = dispatcher_.now_ns() + peer.connection.round_trip_ns();
   peer.connection.send(peer.connection.key(), {.kind = Kind::ask});
   dispatcher_.carrier().flush();
 }
@@ -79,7 +79,7 @@ void MessageEndpoint::take_cell(Peer& peer, const TargetCellWords& cell, uint64_
   if (number <= heard.cell_number) return;
   heard.cell = cell_of(cell);
   heard.cell_number = number;
-  heard.ask_at_ns = dispatcher_.now_ns() + options_.round_trip_ns;
+  heard.ask_at_ns = dispatcher_.now_ns() + peer.connection.round_trip_ns();
   heard.silent = false;
 }
 

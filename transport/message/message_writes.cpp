@@ -60,14 +60,14 @@ void MessageEndpoint::fence(Peer& peer, Count& reason) {
 
 void MessageEndpoint::fan_out(ReplicaSet, Offset at, const void* source, size_t n) {
   region_.store_ring(at, source, n);
-  stored_end_ = std::max(stored_end_, at + n);
+  note_stored(at + n);
 }
 
 void MessageEndpoint::fan_out_own(ReplicaSet, Offset at, size_t n) { region_.adopt_ring(at, n); }
 
 std::byte* MessageEndpoint::claim(Offset at, size_t n) {
   if (n > ring_bytes_) return nullptr;
-  stored_end_ = std::max(stored_end_, at + n);
+  note_stored(at + n);
   return ring_->claim(at, n);
 }
 

@@ -34,6 +34,8 @@ class SendCursor final : public SendFlow {
   Offset persisted_;
   uint64_t sequence_ = 0;
   uint64_t commit_at_ns_ = kNoTime;
+  uint64_t gathers_until_ns_ = 0;  // only a full write leaves before this time
+  uint64_t asked_ns_ = 0;          // of the last next()
   Write write_;
 };
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "core/config/sites.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/log_backend.hpp"
 #include "transport/no_postbox.hpp"
@@ -36,7 +37,9 @@ std::string Fabric::stuck_reason(FabricKind kind, Code code) {
 }
 
 Result<std::unique_ptr<Fabric>> Fabric::open(const FabricSetup& setup) {
-  auto fabric = type_of(setup.options.fabric).open(setup);
+  const FabricType& type = type_of(setup.options.fabric);
+  const bool mixed = &type != &kTcpFabric && !far_peers_of(setup.options).empty();
+  auto fabric = mixed ? open_mixed_fabric(setup, type) : type.open(setup);
   if (!fabric || (*fabric)->traits().shared_memory) return fabric;
   // The empty heartbeat file shows that this node has run, so that it is not created a second time
   // (P17).

@@ -42,6 +42,7 @@ class Upkeep {
   bool release();
 
  private:
+  friend class MixedUpkeep;
   // Ends connections that the next owner of the region would not know (H9).
   virtual bool disconnect() { return true; }
 
@@ -83,7 +84,7 @@ class Fabric {
 
   const transport::FabricTraits& traits() const { return traits_; }
   transport::Heartbeats& heartbeats() const { return *heartbeats_; }
-  transport::Postbox& postbox() const { return *postbox_; }
+  virtual transport::Postbox& postbox() const { return *postbox_; }
 
   // ---- The poller with this index ----
   // Gives peers access to `region`, and this poller access to theirs.
@@ -99,7 +100,7 @@ class Fabric {
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
   void keep_alive(uint32_t poller, const std::function<void()>& beat) { beat_.at(poller) = beat; }
 
-  // ---- The same, only with the trait `sockets` or `events` ----
+  // ---- The same, only with the trait `sockets` or `events`, or with far peers ----
   // Waits for `ns` at most, until a peer has news or `bell` is readable. True: the latter.
   virtual bool await_news(uint32_t /*poller*/, int /*bell*/, uint64_t /*ns*/) { return false; }
   // Keeps the heartbeats going, and stores nothing, while the poller waits for a disk.
@@ -136,6 +137,7 @@ class Fabric {
   static tl::unexpected<Error> keeps_nothing(const pmem::FileRegion& region);
 
  private:
+  friend class MixedFabric;
   // `at_home`: the node's directory is still the one that it has locked.
   virtual void look(bool at_home) = 0;
   virtual void free_adapter() {}
@@ -156,6 +158,10 @@ struct FabricType {
   std::string (*stuck_reason)(Code);
 };
 extern const FabricType kShmFabric, kVerbsFabric, kDpdkFabric, kTcpFabric;
+
+// The fabric `near` for the peers of this site, and TCP for the others. It has the traits of
+// `near`.
+Result<std::unique_ptr<Fabric>> open_mixed_fabric(const FabricSetup& setup, const FabricType& near);
 
 // Access by shared memory, for a region that no running node owns. A recovery needs that: it can
 // end the writes of peers on this machine, and no other peer can reach the region.

@@ -3,6 +3,7 @@
 // they never wait behind entries. The first poller serves that one, too.
 #include <utility>
 
+#include "core/config/sites.hpp"
 #include "core/engine/fabrics/message_fabric.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/log_backend.hpp"
@@ -19,6 +20,15 @@ using transport::tcp::TcpCarrier;
 
 constexpr uint32_t kBeatsEnd = kSocketEndMax;
 constexpr uint64_t kBeatsInASilence = 6;
+
+transport::message::MessageOptions tcp_options_of(const EngineOptions& node) {
+  transport::message::MessageOptions options{node.replica, others_of(node),
+                                             node.round_trip_us * 1000};
+  for_each(far_peers_of(node), [&](ReplicaId peer) {
+    options.far_round_trip_ns[peer.value] = round_trip_us_to(node, peer) * 1000;
+  });
+  return options;
+}
 
 // A carrier with its dispatcher.
 class TcpSeat final : public transport::message::SystemPlatform {
@@ -69,9 +79,7 @@ class TcpSeat final : public transport::message::SystemPlatform {
 class TcpFabric final : public Fabric {
  public:
   explicit TcpFabric(const FabricSetup& with)
-      : Fabric(with),
-        options_{with.options.replica, others_of(with.options), with.options.round_trip_us * 1000},
-        beats_(with, kBeatsEnd) {
+      : Fabric(with), options_(tcp_options_of(with.options)), beats_(with, kBeatsEnd) {
     for (uint32_t i = 0; i < with.placement.seats.size(); ++i) {
       seats_.push_back(std::make_unique<TcpSeat>(with, i));
       seats_.back()->dispatcher().while_waiting = [this, i] { beat_only(i); };

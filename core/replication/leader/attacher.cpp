@@ -17,7 +17,7 @@ Attacher::Attacher(Context& context, Term term, uint64_t nonce, Followers& follo
 void Attacher::ask_grant(ReplicaId id, uint64_t now_ns) {
   FollowerState& peer = followers_[id];
   peer.phase = FollowerPhase::granting;
-  peer.retry_ns = now_ns + c_.options.retry_ns;
+  peer.retry_ns = now_ns + c_.retry_ns(id);
   c_.outbox.send(id, control::GrantRequest{term_, nonce_, peer.answer, peer.divergence});
 }
 
@@ -33,7 +33,7 @@ void Attacher::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   peer.birth = reply.birth;
   peer.region_id = reply.region_id;
   peer.answer = reply.answer;
-  followers_.unseal(from, now_ns + c_.options.retry_ns);
+  followers_.unseal(from, now_ns + c_.retry_ns(from));
   const History theirs{reply.trim, reply.tail, reply.epochs};
   if (!consistent(theirs)) return;
   if (c_.state.names().used() && !reply.reads_names) {
@@ -42,7 +42,7 @@ void Attacher::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   }
   if (reply.persistence == Persistence::none) {  // it cannot persist, so its copies must not count
     peer.phase = FollowerPhase::lost;
-    peer.retry_ns = now_ns + 20 * c_.options.retry_ns;
+    peer.retry_ns = now_ns + 20 * c_.retry_ns(from);
     return;
   }
   const auto common = last_common(history_of(c_.state), theirs);
@@ -53,7 +53,7 @@ void Attacher::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
     // overwritten (P13).
     if (common.has_value()) peer.contradiction = {*common + 1, reply.committed};
     peer.phase = FollowerPhase::lost;
-    peer.retry_ns = now_ns + 20 * c_.options.retry_ns;
+    peer.retry_ns = now_ns + 20 * c_.retry_ns(from);
     if (reply.committed < c_.state.trimmed()) rebase(from, now_ns);
     return;
   }
@@ -79,7 +79,7 @@ void Attacher::on_grant_reply(ReplicaId from, const control::GrantReply& reply, 
   // again: the replica's ring has changed since the answer that the request was computed from.
   // not_yet: its fabric does not know ours yet.
   if (reply.code == Code::again || reply.code == Code::not_yet) {
-    followers_.unseal(from, reply.code == Code::again ? now_ns : now_ns + c_.options.retry_ns);
+    followers_.unseal(from, reply.code == Code::again ? now_ns : now_ns + c_.retry_ns(from));
     return;
   }
   if (reply.code != Code::ok) return refused(from, now_ns);
@@ -89,7 +89,7 @@ void Attacher::on_grant_reply(ReplicaId from, const control::GrantReply& reply, 
 // Asks again only after a longer time, because the obstacle at the replica, such as a full salvage
 // area or a damaged log, passes slowly, if at all.
 void Attacher::refused(ReplicaId id, uint64_t now_ns) {
-  followers_.unseal(id, now_ns + 10 * c_.options.retry_ns);
+  followers_.unseal(id, now_ns + 10 * c_.retry_ns(id));
 }
 
 void Attacher::open(ReplicaId id, const transport::Grant& grant, uint64_t now_ns) {
@@ -129,7 +129,7 @@ void Attacher::rebase(ReplicaId id, uint64_t now_ns) {
   // A base that is trimmed before the replica takes it has to be given anew, and under a steady
   // load this could go on for ever. So trims wait for the replica, but half of the time at most,
   // because it may never take the base.
-  const uint64_t patience_ns = 20 * c_.options.retry_ns;
+  const uint64_t patience_ns = 20 * c_.retry_ns(id);
   if (now_ns >= peer.based_until_ns + patience_ns) peer.based_until_ns = now_ns + patience_ns;
   c_.outbox.send(id, control::Rebase{term_, nonce_, peer.answer, c_.state.trim_cursor(),
                                      c_.state.views().front(), c_.state.time_marks().trimmed()});
@@ -165,7 +165,7 @@ uint32_t Attacher::repeat_request(ReplicaId id, uint64_t now_ns) {
   switch (peer.phase) {
     case FollowerPhase::unsealed:
       if (!due) return 0;
-      peer.retry_ns = now_ns + c_.options.retry_ns;
+      peer.retry_ns = now_ns + c_.retry_ns(id);
       c_.outbox.send(id, control::Seal{term_, nonce_, c_.membership().view, grant_along(id),
                                        c_.remembered[id.value], peer.contradiction});
       return 1;
@@ -176,7 +176,7 @@ uint32_t Attacher::repeat_request(ReplicaId id, uint64_t now_ns) {
     case FollowerPhase::lost:
       // Try again, because the replica's log may be longer by now: writes of an earlier leader were
       // under way.
-      if (due) followers_.unseal(id, now_ns + c_.options.retry_ns);
+      if (due) followers_.unseal(id, now_ns + c_.retry_ns(id));
       return 0;
     case FollowerPhase::attached: break;
   }

@@ -66,7 +66,9 @@ uint32_t CommitCounter::take_completions(uint64_t now_ns) {
     }
     if (!followers_.attached(done.target)) continue;
     if (done.code != Code::ok) {
-      followers_.unseal(done.target, now_ns + c_.options.reseal_ns);
+      const bool far = c_.options.far.has(done.target);
+      followers_.unseal(done.target,
+                        now_ns + (far ? c_.retry_ns(done.target) : c_.options.reseal_ns));
       continue;
     }
     FollowerState& peer = followers_[done.target];

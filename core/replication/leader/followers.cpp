@@ -9,6 +9,14 @@ Followers::Followers(Context& context, Term term, const Milestones& milestones, 
     : c_(context), term_(term), milestones_(milestones) {
   // The candidate has just sent `Seal` to every peer, so it is not repeated at once.
   for (FollowerState& peer : states_) peer.retry_ns = now_ns + c_.options.retry_ns;
+  const log::Membership& view = c_.membership();
+  for_each(view.electors() & c_.options.far,
+           [&](ReplicaId id) { (*this)[id].retry_ns = now_ns + c_.retry_ns(id); });
+  // Otherwise appends would wait for some round trips to the other site.
+  for_each(view.standbys & c_.options.far, [&](ReplicaId id) {
+    const control::StandbyHolds& said = c_.standbys_hold[id.value];
+    if (said.birth == view.births[id.value]) (*this)[id].held = {said.end, said.position, 0};
+  });
 }
 
 ReplicaSet Followers::attached() const {
@@ -72,6 +80,7 @@ void Followers::follow_view() {
   for_each(members, [&](ReplicaId id) {
     FollowerState& peer = (*this)[id];
     const uint64_t named = view.births[id.value];
+    if (peer.answer == 0 && c_.standbys_hold[id.value].birth != named) peer.held = {};
     if (peer.answer == 0 || log::speaks_for(named, peer.birth, peer.region_id)) return;
     unseal(id, 0);
     peer = {};
@@ -87,9 +96,8 @@ void Followers::release_departed(Position told, uint64_t now_ns) {
   }
   if (departed_ns_ == 0) departed_ns_ = now_ns;
   const bool settled = c_.membership().settled() && c_.state.view_position() <= told;
-  if (now_ns - departed_ns_ < (settled ? c_.options.retry_ns : c_.options.quorum_patience_ns)) {
-    return;
-  }
+  const uint64_t patience_ns = settled ? c_.options.retry_ns : c_.options.quorum_patience_ns;
+  if (now_ns - departed_ns_ < c_.toward(departed_, patience_ns)) return;
   for_each(departed_, [&](ReplicaId id) {
     unseal(id, now_ns);
     (*this)[id] = {};

@@ -29,7 +29,7 @@ void HandOver::appoint(ReplicaId successor, uint64_t now_ns) {
   successor_ = successor;
   writer_.end_run();  // appends wait from now on
   told_ = false;
-  until_ns_ = now_ns + 4 * c_.options.retry_ns;
+  until_ns_ = now_ns + 4 * c_.retry_ns(successor);
 }
 
 // The successor is told to take over once all entries are committed, and persisted in its own ring.

@@ -80,13 +80,14 @@ void HistoryTrimmer::ask(uint64_t now_ns) {
     silent_ = trimmer_.waited_for() & c_.archives & followers_.attached();
     answered_ = {};
   }
-  const uint64_t retries = (now_ns - asked_ns_) / c_.options.retry_ns;
+  const uint64_t retry_ns = c_.toward(silent_ | answered_, c_.options.retry_ns);
+  const uint64_t retries = (now_ns - asked_ns_) / retry_ns;
   if (asking_ == Asking::over) {
     if (retries >= kAnswerLifeRetries) asking_ = Asking::no;
   } else if (silent_.empty() || retries >= kAnswerRetries) {
     asking_ = Asking::over;
   } else if (now_ns >= repeat_ns_) {
-    repeat_ns_ = now_ns + c_.options.retry_ns;
+    repeat_ns_ = now_ns + retry_ns;
     for_each(silent_, [&](ReplicaId id) { c_.outbox.send(id, control::Holds{term_, nonce_}); });
   }
 }

@@ -136,6 +136,7 @@ uint32_t Leader::look_at_followers(uint64_t now_ns) {
     absences_.look_at(id, now_ns);
   });
   stalls_.look(now_ns);
+  standbys_.tell_voters(now_ns);
   if (c_.membership().commits(alive)) alive_ns_ = now_ns;
   followers_.release_departed(teller_.told_committed(), now_ns);
   return work;
@@ -146,7 +147,7 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   if (c_.detector.evidence(id) == control::Evidence::death_notice) {
     // The memory of this replica would go on taking writes, but no process validates them. The
     // replica counts again once it answers a seal (R20).
-    followers_.unseal(id, now_ns + c_.options.retry_ns);
+    followers_.unseal(id, now_ns + c_.retry_ns(id));
     return 1;
   }
   if (followers_.read_cell(id) > term_) {
@@ -165,7 +166,8 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   const bool moved = peer.validated_end != peer.looked_end;
   peer.looked_end = peer.validated_end;
   if (moved || peer.validated_end >= peer.persisted) peer.moved_ns = now_ns;
-  if (!c_.detector.suspected(id) && now_ns - peer.moved_ns > c_.options.fault_after_ns) {
+  if (!c_.detector.suspected(id) &&
+      now_ns - peer.moved_ns > c_.toward(just(id), c_.options.fault_after_ns)) {
     // The entries that the replica persisted do not validate (P12). A new seal makes it scan its
     // ring, and the repair starts at its tail.
     followers_.unseal(id, now_ns);

@@ -52,7 +52,7 @@ class Leader {
   bool serving() const { return counter_.serving(); }
   // For quorum_patience_ns, no entry has committed, and no commit quorum was alive (R20).
   bool quorum_lost(uint64_t now_ns) const {
-    return now_ns - alive_ns_ > c_.options.quorum_patience_ns;
+    return now_ns - alive_ns_ > c_.among_voters(c_.options.quorum_patience_ns);
   }
   bool stalled() const { return stalls_.stalled(); }
   // All entries are committed. All live followers have validated them and know the commit mark.

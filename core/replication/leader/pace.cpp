@@ -32,7 +32,8 @@ bool Pace::limits_appends(ReplicaId id) const {
 void Pace::keep_in_step(ReplicaId id, uint64_t now_ns) {
   if (!limits_appends(id)) return;
   const bool suspected = c_.detector.suspected(id);
-  const bool patient = !suspected && now_ns - followers_[id].moved_ns <= c_.options.lag_patience_ns;
+  const bool patient = !suspected && now_ns - followers_[id].moved_ns <=
+                                         c_.toward(just(id), c_.options.lag_patience_ns);
   const bool has_voice = c_.membership().electors().has(id);
   const ReplicaSet rest = (followers_.in_step() | just(c_.options.self)) - just(id);
   if (has_voice && (patient || !c_.membership().commits(rest))) return;
@@ -67,7 +68,7 @@ void Pace::judge(ReplicaId id, uint64_t before_ns, uint64_t now_ns) {
   const uint64_t bound_bytes = usable_bytes / (peer.slow ? 8 : 2);
   if ((behind_bytes >= bound_bytes) == peer.slow) {
     peer.pace_ns = now_ns;
-  } else if (now_ns - peer.pace_ns >= c_.options.slow_after_ns) {
+  } else if (now_ns - peer.pace_ns >= c_.toward(just(id), c_.options.slow_after_ns)) {
     peer.slow = !peer.slow;
     peer.pace_ns = now_ns;
     peer.blocked_ns = 0;

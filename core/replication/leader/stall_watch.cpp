@@ -31,7 +31,10 @@ void StallWatch::watch_entries(uint64_t now_ns) {
     furthest_[id.value] = std::max(furthest_[id.value], persisted);
   });
   if (moved || committed >= c_.state.batch_tail().position) moved_ns_ = now_ns;
-  stalled_ = now_ns - moved_ns_ > c_.options.stall_patience_ns && c_.membership().suffices(others);
+  const uint64_t still_ns = now_ns - moved_ns_;
+  stalled_ = still_ns > c_.options.stall_patience_ns &&
+             still_ns > c_.among_voters(c_.options.quorum_patience_ns) &&
+             c_.membership().suffices(others);
 }
 
 // Followers commit without the leader's copy, but the leader can trim nothing. If all disks are

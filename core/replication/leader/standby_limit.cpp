@@ -5,7 +5,7 @@
 
 namespace caisson::replication {
 
-StandbyLimit::StandbyLimit(const Context& context, Term term, const Followers& followers,
+StandbyLimit::StandbyLimit(Context& context, Term term, const Followers& followers,
                            Milestones& milestones, uint64_t now_ns)
     : c_(context), term_(term), followers_(followers), milestones_(milestones), now_ns_(now_ns) {
   milestones_.begin();
@@ -101,6 +101,25 @@ bool StandbyLimit::watch(uint64_t now_ns) {
   });
   milestones_.forget(lowest);
   return late;
+}
+
+// Only committed entries are named, because the next leader may remove others from the standby.
+void StandbyLimit::tell_voters(uint64_t now_ns) {
+  constexpr uint32_t kRoundsOfARepetition = 10;
+  const ReplicaSet far = standbys_ & c_.options.far;
+  if (far.empty() || now_ns < tell_at_ns_) return;
+  tell_at_ns_ = now_ns + c_.toward(far, c_.options.retry_ns) / 5;
+  for_each(far, [&](ReplicaId id) {
+    const Milestone held = followers_.held_by(id);
+    control::StandbyHolds& said = c_.standbys_hold[id.value];
+    if (held.position > c_.state.committed()) return;
+    // It is repeated for voters that have restarted.
+    if (held.position == said.position && rounds_ % kRoundsOfARepetition != 0) return;
+    said = {id, c_.membership().births[id.value], held.position, held.end};
+    for_each(c_.membership().electors() - just(c_.options.self),
+             [&](ReplicaId voter) { c_.outbox.send(voter, said); });
+  });
+  ++rounds_;
 }
 
 bool StandbyLimit::keeps_up(ReplicaId id) const {

@@ -12,14 +12,16 @@ namespace caisson::replication {
 
 class StandbyLimit {
  public:
-  StandbyLimit(const Context& context, Term term, const Followers& followers,
-               Milestones& milestones, uint64_t now_ns);
+  StandbyLimit(Context& context, Term term, const Followers& followers, Milestones& milestones,
+               uint64_t now_ns);
 
   // The view in force has changed.
   void follow_view();
   ReplicaSet standbys() const { return standbys_; }
   // Notes how long the log is now. True: a standby has fallen behind its bound in time.
   bool watch(uint64_t now_ns);
+  // Now and then, tells the other voters what each far standby holds.
+  void tell_voters(uint64_t now_ns);
 
   // Up to this offset, appends surely stay within the bounds, whatever their size.
   Offset sure_end() const;
@@ -34,7 +36,7 @@ class StandbyLimit {
   bool overdue(const Milestone& held) const;
   bool allow(Offset end, uint32_t entries) const;
 
-  const Context& c_;
+  Context& c_;
   const Term term_;
   const Followers& followers_;
   Milestones& milestones_;
@@ -42,6 +44,8 @@ class StandbyLimit {
   StandbyBounds bounds_;
   Position bounds_since_;  // of the view that first named these bounds
   uint64_t now_ns_;
+  uint64_t tell_at_ns_ = 0;
+  uint32_t rounds_ = 0;  // of tell_voters()
   // The last append that ask() has refused, for the status only. It counts for a standby that lacks
   // entries from before it.
   mutable struct {

@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/feed/feed_format.hpp"
+
+#include <cstring>
+
+#include "base/plain_text.hpp"
+#include "base/text.hpp"
+#include "core/control/wire_code.hpp"
+#include "core/feed/feed.pb.h"
+
+namespace caisson::feed {
+
+namespace {
+
+constexpr size_t kMessageBytesMax = 1000;
+constexpr size_t kNameBytesMax = 64;
+constexpr size_t kAddressBytesMax = 300;
+// Sums of offsets, positions and times cannot overflow below this.
+constexpr uint64_t kNumberMax = uint64_t{1} << 62;
+constexpr uint64_t kUnheardMsMax = uint64_t{1} << 40;
+
+tl::unexpected<Error> refuse(std::string_view what) {
+  return fail(Code::invalid,
+              formatted("the other side sends no {} of a mirror's feed: is it caisson?", what));
+}
+
+template <class Message>
+std::string framed(Kind kind, uint64_t number, const Message& message) {
+  std::string frame(sizeof(Prefix), '\0');
+  message.AppendToString(&frame);
+  const Prefix prefix{static_cast<uint32_t>(frame.size() - sizeof(Prefix)), kind, 0, number, 0};
+  std::memcpy(frame.data(), &prefix, sizeof prefix);
+  return frame;
+}
+
+template <class Message>
+bool parse(Bytes body, Message& out) {
+  return body.size() <= kBodyBytesMax &&
+         out.ParseFromArray(body.data(), static_cast<int>(body.size()));
+}
+
+void put(const log::Cursor& cursor, pb::Cursor& out) {
+  out.set_position(cursor.position.value);
+  out.set_end(cursor.end.value);
+  out.set_term(cursor.term.value);
+  out.set_chain(cursor.chain);
+}
+
+bool sound(const pb::Cursor& in) {
+  return in.position() < kNumberMax && in.end() < kNumberMax &&
+         in.end() % log::kEntryAlignBytes == 0;
+}
+
+log::Cursor cursor_of(const pb::Cursor& in) {
+  return {Position{in.position()}, Offset{in.end()}, Term{in.term()}, in.chain()};
+}
+
+}  // namespace
+
+Result<Frame> frame_at(Bytes bytes) {
+  Frame frame;
+  if (bytes.size() < sizeof(Prefix)) return fail(Code::not_yet, {});
+  std::memcpy(&frame.prefix, bytes.data(), sizeof(Prefix));
+  if (frame.prefix.body_bytes > kBodyBytesMax) {
+    return fail(Code::too_large,
+                formatted("the other side sends a frame of {} bytes: is it caisson?",
+                          frame.prefix.body_bytes));
+  }
+  if (bytes.size() - sizeof(Prefix) < frame.prefix.body_bytes) return fail(Code::not_yet, {});
+  frame.body = bytes.subspan(sizeof(Prefix), frame.prefix.body_bytes);
+  return frame;
+}
+
+std::string encode(uint64_t number, const Ask& ask) {
+  pb::Ask out;
+  out.set_want(static_cast<uint32_t>(ask.want));
+  out.set_log(ask.log);
+  out.set_log_name(ask.log_name);
+  put(ask.after, *out.mutable_after());
+  out.set_past(ask.past);
+  out.set_beat_us(ask.beat_us);
+  out.set_reader(ask.reader);
+  return framed(Kind::ask, number, out);
+}
+
+std::string encode(uint64_t number, const State& state) {
+  pb::State out;
+  out.set_verdict(control::code_to_wire(state.verdict));
+  out.set_message(state.message);
+  put(state.oldest, *out.mutable_oldest());
+  put(state.newest, *out.mutable_newest());
+  out.set_depth(state.news.depth);
+  out.set_leader(state.news.leader.value);
+  out.set_leads(state.leads);
+  out.set_log_committed(state.news.committed.value);
+  out.set_log_end(state.news.committed_end.value);
+  out.set_knows_readers(state.news.readers.has_value());
+  if (state.news.readers) {
+    for (const std::string& name : *state.news.readers) out.add_readers(name);
+  }
+  out.set_exposable_bytes(state.exposable_bytes);
+  out.set_exposure(state.exposure);
+  return framed(Kind::state, number, out);
+}
+
+std::string encode(const Report& report) {
+  pb::Report out;
+  for (const monitoring::MirrorLag& mirror : report) {
+    pb::Lag& row = *out.add_mirrors();
+    row.set_name(mirror.name);
+    row.set_source(mirror.source);
+    row.set_through(mirror.through.value);
+    row.set_behind_entries(mirror.behind_entries);
+    row.set_behind_bytes(mirror.behind_bytes);
+    row.set_unheard_ms(mirror.unheard_ms);
+  }
+  return framed(Kind::report, 0, out);
+}
+
+Result<Ask> decode_ask(Bytes body) {
+  pb::Ask in;
+  if (!parse(body, in) || in.want() > static_cast<uint32_t>(Want::expose) || !sound(in.after()))
+    return refuse("Ask");
+  return Ask{static_cast<Want>(in.want()),
+             in.log(),
+             plain_text(in.log_name(), kNameBytesMax),
+             cursor_of(in.after()),
+             in.past(),
+             in.beat_us(),
+             in.reader()};
+}
+
+Result<State> decode_state(Bytes body) {
+  pb::State in;
+  if (!parse(body, in) || !sound(in.oldest()) || !sound(in.newest()) || in.leader() > kReplicaIdMax)
+    return refuse("State");
+  const auto verdict = control::code_from_wire(in.verdict());
+  if (!verdict) return refuse("State");
+  News news{in.depth(), ReplicaId{static_cast<uint8_t>(in.leader())}, Position{in.log_committed()},
+            Offset{in.log_end()}, std::nullopt};
+  if (in.knows_readers()) news.readers.emplace(in.readers().begin(), in.readers().end());
+  return State{*verdict,
+               plain_text(in.message(), kMessageBytesMax),
+               cursor_of(in.oldest()),
+               cursor_of(in.newest()),
+               std::move(news),
+               in.leads(),
+               in.exposable_bytes(),
+               in.exposure()};
+}
+
+Result<Report> decode_report(Bytes body) {
+  pb::Report in;
+  if (!parse(body, in) || static_cast<size_t>(in.mirrors_size()) > kMirrorsListedMax)
+    return refuse("Report");
+  Report report;
+  report.reserve(static_cast<size_t>(in.mirrors_size()));
+  for (const pb::Lag& row : in.mirrors()) {
+    if (row.name().empty() || row.unheard_ms() > kUnheardMsMax) return refuse("Report");
+    report.push_back({plain_text(row.name(), kNameBytesMax),
+                      plain_text(row.source(), kAddressBytesMax), Position{row.through()},
+                      row.behind_entries(), row.behind_bytes(), row.unheard_ms()});
+  }
+  return report;
+}
+
+}  // namespace caisson::feed

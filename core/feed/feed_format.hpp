@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The frames between a mirror and its source (docs/format.md). One connection carries one log. The
+// mirror sends Ask and Report. The source answers each Ask with a State, and repeats that as its
+// heartbeat.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "caisson/status.hpp"
+#include "core/log/ring.hpp"
+
+namespace caisson::feed {
+
+using Bytes = std::span<const std::byte>;
+
+enum class Kind : uint16_t { ask = 1, state = 2, entries = 3, report = 4 };
+
+// Comes before each body. A receiver skips a frame of an unknown kind.
+struct Prefix {
+  uint32_t body_bytes = 0;
+  Kind kind{};
+  uint16_t reserved = 0;
+  uint64_t ask = 0;    // the number of the Ask, also in the frames that answer it
+  uint64_t first = 0;  // entries: the offset of the body, which is whole entries as a ring has them
+};
+static_assert(sizeof(Prefix) == 24 && offsetof(Prefix, ask) == 8);
+
+// The largest entry fits.
+inline constexpr size_t kBodyBytesMax = (size_t{1} << 20) + (size_t{64} << 10);
+inline constexpr size_t kMirrorsListedMax = 1024;  // of one log, in a Report and in a status
+// A source at this depth counts as cut off, which ends a cycle of mirrors.
+inline constexpr uint32_t kDepthMax = 1024;
+
+struct Frame {
+  Prefix prefix;
+  Bytes body;
+  size_t bytes() const { return sizeof prefix + body.size(); }
+};
+// The frame at the start of `bytes`. not_yet: it is not whole · too_large.
+Result<Frame> frame_at(Bytes bytes);
+
+enum class Want : uint8_t {
+  look,    // only the State
+  send,    // the entries after `after`, as they are committed
+  expose,  // the right to read the source's ring one-sidedly
+};
+
+struct Ask {
+  Want want = Want::look;
+  uint64_t log = 0;
+  std::string log_name;
+  log::Cursor after;  // the mirror's last entry
+  bool past = false;  // entries of an archive are wanted, too
+  uint64_t beat_us = 0;
+  std::string reader;  // with expose: the mirror's half of the connection
+  bool operator==(const Ask&) const = default;
+};
+
+// The state of a log, as far as a source has heard. Each mirror passes it on.
+struct News {
+  // 1: the source is a member that knows a leader. Each mirror adds 1. 0: the source is cut off.
+  uint32_t depth = 0;
+  ReplicaId leader;
+  Position committed;
+  Offset committed_end;
+  // The clients that may read; "*" is every client. Nothing: not known.
+  std::optional<std::vector<std::string>> readers;
+  bool operator==(const News&) const = default;
+};
+
+struct State {
+  // About Ask::after. ok · not_yet: the source is behind it · trimmed: the source lacks the next
+  // entry · set_back: the source has another history · any other: it serves nothing, see `message`.
+  Code verdict = Code::ok;
+  std::string message;  // after an ok to `expose`: why there is no exposure
+  log::Cursor oldest;   // with trimmed: the place before its first entry
+  log::Cursor newest;   // its last committed entry
+  News news;
+  bool leads = false;
+  uint64_t exposable_bytes = 0;  // its ring, if it has an RDMA adapter
+  std::string exposure;          // once after `expose`: the source's half, and its keys
+  bool operator==(const State&) const = default;
+};
+
+// The sender, and the mirrors that copy from it, directly or not.
+using Report = std::vector<monitoring::MirrorLag>;
+
+// Whole frames.
+std::string encode(uint64_t number, const Ask& ask);
+std::string encode(uint64_t number, const State& state);
+std::string encode(const Report& report);
+// From bodies. Code::invalid for all other bytes.
+Result<Ask> decode_ask(Bytes body);
+Result<State> decode_state(Bytes body);
+Result<Report> decode_report(Bytes body);
+
+inline Bytes bytes_in(const std::string& frame) { return std::as_bytes(std::span(frame)); }
+
+}  // namespace caisson::feed

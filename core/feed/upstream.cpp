@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a mirror chooses its source.
+#include "core/feed/upstream.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.hpp"
+
+namespace caisson::feed {
+
+namespace {
+
+// The next source is dialled after this time, also if the one before has not answered yet.
+constexpr uint64_t kHeadStartNs = 250'000'000;
+constexpr uint64_t kAnswerWithinNs = 5'000'000'000;
+// The pause after a failure. It doubles so often: more if the mirror has a source meanwhile.
+constexpr uint64_t kPauseNs = 250'000'000;
+constexpr uint32_t kDoublingsInNeedMax = 2;
+constexpr uint32_t kDoublingsMax = 5;
+// A leader stays one for long.
+constexpr uint64_t kLeaderPauseNs = 30'000'000'000;
+// Two mirrors with one source are about as far, so a better source may be a little behind.
+constexpr uint64_t kBehindBytesMax = uint64_t{1} << 20;
+constexpr uint64_t kBeatsInASilence = 4;
+
+bool is_cut_off(const State& state) {
+  return state.news.depth == 0 || state.news.depth >= kDepthMax;
+}
+
+}  // namespace
+
+Upstream::Upstream(UpstreamOptions options, Store& store, const Roster& followers, Wires& wires,
+                   RingReader* reader)
+    : options_(std::move(options)),
+      store_(store),
+      followers_(followers),
+      wires_(wires),
+      reader_(reader),
+      ways_(options_.sources.size()) {}
+
+// ---- Events ----
+
+void Upstream::on_connected(size_t source, uint64_t now_ns) {
+  ways_[source].phase = Way::Phase::asked;
+  ways_[source].heard_ns = now_ns;
+  ask(source, Want::look);
+}
+
+void Upstream::on_lost(size_t source, const Error& why, uint64_t now_ns) {
+  leave(source, why.message, now_ns);
+}
+
+bool Upstream::on_frame(size_t source, const Frame& frame, uint64_t now_ns) {
+  if (frame.prefix.ask != ways_[source].ask) return true;  // it answers an earlier question
+  if (frame.prefix.kind == Kind::entries) return take_entries(source, frame, now_ns);
+  if (frame.prefix.kind != Kind::state) return true;
+  if (const auto state = decode_state(frame.body)) {
+    on_state(source, *state, now_ns);
+  } else {
+    leave(source, state.error().message, now_ns);
+  }
+  return true;
+}
+
+uint64_t Upstream::poll(uint64_t now_ns) {
+  if (stopped_) return UINT64_MAX;
+  // Silence proves nothing while this mirror does not listen.
+  const bool paused = now_ns - std::exchange(polled_ns_, now_ns) > options_.suspect_after_ns / 2;
+  held_for_long_ = held_ns_ != 0 && now_ns - held_ns_ > options_.suspect_after_ns;
+  uint64_t due_ns = now_ns + options_.suspect_after_ns / (kBeatsInASilence - 1);
+  for (size_t source = 0; source < ways_.size(); ++source) {
+    Way& way = ways_[source];
+    if (way.phase != Way::Phase::asked && way.phase != Way::Phase::followed) continue;
+    const bool followed = way.phase == Way::Phase::followed;
+    if (paused || (followed && held_ns_ != 0 && reading_ != Reading::yes)) way.heard_ns = now_ns;
+    const uint64_t patience_ns =
+        std::max(options_.suspect_after_ns, followed ? 0 : kAnswerWithinNs);
+    if (now_ns >= way.heard_ns + patience_ns) {
+      leave(source,
+            formatted("it was silent for {} ms: check its machine and the network",
+                      patience_ns / 1'000'000),
+            now_ns);
+    } else {
+      due_ns = std::min(due_ns, way.heard_ns + patience_ns);
+    }
+  }
+  if (reading_ == Reading::yes) due_ns = std::min(due_ns, read_ring(now_ns));
+  if (needs_another(now_ns)) choose_base();
+  if (current_) due_ns = std::min(due_ns, report(now_ns));
+  return stopped_ ? UINT64_MAX : std::min(due_ns, dial_next(now_ns));
+}
+
+// ---- The search ----
+
+// A source that has lost its own finds another one within the time that is waited here.
+bool Upstream::needs_another(uint64_t now_ns) const {
+  return !current_ || (cut_off_ns_ != 0 && now_ns - cut_off_ns_ >= 2 * options_.suspect_after_ns);
+}
+
+// The link of a leader is the one that limits the log.
+bool Upstream::wants(size_t source, uint64_t now_ns) const {
+  return needs_another(now_ns) || source < *current_ || said_->leads;
+}
+
+uint64_t Upstream::dial_next(uint64_t now_ns) {
+  std::optional<size_t> next;
+  uint64_t due_ns = UINT64_MAX;
+  for (size_t source = 0; source < ways_.size(); ++source) {
+    const Way& way = ways_[source];
+    if (way.phase != Way::Phase::idle || !wants(source, now_ns)) continue;
+    // A long pause was meant for a time in which this mirror has a source.
+    const uint64_t at_ns =
+        needs_another(now_ns)
+            ? std::min(way.due_ns, way.left_ns + (kPauseNs << kDoublingsInNeedMax))
+            : way.due_ns;
+    due_ns = std::min(due_ns, std::max(at_ns, dial_at_ns_));
+    const bool sounder = next && way.failures == 0 && ways_[*next].failures != 0;
+    if (now_ns >= at_ns && (!next || sounder)) next = source;
+  }
+  if (!next || now_ns < dial_at_ns_) return due_ns;
+  ways_[*next].phase = Way::Phase::dialling;
+  wires_.dial(*next);
+  return dial_at_ns_ = now_ns + kHeadStartNs;
+}
+
+void Upstream::ask(size_t source, Want want, std::string reader) {
+  const Ask ask{want,
+                options_.log,
+                options_.log_name,
+                store_.tail(),
+                options_.keeps_past || !store_.unused(),
+                options_.suspect_after_ns / kBeatsInASilence / 1000,
+                std::move(reader)};
+  wires_.send(source, encode(ways_[source].ask = ++asks_, ask));
+}
+
+void Upstream::on_state(size_t source, const State& state, uint64_t now_ns) {
+  if (state.verdict == Code::set_back) return on_other_history(source, state, now_ns);
+  if (state.verdict == Code::trimmed) return on_gap(source, state, now_ns);
+  if (state.verdict != Code::ok && state.verdict != Code::not_yet)
+    return leave(source, state.message, now_ns);
+  if (current_ != source) return consider(source, state, now_ns);
+  take_news(state, now_ns);
+  choose_how_to_copy(state, now_ns);
+}
+
+void Upstream::consider(size_t source, const State& state, uint64_t now_ns) {
+  const log::Cursor& tail = store_.tail();
+  if (state.newest.end + kBehindBytesMax < tail.end)
+    return leave(source, formatted("it has come only to entry {}", state.newest.position), now_ns);
+  const bool in_need = needs_another(now_ns);
+  const bool has_more =
+      current_ && state.newest.position > std::max(tail.position, said_->newest.position);
+  if (current_ && is_cut_off(state) && !(in_need && has_more))
+    return leave(source, "it hears of no leader", now_ns);
+  if (!in_need && state.leads) return leave(source, "", now_ns, kLeaderPauseNs);
+  if (!wants(source, now_ns)) return release(source);
+  follow(source, state, now_ns);
+}
+
+void Upstream::follow(size_t source, const State& state, uint64_t now_ns) {
+  if (current_ != source) {
+    if (current_) release(*current_);
+    if (said_) ++changes_;
+    options_.say(false, "copies from " + options_.sources[source]);
+  }
+  current_ = source;
+  Way& way = ways_[source];
+  way.phase = Way::Phase::followed;
+  way.failures = 0;
+  way.problem.clear();
+  for (Way& each : ways_) each.oldest.reset();
+  base_from_.reset();
+  gap_.clear();
+  cut_off_ns_ = reported_ns_ = 0;
+  take_news(state, now_ns);
+  ask(source, Want::send);
+}
+
+void Upstream::take_news(const State& state, uint64_t now_ns) {
+  // A mirror that has just started may not know the readers yet.
+  auto readers = state.news.readers || !said_ ? state.news.readers : said_->news.readers;
+  said_ = state;
+  said_->news.readers = std::move(readers);
+  ++states_;
+  if (!is_cut_off(state)) {
+    cut_off_ns_ = 0;
+  } else if (cut_off_ns_ == 0) {
+    cut_off_ns_ = now_ns;
+  }
+}
+
+// ---- Ends ----
+
+void Upstream::release(size_t source) {
+  wires_.hang_up(source);
+  ways_[source].phase = Way::Phase::idle;
+  ways_[source].ask = 0;
+  if (current_ != source) return;
+  current_.reset();
+  held_ns_ = 0;
+  if (std::exchange(reading_, Reading::no) != Reading::no) reader_->end();
+}
+
+// An empty `why` is no problem of that source.
+void Upstream::leave(size_t source, const std::string& why, uint64_t now_ns, uint64_t pause_ns) {
+  if (current_ == source) {
+    options_.say(true, formatted("has lost its source {}: {}", options_.sources[source], why));
+    for (Way& other : ways_) {
+      other.tried = false;
+      other.oldest.reset();
+      other.due_ns = std::min(other.due_ns, other.left_ns + kPauseNs);
+    }
+  } else if (!current_ && why != ways_[source].problem) {
+    options_.say(true, formatted("cannot copy from {}: {}", options_.sources[source], why));
+  }
+  release(source);
+  if (base_from_ == source) base_from_.reset();
+  Way& way = ways_[source];
+  way.problem = why;
+  way.tried = true;
+  way.oldest.reset();
+  way.left_ns = now_ns;
+  way.due_ns = now_ns + std::max(pause_ns, kPauseNs << std::min(way.failures, kDoublingsMax));
+  if (!why.empty()) ++way.failures;
+  dial_at_ns_ = 0;
+}
+
+void Upstream::stop(Error why) {
+  options_.say(true, "has stopped: " + why.message);
+  stopped_ = std::move(why);
+  for (size_t source = 0; source < ways_.size(); ++source) release(source);
+}
+
+// ---- For others ----
+
+bool Upstream::connected() const { return current_ && cut_off_ns_ == 0 && !held_for_long_; }
+
+News Upstream::news() const {
+  News news = said_ ? said_->news : News{};
+  news.depth = connected() ? news.depth + 1 : 0;
+  if (!connected()) news.leader = {};
+  if (news.committed < store_.state().committed()) {
+    news.committed = store_.state().committed();
+    news.committed_end = store_.state().committed_end();
+  }
+  return news;
+}
+
+void Upstream::describe(monitoring::MirroredLogStatus& status) const {
+  status.state = stopped_           ? "stopped"
+                 : !current_        ? "searching"
+                 : held_for_long_   ? "held"
+                 : cut_off_ns_ != 0 ? "cut_off"
+                                    : "following";
+  status.fault = stopped_ ? stopped_->message : gap_;
+  status.through = store_.state().committed();
+  if (connected()) {
+    const monitoring::MirrorLag lag = own_lag();
+    status.behind_entries = lag.behind_entries;
+    status.behind_bytes = lag.behind_bytes;
+    status.depth = said_->news.depth;
+  }
+  status.copies_by = reading_ == Reading::yes ? "verbs" : "tcp";
+  status.verbs_problem = verbs_problem_;
+  status.copied_bytes = store_.copied_bytes();
+  status.source_changes = changes_;
+  status.skipped_entries = skipped_;
+  for (size_t source = 0; source < ways_.size(); ++source)
+    status.sources.push_back({options_.sources[source], current_ == source, ways_[source].problem});
+}
+
+}  // namespace caisson::feed

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/mirror/mirrored_log.hpp"
+
+#include "base/clock.hpp"
+#include "base/text.hpp"
+#include "core/config/mirror_config.hpp"
+#include "core/feed/copies.hpp"
+
+namespace caisson::engine {
+
+namespace {
+
+// A reader tells the mirror nothing when it moves on.
+constexpr uint64_t kHeldLookNs = 1'000'000;
+
+}  // namespace
+
+Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
+                                                       const Surroundings& with) {
+  auto ring = MemoryRing::make(log.ring_bytes);
+  if (!ring) return fail(ring.error().code, "log '" + log.name + "': " + ring.error().message);
+  const auto to_no_peer = [](ReplicaId, const std::string&) { return false; };
+  auto archivist = Archivist::open(as_node(with.mirror), log, {to_no_peer, with.say}, true);
+  if (!archivist) return tl::unexpected(archivist.error());
+  auto opened = std::make_unique<MirroredLog>(log, with, std::move(*ring), std::move(*archivist));
+  return opened->start().map([&] { return std::move(opened); });
+}
+
+MirroredLog::MirroredLog(LogOptions log, const Surroundings& with, std::unique_ptr<MemoryRing> ring,
+                         std::unique_ptr<Archivist> archivist)
+    : options_(std::move(log)),
+      sources_(with.mirror.sources.size()),
+      adapter_(with.adapter),
+      wake_(with.wake),
+      ring_(std::move(ring)),
+      store_({with.mirror.cluster, options_.id}, ring_->data(), options_.ring_bytes),
+      archivist_(std::move(archivist)),
+      past_(store_.state(), archivist_ != nullptr ? &archivist_->catalog() : nullptr),
+      wires_(with.mirror.sources, with.dial, with.wake),
+      reader_(adapter_.reader()),
+      upstream_(upstream_options(with), store_, roster_, wires_, reader_.get()) {
+  waiting_room_.promise_calls();
+}
+
+feed::UpstreamOptions MirroredLog::upstream_options(const Surroundings& with) {
+  return {.mirror = with.mirror.name,
+          .log = options_.id,
+          .log_name = options_.name,
+          .sources = with.mirror.sources,
+          .suspect_after_ns = with.mirror.suspect_after_us * 1000,
+          .keeps_past = archivist_ != nullptr,
+          .say =
+              [say = with.say, this](bool warning, const std::string& text) {
+                say(warning, formatted("log {}: {}", name(), text));
+              },
+          .before_rebase = [this](Position base) { drop_through(base); }};
+}
+
+Result<void> MirroredLog::start() {
+  if (archivist_ == nullptr) return {};
+  const archive::Segments& found = archivist_->found();
+  past_.drop_through(found.empty() ? Position{} : found.front().before());
+  if (!found.empty()) store_.resume_after(found.back().end);
+  return archivist_->start(state(), wake_).map([&] { drop_through(past_.trimmed()); });
+}
+
+void MirroredLog::close() {
+  if (archivist_ != nullptr) archivist_->stop();
+  serving_ = false;
+  readable_ = Code::closed;
+  waiting_room_.wake_all();
+  const std::lock_guard lock(mutex_);
+  if (reader_ != nullptr) reader_->end();
+  for (size_t source = 0; source < sources_; ++source) wires_.hang_up(source);
+}
+
+// ---- Copying ----
+
+void MirroredLog::drop_through(Position p) {
+  if (archivist_ == nullptr) return;
+  past_.drop_through(std::max(p, past_.trimmed()));
+  archivist_->tell({past_.trimmed(), true}, state().committed());
+}
+
+void MirroredLog::await(std::vector<pollfd>& polled) const {
+  wires_.await(polled);
+  polled.push_back({reader_ != nullptr ? reader_->descriptor() : -1, POLLIN, 0});
+}
+
+MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now_ns) {
+  const std::lock_guard lock(mutex_);
+  const Position before = state().committed();
+  store_.set_hold(archivist_ != nullptr ? archivist_->hold() : holds_.lowest(now_ns).anywhere);
+  const bool taken = wires_.turn(upstream_, polled, now_ns);
+  const uint64_t due_ns = upstream_.poll(now_ns);
+  if (archivist_ != nullptr) drop_through(archivist_->expired());
+  if (const auto& why = upstream_.stopped()) {
+    serving_ = false;
+    if (why->code == Code::set_back) readable_ = Code::set_back;
+  }
+  const uint64_t mark = upstream_.news_mark();
+  const bool connection_changed = news_mark_.exchange(mark) % 2 != mark % 2;
+  const bool news = state().committed() != before || connection_changed || !serving_;
+  if (news) waiting_room_.wake_all();
+  return {taken ? due_ns : std::min(due_ns, now_ns + kHeldLookNs), news};
+}
+
+Result<void> MirroredLog::serves() const {
+  if (serving_) return {};
+  const std::lock_guard lock(mutex_);
+  const auto& why = upstream_.stopped();
+  if (!why || readable_ == Code::closed) return fail(Code::closed, "the mirror is closed");
+  // A follower must not take this for the verdict on its own history.
+  return fail(Code::closed, "the mirror has stopped: " + why->message);
+}
+
+feed::News MirroredLog::news() const {
+  const std::lock_guard lock(mutex_);
+  feed::News news = upstream_.news();
+  if (!options_.rights.readers.empty()) news.readers = options_.rights.readers;
+  return news;
+}
+
+// ---- Readers ----
+
+Code MirroredLog::check_seen(Token& seen) const {
+  if (seen.position == Position{}) return Code::ok;
+  Term held;
+  Code code = state().committed_term(seen.position, held);
+  if (code == Code::trimmed) {
+    log::EntryView entry;
+    code = entries(seen.position).peek(entry);
+    held = entry.cursor.term;
+  }
+  // Terms never fall within one history.
+  const bool passed_by = seen.term != Term{} && feed::newest_of(state()).term > seen.term;
+  if (code == Code::not_yet && seen.position > state().committed() && passed_by)
+    return Code::set_back;
+  // A reader that needs trimmed entries gets `trimmed` from its read.
+  if (code != Code::ok) return code == Code::trimmed ? Code::ok : code;
+  if (seen.term == Term{}) seen.term = held;
+  return held == seen.term ? Code::ok : Code::set_back;
+}
+
+Result<ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_view reader,
+                                                  uint64_t expires_ns) {
+  const std::lock_guard lock(mutex_);
+  const Position gone = trimmed();
+  if (from == Position{}) from = gone + 1;
+  if (from <= gone) {
+    return fail(Code::trimmed,
+                formatted("this mirror holds log '{}' from position {} on: begin there, or later",
+                          name(), gone + 1));
+  }
+  if (archivist_ != nullptr) return nullptr;
+  if (auto* const seat = holds_.take(Position{from.value - 1}, reader, expires_ns)) return seat;
+  return fail(Code::too_large,
+              formatted("log '{}' has {} readers, the most there can be: end one first", name(),
+                        kReadersMax));
+}
+
+Result<Position> MirroredLog::position_at(int64_t wall_ns) const {
+  if (archivist_ == nullptr)
+    return fail(Code::unsupported, "this mirror knows no times: give it an archive");
+  return position_by_time(state(), archivist_->catalog(), trimmed(), wall_ns);
+}
+
+monitoring::MirroredLogStatus MirroredLog::status() const {
+  const uint64_t now_ns = monotonic_ns();
+  monitoring::MirroredLogStatus status;
+  status.name = name();
+  status.id = options_.id;
+  status.ring_bytes = options_.ring_bytes;
+  status.trimmed = trimmed();
+  status.mirrors = roster_.rows(now_ns);
+  for (const ReaderHolds::Reader& reader : holds_.readers()) {
+    status.readers.push_back({reader.name, reader.nothing_above + 1, std::nullopt});
+    if (reader.expires_ns == ReaderHolds::kNone) continue;
+    status.readers.back().expires_in_ms =
+        (reader.expires_ns - std::min(reader.expires_ns, now_ns)) / 1'000'000;
+  }
+  if (archivist_ != nullptr) {
+    monitoring::LogStatus past;
+    archivist_->describe(past);
+    status.archive = std::move(past.archive);
+    status.retention = std::move(past.retention);
+  }
+  const std::lock_guard lock(mutex_);
+  upstream_.describe(status);
+  const bool lacks_marks = options_.retention_age_ms != 0 &&
+                           store_.copied_bytes() > options_.ring_bytes &&
+                           state().time_marks().committed().position == Position{};
+  if (lacks_marks && status.retention) {
+    status.retention->refused =
+        "retention_age drops nothing, because the log has no time marks: give its voters an "
+        "archive or a retention, or set retention_bytes here";
+  }
+  return status;
+}
+
+}  // namespace caisson::engine

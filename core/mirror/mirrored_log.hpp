@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One log of a mirror: its ring, its archive, the way to its sources, and what its readers need.
+#pragma once
+
+#include <mutex>
+
+#include "caisson/mirror.hpp"
+#include "core/engine/archivist.hpp"
+#include "core/engine/entry_source.hpp"
+#include "core/engine/fabrics/one_sided_feed.hpp"
+#include "core/engine/reader_holds.hpp"
+#include "core/mirror/memory_ring.hpp"
+#include "core/mirror/source_wires.hpp"
+
+namespace caisson::engine {
+
+class MirroredLog final : public feed::Source {
+ public:
+  struct Surroundings {
+    const MirrorOptions& mirror;
+    FeedAdapter& adapter;
+    SourceWires::Dial dial;
+    std::function<void()> wake;  // the Feeder
+    std::function<void(bool warning, const std::string& text)> say;
+  };
+  // `log` is one of as_node(). Codes of Mirror::open().
+  static Result<std::unique_ptr<MirroredLog>> open(const LogOptions& log, const Surroundings& with);
+  MirroredLog(LogOptions log, const Surroundings& with, std::unique_ptr<MemoryRing> ring,
+              std::unique_ptr<Archivist> archivist);
+  ~MirroredLog() override { close(); }
+  MirroredLog(const MirroredLog&) = delete;
+  MirroredLog& operator=(const MirroredLog&) = delete;
+
+  // ---- The thread of the Feeder ----
+  void await(std::vector<pollfd>& polled) const;
+  size_t descriptors() const { return sources_ + 1; }  // that await() adds
+  struct Turn {
+    uint64_t due_ns;
+    bool news;  // for readers
+  };
+  Turn turn(std::span<const pollfd> polled, uint64_t now_ns);
+
+  // ---- [any thread] ----
+  const LogOptions& options() const { return options_; }
+  const std::string& name() const override { return options_.name; }
+  const log::LogState& state() const override { return store_.state(); }
+  const archive::Catalog* archive() const override { return past_.archive(); }
+  Position trimmed() const override { return archivist_ ? past_.trimmed() : state().trimmed(); }
+  Result<void> serves() const override;
+  feed::News news() const override;
+  uint64_t news_mark() const override { return news_mark_.load(); }
+  bool leads() const override { return false; }
+  feed::Roster& roster() const override { return roster_; }
+  bool exposable() const override { return adapter_.configured(); }
+  Result<std::unique_ptr<feed::Exposure>> expose(const std::string& reader) const override {
+    return adapter_.expose(state(), reader);
+  }
+
+  // A reader gets no entry unless this is ok: closed · set_back.
+  Code readable() const { return readable_.load(); }
+  EntrySource entries(Position from) const { return {state(), from, past_}; }
+  // As Continuity::check(). After ok, `seen` has its term.
+  Code check_seen(Token& seen) const;
+  // As take_seat() of a replica. Null if the log has an archive, whose readers get copies.
+  Result<ReaderHolds::Seat*> take_seat(Position& from, std::string_view name, uint64_t expires_ns);
+  void give_back(ReaderHolds::Seat& seat) { holds_.give_back(seat); }
+  WaitingRoom& waiting_room() { return waiting_room_; }
+  Result<Position> position_at(int64_t wall_ns) const;
+  monitoring::MirroredLogStatus status() const;
+  void close();  // the Feeder has stopped
+
+ private:
+  Result<void> start();
+  feed::UpstreamOptions upstream_options(const Surroundings& with);
+  void drop_through(Position p);
+
+  const LogOptions options_;
+  const size_t sources_;
+  FeedAdapter& adapter_;
+  const std::function<void()> wake_;
+  const std::unique_ptr<MemoryRing> ring_;
+  mutable feed::Roster roster_;
+  ReaderHolds holds_;
+  WaitingRoom waiting_room_;
+  std::atomic<uint64_t> news_mark_{0};
+  std::atomic<Code> readable_{Code::ok};
+  std::atomic<bool> serving_{true};
+
+  // Held during a turn, so that a new reader's hold is in force before the next one.
+  mutable std::mutex mutex_;
+  feed::Store store_;
+  const std::unique_ptr<Archivist> archivist_;  // null: there is no archive
+  LogPast past_;
+  SourceWires wires_;
+  const std::unique_ptr<AwaitedRingReader> reader_;  // null: there is no adapter
+  feed::Upstream upstream_;
+};
+
+}  // namespace caisson::engine

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "core/mirror/source_wires.hpp"
+
+#include <utility>
+
+namespace caisson::engine {
+
+SourceWires::SourceWires(std::vector<std::string> addresses, Dial dial, std::function<void()> wake)
+    : addresses_(std::move(addresses)),
+      dial_(std::move(dial)),
+      wake_(std::move(wake)),
+      wires_(addresses_.size()) {}
+
+void SourceWires::dial(size_t source) {
+  wires_[source].dial = ++dials_;
+  dial_(addresses_[source], [this, source, number = dials_](auto socket) {
+    const std::lock_guard lock(mutex_);
+    dialled_.push_back({source, number, std::move(socket)});
+    wake_();
+  });
+}
+
+void SourceWires::send(size_t source, const std::string& frame) {
+  if (const auto& socket = wires_[source].socket) socket->send(feed::bytes_in(frame));
+}
+
+void SourceWires::hang_up(size_t source) { wires_[source] = {}; }
+
+void SourceWires::await(std::vector<pollfd>& polled) const {
+  for (const Wire& wire : wires_)
+    polled.push_back(wire.socket != nullptr ? wire.socket->awaited(!wire.held) : pollfd{-1, 0, 0});
+}
+
+void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
+  std::unique_lock lock(mutex_);
+  auto outcomes = std::exchange(dialled_, {});
+  lock.unlock();
+  for (Outcome& outcome : outcomes) {
+    Wire& wire = wires_[outcome.source];
+    if (wire.dial != outcome.dial) continue;
+    wire.dial = 0;
+    if (outcome.socket) {
+      wire.socket = std::make_shared<FeedSocket>(std::move(*outcome.socket));
+      upstream.on_connected(outcome.source, now_ns);
+    } else {
+      upstream.on_lost(outcome.source, outcome.socket.error(), now_ns);
+    }
+  }
+}
+
+void SourceWires::serve(size_t source, short ready, feed::Upstream& upstream, uint64_t now_ns) {
+  Wire& wire = wires_[source];
+  const auto socket = wire.socket;  // a frame may make Upstream hang up
+  if (socket == nullptr) return;
+  if (ready != 0) socket->flush();
+  if ((ready & ~POLLOUT) != 0 && !wire.held && socket->read()) upstream.on_bytes(source, now_ns);
+  while (const auto frame = socket->peek()) {
+    const bool taken = upstream.on_frame(source, *frame, now_ns);
+    if (wire.socket != socket) return;
+    wire.held = !taken;
+    if (wire.held) return;
+    socket->pop(*frame);
+  }
+  if (const auto& why = socket->ended()) upstream.on_lost(source, *why, now_ns);
+}
+
+bool SourceWires::turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns) {
+  for (size_t source = 0; source < wires_.size(); ++source)
+    serve(source, polled.empty() ? short{0} : polled[source].revents, upstream, now_ns);
+  take_dialled(upstream, now_ns);
+  return std::ranges::none_of(wires_, &Wire::held);
+}
+
+}  // namespace caisson::engine
