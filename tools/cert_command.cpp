@@ -24,6 +24,7 @@ struct CertMakeOptions {
   bool new_authority = false;
   unsigned node = 0;
   std::string client;
+  std::string mirror;
   std::string out;  // path without .crt and .key
   unsigned days = 365;
 };
@@ -68,8 +69,9 @@ Exit make_new_authority(const CertMakeOptions& options, bool json) {
 
 Exit run_cert_make(const CertMakeOptions& options, bool json) {
   if (options.new_authority) return make_new_authority(options, json);
-  if ((options.node == 0) == options.client.empty()) {
-    return report_usage("say for whom the certificate is: either --node N or --client NAME", json);
+  if (int{options.node != 0} + int{!options.client.empty()} + int{!options.mirror.empty()} != 1) {
+    return report_usage(
+        "say for whom the certificate is: either --node N or --client NAME or --mirror NAME", json);
   }
   if (options.out.empty())
     return report_usage("--out is needed: a path without .crt and .key", json);
@@ -79,7 +81,8 @@ Exit run_cert_make(const CertMakeOptions& options, bool json) {
   const engine::Identity identity =
       options.node != 0
           ? engine::Identity::of_node(*cluster, ReplicaId{static_cast<uint8_t>(options.node)})
-          : engine::Identity::of_client(*cluster, options.client);
+      : options.mirror.empty() ? engine::Identity::of_client(*cluster, options.client)
+                               : engine::Identity::of_mirror(*cluster, options.mirror);
   engine::Validity validity;
   validity.ends_in = std::chrono::hours(24) * options.days;
   const engine::KeyPairFiles files{options.out + ".crt", options.out + ".key"};
@@ -132,7 +135,7 @@ void add_cert(Commands& commands) {
   group->require_subcommand(1);
   auto make = std::make_shared<CertMakeOptions>();
   CLI::App* command = commands.add(
-      *group, "make", "make an authority, or a certificate for a node or a client",
+      *group, "make", "make an authority, or a certificate for a node, a client or a mirror",
       "  caisson cert make --authority D --client alice --out alice\n"
       "  caisson cert make --authority ca --new-authority\n"
       "  caisson cert make --authority ca --node 2 --out node-2\n\n"
@@ -146,6 +149,7 @@ void add_cert(Commands& commands) {
       ->needs(fresh);
   command->add_option("--node", make->node, "replica number")->check(CLI::Range(1, 63));
   command->add_option("--client", make->client, "name: 1 to 64 of A-Z a-z 0-9 - _ . @");
+  command->add_option("--mirror", make->mirror, "name, as of a client, but at most 56 long");
   command->add_option("--out", make->out, "path of the files, without .crt and .key");
   command->add_option("--days", make->days, "how long it is valid")
       ->check(CLI::Range(1, 36500))

@@ -12,8 +12,10 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/client_config.hpp"
+#include "core/config/sites.hpp"
 #include "core/links/certs.hpp"
 #include "tools/commands.hpp"
+#include "tools/init_files.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
@@ -26,6 +28,8 @@ namespace fs = std::filesystem;
 
 struct InitOptions {
   std::vector<std::string> hosts;
+  std::string standby;
+  uint64_t round_trip_ms = engine::kFarRoundTripUsDefault / 1000;
   std::string directory;
   uint16_t port = 7711;
   std::string data = "data";
@@ -62,22 +66,6 @@ std::string init_mistake(const InitOptions& options) {
   return "";
 }
 
-Result<PeerOptions> peer_named(const std::string& text, size_t index, uint16_t port) {
-  const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
-  const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
-  const auto address =
-      engine::parse_address(has_port ? text : engine::address_text(engine::plain_host(text), port));
-  if (!address) {
-    return fail(Code::invalid,
-                formatted("'{}' is no host: write NAME, NAME:PORT or [IPV6]:PORT", text));
-  }
-  PeerOptions peer;
-  peer.id = id_of(static_cast<unsigned>(index) + 1);
-  peer.host = address->host;
-  peer.port = address->port;
-  return peer;
-}
-
 // The settings that all nodes have in common.
 Result<EngineOptions> common_options(const InitOptions& options) {
   const auto uuid = random_uuid();
@@ -91,10 +79,18 @@ Result<EngineOptions> common_options(const InitOptions& options) {
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
   node.dpdk.ports = options.dpdk_ports;
   node.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
-  for (const std::string& host : options.hosts) {
-    const auto peer = peer_named(host, node.peers.size(), options.port);
-    if (!peer) return tl::unexpected(peer.error());
-    node.peers.push_back(*peer);
+  std::vector<std::string> hosts = options.hosts;
+  if (!options.standby.empty()) hosts.push_back(options.standby);
+  for (const std::string& host : hosts) {
+    const auto address = host_named(host, options.port);
+    if (!address) return tl::unexpected(address.error());
+    node.peers.push_back(
+        {id_of(static_cast<unsigned>(node.peers.size()) + 1), address->host, address->port, ""});
+  }
+  if (!options.standby.empty()) {
+    node.peers.back().spare = true;
+    node.peers.back().site = "far";
+    node.peers.back().round_trip_us = options.round_trip_ms * 1000;
   }
   for (const std::string& name : options.logs) {
     LogOptions& log = node.logs.emplace_back();
@@ -107,18 +103,6 @@ Result<EngineOptions> common_options(const InitOptions& options) {
     if (!options.no_archive) log.archive = archives / name;
   }
   return node;
-}
-
-// Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
-Result<void> make_home(const engine::KeyPairFiles& authority, const fs::path& home,
-                       const std::string& stem, const engine::Identity& identity) {
-  return make_directories(home)
-      .and_then([&] { return read_text(authority.certificate); })
-      .and_then([&](const std::string& text) { return write_text(home / "authority.crt", text); })
-      .and_then([&] {
-        return engine::issue_certificate(authority, identity,
-                                         {home / (stem + ".crt"), home / (stem + ".key")});
-      });
 }
 
 fs::path node_home(const fs::path& directory, ReplicaId id) {
@@ -145,9 +129,14 @@ Result<void> write_homes(const InitOptions& options, const EngineOptions& common
         std::ranges::count(std::span(common.peers).first(i), peer.host, &PeerOptions::host);
     if (node.metrics.port != 0)
       node.metrics.port = static_cast<uint16_t>(node.metrics.port + before);
-    if (!options.fabric_addresses.empty())
+    if (peer.spare) {
+      node.persistence = PersistenceMode::disk;
+      node.choose_fabric(FabricKind::tcp);
+      node.dpdk = {};
+    } else if (!options.fabric_addresses.empty()) {
       (options.fabric == "dpdk" ? node.dpdk.address : node.verbs.address) =
           options.fabric_addresses[i];
+    }
     const fs::path home = node_home(directory, peer.id);
     made = engine::check(node);
     if (made)
@@ -183,6 +172,13 @@ void print_homes(const fs::path& directory, const EngineOptions& common, bool js
                        {"authority", authority}});
   }
   std::printf("later starts leave out --create\n");
+  for (const LogOptions& log : common.logs) {
+    if (!common.peers.back().spare) break;
+    std::printf(
+        "admit the standby: caisson member add --config %s --log %s --replica %u --standby\n",
+        shell_word(client + "/client.toml").c_str(), log.name.c_str(),
+        unsigned{common.peers.back().id.value});
+  }
   std::printf("clients use: --config %s\nkeep %s secret: it admits nodes and clients\n",
               shell_word(client + "/client.toml").c_str(), shell_word(authority).c_str());
 }
@@ -191,22 +187,10 @@ Exit run_init(const InitOptions& options, bool json) {
   if (const std::string bad = init_mistake(options); !bad.empty()) return report_usage(bad, json);
   const auto common = common_options(options);
   if (!common) return report(common.error(), json);
-  const fs::path directory = options.directory;
-  std::error_code error;
-  const bool existed = fs::exists(directory, error);
-  if (existed && (!fs::is_directory(directory, error) || !fs::is_empty(directory, error))) {
-    return report(
-        {Code::exists, formatted("'{}' is not empty: name a new directory", options.directory)},
-        json);
-  }
-  if (const auto written = write_homes(options, *common); !written) {
-    for (const PeerOptions& peer : common->peers)
-      fs::remove_all(node_home(directory, peer.id), error);
-    for (const char* part : {"authority", "client"}) fs::remove_all(directory / part, error);
-    if (!existed) fs::remove(directory, error);
-    return report(written.error(), json);
-  }
-  print_homes(directory, *common, json);
+  const auto written =
+      fill_new_directory(options.directory, [&] { return write_homes(options, *common); });
+  if (!written) return report(written.error(), json);
+  print_homes(options.directory, *common, json);
   return Exit::ok;
 }
 
@@ -217,6 +201,7 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
   CLI::App* command = commands.add(
       group, "init", "write a directory for each machine of a new cluster, and one for clients",
       "  caisson cluster init --dir D alpha beta gamma\n"
+      "  caisson cluster init --dir D alpha beta gamma --standby far.example\n"
       "  caisson cluster init --dir D 10.0.0.1:7001 10.0.0.2:7002 [fd00::3]:7003\n"
       "  caisson cluster init --dir D --fabric verbs --persistence real --data /mnt/pmem0/caisson "
       "--archive /var/lib/caisson "
@@ -225,6 +210,12 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
   command->add_option("hosts", options->hosts, "NAME or NAME:PORT, as all machines reach it")
       ->required();
   add_directory(command, options->directory, "a new directory for the files");
+  CLI::Option* const standby = command->add_option("--standby", options->standby,
+                                                   "a host at another site, with TCP and a disk");
+  command->add_option("--round-trip-ms", options->round_trip_ms, "to that site, at most")
+      ->check(CLI::Range(engine::kFarRoundTripUsMin / 1000, uint64_t{3000}))
+      ->needs(standby)
+      ->capture_default_str();
   command->add_option("--port", options->port, "of hosts that name none")
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();

@@ -9,6 +9,9 @@ namespace caisson::tools {
 void add_node(Commands& commands);
 void add_cluster(Commands& commands);
 void add_cluster_init(Commands& commands, CLI::App& group);
+void add_mirror(Commands& commands);
+void add_mirror_init(Commands& commands, CLI::App& group);
+void add_mirror_status(Commands& commands, CLI::App& group);
 void add_append(Commands& commands);
 void add_read(Commands& commands);
 void add_log_position(Commands& commands);  // tail, trim

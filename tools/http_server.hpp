@@ -17,6 +17,9 @@ struct MHD_Daemon;
 
 namespace caisson::tools {
 
+inline constexpr unsigned kHttpNotFound = 404;
+inline constexpr unsigned kHttpUnavailable = 503;
+
 struct HttpAnswer {
   unsigned status = 200;
   std::string body;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `caisson node`: runs one replica in the foreground, until SIGTERM or SIGINT.
-#include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -34,18 +33,6 @@ struct NodeOptions {
   bool check = false;
   bool with_parent = false;
 };
-
-// Blocks the signals that end or refresh the node. This happens before the engine starts its
-// threads, so that only this thread takes these signals.
-sigset_t hold_back_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  sigaddset(&signals, SIGHUP);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  return signals;
-}
 
 void say_ready(const EngineOptions& options, bool json) {
   Json logs = Json::array();

@@ -14,9 +14,6 @@ namespace caisson::tools {
 
 namespace {
 
-constexpr unsigned kHttpNotFound = 404;
-constexpr unsigned kHttpUnavailable = 503;
-
 // The text of a scrape is used again for so many times the processor time that it took. However
 // many clients ask, writing it takes at most a twentieth of a core.
 constexpr uint64_t kScrapeReuse = 20;

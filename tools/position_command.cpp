@@ -38,7 +38,7 @@ struct StatusOptions {
 };
 
 Exit run_tail(const TailOptions& options, bool json) {
-  const auto cluster = chosen_cluster(options.choice);
+  const auto cluster = chosen_for_reading(options.choice, options.replica);
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);

@@ -47,6 +47,7 @@ void add_commands(Commands& commands, const std::vector<std::string>& program) {
   add_recover(commands);
   add_leader(commands);
   add_node(commands);
+  add_mirror(commands);
   add_log_files(commands);
   add_salvage(commands);
   add_backup(commands);

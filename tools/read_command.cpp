@@ -123,7 +123,7 @@ Exit run_read(const ReadOptions& options, bool json) {
   ReadSessionOptions session_options;
   if (const std::string bad = take_times(options, session_options); !bad.empty())
     return report_usage(bad, json);
-  const auto cluster = chosen_cluster(options.choice);
+  const auto cluster = chosen_for_reading(options.choice, options.replica);
   if (!cluster) return report(cluster.error(), json);
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
@@ -140,7 +140,8 @@ Exit run_read(const ReadOptions& options, bool json) {
   const auto history = open_history(options.history);
   if (!history) return report(history.error(), json);
   session_options.history = history->get();
-  if (options.from > 1) warn_of_a_gap(*cluster, (*log)->name, session_options.from);
+  if (options.from > 1 && !cluster->of_mirrors)
+    warn_of_a_gap(*cluster, (*log)->name, session_options.from);
   if (options.follow) end_on_signals();
   const InterruptScope on_signal([] { return told_to_end.load(); });
   ReadSession session(*cluster, session_options);

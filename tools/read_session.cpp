@@ -134,7 +134,7 @@ Result<void> ReadSession::deliver(const TakeEntry& take, const Pause& pause) {
     if (!page && page.error().code != Code::timed_out) {
       if (!request.link().answered()) return tl::unexpected(page.error());
       return fail(page.error().code,
-                  formatted("replica {}: {}", request.link().node(), page.error().message));
+                  client_.who(request.link().node()) + ": " + page.error().message);
     }
     auto more = page ? take_entries(*page, take) : true;
     if (more && *more && options_.follow) more = pause();

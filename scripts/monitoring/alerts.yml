@@ -175,6 +175,15 @@ groups:
           description: "The log goes on without them. Save them before the replica comes back empty."
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#acknowledged-entries-are-on-one-replica-only
 
+      - alert: CaissonReplicaGivenUp
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="given_up"})
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Log {{ $labels.log }} has gone on without replica {{ $labels.replica }}"
+          description: "Stop the node, and keep the entries that only it holds with caisson member readmit."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-old-primary-returns
+
       - alert: CaissonSalvageFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="salvage_full"})
         for: 10s
@@ -324,3 +333,41 @@ groups:
           summary: "Replica {{ $labels.node_id }} keeps orphans of log {{ $labels.log }}"
           description: "Look at them with caisson salvage list, and then resubmit or discard them."
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#orphans
+
+  - name: caisson-mirrors
+    rules:
+      - alert: CaissonMirrorDoesNotFollow
+        expr: caisson_mirror_following == 0 or caisson_mirror_fault == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} does not keep up with log {{ $labels.log }}"
+          description: "Its readers get no new entries, or its archive takes none. Run caisson mirror status."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+
+      - alert: CaissonMirrorSilent
+        expr: min by (cluster_id, mirror, log) (caisson_mirror_report_age_seconds) > 120
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} reports nothing of log {{ $labels.log }}"
+          description: "It has ended, or has no source. The members forget it after ten minutes."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+
+      - alert: CaissonMirrorSkips
+        expr: increase(caisson_mirror_skipped_entries_total[15m]) > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has skipped entries of log {{ $labels.log }}"
+          description: "No source had them any more. Give the members an archive, or the sources larger rings."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+
+      - alert: CaissonMirrorCertificateEnds
+        expr: caisson_mirror_certificate_remaining_seconds < 30 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of mirror {{ $labels.mirror }} ends within 30 days"
+          description: "Renew it with caisson cert renew."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#certificates-end

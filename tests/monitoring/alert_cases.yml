@@ -149,3 +149,20 @@ tests:
           - {labels: '{alertname="CaissonFlushesSlow", cluster_id="a", log="main", node_id="1", medium="disk"}', value: 1}
           - {labels: '{alertname="CaissonFlushHangs", cluster_id="a", log="main", node_id="1", medium="disk"}', value: 1}
           - {labels: '{alertname="CaissonOrphansWait", cluster_id="a", log="main", node_id="1"}', value: 1}
+
+  - name: a mirror is silent only if no node has a fresh report of it
+    interval: 1m
+    input_series:
+      - {series: 'caisson_build_info{cluster_id="a", node_id="1"}', values: 1x9}
+      - {series: 'caisson_health_level{cluster_id="a", node_id="1"}', values: 0x9}
+      - {series: 'caisson_mirror_report_age_seconds{cluster_id="a", node_id="1", log="l", mirror="moved"}', values: 0+60x9}
+      - {series: 'caisson_mirror_report_age_seconds{cluster_id="a", node_id="2", log="l", mirror="moved"}', values: 1x9}
+      - {series: 'caisson_mirror_report_age_seconds{cluster_id="a", node_id="1", log="l", mirror="dead"}', values: 0+60x9}
+      - {series: 'caisson_mirror_following{cluster_id="a", log="l", mirror="moved"}', values: 1 0 1x7}
+      - {series: 'caisson_mirror_following{cluster_id="a", log="l", mirror="lost"}', values: 0x9}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="CaissonMirrorSilent", cluster_id="a", log="l", mirror="dead"}', value: 1}
+          - {labels: '{alertname="CaissonMirrorDoesNotFollow", cluster_id="a", log="l", mirror="lost"}', value: 1}

@@ -3,6 +3,7 @@
 #include "core/metrics/exposition.hpp"
 
 #include "core/metrics/families.hpp"
+#include "core/metrics/mirror_families.hpp"
 #include "tests/monitoring/scrape.hpp"
 
 namespace caisson::test {
@@ -47,6 +48,7 @@ metrics::Reading full_reading() {
   standby.lag = {Position{95}, 5, 640, 250, false};
   reading.logs.push_back({log, 100, 12800, {{"committed", {}}}, {{"disk", {}, 0}}});
   reading.pollers_still_ns = {0};
+  reading.logs[0].status.mirrors = {{"west", "a:1", Position{90}, 10, 640, 500}};
   return reading;
 }
 
@@ -153,9 +155,19 @@ TEST(Exposition_R59, ManualListsEveryFamilyWithItsTypeLabelsAndHelp) {
   }
   std::string listed;
   for (const std::string& line : lines_of(read_file(source_file("docs/monitoring.md")))) {
+    if (line == "### Metrics of mirrors") break;
     if (line.starts_with("| `caisson_")) listed += line + "\n";
   }
   EXPECT_TRUE(listed == expected) << "the table has to be:\n" << expected;
+}
+
+TEST(Exposition_R59, ManualNamesEveryFamilyOfAMirror) {
+  const std::string page = read_file(source_file("docs/monitoring.md"));
+  const std::string part = page.substr(page.find("### Metrics of mirrors"));
+  for (const std::string& line : lines_of(metrics::text_of(monitoring::MirrorStatus{}))) {
+    if (!line.starts_with("# HELP ")) continue;
+    EXPECT_THAT(part, HasSubstr("`" + line.substr(7, line.find(' ', 7) - 7) + "`"));
+  }
 }
 
 }  // namespace

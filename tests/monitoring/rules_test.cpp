@@ -6,6 +6,7 @@
 
 #include "core/health/causes.hpp"
 #include "core/metrics/families.hpp"
+#include "core/metrics/mirror_families.hpp"
 #include "tests/monitoring/scrape.hpp"
 
 namespace caisson::test {
@@ -78,7 +79,8 @@ TEST(Alerts_R59, EachRuleExplainsItselfAndLinksToACaseThatExists) {
 }
 
 TEST(Alerts_R59, RulesNameOnlyMetricsThatExist) {
-  const std::string families = metrics::text_of(metrics::reading_of(EngineOptions{}));
+  const std::string families = metrics::text_of(metrics::reading_of(EngineOptions{})) +
+                               metrics::text_of(monitoring::MirrorStatus{});
   const auto names =
       matches_of(read_file(source_file(kRulesFile)), R"((caisson_\w+?)(_bucket)?\b)");
   ASSERT_FALSE(names.empty());

@@ -7,6 +7,7 @@
 #include "core/config/address.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
+#include "tools/shared/mirror_file.hpp"
 
 namespace caisson::tools {
 
@@ -36,6 +37,12 @@ Result<void> take_shape(const Result<monitoring::NodeStatus>& status, Cluster& c
 }  // namespace
 
 Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
+  if (names_mirrors(file)) {
+    return fail(Code::unsupported,
+                formatted("'{}' names mirrors, which serve only read, tail and mirror status: use "
+                          "the file of a node, or of a client of the nodes",
+                          file.string()));
+  }
   const auto text = engine::read_config_file(file);
   if (!text || !engine::is_client_config(*text)) return load_cluster_of_node(file);
   const auto options = engine::parse_client_config(*text, file.string(), engine::base_of(file));
@@ -64,8 +71,8 @@ Result<void> write_client_file(const Cluster& cluster) {
   return write_text(cluster.client_file(),
                     "# A client of this cluster. Every key is explained in "
                     "docs/configuration.md.\n\n[client]\naddresses = [" +
-                        addresses +
-                        "]\n\n[tls]\nca = \"authority.crt\"\ncertificate = \"client.crt\"\nkey = "
+                        addresses + "]\n" + (cluster.of_mirrors ? "mirrors = true\n" : "") +
+                        "\n[tls]\nca = \"authority.crt\"\ncertificate = \"client.crt\"\nkey = "
                         "\"client.key\"\n");
 }
 

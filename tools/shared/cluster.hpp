@@ -49,6 +49,7 @@ struct Cluster {
   std::filesystem::path node_file;
   std::optional<EngineOptions> node;
   std::string client_name = "cli";  // only without TLS
+  bool of_mirrors = false;          // the replicas are mirrors, and have no ids
   engine::ClusterUuid uuid{};
   FabricKind fabric = FabricKind::shm;
   PersistenceMode persistence = PersistenceMode::emulated;

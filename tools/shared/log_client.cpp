@@ -15,6 +15,7 @@ ClientOptions client_options_of(const Cluster& cluster, Clock::duration timeout,
                         .name = cluster.client_name,
                         .timeout_ns = nanoseconds_of(timeout),
                         .no_quorum_after_ns = no_quorum_after_ns};
+  options.mirrors = cluster.of_mirrors;
   for (const ClusterReplica& replica : cluster.replicas)
     options.addresses.push_back(engine::address_text(replica.host, replica.port));
   return options;
@@ -31,8 +32,9 @@ LogClient::LogClient(const Cluster& cluster, std::string log, ReplicaId only, St
     : context_(client_options_of(cluster, kCallTimeout, no_quorum_after_ns)),
       log_(context_, std::move(log), only) {
   if (stay == Stay::brief) context_.stay_briefly();
-  for (const ClusterReplica& replica : cluster.replicas)
-    context_.learn({{replica.host, replica.port}, replica.id, true});
+  for (const ClusterReplica& replica : cluster.replicas) {
+    if (!cluster.of_mirrors) context_.learn({{replica.host, replica.port}, replica.id, true});
+  }
   if (only != ReplicaId{} && !cluster.replica(only)) unknown_ = cluster.replica(only).error();
 }
 
@@ -44,7 +46,9 @@ Result<LogClient::Reached> LogClient::reach(Clock::duration timeout) {
       });
 }
 
-std::string LogClient::who() const { return formatted("replica {}", node()); }
+std::string LogClient::who(ReplicaId node) const {
+  return context_.of_mirrors() ? "the mirror" : formatted("replica {}", node);
+}
 
 Error LogClient::worded(const Error& error) const {
   if (delivery_.refused) return {error.code, who() + ": " + error.message};

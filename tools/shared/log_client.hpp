@@ -57,7 +57,8 @@ class LogClient {
         .map_error([this](const Error& error) { return worded(error); });
   }
   ReplicaId node() const { return delivery_.node; }  // that has got the last request
-  std::string who() const;
+  std::string who() const { return who(node()); }
+  std::string who(ReplicaId node) const;
   engine::RemoteLog& log() { return log_; }
   // The error as commands report it.
   Error worded(const Error& error) const;

@@ -6,6 +6,7 @@
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/replication/term_jump.hpp"
+#include "tools/shared/mirror_file.hpp"
 
 namespace caisson::tools {
 
@@ -45,6 +46,15 @@ std::string LogChoice::option() const {
 Result<Cluster> chosen_cluster(const LogChoice& choice) {
   return choice.configuration.empty() ? load_cluster(choice.directory)
                                       : load_cluster_of_file(choice.configuration);
+}
+
+Result<Cluster> chosen_for_reading(const LogChoice& choice, unsigned replica) {
+  if (choice.configuration.empty() || !names_mirrors(choice.configuration))
+    return chosen_cluster(choice);
+  if (replica == 0) return load_mirrors_of_file(choice.configuration);
+  return fail(Code::invalid,
+              "mirrors have no numbers: leave out --replica, and name the file of "
+              "the mirror that is to answer");
 }
 
 CLI::Option* add_position(CLI::App* command, const std::string& name, uint64_t& position,

@@ -26,6 +26,9 @@ struct LogChoice {
 };
 // not_found, invalid, wrong_version.
 Result<Cluster> chosen_cluster(const LogChoice& choice);
+// The same for a command that only reads, so that the file may name mirrors. `replica` is the
+// command's --replica.
+Result<Cluster> chosen_for_reading(const LogChoice& choice, unsigned replica);
 
 // --dir, which is required. An empty name is refused, because it most often comes from a shell
 // variable without a value.

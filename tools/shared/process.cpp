@@ -171,6 +171,16 @@ bool alive(const ProcessId& process) {
   return !error && std::distance(begin(tasks), end(tasks)) > 1;
 }
 
+sigset_t hold_back_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  return signals;
+}
+
 bool await_end(const sigset_t& signals, bool with_parent, const std::function<void()>& on_hangup) {
   const pid_t parent = getppid();
   const int fd = signalfd(-1, &signals, SFD_CLOEXEC);

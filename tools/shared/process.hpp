@@ -30,6 +30,9 @@ struct ProcessId {
 bool await_end(const sigset_t& signals, bool with_parent,
                const std::function<void()>& on_hangup = nullptr);
 
+// Blocks SIGTERM, SIGINT and SIGHUP for await_end(). Call it before other threads start.
+sigset_t hold_back_signals();
+
 // R running, S sleeping, T stopped by a signal, Z zombie …; '-': this process is gone.
 char process_state(const ProcessId& process);
 bool alive(const ProcessId& process);

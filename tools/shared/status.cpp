@@ -16,6 +16,7 @@
 #include "tools/shared/log_client.hpp"
 #include "tools/shared/lost_memory.hpp"
 #include "tools/shared/memory_trouble.hpp"
+#include "tools/shared/mirror_lags.hpp"
 
 namespace caisson::tools {
 
@@ -58,7 +59,8 @@ Json log_object(const std::vector<ReplicaReport>& reports, const ClusterLog& log
           {"ring_bytes", log.ring_bytes},
           {"leader", leader.value == 0 ? Json(nullptr) : Json(leader.value)},
           {"term", term.value},
-          {"committed", highest_committed(reports, log.name).value}};
+          {"committed", highest_committed(reports, log.name).value},
+          {"mirrors", lags_object(mirrors_of(reports, log.name))}};
 }
 
 // Names the orphans that wait for a decision (R15).
@@ -462,6 +464,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
       std::printf("  standby %u %s\n", unsigned{member.replica.value},
                   lag_text(view, *member.lag).c_str());
     }
+    print_lags(mirrors_of(reports, log.name));
   }
   const health::Health health = health_of(cluster, reports);
   std::printf("health: %s\n", health.level.c_str());

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tools/init_files.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/text.hpp"
+#include "core/config/address.hpp"
+#include "tools/shared/files.hpp"
+
+namespace caisson::tools {
+
+Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port) {
+  const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
+  const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
+  const auto address =
+      engine::parse_address(has_port ? text : engine::address_text(engine::plain_host(text), port));
+  if (address) return *address;
+  return fail(Code::invalid,
+              formatted("'{}' is no host: write NAME, NAME:PORT or [IPV6]:PORT", text));
+}
+
+Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,
+                       const std::string& stem, const engine::Identity& identity) {
+  return make_directories(home)
+      .and_then([&] { return read_text(authority.certificate); })
+      .and_then([&](const std::string& text) { return write_text(home / "authority.crt", text); })
+      .and_then([&] {
+        return engine::issue_certificate(authority, identity,
+                                         {home / (stem + ".crt"), home / (stem + ".key")});
+      });
+}
+
+Result<void> fill_new_directory(const std::filesystem::path& directory,
+                                const std::function<Result<void>()>& write) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const bool existed = fs::exists(directory, error);
+  if (existed && (!fs::is_directory(directory, error) || !fs::is_empty(directory, error))) {
+    return fail(Code::exists,
+                formatted("'{}' is not empty: name a new directory", directory.string()));
+  }
+  auto written = write();
+  if (written) return written;
+  const std::vector<fs::path> parts(fs::directory_iterator(directory, error), {});
+  for (const fs::path& part : parts) fs::remove_all(part, error);
+  if (!existed) fs::remove(directory, error);
+  return written;
+}
+
+}  // namespace caisson::tools

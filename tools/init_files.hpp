@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Shared parts of the commands that write a directory for each machine.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+#include <string>
+
+#include "core/config/client_config.hpp"
+#include "core/links/certs.hpp"
+
+namespace caisson::tools {
+
+// From NAME, NAME:PORT or [IPV6]:PORT. invalid.
+Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port);
+
+// Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
+Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,
+                       const std::string& stem, const engine::Identity& identity);
+
+// Calls `write` if the directory is empty or missing. After a failure it is so again. exists.
+Result<void> fill_new_directory(const std::filesystem::path& directory,
+                                const std::function<Result<void>()>& write);
+
+}  // namespace caisson::tools
