@@ -8,10 +8,12 @@ set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSIO
 set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop history_run load_run paced_load
   reads_run recipes_run samples scan_run tcp_floor)
 list(TRANSFORM timed APPEND .cpp)
-list(REMOVE_ITEM benchmarks main.cpp ${timed})
+set(model mirror_model.cpp model_member.cpp)
+list(REMOVE_ITEM benchmarks main.cpp ${timed} ${model})
+caisson_add_library(caisson_mirror_model SOURCES ${model} PUBLIC caisson_engine)
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
 caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>
-  PUBLIC caisson_shared caisson_bench_verbs)
+  PUBLIC caisson_shared caisson_bench_verbs caisson_mirror_model)
 set_target_properties(caisson_timed caisson_benchmarks PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
 target_compile_options(caisson_benchmarks PRIVATE $<$<CONFIG:Release>:-O1>)
 

@@ -281,6 +281,7 @@ void add_bench(Commands& commands) {
   add_bench_recipes(commands, *group);
   add_bench_member(commands, *group);
   add_bench_metrics(commands, *group);
+  add_bench_mirrors(commands, *group);
   add_bench_reads(commands, *group);
   add_bench_revoke(commands, *group);
   add_bench_transfer(commands, *group);

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/client_peers.hpp"
 
-#include <openssl/ssl.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include <thread>
 
 #include "base/clock.hpp"
+#include "bench/bare_tls.hpp"
 #include "bench/loopback_socket.hpp"
-#include "core/links/link_tls.hpp"
 #include "tools/shared/files.hpp"
 
 namespace caisson::bench {
@@ -39,43 +38,22 @@ class PeerProcesses {
   std::vector<tools::Spawned> started_;
 };
 
-class EchoEnd {
+class EchoEnd : public BareTls {
  public:
   EchoEnd(const engine::TlsContext& context, const LoopbackSocket& socket)
-      : socket_(socket), ssl_(SSL_new(context->native_handle()), &SSL_free) {
-    SSL_set_default_read_buffer_len(ssl_.get(), 2 * kClientLargeBytes);
-    // Four records leave with one system call, which makes a stream much faster.
-    BIO* const out = BIO_new(BIO_f_buffer());
-    BIO_set_write_buffer_size(out, 2 * kClientLargeBytes);
-    SSL_set_bio(ssl_.get(), BIO_new_socket(socket.fd(), BIO_NOCLOSE),
-                BIO_push(out, BIO_new_socket(socket.fd(), BIO_NOCLOSE)));
-  }
-  bool shake_hands(int (*as)(SSL*)) {
-    const bool shaken = as(ssl_.get()) == 1;
-    SSL_set_read_ahead(ssl_.get(), 1);  // one system call reads whole records
-    return shaken;
-  }
-  bool send(size_t bytes = kClientPayloadBytes) {
-    return SSL_write(ssl_.get(), bytes_.data(), static_cast<int>(bytes)) > 0 &&
-           BIO_flush(SSL_get_wbio(ssl_.get())) == 1;
-  }
+      : BareTls(context, socket.fd()), socket_(socket) {}
+  bool send(size_t bytes = kClientPayloadBytes) { return write(std::span(bytes_).first(bytes)); }
   // Waits for the next small payload, and drops the full records of a stream before it.
   bool receive() {
     if (!socket_.await_bytes()) return false;
     for (;;) {
-      const int bytes = SSL_read(ssl_.get(), bytes_.data(), SSL3_RT_MAX_PLAIN_LENGTH);
+      const int bytes = read(std::span(bytes_).first(SSL3_RT_MAX_PLAIN_LENGTH));
       if (bytes != SSL3_RT_MAX_PLAIN_LENGTH) return bytes > 0;
     }
-  }
-  std::string group() const {
-    const char* const name =
-        SSL_group_to_name(ssl_.get(), static_cast<int>(SSL_get_negotiated_group(ssl_.get())));
-    return name != nullptr ? name : "unknown";
   }
 
  private:
   const LoopbackSocket& socket_;
-  const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
   std::vector<char> bytes_ = std::vector<char>(kClientLargeBytes);
 };
 
