@@ -41,12 +41,22 @@ void Copier::begin(ReplicaId id, uint64_t now_ns) {
 void Copier::take_out_of_step(ReplicaId id) {
   FollowerState& peer = followers_[id];
   followers_.take_out_of_step(id);
-  peer.verified = counter_.last_handed();
+  if (c_.options.far.has(id)) keep_up(id);
+  peer.verified = followers_.trailing().has(id) ? counter_.committed() : counter_.last_handed();
   peer.caught_from = peer.posted;
   room_.forget();
 }
 
+// The fabric toward another site sends from the own ring, and only what complete_through() names.
+void Copier::keep_up(ReplicaId far) {
+  const Offset end =
+      followers_.trailing().has(far) ? counter_.committed().end : counter_.handed_end();
+  Offset& posted = followers_[far].posted;
+  if (posted < end) c_.endpoint.complete_through(just(far), false, posted = end);
+}
+
 uint32_t Copier::poll(uint64_t now_ns) {
+  for_each(followers_.in_step() & c_.options.far, [&](ReplicaId id) { keep_up(id); });
   const ReplicaSet behind = followers_.all() - followers_.in_step();
   if (behind.empty()) [[likely]]
     return 0;
@@ -103,7 +113,9 @@ uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
     followers_.unseal(id, 0);
     return 1;
   }
-  const Offset until = std::min(counter_.own_readable(), followers_.room_of(id));
+  const bool trails = followers_.trailing().has(id);
+  const Offset last = trails ? counter_.committed().end : writer_.fanned_end();
+  const Offset until = std::min({counter_.own_readable(), followers_.room_of(id), last});
   const uint64_t wanted = until > peer.posted ? until - peer.posted : 0;
   uint64_t bytes = std::min(wanted, allowance_bytes_) / kCacheLineBytes * kCacheLineBytes;
   if (bytes < std::min(wanted, kPieceBytesMin)) bytes = 0;
@@ -117,7 +129,8 @@ uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
     peer.posted = peer.posted + bytes;
     c_.endpoint.complete_through(just(id), false, peer.posted);
   }
-  if (peer.posted == writer_.fanned_end() && !writer_.has_staged()) {
+  const bool has_room = !trails || writer_.fanned_end() <= followers_.room_of(id);
+  if (peer.posted >= last && has_room && !writer_.has_staged()) {
     followers_.put_in_step(id);
     room_.forget();  // this follower limits appends, too, from now on
   }

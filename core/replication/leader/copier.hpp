@@ -25,6 +25,7 @@ class Copier {
   bool own_log_corrupt() const { return corrupt_; }
 
  private:
+  void keep_up(ReplicaId far);
   void raise_allowance(uint64_t now_ns);
   uint32_t copy(ReplicaId id, uint64_t now_ns);
   Offset verify(FollowerState& peer, Offset end, uint64_t now_ns);

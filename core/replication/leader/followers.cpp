@@ -12,10 +12,13 @@ Followers::Followers(Context& context, Term term, const Milestones& milestones, 
   const log::Membership& view = c_.membership();
   for_each(view.electors() & c_.options.far,
            [&](ReplicaId id) { (*this)[id].retry_ns = now_ns + c_.retry_ns(id); });
-  // Otherwise appends would wait for some round trips to the other site.
+  // A standby that holds this view has trailed since, if it is far from every voter that may have
+  // led.
+  if (!view.settled() || !(view.electors() & c_.options.far).empty()) return;
   for_each(view.standbys & c_.options.far, [&](ReplicaId id) {
     const control::StandbyHolds& said = c_.standbys_hold[id.value];
-    if (said.birth == view.births[id.value]) (*this)[id].held = {said.end, said.position, 0};
+    if (said.birth == view.births[id.value] && said.position >= c_.state.view_position())
+      (*this)[id].held = {said.end, said.position, 0};
   });
 }
 
@@ -75,6 +78,7 @@ void Followers::follow_view() {
   const ReplicaSet members = view.members() - just(c_.options.self);
   departed_ = all_ - members;
   all_ = members | departed_;
+  trailing_ = c_.options.far - view.electors();
   // If the view names another region of a member than before, nothing is known of the new region
   // yet.
   for_each(members, [&](ReplicaId id) {

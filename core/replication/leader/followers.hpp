@@ -63,6 +63,10 @@ class Followers {
   ReplicaSet in_step() const { return in_step_; }
   void put_in_step(ReplicaId id) { in_step_.add(id); }
   void take_out_of_step(ReplicaId id) { in_step_.remove(id); }
+  // The replicas at another site that have no vote. They get only committed entries, so that a
+  // later leader has nothing to remove from such a standby, and may take appends before it has
+  // reached it.
+  ReplicaSet trailing() const { return trailing_; }
   bool attached(ReplicaId id) const { return (*this)[id].phase == FollowerPhase::attached; }
   ReplicaSet attached() const;  // this replica included
 
@@ -98,6 +102,7 @@ class Followers {
   const Milestones& milestones_;
   ReplicaSet all_;
   ReplicaSet in_step_;
+  ReplicaSet trailing_;
   ReplicaSet departed_;
   uint64_t departed_ns_ = 0;  // when they were removed
   uint64_t looked_ns_ = 0;

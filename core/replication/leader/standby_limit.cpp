@@ -103,7 +103,7 @@ bool StandbyLimit::watch(uint64_t now_ns) {
   return late;
 }
 
-// Only committed entries are named, because the next leader may remove others from the standby.
+// A new standby may still hold entries that it got as a learner, and that are not committed yet.
 void StandbyLimit::tell_voters(uint64_t now_ns) {
   constexpr uint32_t kRoundsOfARepetition = 10;
   const ReplicaSet far = standbys_ & c_.options.far;

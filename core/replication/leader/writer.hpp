@@ -79,7 +79,7 @@ class Writer {
     fan_staging();
     if (fanned_end_ == counter_.handed_end() || c_.state.tail() != c_.state.batch_tail()) return;
     if (counter_.full()) return;
-    const ReplicaSet in_step = followers_.in_step();
+    const ReplicaSet in_step = followers_.in_step() - followers_.trailing();
     c_.endpoint.complete_through(in_step, true, fanned_end_);
     for_each(in_step, [&](ReplicaId id) { followers_[id].posted = fanned_end_; });
     counter_.note_handed();
