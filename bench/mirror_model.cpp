@@ -128,6 +128,7 @@ Result<std::unique_ptr<MirrorModel>> MirrorModel::make(const ModelOptions& optio
       continue;
     }
     std::vector<size_t> sources = feed::ancestors_of(host, options.fan_out);
+    if (options.cycle && host == 0) sources = {options.mirrors - 1};
     for (size_t i = 0; i < options.members; ++i)
       sources.push_back(model->host_of_member((host + i) % options.members));
     auto copier = std::make_unique<Copier>(*model, host, std::move(sources), std::move(*ring));

@@ -21,6 +21,7 @@ struct ModelOptions {
   uint64_t latency_ns = 100'000;
   uint64_t ring_bytes = uint64_t{2} << 20;
   uint64_t member_ring_bytes = uint64_t{8} << 20;
+  bool cycle = false;  // the first mirror prefers the last one to the members
 };
 
 class MirrorModel {

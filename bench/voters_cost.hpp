@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The cost of two mirrors and a far standby to the voters. Two clusters take turns: one has them, and
-// one has not.
+// The cost of two mirrors and a far standby to the voters. Two clusters take turns: one has them,
+// and one has not.
 #pragma once
 
 #include "bench/made_network.hpp"

@@ -120,6 +120,13 @@ Held held_by(const Cluster& cluster, ReplicaId id) {
 void print_recovery_way_on(const Subject& subject) {
   const Cluster& cluster = subject.cluster;
   std::printf("now start it:\n%s", command_lines({start_command(cluster, subject.id())}).c_str());
+  const bool sees_all = std::ranges::none_of(
+      cluster.replicas, [&](const ClusterReplica& one) { return cluster.data(one.id).empty(); });
+  if (!sees_all) {
+    std::printf(
+        "a replica on another machine that still has its region comes back, with the "
+        "entries that only it holds, by: caisson member readmit --config ITS-FILE\n");
+  }
   std::vector<std::string> empty, back;
   for (const ClusterReplica& other : cluster.replicas) {
     if (other.id == subject.id() || other.spare) continue;

@@ -163,6 +163,9 @@ Result<Resubmitted> Resubmission::run() {
   if (const auto known = survey(); !known) return tl::unexpected(known.error());
   if (const auto appended = append(); !appended) {
     if (stream_) stream_->abandon();
+    if (appended.error().code == Code::exists)
+      return fail(Code::exists,
+                  formatted("record {} stays: {}", record_, appended.error().message));
     return fail(appended.error().code,
                 formatted("record {} stays; repeat the command, which appends no entry twice: {}",
                           record_, appended.error().message));

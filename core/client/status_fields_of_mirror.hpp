@@ -2,6 +2,7 @@
 // The part of the table in status_fields.hpp that describes a mirror.
 #pragma once
 
+#include "caisson/mirror_status.hpp"
 #include "core/client/status_fields.hpp"
 
 namespace caisson::engine::status_table {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "caisson/status.hpp"
+#include "caisson/mirror_status.hpp"
 
 namespace caisson::engine {
 

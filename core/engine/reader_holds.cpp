@@ -44,7 +44,7 @@ void ReaderHolds::give_back(Seat& seat) {
   seat.nothing_above_.store(kNone, std::memory_order_release);
 }
 
-ReaderHolds::Lowest ReaderHolds::lowest(uint64_t now_ns) {
+ReaderHolds::Lowest ReaderHolds::lowest(uint64_t now_ns, Position gone) {
   Lowest lowest;
   const uint32_t used = used_.load(std::memory_order_acquire);
   for (uint32_t i = 0; i < used; ++i) {
@@ -56,6 +56,7 @@ ReaderHolds::Lowest ReaderHolds::lowest(uint64_t now_ns) {
       continue;
     }
     const Position held = seat.nothing_above();
+    if (held < gone) continue;
     lowest.anywhere = std::min(lowest.anywhere, held);
     if (seat.in_ring_.load(std::memory_order_acquire))
       lowest.in_ring = std::min(lowest.in_ring, held);

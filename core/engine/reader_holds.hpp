@@ -66,8 +66,8 @@ class ReaderHolds {
     Position anywhere{kNone};
     Position in_ring{kNone};
   };
-  // Ends the holds that have expired.
-  Lowest lowest(uint64_t now_ns);
+  // Ends the holds that have expired. A reader that needs an entry through `gone` holds nothing.
+  Lowest lowest(uint64_t now_ns, Position gone = {});
 
  private:
   static constexpr uint64_t kExpired = 0;

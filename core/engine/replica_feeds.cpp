@@ -21,6 +21,8 @@ class ReplicaSource final : public feed::Source {
   Result<void> serves() const override {
     if (log_.closed()) return fail(Code::closed, "its replica is closed");
     if (log_.poisoned()) return fail(Code::damaged, "its region, or a page of it, is gone");
+    if (log_.conditions().present().leader == ReplicaId{} && log_.published().given_up)
+      return fail(Code::wrong_view, "its replica was given up by a takeover or a recovery");
     return {};
   }
   feed::News news() const override {

@@ -100,6 +100,7 @@ std::string encode(uint64_t number, const State& state) {
   }
   out.set_exposable_bytes(state.exposable_bytes);
   out.set_exposure(state.exposure);
+  out.mutable_path()->Assign(state.news.path.begin(), state.news.path.end());
   return framed(Kind::state, number, out);
 }
 
@@ -135,10 +136,11 @@ Result<State> decode_state(Bytes body) {
   if (!parse(body, in) || !sound(in.oldest()) || !sound(in.newest()) || in.leader() > kReplicaIdMax)
     return refuse("State");
   const auto verdict = control::code_from_wire(in.verdict());
-  if (!verdict) return refuse("State");
+  if (!verdict || static_cast<uint32_t>(in.path_size()) > kDepthMax) return refuse("State");
   News news{in.depth(), ReplicaId{static_cast<uint8_t>(in.leader())}, Position{in.log_committed()},
             Offset{in.log_end()}, std::nullopt};
   if (in.knows_readers()) news.readers.emplace(in.readers().begin(), in.readers().end());
+  news.path.assign(in.path().begin(), in.path().end());
   return State{*verdict,
                plain_text(in.message(), kMessageBytesMax),
                cursor_of(in.oldest()),

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "caisson/status.hpp"
+#include "caisson/mirror_status.hpp"
 #include "core/log/ring.hpp"
 
 namespace caisson::feed {
@@ -31,7 +31,7 @@ static_assert(sizeof(Prefix) == 24 && offsetof(Prefix, ask) == 8);
 // The largest entry fits.
 inline constexpr size_t kBodyBytesMax = (size_t{1} << 20) + (size_t{64} << 10);
 inline constexpr size_t kMirrorsListedMax = 1024;  // of one log, in a Report and in a status
-// A source at this depth counts as cut off, which ends a cycle of mirrors.
+// A source at this depth counts as cut off.
 inline constexpr uint32_t kDepthMax = 1024;
 
 struct Frame {
@@ -68,6 +68,8 @@ struct News {
   Offset committed_end;
   // The clients that may read; "*" is every client. Nothing: not known.
   std::optional<std::vector<std::string>> readers;
+  // The hashes of the names of the mirrors through which the entries come, the source last.
+  std::vector<uint64_t> path{};
   bool operator==(const News&) const = default;
 };
 

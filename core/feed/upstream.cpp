@@ -22,10 +22,18 @@ constexpr uint32_t kDoublingsMax = 5;
 constexpr uint64_t kLeaderPauseNs = 30'000'000'000;
 // Two mirrors with one source are about as far, so a better source may be a little behind.
 constexpr uint64_t kBehindBytesMax = uint64_t{1} << 20;
+constexpr uint64_t kCyclePauseNs = 8'000'000'000;  // at most
 constexpr uint64_t kBeatsInASilence = 4;
 
 bool is_cut_off(const State& state) {
   return state.news.depth == 0 || state.news.depth >= kDepthMax;
+}
+
+// FNV-1a, which is the same on every machine.
+uint64_t hash_of_name(std::string_view name) {
+  uint64_t hash = 0xcbf29ce484222325U;
+  for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
+  return hash;
 }
 
 }  // namespace
@@ -33,6 +41,7 @@ bool is_cut_off(const State& state) {
 Upstream::Upstream(UpstreamOptions options, Store& store, const Roster& followers, Wires& wires,
                    RingReader* reader)
     : options_(std::move(options)),
+      name_hash_(hash_of_name(options_.mirror)),
       store_(store),
       followers_(followers),
       wires_(wires),
@@ -137,12 +146,27 @@ void Upstream::ask(size_t source, Want want, std::string reader) {
 
 void Upstream::on_state(size_t source, const State& state, uint64_t now_ns) {
   if (state.verdict == Code::set_back) return on_other_history(source, state, now_ns);
+  if (std::ranges::count(state.news.path, name_hash_) != 0) {
+    // Both ends of a new cycle leave it at once, and must not come back at the same time.
+    return leave(source, "it copies from this mirror, or from another one with its name", now_ns,
+                 kPauseNs + (name_hash_ ^ now_ns) % kCyclePauseNs);
+  }
+  // Its further entries may be those that a takeover has given up.
+  const bool doubtful = is_cut_off(state) && state.newest.position > store_.tail().position;
+  if (doubtful && current_ != source && !is_last_resort(source))
+    return leave(source, "it hears of no leader", now_ns);
   if (state.verdict == Code::trimmed) return on_gap(source, state, now_ns);
   if (state.verdict != Code::ok && state.verdict != Code::not_yet)
     return leave(source, state.message, now_ns);
   if (current_ != source) return consider(source, state, now_ns);
   take_news(state, now_ns);
   choose_how_to_copy(state, now_ns);
+}
+
+bool Upstream::is_last_resort(size_t source) const {
+  return std::ranges::all_of(ways_, [&](const Way& way) {
+    return way.tried || way.phase == Way::Phase::followed || &way == &ways_[source];
+  });
 }
 
 void Upstream::consider(size_t source, const State& state, uint64_t now_ns) {
@@ -169,7 +193,8 @@ void Upstream::follow(size_t source, const State& state, uint64_t now_ns) {
   Way& way = ways_[source];
   way.phase = Way::Phase::followed;
   way.failures = 0;
-  way.problem.clear();
+  // The worse sources are not asked again, so their problems would grow stale.
+  for (Way& worse : std::span(ways_).subspan(source)) worse.problem.clear();
   for (Way& each : ways_) each.oldest.reset();
   base_from_.reset();
   gap_.clear();
@@ -188,6 +213,7 @@ void Upstream::take_news(const State& state, uint64_t now_ns) {
     cut_off_ns_ = 0;
   } else if (cut_off_ns_ == 0) {
     cut_off_ns_ = now_ns;
+    for (Way& way : ways_) way.tried = false;
   }
 }
 
@@ -241,6 +267,8 @@ News Upstream::news() const {
   News news = said_ ? said_->news : News{};
   news.depth = connected() ? news.depth + 1 : 0;
   if (!connected()) news.leader = {};
+  if (!current_ || news.path.size() == kDepthMax) news.path.clear();
+  news.path.push_back(name_hash_);
   if (news.committed < store_.state().committed()) {
     news.committed = store_.state().committed();
     news.committed_end = store_.state().committed_end();

@@ -86,6 +86,7 @@ class Upstream {
   bool needs_another(uint64_t now_ns) const;
   void ask(size_t source, Want want, std::string reader = {});
   void on_state(size_t source, const State& state, uint64_t now_ns);
+  bool is_last_resort(size_t source) const;
   void consider(size_t source, const State& state, uint64_t now_ns);
   void follow(size_t source, const State& state, uint64_t now_ns);
   void take_news(const State& state, uint64_t now_ns);
@@ -106,6 +107,7 @@ class Upstream {
   monitoring::MirrorLag own_lag() const;
 
   const UpstreamOptions options_;
+  const uint64_t name_hash_;
   Store& store_;
   const Roster& followers_;
   Wires& wires_;

@@ -59,6 +59,7 @@ void Upstream::on_other_history(size_t source, const State& state, uint64_t now_
   const log::Cursor& tail = store_.tail();
   if (state.newest.term <= tail.term)
     return leave(source, "it has another history, which is no newer than this mirror's", now_ns);
+  take_news(state, now_ns);  // it may not know yet which clients may read
   stop(
       {Code::set_back,
        formatted("the log at {} lacks entry {} of term {}, which this mirror holds, because it was "

@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "caisson/status.hpp"
+#include "caisson/mirror_status.hpp"
 #include "core/metrics/exposition.hpp"
 
 namespace caisson::metrics {

@@ -90,7 +90,8 @@ void MirroredLog::await(std::vector<pollfd>& polled) const {
 MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now_ns) {
   const std::lock_guard lock(mutex_);
   const Position before = state().committed();
-  store_.set_hold(archivist_ != nullptr ? archivist_->hold() : holds_.lowest(now_ns).anywhere);
+  store_.set_hold(archivist_ != nullptr ? archivist_->hold()
+                                        : holds_.lowest(now_ns, state().trimmed()).anywhere);
   const bool taken = wires_.turn(upstream_, polled, now_ns);
   const uint64_t due_ns = upstream_.poll(now_ns);
   if (archivist_ != nullptr) drop_through(archivist_->expired());

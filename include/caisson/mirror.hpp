@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "caisson/mirror_status.hpp"
 #include "caisson/options.hpp"
-#include "caisson/status.hpp"
 #include "caisson/subscription.hpp"
 #include "caisson/types.hpp"
 

@@ -94,6 +94,23 @@ TEST_F(FarPeer_R56, ANewLeaderTakesAppendsBeforeItHasReachedTheStandby) {
             Code::ok);
 }
 
+// A later leader may acknowledge other entries at these positions, and never reach the standby.
+TEST_F(FarPeer_R56, AStandbyGetsNoEntryThatIsNotCommitted) {
+  admit(&MemberChange::standby, &Members::standbys);
+  append(10);
+  expect_all_at(kFar);
+  for (int id = 1; id < kFar; ++id) {
+    if (id != led.leader) led.cluster.close(id);
+  }
+  const auto used_at = [&](int id) { return led.cluster.log(id).status()->used_bytes; };
+  // Over shared memory, the ring of a closed follower takes entries until the leader has noticed.
+  const std::string large(10'000, '.');
+  ASSERT_TRUE(led.cluster.until([&] {
+    return led.appender->append(bytes_of(large), {.timeout_ns = kSecondNs / 2}).code != Code::ok;
+  }));
+  EXPECT_GE(used_at(led.leader), used_at(kFar) + large.size());
+}
+
 TEST_F(FarPeer_R56, OldVotersThatReturnLearnThatTheyWereGivenUp) {
   admit(&MemberChange::standby, &Members::standbys);
   append(10);
@@ -113,6 +130,17 @@ TEST_F(FarPeer_R56, OldVotersThatReturnLearnThatTheyWereGivenUp) {
     EXPECT_FALSE(led.cluster.log(id).leadership().is_self);
   }
   EXPECT_EQ(led.cluster.log(kFar).leadership().term, term);
+  MirrorOptions options;
+  options.cluster = far.cluster;
+  options.name = "west";
+  options.sources = {"127.0.0.1:" + std::to_string(far.peers[0].port)};
+  options.logs = {{"main", 1}};
+  options.tls.enabled = false;
+  options.log_level = far.log_level;
+  const auto mirror = Mirror::open(options).value();
+  EXPECT_TRUE(led.cluster.until([&] {
+    return mirror->status_json().find("given up") != std::string::npos;
+  })) << "an old voter feeds no mirror";
 }
 
 // A planned move to the other site and back. Each voter has a writer on either fabric in turn.

@@ -133,6 +133,23 @@ TEST_F(Mirrors_R57, ReadsAreInPlaceAndHoldTheMirrorButNoMember) {
   EXPECT_EQ(mirror->subscribe("other", Position{1}).error().code, Code::not_found);
 }
 
+TEST_F(Mirrors_R57, AReaderThatWasOvertakenHoldsNothing) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  append(kLap / 2);
+  ASSERT_TRUE(led->cluster.until([&] { return led->log().trim(last) == Code::ok; }));
+  MirrorOptions options = options_of(1);
+  options.sources.resize(1);
+  const auto mirror = must(Mirror::open(options));
+  const auto early = must(mirror->subscribe("main", Position{1}));
+  const auto first = ready(options_of(0));
+  for (int round = 0; round < 8 && !HasFailure(); ++round) {
+    append(kLap / 4);
+    await(*mirror);
+  }
+  Entry entry;
+  EXPECT_EQ(early->next(entry), Code::trimmed);
+}
+
 TEST_F(Mirrors_R57, AnArchiveGetsThePastAndSurvivesARestart) {
   ASSERT_NO_FATAL_FAILURE(start([](LogOptions& log, const std::string& home) {
     log.archive = home + "/archive";

@@ -61,6 +61,26 @@ TEST(Feed_R57, AMirrorPassesOverASourceOfTheOldHistory) {
   EXPECT_EQ(all.held_by(0), (Texts{"both", "new"}));
 }
 
+TEST(Feed_R57, AnOldVoterThatHearsOfNoLeaderIsTheLastResort) {
+  Simulated all({.members = 2});
+  all.commit(1, "both");
+  all.append(0, 1, "given up");
+  all.append(1, 9, "new");
+  for (const size_t member : {0U, 1U}) all->member(member).commit();
+  all->member(0).tell(false, false);
+  all->run_for(5000 * kMs);
+  EXPECT_EQ(all.held_by(0), (Texts{"both", "new"}));
+}
+
+TEST(Feed_R57, WithoutAnyLeaderAMirrorStillGetsTheCommittedEntries) {
+  Simulated all({.members = 3, .mirrors = 3});
+  all.commit(1, "committed");
+  for (const size_t member : {0U, 1U}) all->member(member).tell(false, false);
+  all->set_life(all->host_of_member(2), Life::silent);
+  all->run_for(15'000 * kMs);
+  EXPECT_EQ(all.held_by(2), all.committed);
+}
+
 // A one-sided read asks no source whether the histories agree.
 TEST(Feed_R57, AStoreTakesNoEntryOfAnotherHistory) {
   Simulated all({.members = 2});

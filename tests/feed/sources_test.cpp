@@ -51,6 +51,25 @@ TEST(Sources_R57, SilenceIsNotTakenForBeingUpToDate) {
   EXPECT_EQ(all->status(2).behind_entries, 0U);
 }
 
+TEST(Sources_R57, MirrorsThatNameEachOtherSettleOnAMember) {
+  for (const size_t mirrors : {2U, 5U}) {
+    Simulated all({.mirrors = mirrors, .cycle = true});
+    all.load_for(100);
+    all->run_for(30'000 * kMs);
+    const auto changes = [&] {
+      return all->status(0).source_changes + all->status(1).source_changes;
+    };
+    const uint64_t before = changes();
+    all.load_for(100);
+    all->run_for(60'000 * kMs);
+    EXPECT_EQ(changes(), before);
+    for (size_t mirror = 0; mirror < mirrors; ++mirror) {
+      EXPECT_EQ(all->status(mirror).state, "following");
+      EXPECT_EQ(all.held_by(mirror), all.committed);
+    }
+  }
+}
+
 TEST(Sources_R57, AMemberKnowsTheLagOfEachMirror) {
   Simulated all({.mirrors = 6, .fan_out = 2});
   all.load_for(100);

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "caisson/client.hpp"
-#include "caisson/status.hpp"
+#include "caisson/mirror_status.hpp"
 #include "tools/shared/cluster.hpp"
 
 namespace caisson::tools {
