@@ -70,11 +70,10 @@ std::vector<std::string> sources_of(size_t index, size_t fan_out, const MirrorHo
   std::vector<std::string> sources;
   for (const size_t above : feed::ancestors_of(index, fan_out))
     sources.push_back(engine::address_text(hosts[above].host, hosts[above].port));
-  const auto voters = std::span(
-      members.begin(),
-      std::ranges::stable_partition(members, std::logical_not(), &ClusterReplica::spare).begin());
-  if (!voters.empty())
-    std::ranges::rotate(voters, voters.begin() + ptrdiff_t(index % voters.size()));
+  const auto spares = std::stable_partition(members.begin(), members.end(),
+                                            [](const ClusterReplica& one) { return !one.spare; });
+  if (const ptrdiff_t voters = spares - members.begin(); voters != 0)
+    std::rotate(members.begin(), members.begin() + static_cast<ptrdiff_t>(index) % voters, spares);
   for (const ClusterReplica& member : members)
     sources.push_back(engine::address_text(member.host, member.port));
   return sources;

@@ -14,7 +14,7 @@ inline constexpr size_t kAncestorsMax = 8;
 // The mirrors from which this one may copy, the nearest first.
 inline std::vector<size_t> ancestors_of(size_t mirror, size_t fan_out) {
   std::vector<size_t> above;
-  while (mirror >= fan_out && above.size() < kAncestorsMax)
+  while (fan_out != 0 && mirror >= fan_out && above.size() < kAncestorsMax)
     above.push_back(mirror = mirror / fan_out - 1);
   return above;
 }

@@ -22,10 +22,10 @@ constexpr uint64_t kCongestionLookNs = 1'000'000;
 constexpr uint64_t kReadingLookNs = 100'000'000;
 
 uint64_t after_us(uint64_t now_ns, uint64_t timeout_us) {
-  return timeout_us < (kNever - now_ns) / 1000 ? now_ns + timeout_us * 1000 : kNever;
+  return timeout_us < (kNoDeadline - now_ns) / 1000 ? now_ns + timeout_us * 1000 : kNoDeadline;
 }
 
-size_t inbox_bytes_of(const std::string& frame) { return frame.size() + sizeof frame; }
+size_t inbox_bytes_of(const std::string& frame) { return frame.size() + sizeof(std::string); }
 
 std::string why_unread(const MirroredLog& log, Code code, const client::Read& asked) {
   if (log.readable() != Code::ok) return log.serves().error().message;
@@ -129,11 +129,11 @@ uint64_t MirrorSession::turn(uint64_t now_ns) {
       refuse(0, request.error());
     }
   }
-  uint64_t due_ns = kNever;
+  uint64_t due_ns = kNoDeadline;
   readings_.remove_if([&](Reading& reading) {
     const Page page = congested() ? Page::none : advance(reading, now_ns);
     due_ns = std::min({due_ns, page == Page::sent ? now_ns : now_ns + kReadingLookNs,
-                       reading.deadline_ns > now_ns ? reading.deadline_ns : kNever});
+                       reading.deadline_ns > now_ns ? reading.deadline_ns : kNoDeadline});
     return page == Page::last;
   });
   waits_.remove_if([&](const Wait& wait) {

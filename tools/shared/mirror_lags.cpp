@@ -25,7 +25,8 @@ std::vector<monitoring::MirrorLag> mirrors_of(const std::vector<ReplicaReport>& 
       all.insert(all.end(), status->mirrors.begin(), status->mirrors.end());
   }
   std::ranges::sort(all, {}, [](const auto& one) { return std::tie(one.name, one.unheard_ms); });
-  all.erase(std::ranges::unique(all, {}, &monitoring::MirrorLag::name).begin(), all.end());
+  const auto same = [](const auto& one, const auto& other) { return one.name == other.name; };
+  all.erase(std::unique(all.begin(), all.end(), same), all.end());
   return all;
 }
 
