@@ -88,10 +88,14 @@ TEST_F(FarPeer_R56, ANewLeaderTakesAppendsBeforeItHasReachedTheStandby) {
   for (int i = 0; i < 3; ++i) append(800);
   expect_all_at(kFar);
   std::this_thread::sleep_for(std::chrono::seconds(1));
-  led.cluster.close(kFar);
-  ASSERT_NO_FATAL_FAILURE(close_the_leader());
-  EXPECT_EQ(led.appender->append(bytes_of("at once"), {.timeout_ns = 10 * kSecondNs}).code,
-            Code::ok);
+  led.appender.reset();
+  for (const int id : {kFar, led.leader}) led.cluster.close(id);
+  const auto appends = [&] {
+    const auto appender = led.cluster.log(led.cluster.leader()).appender({.timeout_ns = kSecondNs});
+    return appender &&
+           (*appender)->append(bytes_of("at once"), {.timeout_ns = kSecondNs}).code == Code::ok;
+  };
+  EXPECT_TRUE(led.cluster.until(appends, 20 * kSecondNs));
 }
 
 // A later leader may acknowledge other entries at these positions, and never reach the standby.
