@@ -56,12 +56,13 @@ echo '== the light C library loads only OpenSSL, protobuf and the runtime of the
 diff <(printf '%s\n' libcrypto libprotobuf libssl) <(readelf -d "$CAISSON_BUILD_DIR/lib/libcaisson-client-c.so.1" |
   sed -nE 's/.*NEEDED.*\[(.*)\.so.*/\1/p' | grep -vxE 'lib(c|m|gcc_s|stdc\+\+|[a-z]+san)|ld-linux.*' | sort)
 
-echo '== the light archive has every public function, except those of a replica or of persistent memory'
+echo '== the light archive has every public function, except those of a replica, a mirror or persistent memory'
 public() {
   nm --defined-only --demangle "$1" | sed -n 's/^[0-9a-f]* T caisson:://p' |
     grep -E '^((recipes|monitoring)::)?([A-Z]|[a-z_]+(\[abi:cxx11\])?\()' | sort -u
 }
-diff <(printf '%s\n' Appender::claim Appender::submit CheckpointedState Claim Engine read_configuration recipes::EarlyAppender | sort) \
+diff <(printf '%s\n' Appender::claim Appender::submit CheckpointedState Claim Engine Mirror read_configuration \
+  read_mirror_configuration recipes::EarlyAppender | sort) \
   <(comm -23 <(public "$archive") <(public "$light") |
-    sed -E 's/^(CheckpointedState|Claim|Engine|recipes::EarlyAppender)::.*/\1/; s/\(.*//' | sort -u)
+    sed -E 's/^(CheckpointedState|Claim|Engine|Mirror|recipes::EarlyAppender)::.*/\1/; s/\(.*//' | sort -u)
 exit $status
