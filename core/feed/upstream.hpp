@@ -132,6 +132,7 @@ class Upstream {
 
   Reading reading_ = Reading::no;
   uint64_t read_again_ns_ = 0;
+  uint64_t read_well_ns_ = 0;  // when the reads last brought entries, or had none to bring
   std::string verbs_problem_;
 
   uint64_t reported_ns_ = 0;

@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kOvertakenAgainNs = 10'000'000'000;
 // After a one-sided read has failed, the source sends for so long.
 constexpr uint64_t kReadAgainNs = 10'000'000'000;
+// Heartbeats come over TCP, so they do not show that the reads work.
+constexpr uint64_t kReadStallsAfterNs = 3'000'000'000;
 constexpr uint64_t kBaseAfterNs = 100'000'000;  // between two questions for a base
 constexpr uint64_t kHeldLookNs = 1'000'000;
 // The reports of followers are passed on at once, unless the last one has just left.
@@ -128,6 +130,7 @@ void Upstream::choose_how_to_copy(const State& state, uint64_t now_ns) {
     if (const auto begun = reader_->begin(state.exposure); !begun)
       return stop_reading(begun.error().message, now_ns);
     reading_ = Reading::yes;
+    read_well_ns_ = now_ns;
     verbs_problem_.clear();
   }
   if (reader_ == nullptr || reading_ != Reading::no || now_ns < read_again_ns_) return;
@@ -146,10 +149,17 @@ void Upstream::choose_how_to_copy(const State& state, uint64_t now_ns) {
 }
 
 uint64_t Upstream::read_ring(uint64_t now_ns) {
+  const Position before = store_.tail().position;
   const auto due_ns = reader_->poll(store_, now_ns);
   const Code code = due_ns ? Code::ok : due_ns.error().code;
   if (code != Code::ok && code != Code::held && code != Code::too_large) {
     stop_reading(due_ns.error().message, now_ns);
+    return UINT64_MAX;
+  }
+  if (code != Code::ok || store_.tail().position != before || before >= said_->newest.position)
+    read_well_ns_ = now_ns;
+  if (now_ns - read_well_ns_ > kReadStallsAfterNs) {
+    stop_reading("its reads bring no entries: check the adapters", now_ns);
     return UINT64_MAX;
   }
   return note_taken(code, now_ns) ? due_ns.value_or(UINT64_MAX) : now_ns + kHeldLookNs;
