@@ -130,11 +130,26 @@ TEST_P(LateStandby, AClaimThatIsRefusedIsUsedUpAndTheStreamGoesOn) {
   EXPECT_EQ(std::count(contents.begin(), contents.end(), "late"), 0);
 }
 
+class StandbyOfAnIdleLog : public Standby {
+ protected:
+  void SetUp() override { begin({.bytes = 1 << 20}); }
+};
+
+TEST_P(StandbyOfAnIdleLog, LacksNothingAfterASmallEntry) {
+  for (int round = 0; round < 3; ++round) {
+    ASSERT_TRUE(cluster->until([&] { return append().code == Code::ok; }));
+    ASSERT_TRUE(cluster->until([&] { return log().standbys().at(0).entries == 0; }, 5 * kSecondNs))
+        << log().status_json();
+  }
+}
+
 std::string name_of(const testing::TestParamInfo<StandbyPolicy>& with) {
   return with.param == StandbyPolicy::stall ? "Stall" : "Error";
 }
 INSTANTIATE_TEST_SUITE_P(Policies, Standby,
                          testing::Values(StandbyPolicy::stall, StandbyPolicy::error), name_of);
+INSTANTIATE_TEST_SUITE_P(Policies, StandbyOfAnIdleLog, testing::Values(StandbyPolicy::stall),
+                         name_of);
 INSTANTIATE_TEST_SUITE_P(Policies, LateStandby,
                          testing::Values(StandbyPolicy::stall, StandbyPolicy::error), name_of);
 

@@ -82,6 +82,13 @@ void StandbyLimit::follow_view() {
 
 bool StandbyLimit::watch(uint64_t now_ns) {
   now_ns_ = now_ns;
+  Offset lowest{UINT64_MAX};
+  bool late = false;
+  for_each(standbys_, [&](ReplicaId id) {
+    const Milestone held = followers_.held_by(id);
+    lowest = std::min(lowest, held.end);
+    late = late || overdue(held);
+  });
   const log::Cursor& tail = c_.state.tail();
   if (tail == c_.state.batch_tail() && tail.term == term_) {
     const Milestone& last = milestones_.last();
@@ -90,15 +97,9 @@ bool StandbyLimit::watch(uint64_t now_ns) {
         tail.end - last.end >= bounds_.bytes / kParts ||
         (bounds_.entries != 0 && tail.position - last.position >= bounds_.entries / kParts) ||
         (bounds_.ms != 0 && now_ns - last.ns >= bounds_.ms * 1'000'000 / kParts);
-    milestones_.note({tail.end, tail.position, now_ns}, apart);
+    // Without a point at the end of an idle log, its standbys would seem to lag for ever.
+    milestones_.note({tail.end, tail.position, now_ns}, apart || lowest >= last.end);
   }
-  Offset lowest{UINT64_MAX};
-  bool late = false;
-  for_each(standbys_, [&](ReplicaId id) {
-    const Milestone held = followers_.held_by(id);
-    lowest = std::min(lowest, held.end);
-    late = late || overdue(held);
-  });
   milestones_.forget(lowest);
   return late;
 }
