@@ -16,7 +16,7 @@ namespace caisson::transport::verbs {
 namespace {
 
 constexpr uint64_t kReadingMagic = 0x31'64'61'65'72'73'69'63;  // "cisread1"
-constexpr uint32_t kReadsOfAStep = 3;  // two pieces across the wrap, and the cell
+constexpr uint32_t kReadsOfAStep = 2;  // the pieces on both sides of the wrap
 // The owner may be a software adapter on a busy machine.
 constexpr uint64_t kReadingRoundTripNs = 8'000'000;
 
@@ -155,31 +155,33 @@ Result<void> RingReading::connect(const std::string& owner) {
   return {};
 }
 
+Result<void> RingReading::post(size_t to, size_t bytes, uint64_t from, uint32_t key, bool last) {
+  ibv_sge piece{reinterpret_cast<uint64_t>(&buffer_[to]), static_cast<uint32_t>(bytes),
+                half_.memory.front()->lkey};
+  ibv_send_wr request{};
+  request.sg_list = &piece;
+  request.num_sge = 1;
+  request.opcode = IBV_WR_RDMA_READ;
+  request.send_flags = last ? IBV_SEND_SIGNALED : 0;
+  request.wr.rdma = {from, key};
+  ibv_send_wr* refused = nullptr;
+  if (::ibv_post_send(half_.pair.get(), &request, &refused) == 0) return {};
+  return fail(Code::io, half_.device->name() + " takes no read: check the adapter");
+}
+
+Result<void> RingReading::read_cell() {
+  reads_ring_ = false;
+  return post(0, cell_bytes_, cell_at_, cell_key_, true);
+}
+
 Result<void> RingReading::begin(Offset at, size_t n) {
-  std::array<ibv_send_wr, kReadsOfAStep> requests{};
-  std::array<ibv_sge, kReadsOfAStep> pieces{};
-  size_t count = 0;
-  const auto add = [&](size_t to, size_t bytes, uint64_t from, uint32_t key) {
-    if (bytes == 0) return;
-    pieces[count] = {reinterpret_cast<uint64_t>(&buffer_[to]), static_cast<uint32_t>(bytes),
-                     half_.memory.front()->lkey};
-    ibv_send_wr& request = requests[count];
-    request.sg_list = &pieces[count];
-    request.num_sge = 1;
-    request.opcode = IBV_WR_RDMA_READ;
-    request.wr.rdma = {from, key};
-    if (count++ != 0) requests[count - 2].next = &request;
-  };
+  if (n == 0) return read_cell();
+  reads_ring_ = true;
   const uint64_t in_ring = at.value & (ring_bytes_ - 1);
   const size_t first = std::min<uint64_t>(n, ring_bytes_ - in_ring);
-  add(cell_bytes_, first, ring_at_ + in_ring, ring_key_);
-  add(cell_bytes_ + first, n - first, ring_at_, ring_key_);
-  add(0, cell_bytes_, cell_at_, cell_key_);
-  // Without the fence, the owner's adapter may read the cell before the ring.
-  requests[count - 1].send_flags = IBV_SEND_SIGNALED | IBV_SEND_FENCE;
-  ibv_send_wr* refused = nullptr;
-  if (::ibv_post_send(half_.pair.get(), requests.data(), &refused) == 0) return {};
-  return fail(Code::io, half_.device->name() + " takes no read: check the adapter");
+  auto posted = post(cell_bytes_, first, ring_at_ + in_ring, ring_key_, first == n);
+  if (!posted || first == n) return posted;
+  return post(cell_bytes_ + first, n - first, ring_at_, ring_key_, true);
 }
 
 Result<bool> RingReading::ended() {
@@ -192,7 +194,11 @@ Result<bool> RingReading::ended() {
   const int count = ::ibv_req_notify_cq(half_.completions.get(), 0) != 0
                         ? -1
                         : ::ibv_poll_cq(half_.completions.get(), 1, &done);
-  if (count == 0 || (count > 0 && done.status == IBV_WC_SUCCESS)) return count != 0;
+  if (count == 0) return false;
+  // The owner's adapter may reorder reads, so the cell is asked for only now. A fence would save
+  // this wake-up, but on SoftRoCE a fenced read that has to be repeated never ends.
+  if (count > 0 && done.status == IBV_WC_SUCCESS)
+    return reads_ring_ ? read_cell().map([] { return false; }) : true;
   return fail(Code::io, formatted("a read by {} has failed ({}): check both adapters, and the RDMA "
                                   "network",
                                   half_.device->name(),

@@ -54,7 +54,7 @@ class RingReading {
 
   // Reads n bytes of the ring, which may be none, and after that the cell. n <= bytes_max.
   Result<void> begin(Offset at, size_t n);
-  // True: the read has ended. Otherwise descriptor() becomes readable when it does.
+  // True: the read has ended. Otherwise call again when descriptor() is readable.
   Result<bool> ended();
   int descriptor() const { return half_.events->fd; }
   std::span<const std::byte> cell() const { return std::span(buffer_).first(cell_bytes_); }
@@ -63,6 +63,8 @@ class RingReading {
  private:
   RingReading(std::vector<std::byte> buffer, ReadingHalf half, size_t cell_bytes)
       : buffer_(std::move(buffer)), half_(std::move(half)), cell_bytes_(cell_bytes) {}
+  Result<void> post(size_t to, size_t bytes, uint64_t from, uint32_t key, bool last);
+  Result<void> read_cell();
 
   std::vector<std::byte> buffer_;  // outlives the adapter's use of it
   ReadingHalf half_;
@@ -72,6 +74,7 @@ class RingReading {
   uint64_t cell_at_ = 0;
   uint32_t ring_key_ = 0;
   uint32_t cell_key_ = 0;
+  bool reads_ring_ = false;  // the cell follows
 };
 
 }  // namespace caisson::transport::verbs
