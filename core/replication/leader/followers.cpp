@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "core/replication/leader/far_standby.hpp"
+
 namespace caisson::replication {
 
 Followers::Followers(Context& context, Term term, const Milestones& milestones, uint64_t now_ns)
@@ -12,12 +14,9 @@ Followers::Followers(Context& context, Term term, const Milestones& milestones, 
   const log::Membership& view = c_.membership();
   for_each(view.electors() & c_.options.far,
            [&](ReplicaId id) { (*this)[id].retry_ns = now_ns + c_.retry_ns(id); });
-  // A standby that holds this view has trailed since, if it is far from every voter that may have
-  // led.
-  if (!view.settled() || !(view.electors() & c_.options.far).empty()) return;
-  for_each(view.standbys & c_.options.far, [&](ReplicaId id) {
+  for_each(view.standbys, [&](ReplicaId id) {
     const control::StandbyHolds& said = c_.standbys_hold[id.value];
-    if (said.birth == view.births[id.value] && said.position >= c_.state.view_position())
+    if (has_trailed(said, view, c_.state.view_position(), c_.options.far))
       (*this)[id].held = {said.end, said.position, 0};
   });
 }
