@@ -15,7 +15,7 @@ namespace {
 // The headers of Ethernet, IP and TCP in a packet of 9,000 bytes, and those of TLS in a record.
 constexpr double kWireBytesPerByte = 9014.0 / 8948 * 16406 / 16384;
 constexpr uint64_t kHandshakeHops = 6;  // of TCP, TLS and the greeting
-constexpr uint64_t kModelHeldLookNs = 1'000'000;
+constexpr uint64_t kFullBuffersLookNs = 1'000'000;
 
 feed::Frame frame_in(const std::string& bytes) {
   return feed::frame_at(feed::bytes_in(bytes)).value();
@@ -65,15 +65,13 @@ class MirrorModel::Copier final : public ModelSource, private feed::Wires {
   bool leads() const override { return false; }
 
   uint64_t turn(uint64_t now_ns) {
-    bool held = false;
     for (const auto& wire : std::vector(wires_)) {
       for (; wire && wire->wanted && !wire->arrived.empty(); wire->arrived.pop_front()) {
         upstream.on_bytes(wire->way, now_ns);
-        held = !upstream.on_frame(wire->way, frame_in(wire->arrived.front()), now_ns);
-        if (held) break;
+        if (!upstream.on_frame(wire->way, frame_in(wire->arrived.front()), now_ns)) break;
       }
     }
-    return std::min(upstream.poll(now_ns), held ? now_ns + kModelHeldLookNs : UINT64_MAX);
+    return upstream.poll(now_ns);
   }
   void lose_all() {
     for (const auto& wire : wires_) {
@@ -201,7 +199,7 @@ void MirrorModel::turn(size_t index) {
 // Returns when to feed it again.
 uint64_t MirrorModel::feed(size_t host, const std::shared_ptr<Wire>& wire) {
   // A mirror that takes nothing fills the buffers of its connection.
-  if (wire->arrived.size() > 1) return now_ns_ + kModelHeldLookNs;
+  if (wire->arrived.size() > 1) return now_ns_ + kFullBuffersLookNs;
   while (wire->full_until_ns <= now_ns_) {
     const feed::Bytes frame = wire->feed->next(now_ns_);
     if (frame.empty()) return wire->feed->due_ns();

@@ -243,14 +243,7 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
                    "verbs.address or dpdk.address of each host, with commas")
       ->delimiter(',')
       ->allow_extra_args(false);
-  CLI::Option* const metrics =
-      command->add_option("--metrics-port", options->metrics.port, "serve metrics over HTTP there")
-          ->check(CLI::Range(1, static_cast<int>(UINT16_MAX + 1 - engine::kVotersMax)));
-  command
-      ->add_option("--metrics-host", options->metrics.listen_host,
-                   "the address for the metrics; :: is every one, without authentication")
-      ->needs(metrics)
-      ->capture_default_str();
+  add_metrics(command, options->metrics, engine::kVotersMax);
   command->add_option("--dpdk-ports", options->dpdk_ports, "dpdk.ports of all hosts")
       ->allow_extra_args(false);
 }

@@ -10,6 +10,17 @@
 
 namespace caisson::tools {
 
+void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max) {
+  CLI::Option* const port =
+      command->add_option("--metrics-port", metrics.port, "serve metrics over HTTP there")
+          ->check(CLI::Range(1, static_cast<int>(UINT16_MAX + 1 - hosts_max)));
+  command
+      ->add_option("--metrics-host", metrics.listen_host,
+                   "the address for the metrics; :: is every one, without authentication")
+      ->needs(port)
+      ->capture_default_str();
+}
+
 Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port) {
   const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
   const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;

@@ -8,8 +8,12 @@
 
 #include "core/config/client_config.hpp"
 #include "core/links/certs.hpp"
+#include "tools/shared/options.hpp"
 
 namespace caisson::tools {
+
+// --metrics-port and --metrics-host. Each of `hosts_max` hosts on one machine gets the next port.
+void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max);
 
 // From NAME, NAME:PORT or [IPV6]:PORT. invalid.
 Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port);

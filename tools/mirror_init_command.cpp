@@ -238,14 +238,7 @@ void add_mirror_init(Commands& commands, CLI::App& group) {
                    "verbs.address of each host, with commas: the mirrors read by RDMA")
       ->delimiter(',')
       ->allow_extra_args(false);
-  CLI::Option* const metrics =
-      command->add_option("--metrics-port", options->metrics.port, "serve metrics over HTTP there")
-          ->check(CLI::Range(size_t{1}, size_t{UINT16_MAX} + 1 - feed::kMirrorsListedMax));
-  command
-      ->add_option("--metrics-host", options->metrics.listen_host,
-                   "the address for the metrics; :: is every one, without authentication")
-      ->needs(metrics)
-      ->capture_default_str();
+  add_metrics(command, options->metrics, feed::kMirrorsListedMax);
 }
 
 }  // namespace caisson::tools

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/name_hash.hpp"
 #include "base/text.hpp"
 
 namespace caisson::feed {
@@ -24,16 +25,11 @@ constexpr uint64_t kLeaderPauseNs = 30'000'000'000;
 constexpr uint64_t kBehindBytesMax = uint64_t{1} << 20;
 constexpr uint64_t kCyclePauseNs = 8'000'000'000;  // at most
 constexpr uint64_t kBeatsInASilence = 4;
+// A reader tells the mirror nothing when it moves on.
+constexpr uint64_t kHeldLookNs = 1'000'000;
 
 bool is_cut_off(const State& state) {
   return state.news.depth == 0 || state.news.depth >= kDepthMax;
-}
-
-// FNV-1a, which is the same on every machine.
-uint64_t hash_of_name(std::string_view name) {
-  uint64_t hash = 0xcbf29ce484222325U;
-  for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
-  return hash;
 }
 
 }  // namespace
@@ -95,6 +91,7 @@ uint64_t Upstream::poll(uint64_t now_ns) {
     }
   }
   if (reading_ == Reading::yes) due_ns = std::min(due_ns, read_ring(now_ns));
+  if (held_ns_ != 0) due_ns = std::min(due_ns, now_ns + kHeldLookNs);
   if (needs_another(now_ns)) choose_base();
   if (current_) due_ns = std::min(due_ns, report(now_ns));
   return stopped_ ? UINT64_MAX : std::min(due_ns, dial_next(now_ns));

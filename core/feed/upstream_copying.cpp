@@ -17,7 +17,6 @@ constexpr uint64_t kReadAgainNs = 10'000'000'000;
 // Heartbeats come over TCP, so they do not show that the reads work.
 constexpr uint64_t kReadStallsAfterNs = 3'000'000'000;
 constexpr uint64_t kBaseAfterNs = 100'000'000;  // between two questions for a base
-constexpr uint64_t kHeldLookNs = 1'000'000;
 // The reports of followers are passed on at once, unless the last one has just left.
 constexpr uint64_t kReportEveryNs = 1'000'000'000;
 constexpr uint64_t kReportPauseNs = 300'000'000;
@@ -162,7 +161,8 @@ uint64_t Upstream::read_ring(uint64_t now_ns) {
     stop_reading("its reads bring no entries: check the adapters", now_ns);
     return UINT64_MAX;
   }
-  return note_taken(code, now_ns) ? due_ns.value_or(UINT64_MAX) : now_ns + kHeldLookNs;
+  note_taken(code, now_ns);
+  return due_ns.value_or(UINT64_MAX);
 }
 
 void Upstream::stop_reading(const std::string& why, uint64_t now_ns) {

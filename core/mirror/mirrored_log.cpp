@@ -8,13 +8,6 @@
 
 namespace caisson::engine {
 
-namespace {
-
-// A reader tells the mirror nothing when it moves on.
-constexpr uint64_t kHeldLookNs = 1'000'000;
-
-}  // namespace
-
 Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
                                                        const Surroundings& with) {
   auto ring = MemoryRing::make(log.ring_bytes);
@@ -92,7 +85,7 @@ MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now
   const Position before = state().committed();
   store_.set_hold(archivist_ != nullptr ? archivist_->hold()
                                         : holds_.lowest(now_ns, state().trimmed()).anywhere);
-  const bool taken = wires_.turn(upstream_, polled, now_ns);
+  wires_.turn(upstream_, polled, now_ns);
   const uint64_t due_ns = upstream_.poll(now_ns);
   if (archivist_ != nullptr) drop_through(archivist_->expired());
   if (const auto& why = upstream_.stopped()) {
@@ -103,7 +96,7 @@ MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now
   const bool connection_changed = news_mark_.exchange(mark) % 2 != mark % 2;
   const bool news = state().committed() != before || connection_changed || !serving_;
   if (news) waiting_room_.wake_all();
-  return {taken ? due_ns : std::min(due_ns, now_ns + kHeldLookNs), news};
+  return {due_ns, news};
 }
 
 Result<void> MirroredLog::serves() const {

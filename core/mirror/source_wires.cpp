@@ -64,11 +64,10 @@ void SourceWires::serve(size_t source, short ready, feed::Upstream& upstream, ui
   if (const auto& why = socket->ended()) upstream.on_lost(source, *why, now_ns);
 }
 
-bool SourceWires::turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns) {
+void SourceWires::turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns) {
   for (size_t source = 0; source < wires_.size(); ++source)
     serve(source, polled.empty() ? short{0} : polled[source].revents, upstream, now_ns);
   take_dialled(upstream, now_ns);
-  return std::ranges::none_of(wires_, &Wire::held);
 }
 
 }  // namespace caisson::engine

@@ -22,9 +22,8 @@ class SourceWires final : public feed::Wires {
 
   // Adds one descriptor for each source.
   void await(std::vector<pollfd>& polled) const;
-  // Tells `upstream` all that has happened. `polled` is what await() has added, or empty. False: a
-  // frame waits for room in the store.
-  bool turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns);
+  // Tells `upstream` all that has happened. `polled` is what await() has added, or empty.
+  void turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns);
 
  private:
   struct Wire {

@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "base/name_hash.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/replication/term_jump.hpp"
@@ -170,9 +171,7 @@ uint64_t stream_id(std::string_view text) {
   const char* const end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   if (error == std::errc() && stop == end && number != 0) return number;
-  // FNV-1a, 64 bit. It never changes, so that a name always means the same stream.
-  uint64_t hash = 0xcbf29ce484222325u;
-  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3u;
+  const uint64_t hash = hash_of_name(text);
   return hash == 0 ? 1 : hash;
 }
 
