@@ -51,13 +51,21 @@ void print_mirrors_run(const bench::MirrorsRunResult& result) {
   }
 }
 
+// A page that cannot be written is refused before the run, which takes minutes. An old one stays.
+Result<void> try_page(const std::filesystem::path& page) {
+  if (page.empty()) return {};
+  std::error_code ignored;
+  if (std::filesystem::exists(page, ignored))
+    return read_text(page).and_then([&](const std::string& old) { return write_text(page, old); });
+  return write_text(page, "").map([&] { std::filesystem::remove(page, ignored); });
+}
+
 Exit run_bench_mirrors(const bench::MirrorsRunOptions& options, bool json) {
-  // A page that cannot be written is refused before the run, which takes minutes.
   const auto draw = [&](const bench::MirrorsRunResult& result) {
     return options.html.empty() ? Result<void>{} : write_text(options.html, bench::html_of(result));
   };
   const auto run = [&](const auto& progress) {
-    return draw({options})
+    return try_page(options.html)
         .and_then([&] { return bench::run_mirrors(options, progress); })
         .and_then([&](const auto& result) { return draw(result).map([&] { return result; }); });
   };
