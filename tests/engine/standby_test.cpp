@@ -130,6 +130,24 @@ TEST_P(LateStandby, AClaimThatIsRefusedIsUsedUpAndTheStreamGoesOn) {
   EXPECT_EQ(std::count(contents.begin(), contents.end(), "late"), 0);
 }
 
+class PatientStandby : public Standby {
+ protected:
+  void SetUp() override { begin({.ms = 1000}); }
+};
+
+TEST_P(PatientStandby, IsNotLateForTheTimeInWhichTheLogWasIdle) {
+  ASSERT_TRUE(cluster->until([&] { return append().code == Code::ok; }));
+  ASSERT_TRUE(cluster->until([&] { return log().standbys().at(0).entries == 0; }));
+  cluster->close(kStandby);
+  ASSERT_TRUE(await_detached());
+  (void)cluster->until([] { return false; }, 3 * kSecondNs / 2);
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_TRUE(cluster->until([&] { return append().code == Code::ok; }));
+  const uint64_t lag_ms = log().standbys().at(0).ms;
+  EXPECT_LT(std::chrono::milliseconds(lag_ms),
+            std::chrono::steady_clock::now() - began + std::chrono::seconds(1));
+}
+
 class StandbyOfAnIdleLog : public Standby {
  protected:
   void SetUp() override { begin({.bytes = 1 << 20}); }
@@ -150,6 +168,7 @@ INSTANTIATE_TEST_SUITE_P(Policies, Standby,
                          testing::Values(StandbyPolicy::stall, StandbyPolicy::error), name_of);
 INSTANTIATE_TEST_SUITE_P(Policies, StandbyOfAnIdleLog, testing::Values(StandbyPolicy::stall),
                          name_of);
+INSTANTIATE_TEST_SUITE_P(Policies, PatientStandby, testing::Values(StandbyPolicy::stall), name_of);
 INSTANTIATE_TEST_SUITE_P(Policies, LateStandby,
                          testing::Values(StandbyPolicy::stall, StandbyPolicy::error), name_of);
 

@@ -33,9 +33,9 @@ ReplicaSet Followers::attached() const {
 // standby that takes over cannot tell later entries from leftovers (log::Granted).
 Milestone Followers::held_by(ReplicaId id) const {
   const FollowerState& peer = (*this)[id];
-  if (!attached(id)) return peer.held;
-  const Milestone reached = milestones_.reached(peer.persisted);
-  return reached.end > peer.held.end ? reached : peer.held;
+  const Milestone reached = milestones_.reached(attached(id) ? peer.persisted : peer.held.end);
+  // At the same end, only the milestone knows for how long the log has been idle there.
+  return reached.end >= peer.held.end ? reached : peer.held;
 }
 
 Offset Followers::room_of(ReplicaId id) const {
