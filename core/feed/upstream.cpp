@@ -152,9 +152,17 @@ void Upstream::on_state(size_t source, const State& state, uint64_t now_ns) {
   const bool doubtful = is_cut_off(state) && state.newest.position > store_.tail().position;
   if (doubtful && current_ != source && !is_last_resort(source))
     return leave(source, "it hears of no leader", now_ns);
-  if (state.verdict == Code::trimmed) return on_gap(source, state, now_ns);
-  if (state.verdict != Code::ok && state.verdict != Code::not_yet)
+  if (state.verdict != Code::ok && state.verdict != Code::not_yet && state.verdict != Code::trimmed)
     return leave(source, state.message, now_ns);
+  // It has nothing for this mirror now. If it is a voter that a takeover has given up, it never
+  // has.
+  if (current_ != source && state.newest.term < store_.tail().term) {
+    return leave(source,
+                 formatted("it has come only to term {}, and this mirror to term {}",
+                           state.newest.term, store_.tail().term),
+                 now_ns);
+  }
+  if (state.verdict == Code::trimmed) return on_gap(source, state, now_ns);
   if (current_ != source) return consider(source, state, now_ns);
   take_news(state, now_ns);
   choose_how_to_copy(state, now_ns);
@@ -253,7 +261,10 @@ void Upstream::leave(size_t source, const std::string& why, uint64_t now_ns, uin
 void Upstream::stop(Error why) {
   options_.say(true, "has stopped: " + why.message);
   stopped_ = std::move(why);
-  for (size_t source = 0; source < ways_.size(); ++source) release(source);
+  for (size_t source = 0; source < ways_.size(); ++source) {
+    release(source);
+    ways_[source].problem.clear();  // no source is asked again
+  }
 }
 
 // ---- For others ----

@@ -61,6 +61,30 @@ TEST(Feed_R57, AMirrorPassesOverASourceOfTheOldHistory) {
   EXPECT_EQ(all.held_by(0), (Texts{"both", "new"}));
 }
 
+// The old voters have elected a leader of their own, and are the better sources by the list.
+TEST(Feed_R57, AMirrorOfTheNewHistoryNeverReturnsToTheOldVoters) {
+  Simulated all({.members = 2, .member_ring_bytes = 1 << 20});
+  all.commit(1, "both");
+  all->set_life(all->host_of_member(0), Life::refuses);
+  all.append(1, 9, "new");
+  all->member(1).commit();
+  all->run_for(1000 * kMs);
+  all->set_life(all->host_of_member(0), Life::runs);
+  all->run_for(15'000 * kMs);
+  EXPECT_EQ(all.source_of(0), "host-2");
+  // They go on until they have trimmed the place of the mirror.
+  all->set_life(all->host_of_member(0), Life::refuses);
+  all->set_life(all->host_of_member(1), Life::refuses);
+  for (int i = 0; i < 40; ++i) {
+    all.append(0, 2, std::string(50'000, 'x'));
+    all->member(0).commit();
+  }
+  all->set_life(all->host_of_member(0), Life::runs);
+  all->run_for(5000 * kMs);
+  EXPECT_THAT(all->status(0).sources[0].problem, HasSubstr("only to term 2"));
+  EXPECT_EQ(all.held_by(0), (Texts{"both", "new"}));
+}
+
 TEST(Feed_R57, AnOldVoterThatHearsOfNoLeaderIsTheLastResort) {
   Simulated all({.members = 2});
   all.commit(1, "both");
