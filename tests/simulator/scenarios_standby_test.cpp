@@ -349,8 +349,9 @@ class Shipping {
   uint64_t lost_ = 0;
 };
 
-Outcome shipped(uint64_t seed) {
-  World world(shipped_world(seed));
+Outcome shipped(const WorldOptions& options) {
+  const uint64_t seed = options.seed;
+  World world(options);
   Shipping shipping(world);
   if (!shipping.admit()) {
     world.breach("LIVE", "the standby is not admitted: " + world.describe());
@@ -378,8 +379,20 @@ Outcome shipped(uint64_t seed) {
 }
 
 TEST(Standby_S18, TakeoverLosesOnlyEntriesInTheDeclaredWindow) {
-  const Outcome sum = over_seeds(1, 60, shipped);
+  const Outcome sum = over_seeds(1, 60, [](uint64_t seed) { return shipped(shipped_world(seed)); });
   EXPECT_GT(sum.constructed, 30u);
+}
+
+TEST(FarStandby_S18, TakeoverLosesOnlyEntriesInTheDeclaredWindow) {
+  const Outcome sum = over_seeds(1, 30, [](uint64_t seed) {
+    WorldOptions options = shipped_world(seed);
+    options.spares_are_far = options.fabric.frames = options.fabric.ordered = true;
+    // An old voter that returns behind a trim cannot know the fate of its orphans.
+    options.trims = false;
+    options.ring_bytes = 4 << 20;
+    return shipped(options);
+  });
+  EXPECT_GT(sum.constructed, 10U);
 }
 
 // A standby that is gone bounds the appends all the same, until it is removed.

@@ -65,10 +65,11 @@ bool Performer::take_over(const Action& action) {
   for_each(now.standbys, [&](ReplicaId id) { standby = id.value; });
   Machine& m = world_.machine(standby);
   if (!m.up() || !world_.admitted(m, now) || m.replica->status().membership != now) return false;
-  // One that no leader has reached since an earlier term may hold what that one never committed
-  // (docs/limitations.md).
+  // A near one that no leader has reached since an earlier term may hold what that one never
+  // committed (docs/limitations.md).
   const replication::Replica& leader = *world_.machine(world_.leader()).replica;
-  if (m.replica->log().tail().term != leader.leading()) return false;
+  if (!world_.options().spares_are_far && m.replica->log().tail().term != leader.leading())
+    return false;
   if (!holds_its_view(leader, m)) return false;
   const LogIdentity identity = world_.identity();
   // A day that repeats its actions gives no birth twice.

@@ -146,6 +146,7 @@ void draw_machines(Schedule& day, Random random) {
   for (Action& a : day.actions) a.at_ns *= 2;
   WorldOptions& world = day.world;
   world.fabric.frames = world.fabric.ordered = true;
+  world.spares_are_far = world.standby.bytes % 2048 != 0;  // half of the days with a standby
   world.fabric.frame_bytes = 1024U << random.below(7);
   world.fabric.stream_buffer_bytes = uint64_t{512} << random.below(9);
   world.demotes_absent = random.permille(600);

@@ -75,6 +75,7 @@ void each_of_world(Options& o, F f) {
   f("standby_entries", o.standby.entries);
   f("standby_ms", o.standby.ms);
   f("standby_refuses", o.standby_refuses);
+  f("spares_are_far", o.spares_are_far);
   f("turn_ns", o.turn_ns);
   f("idle_turn_ns", o.idle_turn_ns);
 }
@@ -181,6 +182,7 @@ const Json& list_of(const Json& json, const char* field) {
 void require_sane(const Schedule& day) {
   const WorldOptions& w = day.world;
   if (w.replicas < 1 || w.replicas > 7) refuse("there are 1 to 7 \"replicas\"");
+  if (w.spares_are_far && !w.fabric.frames) refuse("\"spares_are_far\" needs \"frames\"");
   if (w.spares > 8) refuse("there are at most 8 \"spares\"");
   const bool power_of_two = (w.ring_bytes & (w.ring_bytes - 1)) == 0;
   if (!power_of_two || w.ring_bytes < 64 * 1024 || w.ring_bytes > 1ull << 28) {

@@ -24,6 +24,7 @@ std::vector<Change> simplifications() {
           [](Schedule& day) { day.world.link_notices = true; },
           [](Schedule& day) { day.world.demotes_slow = false; },
           [](Schedule& day) { day.world.standby = {}; },
+          [](Schedule& day) { day.world.spares_are_far = false; },
           [](Schedule& day) { day.world.spares = 0; },
           calm(&Sim::late_permille),
           calm(&Sim::words_permille),

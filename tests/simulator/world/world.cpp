@@ -242,6 +242,11 @@ replication::ReplicaOptions World::replica_options(ReplicaId id) const {
   o.voters_min = options_.voters_min;
   o.standby_bounds = options_.standby;
   o.standby_refuses = options_.standby_refuses;
+  for (const uint8_t peer : ids()) {
+    const bool elsewhere = (peer > options_.replicas) != (id.value > options_.replicas);
+    if (options_.spares_are_far && elsewhere) o.far.add(ReplicaId{peer});
+  }
+  o.stretch.fill(2);
   o.claim_timeout_ns = 3 * kMs;
   o.scrub_bytes_per_s = options_.scrub_bytes_per_s;
   if (options_.disks) o.own_copy_patience_ns = options_.disk.hangs_after_ns;

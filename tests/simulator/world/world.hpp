@@ -76,6 +76,7 @@ struct WorldOptions {
   uint64_t scrub_bytes_per_s = 100'000'000;
   StandbyBounds standby;
   bool standby_refuses = false;
+  bool spares_are_far = false;  // at another site (R56), but on the same fabric
   uint64_t name_entries = 0;
   std::function<void(replication::ReplicaOptions&)> adjust;  // at each start; no schedule has it
   // Turns of a machine's poller.
