@@ -2,6 +2,7 @@
 // How a source passes between the archive and the ring.
 #include "core/engine/entry_source.hpp"
 
+#include "base/unheld_read.hpp"
 #include "core/archive/reader.hpp"
 
 namespace caisson::engine {
@@ -16,6 +17,7 @@ Code EntrySource::copy_next(log::EntryView& out) {
   if (next <= past_->trimmed()) return Code::trimmed;
   if (copies_ == nullptr) copies_ = std::make_shared<Copies>();
   if (next > state_->trimmed()) {
+    [[maybe_unused]] const UnheldRead unheld;
     Code code = peek_in_ring(out);
     if (code == Code::ok) {
       copies_->from_archive.reset();  // an open file would keep its space after a trim

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/unheld_read.hpp"
+
 namespace caisson::feed {
 
 namespace {
@@ -88,6 +90,7 @@ Code Copies::from_ring(std::vector<std::byte>& frame, size_t wanted_bytes) {
   const Offset end = state.committed_end();
   if (end <= from) return Code::not_yet;
   if (end - from > ring.bytes()) return Code::trimmed;
+  [[maybe_unused]] const UnheldRead unheld;
   // The headers only say how much to copy.
   size_t bytes = 0;
   do {
