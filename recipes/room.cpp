@@ -31,6 +31,7 @@ std::string why_not_trimmed(Code code, const TrimHolder& holder) {
 
 Result<RingLimits> limits_of(const Log& log) {
   const auto status = log.status();
+  if (!status && status.error().code == Code::unsupported) return of_log(log, status.error());
   if (!status) return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
   const RingLimits limits{status->ring_bytes, status->entry_bytes_max};
   if (limits.entry_bytes_max < 1024)

@@ -117,6 +117,9 @@ Error LeaderLink::failure() const {
                                : "no node accepts this client") +
                          lines};
   }
+  if (link.context.of_mirrors() && !link.log.empty())
+    return {Code::no_quorum,
+            "log '" + link.log + "': no mirror answers that hears of a leader" + lines};
   return {Code::no_quorum,
           (link.log.empty() ? "no node answers"
                             : "log '" + link.log + "' has no leader that can be reached") +

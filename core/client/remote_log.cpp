@@ -318,6 +318,8 @@ Result<monitoring::NodeStatus> RemoteLog::node_status() {
 }
 
 Result<monitoring::LogStatus> RemoteLog::status() {
+  if (context_.of_mirrors())
+    return fail(Code::unsupported, "a mirror serves only reads: connect to the members for this");
   auto node = node_status();
   if (!node) return tl::unexpected(node.error());
   const auto found = std::ranges::find(node->logs, name_, &monitoring::LogStatus::name);
