@@ -76,7 +76,8 @@ Result<void> MirrorSession::may_read(const MirroredLog& log) const {
     return fail(Code::no_quorum,
                 "this mirror has reached no source yet, so it does not know who "
                 "may read log '" +
-                    log.name() + "': start a source, or set readers in its file");
+                    log.name() +
+                    "': its own log says why; start a source, or set readers in its file");
   }
   const auto names = [&](const std::string& each) { return each == name_ || each == "*"; };
   if (std::ranges::any_of(*readers, names)) return {};
@@ -187,9 +188,10 @@ void MirrorSession::handle(uint64_t id, const client::Tail& request, uint64_t /*
   }
   if (request.path == 0)
     return reply(id, client::TailIs{request.log, newest.position, newest.term});
-  refuse(id, {Code::unsupported,
-              "a mirror may be behind, so it has no linearizable reads: ask the members for a read "
-              "point, and wait for that position here"});
+  refuse(id,
+         {Code::unsupported,
+          "a mirror may be behind, so it has no linearizable reads: its marks say how far it is; "
+          "or ask the members for a read point, and wait for that position here"});
 }
 
 void MirrorSession::handle(uint64_t id, const client::Status& /*request*/, uint64_t /*now_ns*/) {
@@ -215,6 +217,11 @@ MirrorSession::Page MirrorSession::advance(Reading& reading, uint64_t now_ns) co
   if (code == Code::ok && !reading.continues) code = log.check_seen(reading.asked.seen);
   reading.continues = reading.continues || code == Code::ok;
   if (code == Code::ok) code = fill_page(reading.source, reading.asked, entries);
+  // A right may end while a read waits. A source says so before it sends further entries.
+  if (const auto allowed = entries.entries.empty() ? Result<void>{} : may_read(log); !allowed) {
+    refuse(reading.request, allowed.error());
+    return Page::last;
+  }
   entries.next = reading.source.passed() + 1;
   if (reading.continues) entries.passed_term = reading.source.passed_term();
   entries.committed = log.state().committed();

@@ -200,11 +200,33 @@ TEST_F(Mirrors_R57, ClientsReadWithTheRightsThatTheMembersGive) {
   append(10, false);
   expect_next(*subscription, 0, appended);
   EXPECT_EQ(log.appender().error().code, Code::unsupported);
+  EXPECT_EQ(log.status().error().code, Code::unsupported);
   EXPECT_EQ(must(Client::connect(client_of(1, "bob")))->open_log("main").error().code,
             Code::denied);
   ClientOptions mistaken = client_of(1, "alice");
   mistaken.mirrors = false;
   EXPECT_THAT(Client::connect(mistaken).error().message, HasSubstr("mirrors = true"));
+}
+
+TEST_F(Mirrors_R57, AReadThatWaitsEndsWithTheRightOfItsClient) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  auto first = ready(options_of(0));
+  MirrorOptions options = options_of(1);
+  options.sources.resize(1);
+  const auto second = ready(options);
+  const auto alice = must(Client::connect(client_of(1, "alice")));
+  const auto subscription = must(must(alice->open_log("main"))->subscribe(Position{0}));
+  append(1, false);
+  expect_next(*subscription, 0, 1);
+  Entry entry;
+  ASSERT_EQ(subscription->next_wait(entry, kSecondNs / 10), Code::timed_out);
+  first.reset();
+  options = options_of(0);
+  options.logs[0].readers = {"bob"};
+  first = ready(options);
+  append(1, false);
+  await(*second);
+  EXPECT_EQ(subscription->next_wait(entry, kPatienceNs), Code::denied);
 }
 
 TEST_F(Mirrors_R57, AReaderLearnsThatNoLeaderIsHeard) {
