@@ -128,7 +128,7 @@ class Log {
   std::vector<StandbyLag> standbys() const;
 
   // Leader only: changes the members, and returns once the new view is in force. ok also if it was
-  // in force already.
+  // in force already. ok does not say that a learner runs, or has caught up.
   //  - timed_out: a change that the leader has accepted goes on, also under a new leader. The
   //    leader may still have waited for an earlier change, or for a future standby. Ask again.
   //  - not_found: the node to be added does not run, or is no [[peer]] of the configuration.

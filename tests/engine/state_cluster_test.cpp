@@ -85,9 +85,10 @@ class StateCluster : public testing::Test {
     ASSERT_TRUE(cluster.until([&] {
       const int leads = cluster.leader({}, {id});
       if (leads == 0) return false;
-      // The leader may know only the lost region yet. A repeated request admits the new one.
+      // It takes its time. A timeout does not say that it was taken, but the leader's view does.
       (void)cluster.log(leads).change_members({.add = whom}, 1'000'000);
-      return disks[static_cast<size_t>(id - 1)]->begun != 0;
+      const Members now = cluster.log(leads).members();
+      return !((now.voters | now.joining) & whom).empty();
     }));
   }
 

@@ -81,6 +81,59 @@ TEST(LostRegion_S15, LostRegionIsReplacedAlthoughTheLeaderDies) {
   EXPECT_GT(sum.committed, 500u);
 }
 
+// The leader knows only a lost region of the replica when it takes the one request to admit it.
+enum class Admitted : uint8_t { as_voter, as_voter_by_two_leaders, as_learner, as_learner_again };
+
+Outcome admitted_before_its_hello(uint64_t seed, Admitted how) {
+  constexpr uint8_t kSpare = 4;
+  WorldOptions options = quiet_world(seed, 3);
+  options.spares = 1;
+  World world(options);
+  Script script(world);
+  const uint8_t id = script.await_service();
+  if (id == 0) return conclude(world);
+  world.run_for(10 * kMs);  // the first region sends `Hello`
+  const ReplicaSet it = just(ReplicaId{kSpare});
+  const bool learns = how == Admitted::as_learner || how == Admitted::as_learner_again;
+  const MemberChange admit = learns ? MemberChange{.learn = it} : MemberChange{.add = it};
+  if (how == Admitted::as_learner_again) {
+    (void)world.change(admit);
+    world.run_for(10 * kMs);
+    world.kill(kSpare);
+    world.run_for(2 * kMs);
+  }
+  const uint64_t former = world.machine(kSpare).birth;
+  world.destroy(kSpare);
+  if (world.change(admit) != Code::ok || world.view().births[kSpare] != former)
+    return conclude(world, false);
+  if (how == Admitted::as_voter_by_two_leaders) {
+    world.cut(kSpare, id, false, true);
+    world.run_for(2 * kMs);
+    world.kill(id);
+    script.await_successor(id);
+    world.start(id);
+    world.mend(kSpare, id);
+  }
+  const auto takes_part = [&] {
+    const log::Membership now = world.view();
+    return now.settled() && (learns ? now.learners : now.voters).has(ReplicaId{kSpare}) &&
+           world.admitted(world.machine(kSpare), now);
+  };
+  if (!world.run_until(takes_part, 150 * kMs)) {
+    world.breach("LIVE", "the view still names the lost region: " + world.describe());
+  }
+  return conclude(world, true);
+}
+
+TEST(Admission_R43, OneRequestBeforeTheHelloOfANewRegionAdmitsThatRegion) {
+  for (const Admitted how : {Admitted::as_voter, Admitted::as_voter_by_two_leaders,
+                             Admitted::as_learner, Admitted::as_learner_again}) {
+    const Outcome sum =
+        over_seeds(1, 10, [how](uint64_t seed) { return admitted_before_its_hello(seed, how); });
+    EXPECT_GT(sum.constructed, 7u);
+  }
+}
+
 Outcome healthy(uint64_t seed) {
   World world(quiet_world(seed, 3));
   Script script(world);

@@ -134,6 +134,7 @@ uint32_t Leader::look_at_followers(uint64_t now_ns) {
     const bool takes_entries = followers_.attached(id) && !followers_[id].needs_repair;
     if (takes_entries && !c_.detector.suspected(id)) alive.add(id);
     absences_.look_at(id, now_ns);
+    work += views_.follow_admission(id);
   });
   stalls_.look(now_ns);
   standbys_.tell_voters(now_ns);

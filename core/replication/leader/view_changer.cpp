@@ -35,6 +35,7 @@ ViewChanger::ViewChanger(Context& context, Follower& own, Followers& followers,
       room_(room),
       writer_(writer) {
   follow_view();
+  await_regions(c_.membership().joining - c_.membership().away);
 }
 
 void ViewChanger::follow_view() {
@@ -150,15 +151,47 @@ Code ViewChanger::change(const MemberChange& change) {
   for_each(change.remove - now.voters, [&](ReplicaId id) { next.births[id.value] = 0; });
   returning_ = returning_ - change.remove;
   next.view = now.view;
-  if (next == now) return Code::ok;
+  const ReplicaSet unseen = (change.add | change.learn) - (followers_.attached() & now.members());
+  if (next == now) {
+    await_regions(unseen);
+    return Code::ok;
+  }
   // One change at a time. An earlier one may still be amended until it is joint.
   if (now.joint() || !may_change()) return Code::again;
   for_each(change.standby, [&](ReplicaId id) {
     const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
     if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
   });
-  if (code != Code::ok) return code;
-  return append_view(next);
+  if (code == Code::ok) code = append_view(next);
+  if (code == Code::ok) await_regions(unseen);
+  return code;
+}
+
+void ViewChanger::await_regions(ReplicaSet replicas) {
+  if (replicas.empty()) return;
+  awaited_ = awaited_ | replicas;
+  awaited_end_ = c_.state.tail().end;
+}
+
+// A region may be lost after its last `Hello`, so an admission may name one that never answers.
+// Being attached proves too little, because a departed replica stays so for a while.
+uint32_t ViewChanger::follow_admission(ReplicaId id) {
+  if (!awaited_.has(id)) return 0;
+  const log::Membership& now = c_.membership();
+  const ReplicaSet voteless = (now.joining | now.learners) - now.standbys - now.electors();
+  const bool attached = followers_.attached(id);
+  if (!voteless.has(id) || (attached && followers_[id].validated_end >= awaited_end_)) {
+    awaited_.remove(id);
+    return 0;
+  }
+  const bool announced = !attached && has_new_region(id) && births_[id.value] != 0;
+  if (!announced || now.joint() || !may_change()) return 0;
+  if (c_.state.names().used() && !c_.reads_names.has(id)) return 0;
+  log::Membership next = now;
+  next.births[id.value] = births_[id.value];
+  if (append_view(next) != Code::ok) return 0;
+  await_regions(just(id));
+  return 1;
 }
 
 // True if the joining replicas are in step, and have persisted the log through our trim point and
@@ -221,6 +254,7 @@ uint32_t ViewChanger::poll() {
   const bool left = now.joint();
   if (append_view(next) != Code::ok) return 0;
   if (left) returning_ = {};
+  if (left) await_regions(next.joining);
   return 1;
 }
 

@@ -47,6 +47,9 @@ class ViewChanger {
   }
   // Takes the next step of a change. Returns the work done.
   uint32_t poll();
+  // Names the new region of an admitted replica, if the named one has not taken the log since the
+  // admission. Returns the work done.
+  uint32_t follow_admission(ReplicaId id);
 
  private:
   void follow_view();
@@ -55,6 +58,7 @@ class ViewChanger {
   [[nodiscard]] Code append_view(log::Membership next);
   [[nodiscard]] Code put_view(const log::Membership& next);
   [[nodiscard]] Code expect_memory_lost(ReplicaSet replicas) const;
+  void await_regions(ReplicaSet replicas);
   uint32_t name_regions();
   bool caught_up(ReplicaSet joining) const;
 
@@ -68,6 +72,8 @@ class ViewChanger {
   bool unsettled_ = false;
   ReplicaSet unnamed_;    // their last Hello came from a region that the view does not name
   ReplicaSet returning_;  // their lost region leaves, then their new one joins
+  ReplicaSet awaited_;    // admitted, but their region has not validated the log …
+  Offset awaited_end_;    // … up to here
   std::array<uint64_t, kReplicaIdMax + 1> births_{};  // region ids from their latest Hello
 };
 
