@@ -232,7 +232,7 @@ TEST(Failover, AMinoritySaysThatItDoesNotLead) {
 
 // ---- With poller threads ----
 
-TEST(Failover, ClosingTheLeaderHandsOverAndNothingAcknowledgedIsLost) {
+TEST(Failover, ClosingTheLeaderLosesNothingAcknowledged) {
   // An emulated machine on a busy host stops a thread for 400 ms now and then.
   Cluster cluster({.suspect_after_us = adapter_wanted() != nullptr ? 1'000'000U : 200'000U});
   cluster.start();

@@ -37,7 +37,7 @@ def waits_of(client):
             locks.session().wait_ended]
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", range(4))
 def test_objects_end_in_any_order_and_leave_no_descriptor(cluster, client, seed):
     gc.collect()
     before = len(os.listdir("/proc/self/fd"))

@@ -263,7 +263,9 @@ TEST_P(Conformance, BytesOfTheOwnRingAreWrittenToOneTargetAndReadBack) {
     EXPECT_EQ(persisted, at + bytes.size());
     Bytes back(bytes.size());
     // A read gives up after 20 ms, which an adapter in software may need for one piece.
+    const bool may_be_late = dynamic_cast<AdapterBench*>(&bench) != nullptr;
     for (int moments = 0; !leader.read(kB, at, back.data(), back.size()); ++moments) {
+      ASSERT_TRUE(may_be_late);
       ASSERT_LT(moments, kMomentsMax);
       bench.pass();
     }
