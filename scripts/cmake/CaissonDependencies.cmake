@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The libraries that caisson is built on. scripts/setup installs all of them on Debian 12.
+# The libraries that caisson is built on. scripts/dependencies names their packages.
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Protobuf REQUIRED)

@@ -11,6 +11,8 @@ guest_modules=(virtio_pci 9pnet_virtio 9p overlay virtio_net dax device_dax libn
 # the kernel's command line, it starts the system on the machine's disk instead.
 make_initramfs() {
   local tree=$1 out=$2 version root applet file n=100
+  # Packages of Debian 13 have these folders only below /usr.
+  for file in bin lib; do [[ -e $tree/$file ]] || ln -s "usr/$file" "$tree/$file"; done
   version=$(basename "$(ls -d "$tree"/lib/modules/* | sort -V | tail -n 1)")
   root=$(mktemp -d)
   mkdir -p "$root"/{bin,proc,sys,dev,modules,tree,over}
@@ -57,16 +59,4 @@ INIT
   (cd "$root" && find . | cpio -o -H newc 2>/dev/null | gzip -1) >"$out/initramfs"
   cp "$tree/boot/vmlinuz-$version" "$out/kernel"
   rm -rf "$root"
-}
-
-# guest_packages PACKAGE…: installs those that this machine lacks.
-guest_packages() {
-  local package missing=()
-  for package in "$@"; do
-    # shellcheck disable=SC2016
-    [[ $(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null) == installed ]] || missing+=("$package")
-  done
-  ((${#missing[@]})) || return 0
-  apt-get -q update >/dev/null
-  DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends install "${missing[@]}" >/dev/null
 }

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Sourced by the tests of the packages. Makes the directory `scratch`, which goes when the test ends, and `tree` in it.
+# shellcheck source=scripts/debian.bash
+source scripts/debian.bash
 scratch=$(mktemp -d "$PWD/build-bare.XXXXXX")
 trap 'wait; rm -rf --one-file-system "$scratch"' EXIT
 tree=$scratch/tree
@@ -7,13 +9,7 @@ mkdir -m 755 "$tree"
 
 # Installs a bare Debian 12 there, with the scripts and examples of this source at /source.
 make_bare() {
-  local mirror
-  # The mirror from which this machine has its own packages.
-  # shellcheck disable=SC2016
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' 'Codename: bookworm' | sed -n 1p)
-  unshare --mount debootstrap --variant=minbase bookworm "$tree" ${mirror:+"$mirror"} >"$tree/log" 2>&1 ||
-    { tail -n 20 "$tree/log" >&2; return 1; }
-  cp /etc/hosts "$tree/etc"
+  make_debian 12 "$tree"
   mkdir "$tree/source"
   cp -r scripts examples "$tree/source"
 }
