@@ -59,18 +59,23 @@ TEST(StatusFields, TheManualRepeatsTheTable) {
     EXPECT_NE(page.find(table), std::string::npos) << "docs/status.md lacks this:\n" << table;
 }
 
-// The files hold the answers of nodes of that release.
-TEST(StatusFields, AnswersOfTheLastReleaseKeepEveryFieldAndValue) {
-  std::istringstream lines(source_text("tests/released/9bd5b93/status.jsonl"));
+// The files hold the answers of nodes of that release. `added` are the fields that it lacks.
+void expect_answers_kept(const std::string& release, const std::vector<std::string>& added) {
+  std::istringstream lines(source_text("tests/released/" + release + "/status.jsonl"));
   int answers = 0;
   for (std::string line; std::getline(lines, line); ++answers) {
     const auto status = decode_status(line);
     ASSERT_TRUE(status) << status.error().message;
     auto again = nlohmann::json::parse(json_of(*status));
-    EXPECT_EQ(again.erase("differences"), 1u);
+    for (const std::string& field : added) EXPECT_EQ(again.erase(field), 1u);
     EXPECT_EQ(nlohmann::json::diff(nlohmann::json::parse(line), again), nlohmann::json::array());
   }
-  EXPECT_GE(answers, 3);
+  EXPECT_GE(answers, 3) << release;
+}
+
+TEST(StatusFields, AnswersOfTheLastReleaseKeepEveryFieldAndValue) {
+  expect_answers_kept("9bd5b93", {"differences"});
+  expect_answers_kept("c187b79", {});
 }
 
 TEST(StatusFields, UnknownFieldIsIgnoredAndAnotherTypeIsRefused) {

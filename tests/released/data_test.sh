@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The data of earlier releases opens whole, and can be appended to. F is a stopped cluster, and B is its backup.
+# The data of the first two releases opens whole, and can be appended to. F is a stopped cluster, and B is its backup.
 # README.md says what they hold.
 set -euo pipefail
 work=$(mktemp -d /dev/shm/caisson-released-XXXXXX)
@@ -23,7 +23,7 @@ holds() {
   fi
 }
 
-for stored in "$CAISSON_SOURCE_DIR"/tests/released/*/data.tar.xz; do
+for stored in "$CAISSON_SOURCE_DIR"/tests/released/{460d687,9bd5b93}/data.tar.xz; do
   release=$(basename "$(dirname "$stored")")
   mkdir "$work/$release"
   tar -xJf "$stored" -C "$work/$release"

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash disable=SC2034,SC2154
-# For scripts that run a cluster D with nodes of `release` and of this tree. Builds the programs `old` and `new`, and
-# the targets in `also` of both. Ends in an empty directory.
+# For scripts that run a cluster D with nodes of this tree and of `release`, by default the last one. Builds the
+# programs `old` and `new`, and the targets in `also` of both. Ends in an empty directory.
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
+source tests/released/last.bash
+: "${release:=$last_release}"
 root=$PWD tree=$PWD/build-$release
 new=$root/build/bin/caisson old=$tree/build/bin/caisson
 scripts/build release caisson_cli caisson_c "${also[@]}"
 built=$tree/built-${also[*]}
 if [[ ! -e $built ]]; then
-  scripts/setup libpmem-dev  # the releases link it
+  scripts/setup --releases
   mkdir -p "$tree"
   git archive "$release" | tar -x -C "$tree"
   # Unoptimised, and with the largest headers precompiled, because the first release builds slowly.
@@ -26,7 +28,7 @@ processes=()
 trap 'kill "${processes[@]}" 2>/dev/null || true; wait; "$new" cluster stop --dir "$work/D" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cd "$work" || exit
 export LD_LIBRARY_PATH=$root/build/lib
-patiently() { for _ in {1..100}; do "$@" >/dev/null 2>&1 && return; sleep 0.2; done; "$@"; }
+patiently() { for _ in $(seq $((100 * ${CAISSON_TEST_SLOWNESS:-1}))); do "$@" >/dev/null 2>&1 && return; sleep 0.2; done; "$@"; }
 upgrade() {
   "$new" cluster kill --dir D --replica "$1" --signal TERM >/dev/null
   "$new" cluster start --dir D --replica "$1" >/dev/null
