@@ -54,7 +54,7 @@ start() {
 client() { on 4 "caisson $* --config demo/client/client.toml"; }
 # COMMAND…: repeats it until it succeeds, for a minute at most.
 soon() {
-  local end=$((SECONDS + 60))
+  local end=$((SECONDS + 60 * ${CAISSON_TEST_SLOWNESS:-1}))
   until "$@"; do
     ((SECONDS < end)) || return 1
     sleep 0.2

@@ -8,10 +8,9 @@ namespace {
 
 TEST(ClientErrors, EachMistakeHasItsCodeAndItsCure) {
   ServedCluster cluster({.replicas = 1});
-  ServedCluster other({.replicas = 1, .adjust = [](EngineOptions& options) {
-                         options.cluster[15] = 1;
-                         options.server.enabled = false;
-                       }});
+  ServedCluster other({.replicas = 1,
+                       .adjust = [](EngineOptions& options) { options.server.enabled = false; },
+                       .uuid = {1}});
   const auto connect = [&](const std::function<void(ClientOptions&)>& spoil) {
     ClientOptions options = cluster.client_options();
     options.timeout_ns = 2 * kSecondNs;

@@ -38,12 +38,6 @@ inline std::vector<Completion> await_completions(Appender& appender, size_t coun
 class ServedCluster : public Cluster {
  public:
   explicit ServedCluster(Shape shape = {}) : Cluster(serving(std::move(shape))) {
-    must(engine::make_authority(options(1).cluster, files("authority")));
-    for (int id = 1; id <= this->shape().replicas; ++id) {
-      must(engine::issue_certificate(files("authority"),
-                                     engine::Identity::of_node(options(1).cluster, replica(id)),
-                                     files(std::to_string(id))));
-    }
     start();
     if (testing::Test::HasFatalFailure() || leader() == 0)
       throw std::runtime_error("no replica leads");
@@ -52,13 +46,8 @@ class ServedCluster : public Cluster {
   // Knows only the address of replica 1.
   ClientOptions client_options(const std::string& name = "alice",
                                const engine::Validity& validity = {}) const {
-    if (!std::filesystem::exists(files(name).key)) {
-      must(engine::issue_certificate(files("authority"),
-                                     engine::Identity::of_client(options(1).cluster, name),
-                                     files(name), validity));
-    }
     return {.addresses = {"127.0.0.1:" + std::to_string(options(1).listen_port)},
-            .tls = tls_of(directory(), name),
+            .tls = tls_of_client(name, validity),
             .timeout_ns = kPatienceNs};
   }
   // The log of a new client.
@@ -70,18 +59,10 @@ class ServedCluster : public Cluster {
   std::vector<std::string> payloads() { return contents(leader()); }
 
  private:
-  engine::KeyPairFiles files(const std::string& name) const {
-    const TlsOptions tls = tls_of(directory(), name);
-    return {tls.certificate_file, tls.key_file};
-  }
-  static TlsOptions tls_of(const std::filesystem::path& keys, const std::string& name) {
-    return {true, keys / "authority.crt", keys / (name + ".crt"), keys / (name + ".key")};
-  }
   static Shape serving(Shape shape) {
+    shape.with_tls = true;
     shape.adjust = [more = shape.adjust](EngineOptions& options) {
       options.server.enabled = true;
-      options.tls = tls_of(std::filesystem::path(options.directory).parent_path(),
-                           std::to_string(options.replica.value));
       more(options);
     };
     return shape;

@@ -127,7 +127,12 @@ TEST_F(Archives_R53, TrimOfTheUserHoldsOnEveryReplicaAndFreesTheFiles) {
 TEST_F(Archives_R53, ReaderWaitsWhileALostArchiveIsFetched) {
   start();
   append(4 * kLapEntries);
-  std::filesystem::remove_all(archive_of(follower()).directory);
+  // The replica may add a file while its directory is being emptied.
+  ASSERT_TRUE(cluster().until([directory = archive_of(follower()).directory] {
+    std::error_code error;
+    std::filesystem::remove_all(directory, error);
+    return !error;
+  }));
   expect_all(cluster().log(follower()));
   append(2 * kLapEntries);
   expect_all(cluster().log(follower()));

@@ -139,7 +139,7 @@ TEST_F(FarPeer_R56, OldVotersThatReturnLearnThatTheyWereGivenUp) {
   options.name = "west";
   options.sources = {"127.0.0.1:" + std::to_string(far.peers[0].port)};
   options.logs = {{"main", 1}};
-  options.tls.enabled = false;
+  options.tls = led.cluster.tls_of_mirror(options.name);
   options.log_level = far.log_level;
   const auto mirror = Mirror::open(options).value();
   EXPECT_TRUE(led.cluster.until([&] {

@@ -35,7 +35,7 @@ class Mirrors_R57 : public testing::Test {
     for (const PeerOptions& peer : led->cluster.options(1).peers)
       options.sources.push_back(address(peer.port));
     options.logs = {{"main", 1, kRingBytes}};
-    options.tls.enabled = false;
+    options.tls = led->cluster.tls_of_mirror(options.name);
     options.listen_port = ports[index];
     options.verbs = led->cluster.options(1).verbs;
     options.log_level = led->cluster.options(1).log_level;
@@ -76,7 +76,7 @@ class Mirrors_R57 : public testing::Test {
   ClientOptions client_of(size_t index, const std::string& name = "client") const {
     ClientOptions options;
     options.addresses = {address(ports[index])};
-    options.tls.enabled = false;
+    options.tls = led->cluster.tls_of_client(name);
     options.cluster = led->cluster.options(1).cluster;
     options.name = name;
     options.mirrors = true;

@@ -22,7 +22,7 @@ class Connection {
     options.host = "127.0.0.1";
     options.port = node.listen_port;
     options.cluster = node.cluster;
-    options.tls.enabled = false;
+    options.tls = cluster.tls_of_client();
     auto connection = engine::ClientConnection::connect(options);
     EXPECT_TRUE(connection) << connection.error().message;
     if (connection) connection_ = std::move(*connection);
@@ -35,7 +35,7 @@ class Connection {
   void send_as(uint64_t id, client::RequestBody body) {
     EXPECT_EQ(connection_->send(client::encode(client::Request{id, std::move(body)})), Code::ok);
   }
-  std::optional<client::Reply> receive(milliseconds timeout = milliseconds(60'000)) {
+  std::optional<client::Reply> receive(milliseconds timeout = test::patient(milliseconds(60'000))) {
     const auto frame = connection_->receive(timeout);
     if (!frame) return std::nullopt;
     auto reply = client::decode_reply(std::as_bytes(std::span(*frame)));

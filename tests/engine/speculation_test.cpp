@@ -7,8 +7,6 @@
 namespace caisson::engine_test {
 namespace {
 
-constexpr uint64_t kPatience = 30 * kSecondNs;
-
 // Every engine takes its turns meanwhile.
 Code flush(Cluster& cluster, Subscription& subscription) {
   Code code = Code::timed_out;
@@ -67,7 +65,7 @@ TEST_P(Speculative, CommittedEntryIsDeliveredAsCommitted) {
   auto subscription = cluster.log(leader).subscribe(Position{0}, speculative());
   ASSERT_TRUE(subscription) << subscription.error().message;
   Entry entry;
-  ASSERT_EQ((*subscription)->next_wait(entry, kPatience), Code::ok);
+  ASSERT_EQ((*subscription)->next_wait(entry, kPatienceNs), Code::ok);
   EXPECT_EQ(text_of(entry.payload), "old");
   EXPECT_TRUE(entry.committed);
 }

@@ -21,10 +21,11 @@
 #include "core/links/certs.hpp"
 #include "core/links/links.hpp"
 #include "tests/links/client_connection.hpp"
+#include "tests/support/patience.hpp"
 
 namespace caisson::tests {
 
-inline constexpr std::chrono::seconds kPatience{20};
+inline const std::chrono::seconds kPatience = test::patient(std::chrono::seconds(20));
 
 // A directory that goes away with the test.
 class ScratchDirectory {

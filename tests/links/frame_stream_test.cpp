@@ -135,7 +135,7 @@ TEST_F(FrameStreams, DrivenStreamNoticesTheEndOfItsConnection) {
   ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
   drive_client(true);
   client_->wire.close();
-  client_->stream->drive(std::chrono::nanoseconds(kPatience).count());
+  client_->stream->drive(static_cast<uint64_t>(std::chrono::nanoseconds(kPatience).count()));
   ASSERT_TRUE(client_->ended.has_value());
   EXPECT_EQ(client_->ended->code, Code::closed);
 }

@@ -23,7 +23,7 @@ ends_by() {
   kill -0 "$child" || wrong 'the process was not started'
   kill -"$signal" "$shell"
   wait "$shell" 2>/dev/null || true
-  for _ in {1..50}; do
+  for _ in $(seq $((50 * ${CAISSON_TEST_SLOWNESS:-1}))); do
     if ! kill -0 "$child" 2>/dev/null; then rm "$work/child"; return; fi
     sleep 0.1
   done

@@ -13,7 +13,7 @@ from concurrent.futures import Future
 
 import pytest
 
-PATIENCE = 30
+PATIENCE = 30 * int(os.environ.get("CAISSON_TEST_SLOWNESS", 1))
 # A wait that was told to end has ended by then, also on a busy machine. Usual timeouts are 10 s.
 PROMPTLY = 3
 SHORT_TTL = 1.5

@@ -17,7 +17,7 @@ inline constexpr uint64_t kMsNs = 1'000'000;
 inline constexpr uint64_t kLongNs = 3600 * kSecondNs;  // a lease that no test waits for
 inline const Options kPatient{.timeout_ns = kPatienceNs};
 
-// Small rings, so that they wrap soon. Without TLS, a thousand clients connect quickly.
+// Small rings, so that they wrap soon.
 inline engine_test::Shape site_shape(std::vector<std::string> logs = {"main"}) {
   engine_test::Shape shape;
   shape.logs = std::move(logs);
@@ -28,7 +28,7 @@ inline engine_test::Shape site_shape(std::vector<std::string> logs = {"main"}) {
 
 inline ClientOptions options_of_client(const engine_test::Cluster& cluster) {
   ClientOptions options;
-  options.tls.enabled = false;
+  options.tls = cluster.tls_of_client();
   options.cluster = cluster.options(1).cluster;
   options.timeout_ns = kPatienceNs;
   for (const PeerOptions& peer : cluster.options(1).peers)

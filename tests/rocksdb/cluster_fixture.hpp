@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "bench/rocksdb/local_cluster.hpp"
 #include "tests/rocksdb/support.hpp"
+#include "tests/rocksdb/wanted_cluster.hpp"
 
 namespace caisson::rocks_test {
 
@@ -93,8 +93,7 @@ struct RocksCluster : testing::Test {
   }
 
   Scratch scratch;
-  bench::LocalCluster cluster{
-      .directory = scratch.path, .ring_bytes = 1 << 20, .on_disks = disks_wanted()};
+  WantedCluster cluster{scratch.path, 1 << 20};
   std::map<int, std::unique_ptr<RocksReplica>> replicas;
   RocksOpenOptions options;
   int leader = 0;

@@ -5,8 +5,8 @@
 
 #include <csignal>
 
-#include "bench/rocksdb/local_cluster.hpp"
 #include "tests/rocksdb/support.hpp"
+#include "tests/rocksdb/wanted_cluster.hpp"
 #include "tests/rocksdb/writing_replica.hpp"
 
 namespace caisson::rocks_test {
@@ -61,8 +61,7 @@ struct RocksKills : testing::Test {
   }
 
   Scratch scratch;
-  bench::LocalCluster cluster{
-      .directory = scratch.path, .ring_bytes = kWritingRingBytes, .on_disks = disks_wanted()};
+  WantedCluster cluster{scratch.path, kWritingRingBytes};
   Board* board = nullptr;
   std::map<int, pid_t> processes;
 };

@@ -10,7 +10,7 @@
 namespace caisson::rocks_test {
 namespace {
 
-constexpr unsigned kPatienceS = kPatienceNs / 1'000'000'000;
+const auto kPatienceS = static_cast<unsigned>(kPatienceNs / 1'000'000'000);
 
 struct RocksFork : RocksDatabaseTest {};
 

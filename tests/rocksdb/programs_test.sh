@@ -33,7 +33,7 @@ done
 # NUMBER: waits until a replica has printed it, and names that replica.
 counter_of() {
   local file
-  for _ in {1..3000}; do
+  for _ in $(seq $((3000 * ${CAISSON_TEST_SLOWNESS:-1}))); do
     if file=$(grep -lx "$1" "$work"/said-*); then
       echo "${file##*-}"
       return

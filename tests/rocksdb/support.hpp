@@ -14,10 +14,12 @@
 #include <thread>
 
 #include "recipes/rocksdb/catalog.hpp"
+#include "tests/support/patience.hpp"
+#include "tests/support/setup.hpp"
 
 namespace caisson::rocks_test {
 
-inline constexpr uint64_t kPatienceNs = 30'000'000'000;
+inline const uint64_t kPatienceNs = test::patient(uint64_t{30'000'000'000});
 
 // False: the patience ran out.
 inline bool eventually(const std::function<bool()>& holds) {
@@ -29,7 +31,7 @@ inline bool eventually(const std::function<bool()>& holds) {
   return true;
 }
 
-inline bool disks_wanted() { return getenv("CAISSON_TEST_DISK") != nullptr; }
+inline bool disks_wanted() { return test::wanted_setup().disks; }
 
 struct Scratch {
   Scratch() { EXPECT_NE(mkdtemp(path.data()), nullptr); }

@@ -9,8 +9,8 @@
 #include <csignal>
 #include <cstdio>
 
-#include "bench/rocksdb/local_cluster.hpp"
 #include "tests/rocksdb/support.hpp"
+#include "tests/rocksdb/wanted_cluster.hpp"
 
 namespace caisson::rocks_test {
 
@@ -98,8 +98,7 @@ int run_writing_replica(const std::string& directory, int id) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   Board* const board = map_board(directory);
   if (board == nullptr) return give_up({Code::io, "the board cannot be mapped"});
-  const auto replica =
-      bench::LocalCluster{directory, kWritingRingBytes, board->ports, disks_wanted()}.open(id);
+  const auto replica = WantedCluster(directory, kWritingRingBytes, board->ports).open(id);
   if (!replica) return give_up(replica.error());
   const std::jthread requests(
       [&](const std::stop_token& stop) { serve_requests((*replica)->log(), *board, stop); });

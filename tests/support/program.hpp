@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/patience.hpp"
+
 namespace caisson::test {
 
 using Json = nlohmann::json;
@@ -61,7 +63,7 @@ Outcome simulate(Arguments arguments);
 
 std::string read_file(const std::filesystem::path& path);
 void write_file(const std::filesystem::path& path, const std::string& text);
-// True once `condition` holds; false after the time given.
+// True once `condition` holds; false after the time given, which patient() scales.
 template <class Condition>
 bool eventually(Condition condition, uint64_t timeout_ms = 20'000);
 void pause_ms(uint64_t ms);
@@ -117,7 +119,7 @@ std::string some_lines(uint64_t lines, uint32_t seed = 1);
 
 template <class Condition>
 bool eventually(Condition condition, uint64_t timeout_ms) {
-  const uint64_t until = now_ms() + timeout_ms;
+  const uint64_t until = now_ms() + patient(timeout_ms);
   while (!condition()) {
     if (now_ms() >= until) return false;
     pause_ms(10);

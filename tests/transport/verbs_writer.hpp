@@ -7,6 +7,7 @@
 #include <array>
 
 #include "base/clock.hpp"
+#include "tests/support/patience.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
 
@@ -14,7 +15,7 @@ namespace caisson::transport::testing {
 
 class VerbsWriter : public ::testing::Test {
  protected:
-  static constexpr uint64_t kPatienceNs = 10'000'000'000;
+  static inline const uint64_t kPatienceNs = test::patient(uint64_t{10'000'000'000});
 
   void SetUp() override {
     if (const char* const why = why_no_verbs()) GTEST_SKIP() << why;

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Three replicas of a RocksDB, with the setup that tests/support/setup.hpp names.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "bench/rocksdb/local_cluster.hpp"
+#include "tests/support/setup.hpp"
+
+namespace caisson::rocks_test {
+
+struct WantedCluster : bench::LocalCluster {
+  WantedCluster(std::string below, uint64_t bytes_of_ring,
+                std::array<uint16_t, kReplicas> chosen_ports = {})
+      : LocalCluster{std::move(below), bytes_of_ring, chosen_ports, test::wanted_setup().disks} {}
+
+  EngineOptions options(int id) const {
+    const test::Setup setup = test::wanted_setup();
+    EngineOptions node = LocalCluster::options(id);
+    if (setup.tcp) node.choose_fabric(FabricKind::tcp);
+    test::add_features(setup, directory + "/keys", node);
+    return node;
+  }
+
+  Result<std::unique_ptr<recipes::RocksReplica>> open(int id) const {
+    return recipes::RocksReplica::open(options(id), {.directory = files_directory(id)});
+  }
+};
+
+}  // namespace caisson::rocks_test
