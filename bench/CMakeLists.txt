@@ -14,7 +14,7 @@ caisson_add_library(caisson_mirror_model SOURCES ${model} PUBLIC caisson_engine)
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
 caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>
   PUBLIC caisson_shared caisson_bench_verbs caisson_mirror_model)
-set_target_properties(caisson_timed caisson_benchmarks PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+caisson_large_units(64 caisson_timed caisson_benchmarks)
 target_compile_options(caisson_benchmarks PRIVATE $<$<CONFIG:Release>:-O1>)
 
 add_executable(caisson_bench main.cpp)
@@ -22,7 +22,8 @@ set_target_properties(caisson_bench PROPERTIES OUTPUT_NAME caisson-bench
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor)
 # The target caisson_cli gives a program whose commands all work.
-add_dependencies(caisson_cli caisson_bench)
+add_custom_target(caisson_cli)
+add_dependencies(caisson_cli caisson_program caisson_bench)
 
 # A sanitizer would have to be loaded before the mock adapter, and would take its writes for races.
 if((CAISSON_BUILD_BENCH OR CAISSON_BUILD_TESTS) AND CMAKE_BUILD_TYPE STREQUAL "Release")

@@ -126,8 +126,8 @@ class MirrorsRun {
                                              .persistence = options().persistence});
   }
 
-  static Result<MirrorLoad::Times> times_after(const MirrorLoad& load, double seconds) {
-    std::this_thread::sleep_for(std::chrono::duration<double>(seconds));
+  static Result<MirrorLoad::Times> times_after(const MirrorLoad& load, double wait_s) {
+    std::this_thread::sleep_for(std::chrono::duration<double>(wait_s));
     return load.times();
   }
 

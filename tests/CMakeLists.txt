@@ -3,11 +3,22 @@
 # is one test each.
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
-include(GoogleTest)
+include(CaissonTests)
+
+# clang compiles the tests in half of g++'s time. They still link the objects that are installed, which g++ compiles.
+find_program(CAISSON_TESTS_CLANG clang++ DOC "Compiles tests/ in a release build; OFF: the build's own compiler")
+if(CAISSON_TESTS_CLANG AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/scripts/cmake/with-clang ${CAISSON_TESTS_CLANG})
+  set(with_clang ON)
+endif()
 
 file(GLOB_RECURSE support_sources CONFIGURE_DEPENDS support/*.cpp)
 caisson_add_library(caisson_test_support SOURCES ${support_sources}
   PUBLIC caisson_core caisson_sim GTest::gmock GTest::gtest rapidcheck)
+target_compile_options(caisson_test_support PRIVATE -O0)
+
+add_executable(own_network launcher/own_network.cpp)
+target_link_libraries(own_network PRIVATE caisson_flags)
 
 add_subdirectory(checker)
 add_subdirectory(simulator)
@@ -38,25 +49,27 @@ set(layers_monitoring caisson_test_support caisson_tools caisson_benchmarks)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_benchmarks)  # which holds bench/allocations.cpp
 
-# These areas run whole clusters. No other test runs beside them, because their pollers need the cores.
-set(areas_alone engine client recipes rocksdb embedding monitoring cli process allocations)
+# These areas use the clusters of tests/engine/engine_cluster.hpp.
+set(areas_with_engines engine client recipes embedding monitoring cli allocations)
+caisson_add_library(caisson_test_cluster SOURCES engine/engine_cluster.cpp PUBLIC GTest::gtest PRIVATE caisson_engine)
+target_compile_options(caisson_test_cluster PRIVATE -O0)
 
 set(areas_with_loops simulator shm allocations)
-
-set(test_environment
-  "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
-  "CAISSON_SOURCE_DIR=${PROJECT_SOURCE_DIR}"
-  "CAISSON_BUILD_DIR=${PROJECT_BINARY_DIR}")
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
 foreach(area IN LISTS areas)
   file(GLOB tests CONFIGURE_DEPENDS ${area}/*_test.cpp)
   file(GLOB sources CONFIGURE_DEPENDS ${area}/*.cpp)
+  list(FILTER sources EXCLUDE REGEX "/engine_cluster\\.cpp$")
   if(area MATCHES "^(rocksdb|dpdk)$" AND NOT TARGET caisson_${area})
     set(tests "")  # the script of this area reports the skip
   endif()
   if(tests)
     add_executable(test_${area} ${sources})
+    caisson_large_units(64 test_${area})
+    if(area IN_LIST areas_with_engines)
+      target_link_libraries(test_${area} PRIVATE caisson_test_cluster)
+    endif()
     if(area STREQUAL "engine")
       target_sources(test_${area} PRIVATE links/client_connection.cpp)
     endif()
@@ -89,28 +102,26 @@ foreach(area IN LISTS areas)
       target_compile_options(test_${area} PRIVATE $<$<CONFIG:Release>:-O1>)
     elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
       target_compile_options(test_${area} PRIVATE -O0)
+      list(APPEND unoptimised test_${area})
     endif()
-    set(alone FALSE)
-    if(area IN_LIST areas_alone)
-      set(alone TRUE)
-    endif()
-    gtest_discover_tests(test_${area} TEST_PREFIX "${area}/" DISCOVERY_TIMEOUT 60
-      PROPERTIES TIMEOUT ${CAISSON_TEST_TIMEOUT_S} LABELS ${area} RUN_SERIAL ${alone}
-                 # One entry in each, because gtest_discover_tests takes a list for several properties.
-                 ENVIRONMENT "CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson"
-                 ENVIRONMENT_MODIFICATION "CAISSON_SOURCE_DIR=set:${PROJECT_SOURCE_DIR}")
+    caisson_add_tests(${area})
   endif()
   file(GLOB scripts CONFIGURE_DEPENDS ${area}/*_test.sh)
   foreach(script IN LISTS scripts)
-    cmake_path(GET script STEM name)
-    add_test(NAME ${area}/${name} COMMAND bash ${script})
-    set_tests_properties(${area}/${name} PROPERTIES TIMEOUT ${CAISSON_TEST_TIMEOUT_S}
-      SKIP_RETURN_CODE 77 LABELS ${area} ENVIRONMENT "${test_environment}")
-    if(area STREQUAL "released")  # the stored clusters have fixed ports
-      set_tests_properties(${area}/${name} PROPERTIES RESOURCE_LOCK released_ports)
-    endif()
+    caisson_add_script_test(${area} ${script})
   endforeach()
 endforeach()
+
+# g++ gains little by precompiled headers, and would lose the compiler cache.
+if(with_clang)
+  target_precompile_headers(test_base PRIVATE <algorithm> <chrono> <condition_variable> <deque> <filesystem> <fstream>
+    <functional> <future> <map> <random> <regex> <set> <span> <thread> <unordered_map> <variant>
+    <gmock/gmock.h> <nlohmann/json.hpp> <tl/expected.hpp>)
+  list(REMOVE_ITEM unoptimised test_base)
+  foreach(program IN LISTS unoptimised)
+    target_precompile_headers(${program} REUSE_FROM test_base)
+  endforeach()
+endif()
 
 # The program that tests/embedding/exit_test.cpp runs. It links the libraries that are installed.
 add_executable(embedding_host embedding/host/host_program.cpp)

@@ -11,7 +11,7 @@ caisson_add_library(caisson_shared SOURCES ${shared}
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_shared caisson_rocksdb_rules
   PRIVATE PkgConfig::libmicrohttpd)
-set_target_properties(caisson_shared caisson_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+caisson_large_units(64 caisson_shared caisson_tools)
 foreach(library caisson_shared caisson_tools)
   target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
@@ -21,7 +21,7 @@ add_library(caisson_processor OBJECT processor.cpp)
 target_link_libraries(caisson_processor PRIVATE caisson_flags)
 set_source_files_properties(processor.cpp PROPERTIES COMPILE_OPTIONS -mno-sse3)
 
-add_executable(caisson_cli main.cpp)
-set_target_properties(caisson_cli PROPERTIES OUTPUT_NAME caisson
+add_executable(caisson_program main.cpp)
+set_target_properties(caisson_program PROPERTIES OUTPUT_NAME caisson
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-target_link_libraries(caisson_cli PRIVATE caisson_tools caisson_processor)
+target_link_libraries(caisson_program PRIVATE caisson_tools caisson_processor)

@@ -103,7 +103,7 @@ if(TARGET caisson_dpdk)
   install(TARGETS caisson_dpdk LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 endif()
 if(TARGET caisson_cli)
-  install(TARGETS caisson_cli caisson_bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+  install(TARGETS caisson_program caisson_bench RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
 install(FILES scripts/monitoring/alerts.yml scripts/monitoring/dashboard.json
   DESTINATION ${CMAKE_INSTALL_DATADIR}/caisson/monitoring)

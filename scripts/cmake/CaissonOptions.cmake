@@ -15,7 +15,6 @@ option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${with_programs
 option(CAISSON_BUILD_PEERS "Build the load generators of bench/peers, which need libraries of other logs" OFF)
 option(CAISSON_FUZZ "Build the fuzzers on libFuzzer (clang only)" OFF)
 set(CAISSON_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
-set(CAISSON_TEST_TIMEOUT_S 300 CACHE STRING "How long one test may take, in seconds")
 foreach(option CAISSON_BUILD_TOOLS CAISSON_BUILD_TESTS CAISSON_BUILD_BENCH CAISSON_BUILD_PEERS)
   if(CAISSON_CLIENT_ONLY AND ${option})
     message(FATAL_ERROR "${option} needs the engine, which CAISSON_CLIENT_ONLY leaves out: turn one of them off, "
@@ -47,6 +46,7 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
+option(CAISSON_LARGE_UNITS "Compile more than eight files as one where headers are large; OFF suits editing" ON)
 
 find_program(CAISSON_CCACHE ccache)
 if(CAISSON_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)

@@ -17,6 +17,14 @@ function(caisson_add_library name)
   endif()
 endfunction()
 
+# caisson_large_units(<files in a unit> <target>…): for targets in which each unit pays many seconds for the same
+# templates of asio, JSON, CLI11 or GoogleTest.
+function(caisson_large_units files)
+  if(CAISSON_LARGE_UNITS)
+    set_target_properties(${ARGN} PROPERTIES UNITY_BUILD_BATCH_SIZE ${files})
+  endif()
+endfunction()
+
 # caisson_objects(<variable> <target>): the target's objects as a generator expression, or nothing.
 function(caisson_objects variable target)
   get_target_property(type ${target} TYPE)

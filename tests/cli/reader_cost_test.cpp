@@ -65,7 +65,7 @@ TEST(ReaderCost, MemoryIsTheSameForAnyLengthOfLog) {
   ASSERT_EQ(replicas.append(lines).exit, 0);
   const Cost few = cost_of_reading(replicas, {"--to", "4000"}, 0);
   EXPECT_GT(few.output_bytes, 3'000 * kLineBytes);
-  for (const uint64_t stall_ms : {0, 2'000}) {
+  for (const uint64_t stall_ms : {0U, 2'000U}) {
     const Cost all = cost_of_reading(replicas, {}, stall_ms);
     EXPECT_EQ(all.output_bytes, kLines * kLineBytes);
     EXPECT_LT(all.peak_bytes, few.peak_bytes + (8 << 20)) << "stalled for " << stall_ms << " ms";

@@ -8,6 +8,7 @@ add_executable(caisson_faulty ${sources})
 set_target_properties(caisson_faulty PROPERTIES OUTPUT_NAME caisson-faulty
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_link_libraries(caisson_faulty PRIVATE caisson_points caisson_tools)
+target_compile_options(caisson_faulty PRIVATE $<$<CONFIG:Release>:-O1>)
 foreach(function fsync linkat rename posix_fallocate mremap)
   target_link_options(caisson_faulty PRIVATE LINKER:--wrap=${function})
 endforeach()

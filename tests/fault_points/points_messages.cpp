@@ -33,8 +33,12 @@ constexpr std::array kReceived{
 // The last two messages have no point, because no script has an archive or a far standby.
 static_assert(kSent.size() + 2 == std::variant_size_v<control::Message>);
 static_assert(kReceived.size() == kSent.size());
+// A message need not be a literal type, so a variant of tags gives its index.
+template <class... Each>
+std::variant<std::type_identity<Each>...> tags_of(const std::variant<Each...>&);
 template <class Message>
-constexpr size_t kIndexOf = control::Message(Message{}).index();
+constexpr size_t kIndexOf =
+    decltype(tags_of(std::declval<control::Message>()))(std::type_identity<Message>{}).index();
 static_assert(kSent[kIndexOf<control::SealReply>] == at("send.seal_reply"));
 static_assert(kSent[kIndexOf<control::Fenced>] == at("send.fenced"));
 static_assert(kReceived[kIndexOf<control::ReadReply>] == at("received.read_reply"));

@@ -8,8 +8,10 @@
 #include "tests/fuzz/fuzz.hpp"
 #include "tests/fuzz/ring_builder.hpp"
 
-namespace caisson::fuzz {
 namespace {
+
+using namespace caisson;
+using namespace caisson::fuzz;
 
 template <class Decode, class Encode>
 void check_body(feed::Bytes body, Decode decode, Encode encode) {
@@ -30,18 +32,16 @@ void check_entries(const feed::Frame& frame) {
 }
 
 }  // namespace
-}  // namespace caisson::fuzz
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace caisson;
   const auto frame = feed::frame_at(fuzz::as_bytes(data, size));
   if (!frame) return 0;
   fuzz::require(frame->bytes() <= size, "a frame lies within its bytes");
   const auto numbered = [](const auto& value) { return feed::encode(1, value); };
-  fuzz::check_body(frame->body, feed::decode_ask, numbered);
-  fuzz::check_body(frame->body, feed::decode_state, numbered);
-  fuzz::check_body(frame->body, feed::decode_report,
-                   [](const feed::Report& report) { return feed::encode(report); });
-  fuzz::check_entries(*frame);
+  check_body(frame->body, feed::decode_ask, numbered);
+  check_body(frame->body, feed::decode_state, numbered);
+  check_body(frame->body, feed::decode_report,
+             [](const feed::Report& report) { return feed::encode(report); });
+  check_entries(*frame);
   return 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs a fuzzer without libFuzzer, so that any compiler can replay its inputs:
-//   NAME [--mutants N] FILE-OR-DIRECTORY…
+//   fuzzer --fuzzer=NAME [--mutants N] FILE-OR-DIRECTORY…
 // Every input is run as it is, then N times damaged, always in the same way.
 #include <algorithm>
 #include <cstdio>
@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "tests/fuzz/fuzz.hpp"
+
+extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv);  // chosen_fuzzer.cpp
 
 namespace {
 
@@ -49,9 +51,10 @@ Bytes load(const fs::path& path) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  LLVMFuzzerInitialize(&argc, &argv);
   size_t mutants = 0;
   std::vector<fs::path> inputs;
-  for (int i = 1; i < argc; ++i) {
+  for (int i = 2; i < argc; ++i) {
     if (std::string_view(argv[i]) == "--mutants" && i + 1 < argc) {
       mutants = std::strtoul(argv[++i], nullptr, 10);
     } else if (fs::is_directory(argv[i])) {
@@ -65,7 +68,7 @@ int main(int argc, char** argv) {
   }
   std::sort(inputs.begin(), inputs.end());
   if (inputs.empty()) {
-    std::fprintf(stderr, "usage: %s [--mutants N] FILE-OR-DIRECTORY…\n", argv[0]);
+    std::fprintf(stderr, "usage: %s --fuzzer=NAME [--mutants N] FILE-OR-DIRECTORY…\n", argv[0]);
     return 2;
   }
 

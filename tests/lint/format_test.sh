@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The tree is formatted as .clang-format says; scripts/format puts it right.
 source "$(dirname "$0")/lint.bash"
+if [[ $(clang-format --version) != *' version 14.'* ]]; then
+  echo 'skipped: the format is that of clang-format 14 (Debian 12), and later versions break some lines elsewhere'
+  exit 77
+fi
 
 check() {
   local -a sources

@@ -57,7 +57,7 @@ check() {
     names=$(sed -nE -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*"([^"]*)".*/\1/p' \
       -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*<((caisson|base|pmem|transport|core|recipes|tools|bench|tests)\/[^>]*)>.*/\1/p' "$path")
     for name in $names; do
-      if ! grep -qE "$may" <<<"$name"; then
+      if [[ ! $name =~ $may ]]; then
         echo "$path: may not include \"$name\": includes point downward, written from the root"
       fi
     done

@@ -7,15 +7,15 @@ source_lines_max=660
 
 check() {
   local path lines most
-  while IFS= read -r path; do
+  while read -r lines path; do
     case $path in
+      total) continue ;;
       *_impl.hpp) most=$source_lines_max ;;  # a template's definitions
       *.hpp | *.h) most=$header_lines_max ;;
       *) most=$source_lines_max ;;
     esac
-    lines=$(wc -l <"$path")
     if [[ $lines -gt $most ]]; then echo "$path: $lines lines, at most $most: split it"; fi
-  done < <(files '(\.(cpp|hpp|h|cc|c|sh|bash|cmake|proto)|CMakeLists\.txt|^scripts/[^.]+|^\.ci/run)$')
+  done < <(files '(\.(cpp|hpp|h|cc|c|sh|bash|cmake|proto)|CMakeLists\.txt|^scripts/[^.]+|^\.ci/run)$' | xargs -r -d '\n' wc -l)
 }
 
 clean

@@ -5,8 +5,10 @@ source "$(dirname "$0")/lint.bash"
 
 check() {
   local path
+  local -a lines
   while IFS= read -r path; do
-    if ! head -n 3 "$path" | grep -q 'SPDX-License-Identifier: BSD-3-Clause'; then
+    mapfile -n 3 lines <"$path"
+    if [[ ${lines[*]} != *'SPDX-License-Identifier: BSD-3-Clause'* ]]; then
       echo "$path: has no line \"SPDX-License-Identifier: BSD-3-Clause\" among its first three"
     fi
   done < <(files '.' | grep -vE '(\.jsonl?|\.md|\.txt|\.patch|\.diff|\.svg|\.png|\.xz|^LICENSE|^\.gitignore|^\.clang-format)$' ;

@@ -4,21 +4,15 @@
 source "$(dirname "$0")/lint.bash"
 
 check() {
-  local path
-  while IFS= read -r path; do
-    case $path in tests/lint/tests_run_test.sh) continue ;; esac
-    grep -nE '\bDISABLED_[A-Za-z]|^[[:space:]]*#[[:space:]]*if[[:space:]]+0\b|GTEST_FLAG.*also_run|PROPERTIES[^)]*\bDISABLED\b|gtest_filter=-' "$path" |
-      sed "s|^|$path:|; s|$|: a test or code that is switched off; repair it or remove it|"
-    grep -nE '\b(TO''DO|FIX''ME|XX''X)\b' "$path" |
-      sed "s|^|$path:|; s|$|: unfinished; finish it|"
-    case $path in
-      tests/*_test.cpp)
-        # A test that can assert nothing proves nothing.
-        if ! grep -qE '\b(EXPECT|ASSERT|RC_ASSERT|RC_GTEST|FAIL|ADD_FAILURE)' "$path"; then
-          echo "$path: asserts nothing"
-        fi ;;
-    esac
-  done < <(files '(\.(cpp|hpp|h|cc|c|sh|bash|cmake|proto)|CMakeLists\.txt|^scripts/[^.]+|^\.ci/run)$')
+  local -a paths
+  mapfile -t paths < <(files '(\.(cpp|hpp|h|cc|c|sh|bash|cmake|proto)|CMakeLists\.txt|^scripts/[^.]+|^\.ci/run)$' |
+    grep -vx tests/lint/tests_run_test.sh)
+  grep -HnE '\bDISABLED_[A-Za-z]|^[[:space:]]*#[[:space:]]*if[[:space:]]+0\b|GTEST_FLAG.*also_run|PROPERTIES[^)]*\bDISABLED\b|gtest_filter=-' "${paths[@]}" |
+    sed 's|$|: a test or code that is switched off; repair it or remove it|' || true
+  grep -HnE '\b(TO''DO|FIX''ME|XX''X)\b' "${paths[@]}" | sed 's|$|: unfinished; finish it|' || true
+  # A test that can assert nothing proves nothing.
+  files '^tests/.*_test\.cpp$' | xargs -r -d '\n' grep -LE '\b(EXPECT|ASSERT|RC_ASSERT|RC_GTEST|FAIL|ADD_FAILURE)' |
+    sed 's|$|: asserts nothing|' || true
   return 0
 }
 
