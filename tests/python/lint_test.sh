@@ -8,5 +8,5 @@ trap 'rm -rf "$work"' EXIT
 cd "$CAISSON_SOURCE_DIR"
 tests/python/readme_lines >"$work/readme.py"
 /usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/python tests/python examples \
-  "$work/readme.py"
-/usr/bin/python3 -m mypy --strict --cache-dir /dev/null python/caisson examples/orders.py "$work/readme.py"
+  scripts/lint-plan "$work/readme.py"
+/usr/bin/python3 -m mypy --strict --cache-dir /dev/null python/caisson examples/orders.py scripts/lint-plan "$work/readme.py"

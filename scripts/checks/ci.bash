@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash disable=SC2154
+# scripts/check-all --ci: the short form of the steps, side by side where that saves time. It has 60 minutes on two
+# cores. Only mutants give way if it is late. The summary of the tests ends the output.
+minutes=60
+
+logs=$(mktemp -d)
+declare -A beside=()
+# Ends only the programs that this script has started.
+clean_up() {
+  for process in "${beside[@]}"; do kill -- "-$process" 2>/dev/null || true; done
+  rm -rf "$logs"
+}
+trap clean_up EXIT
+
+# TITLE COMMAND…
+check() {
+  local started=$SECONDS
+  printf '\n== %s\n' "$1"
+  "${@:2}"
+  printf '== %s: %d s; %d s in all\n' "$1" $((SECONDS - started)) "$SECONDS"
+}
+
+# NAME COMMAND…: runs a program beside the next checks, in a session of its own. It gets only the time in which a core
+# would be idle. The kernel shares a core evenly between sessions, unless their group is niced.
+start() {
+  # shellcheck disable=SC2016
+  setsid chrt --idle 0 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "${@:2}" \
+    >"$logs/$1" 2>&1 </dev/null &
+  beside[$1]=$!
+}
+# NAME: waits for that program, and prints its output.
+finish() {
+  local status=0
+  wait "${beside[$1]}" || status=$?
+  unset "beside[$1]"
+  cat "$logs/$1"
+  return "$status"
+}
+
+# Each sanitizer needs a build of its own, so there is time for one of four turns. The release build replays the fuzzers'
+# seeds in every turn.
+sanitizer=asan-ubsan share=()
+case $((${CAISSON_TURN:-$commits} % 4)) in
+  0) areas=("${areas_without_threads[@]}" recipes rocksdb) ;;
+  1) sanitizer=tsan areas=("${areas_with_threads[@]}" recipes) ;;
+  2) areas=("${areas_with_threads[@]}") ;;
+  3) areas=(simulator) share=(-I "$((commits % 3 + 1)),,3") ;;
+esac
+targets=(own_network "${areas[@]/#/test_}")
+[[ $sanitizer == tsan ]] || targets+=(fuzzers)
+# Under a sanitizer, the tests that kill processes take minutes.
+sanitized_tests() {
+  finish sanitizer
+  scripts/run-tests --quiet "$sanitizer" -L "$(labels "${areas[@]}")" "${share[@]}" \
+    -E "$only_in_release|^recipes/Killed|^rocksdb/RocksKills"
+}
+
+release_tests() { scripts/test --quiet | tee "$logs/release"; }
+
+small_quickstart() {
+  git ls-files -z '*.md' | xargs -0 cat >"$logs/manual"
+  scripts/quickstart --rdma "$logs/manual"
+}
+
+# A mutant that begins in time may take some minutes.
+mutants() {
+  local chosen
+  chosen=$(tests/mutants/choose "$commits")
+  # shellcheck disable=SC2086
+  tests/mutants/run --seconds $(((minutes - 4) * 60 - SECONDS)) $chosen
+}
+
+# No package is installed later, while other programs run.
+check 'set up' scripts/setup --packages --machines-with-faults
+base=$(scripts/changes --base)
+echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
+check 'build' scripts/build release
+start sanitizer scripts/build "$sanitizer" "${targets[@]}"
+start models tests/model/run --ci
+start tidy scripts/tidy --turn "$commits"
+check 'tests in release' release_tests
+check 'the suites as cluster init sets a cluster up' scripts/test --quiet --setup init
+check 'RDMA on three virtual machines' small_quickstart
+start packages scripts/package/test
+# The release build runs the other kinds of the conformance suite on the mock adapter.
+check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' \
+  '*Failover*:Mirrors_R57.WithAdapters*'
+check 'campaign' campaign 1 250 100
+check 'packages' finish packages
+check 'models' finish models
+check "tests under $sanitizer" sanitized_tests
+[[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
+check 'clang-tidy' finish tidy
+check 'mutants' mutants
+printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"
+sed -n '/ tests passed, /,$p' "$logs/release"
