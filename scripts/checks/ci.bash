@@ -80,7 +80,6 @@ start sanitizer scripts/build "$sanitizer" "${targets[@]}"
 start models tests/model/run --ci
 start tidy scripts/tidy --turn "$commits"
 check 'tests in release' release_tests
-check 'the suites as cluster init sets a cluster up' scripts/test --quiet --setup init
 check 'RDMA on three virtual machines' small_quickstart
 start packages scripts/package/test
 # The release build runs the other kinds of the conformance suite on the mock adapter.

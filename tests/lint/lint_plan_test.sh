@@ -30,8 +30,8 @@ git mv moved.cpp elsewhere.cpp
 git rm -q new-02.cpp
 commit
 add untracked.cpp
-lines='[{"name":"edited.cpp","lines":[[3,4]]},{"name":"inner.hpp","lines":[[7,7]]},{"name":"new-01.cpp"},{"name":"untracked.cpp"}]'
-changed=$(printf '%s\t%s\n' edited.cpp "$lines" new-01.cpp '' reader.cpp "$lines" untracked.cpp '')
+changed=$(printf '%s\t%s\n' edited.cpp '[{"name":"edited.cpp","lines":[[3,4]]}]' new-01.cpp '' \
+  reader.cpp '[{"name":"inner.hpp","lines":[[7,7]]}]' untracked.cpp '')
 diff - <(plan) <<<"$changed"
 
 # The twelve other new sources make three shares.
