@@ -9,6 +9,11 @@ foreach(library IN LISTS unoptimised ITEMS caisson_messages caisson_engine_messa
   target_compile_options(${library} PRIVATE -O0)
 endforeach()
 
+# Only a failover runs code of these in a timed span.
+foreach(library caisson_connecting caisson_archive)
+  target_compile_options(${library} PRIVATE -O1)
+endforeach()
+
 # Every unit would take two seconds to read these headers. A precompiled header serves only one level of optimisation,
 # and only libraries that have all definitions of its owner.
 function(caisson_share_headers owner)

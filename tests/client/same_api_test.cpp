@@ -39,11 +39,12 @@ TEST_P(SameApi, AppendsAtEveryLevelAreReadBack) {
     ASSERT_EQ(log.read(done.position, {done.position, kPatienceNs}, payload, &token), Code::ok);
     EXPECT_EQ(text_of(payload), name(level));
     EXPECT_EQ(token, done.token());
+    EXPECT_EQ(log.read(Position{1}, payload), Code::not_found);
+    if (cluster.shape().with_archives) continue;  // a time mark may follow the entry
     EXPECT_EQ(log.token(), done.token());
     EXPECT_EQ(log.marks().committed, done.position);
     EXPECT_EQ(log.read(done.position + 1, payload), Code::not_yet);
     EXPECT_EQ(log.wait_for(done.position + 1, 1'000'000), Code::timed_out);
-    EXPECT_EQ(log.read(Position{1}, payload), Code::not_found);
   }
   EXPECT_EQ(appender->acknowledged().sequence, 5U);
   EXPECT_EQ(log.members().voters.count(), cluster.shape().replicas);

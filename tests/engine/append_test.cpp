@@ -70,7 +70,10 @@ TEST_P(Append, KeepsAThousandOutstandingInOrder) {
     for (size_t i = 0; i < n; ++i) {
       EXPECT_EQ(batch[i].code, Code::ok);
       EXPECT_EQ(batch[i].tag, completed);
-      EXPECT_EQ(batch[i].position, completed == 0 ? batch[i].position : last + 1);
+      EXPECT_GT(batch[i].position, last);
+      // The time marks of an archive take positions, too.
+      if (completed != 0 && !led.cluster.shape().with_archives)
+        EXPECT_EQ(batch[i].position, last + 1);
       last = batch[i].position;
       ++completed;
     }
@@ -141,6 +144,7 @@ TEST_P(Append, RefusesWhatExceedsItsLimitsAndGoesOn) {
 TEST_P(Append, AFullRingIsBackPressureUntilTrimmed) {
   Shape with = shape();
   with.ring_bytes = 1 << 20;
+  with.with_archives = false;  // an archive would make room
   with.suspect_after_us = 5'000'000;
   // Inline, nobody else has a turn while an append waits: not for long enough to look faulty.
   constexpr uint64_t kWaitNs = kSecondNs / 25;

@@ -65,6 +65,7 @@ Shape shape_of(const System& system) {
 EngineOptions clone_options(const Cluster& clone, int id, const System& system) {
   EngineOptions options = clone.options(id);
   options.cluster = {0xc1, 0x01, 0x2e};
+  test::add_features({.tls = options.tls.enabled}, clone.keys() + "/of-the-clone", options);
   configure(options, system);
   return options;
 }

@@ -50,7 +50,9 @@ TEST_P(Boundary, ValuesOutsideOfAnEnumerationAreInvalidAndAppendNothing) {
 
 // "again: there was no room before the deadline, nothing was taken."
 TEST_P(Boundary, AnAppendThatFindsNoRoomInTimeIsNotAppendedAfterATrim) {
-  Led led(shape());
+  Shape bounded = shape();
+  bounded.with_archives = false;  // an archive would make room
+  Led led(bounded);
   ASSERT_NE(led.appender, nullptr);
   Log& log = led.log();
   const std::string large(60'000, 'x');

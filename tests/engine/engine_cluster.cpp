@@ -63,8 +63,9 @@ EngineOptions Cluster::options(int id) const {
     options.peers.push_back({ReplicaId{static_cast<uint8_t>(peer)}, "127.0.0.1",
                              ports_[static_cast<size_t>(peer - 1)], home(peer)});
   }
-  // Only a whole turn answers a flush, and ServedPeers runs none.
-  const bool on_disks = shape_.on_disks && (!shape_.runs_inline || shape_.replicas == 1);
+  // Only a whole turn answers a flush, or a trim of an archive, and ServedPeers runs none.
+  const bool all_turn = !shape_.runs_inline || shape_.replicas == 1;
+  const bool on_disks = shape_.on_disks && all_turn && !shape_.on_dpdk;
   options.persistence = on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
   for (size_t i = 0; i < shape_.logs.size(); ++i) {
     LogOptions log;
@@ -80,7 +81,7 @@ EngineOptions Cluster::options(int id) const {
     options.logs.push_back(log);
   }
   test::add_features({.tls = shape_.with_tls,
-                      .archives = shape_.with_archives,
+                      .archives = shape_.with_archives && all_turn,
                       .demotions = shape_.with_demotions},
                      keys(), options);
   options.inline_poller = shape_.runs_inline;
@@ -88,7 +89,7 @@ EngineOptions Cluster::options(int id) const {
   options.link_hint_us = shape_.suspect_after_us;
   const char* level = getenv("CAISSON_TEST_LOG");
   options.log_level = level != nullptr ? level : "off";
-  if (shape_.on_tcp) {
+  if (shape_.on_tcp && !shape_.on_dpdk) {
     options.fabric = FabricKind::tcp;
   } else if (shape_.on_dpdk) {
     options.fabric = FabricKind::dpdk;

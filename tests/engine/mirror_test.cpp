@@ -19,6 +19,7 @@ class Mirrors_R57 : public testing::Test {
   void start(const std::function<void(LogOptions&, const std::string&)>& adjust = nullptr) {
     Shape shape;
     shape.ring_bytes = kRingBytes;
+    shape.with_archives = shape.with_archives && !members_forget;
     shape.adjust = [adjust](EngineOptions& options) {
       if (adjust) adjust(options.logs[0], options.directory);
     };
@@ -84,6 +85,7 @@ class Mirrors_R57 : public testing::Test {
   }
 
   const std::vector<uint16_t> ports = free_ports(3);
+  bool members_forget = false;  // true: in no setup do the members have an archive
   std::optional<Led> led;
   size_t appended = 0;
   Position last;
@@ -112,6 +114,7 @@ TEST_F(Mirrors_R57, AChainDeliversEachEntryOnceThroughTheDeathOfARelayAndOfTheLe
 }
 
 TEST_F(Mirrors_R57, ReadsAreInPlaceAndHoldTheMirrorButNoMember) {
+  members_forget = true;
   ASSERT_NO_FATAL_FAILURE(start());
   const auto mirror = ready(options_of(0));
   auto one = must(mirror->subscribe("main", Position{0}));
@@ -173,6 +176,7 @@ TEST_F(Mirrors_R57, AnArchiveGetsThePastAndSurvivesARestart) {
 }
 
 TEST_F(Mirrors_R57, AnArchiveGetsNoGap) {
+  members_forget = true;
   ASSERT_NO_FATAL_FAILURE(start());
   MirrorOptions options = options_of(0);
   options.logs[0].archive = led->cluster.directory() + "/mirrored";

@@ -176,7 +176,9 @@ TEST(Applied, WithoutAutoApplyTheApplicationHoldsTheTrimPoint) {
   ReplicaId holder;
   EXPECT_EQ(cluster.log(leader).trim(done.position, &holder), Code::held);
   EXPECT_NE(holder, ReplicaId{});
-  EXPECT_EQ(cluster.log(leader).mark_applied(done.position + 1), Code::not_yet);
+  // The time marks of an archive follow the entry.
+  const Position beyond = done.position + (cluster.shape().with_archives ? 1000 : 1);
+  EXPECT_EQ(cluster.log(leader).mark_applied(beyond), Code::not_yet);
   for (int id = 1; id <= 3; ++id) {
     ASSERT_EQ(cluster.log(id).wait_for(done.position, kPatienceNs), Code::ok);
     ASSERT_EQ(cluster.log(id).mark_applied(done.position), Code::ok);

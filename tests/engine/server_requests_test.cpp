@@ -260,7 +260,9 @@ TEST_F(ServerRequests, RetryIsRecognisedInAnotherViewAndInAFullLog) {
   batch.view = View{99};
   EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
   const auto filler = cluster->appender(leader);
-  while (filler->append(bytes_of(payload), {.timeout_ns = kSecondNs / 2}).code == Code::ok) {
+  // With an archive the ring never fills, and the batch leaves it instead.
+  for (uint64_t filled = 0; filled < 2 * cluster->shape().ring_bytes; filled += payload.size()) {
+    if (filler->append(bytes_of(payload), {.timeout_ns = kSecondNs / 2}).code != Code::ok) break;
   }
   EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
 }

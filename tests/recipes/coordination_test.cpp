@@ -70,7 +70,7 @@ TEST(Sessions, SilentSessionLosesItsLeadItsEntriesAndItsService) {
 
 TEST(Sessions, HolderKeepsItsLockWhileAnAbsentVoterStopsRenewals) {
   constexpr uint64_t kTtlNs = 500 * kMsNs;
-  Site site;
+  Site site(waiting_shape());
   const Options brief{.timeout_ns = 100 * kMsNs};
   Coordinator holder = must(Coordinator::open(site.at_leader(), brief));
   Coordinator rival = must(Coordinator::open(site.at_leader(), brief));

@@ -26,6 +26,13 @@ inline engine_test::Shape site_shape(std::vector<std::string> logs = {"main"}) {
   return shape;
 }
 
+// An absent voter keeps the ring from being trimmed, in every setup.
+inline engine_test::Shape waiting_shape() {
+  engine_test::Shape shape = site_shape();
+  shape.with_archives = shape.with_demotions = false;
+  return shape;
+}
+
 inline ClientOptions options_of_client(const engine_test::Cluster& cluster) {
   ClientOptions options;
   options.tls = cluster.tls_of_client();

@@ -71,7 +71,7 @@ TEST(StateMachine, NewMemberGetsTheStateOfATrimmedLog) {
 }
 
 TEST(StateMachine, CommandsStopAtHalfTheRingWhileAVoterIsAwayAndThenGoOn) {
-  Site site;
+  Site site(waiting_shape());
   const int away = site.leader() % 3 + 1;
   Tallied writer(site.at_leader(), {.timeout_ns = kSecondNs});
   site.close(away);

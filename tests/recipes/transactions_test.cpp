@@ -70,7 +70,10 @@ TEST(Transactions_S20, TransactionInDoubtOutlastsTrimsAndARestartOfAllReplicas) 
   ASSERT_GT(site.at_leader("left").marks().trimmed, prepared);
   const std::vector<InDoubt> open = must(list_in_doubt(site.of_client("left"), kPatienceNs));
   ASSERT_EQ(open.size(), 1u);
-  EXPECT_TRUE(open[0].id == id && open[0].prepared == prepared && open[0].work == "-10");
+  EXPECT_TRUE(open[0].id == id && open[0].work == "-10");
+  // The participant may have applied a time mark after its record.
+  EXPECT_TRUE(site.shape().with_archives ? open[0].prepared <= prepared
+                                         : open[0].prepared == prepared);
   Bank bank(site);
   for (Participant* const each : {&bank.left, &bank.right})
     EXPECT_EQ(must(each->resolve(bank.decisions, Undecided::propose_abort)), 0u);

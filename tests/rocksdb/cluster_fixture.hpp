@@ -49,7 +49,11 @@ struct RocksCluster : testing::Test {
   }
   bool move_lead(int to) {
     const bool moved = eventually([&] {
-      (void)log(leader).hand_over(id_of(to), kPatienceNs);
+      // An election may have moved the lead to a third replica.
+      for (const auto& [id, replica] : replicas) {
+        if (id != to && replica != nullptr && log(id).leadership().is_self)
+          (void)log(id).hand_over(id_of(to), kPatienceNs);
+      }
       return log(to).leadership().is_self;
     });
     leader = to;

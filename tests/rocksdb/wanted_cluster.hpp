@@ -14,8 +14,12 @@ namespace caisson::rocks_test {
 
 struct WantedCluster : bench::LocalCluster {
   WantedCluster(std::string below, uint64_t bytes_of_ring,
-                std::array<uint16_t, kReplicas> chosen_ports = {})
-      : LocalCluster{std::move(below), bytes_of_ring, chosen_ports, test::wanted_setup().disks} {}
+                std::array<uint16_t, kReplicas> chosen_ports = {}) {
+    directory = std::move(below);
+    ring_bytes = bytes_of_ring;
+    ports = chosen_ports;
+    on_disks = test::wanted_setup().disks;
+  }
 
   EngineOptions options(int id) const {
     const test::Setup setup = test::wanted_setup();
