@@ -62,6 +62,7 @@ TEST_P(LogTable, RefusesWhatItCannotDo) {
   EXPECT_EQ(code_of(node(1).add_log(log)), Code::invalid) << "it is there already";
   log.name = "never-created";
   log.id = 3;
+  log.archive.clear();  // the other log has locked it
   EXPECT_EQ(code_of(node(1).add_log(log)), Code::amnesia);
   EXPECT_EQ(code_of(node(1).remove_log(log.name)), Code::not_found);
   EXPECT_TRUE(appends("moves", "undisturbed"));
