@@ -14,7 +14,6 @@ list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the i
 caisson_add_library(caisson_connecting SOURCES ${client_sources}
   PUBLIC caisson_views caisson_openssl_use caisson_asio OpenSSL::SSL OpenSSL::Crypto
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
-caisson_large_units(64 caisson_connecting)
 if(CAISSON_CLIENT_ONLY)
   return()
 endif()
@@ -42,4 +41,8 @@ file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp hea
 caisson_add_library(caisson_engine SOURCES ${engine_sources} ${of_the_engine}
   PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric caisson_spdlog PkgConfig::hwloc
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
-caisson_large_units(48 caisson_archive caisson_engine)
+# A release build keeps small units, because with large ones pipelined appends were a quarter slower.
+if(CMAKE_BUILD_TYPE MATCHES "^Quickstart$" OR CAISSON_SANITIZE)
+  caisson_large_units(64 caisson_connecting)
+  caisson_large_units(48 caisson_archive caisson_engine)
+endif()

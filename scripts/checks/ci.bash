@@ -81,15 +81,16 @@ start models tests/model/run --ci
 start tidy scripts/tidy --turn "$commits"
 check 'tests in release' release_tests
 check 'RDMA on three virtual machines' small_quickstart
-start packages scripts/package/test
 # The release build runs the other kinds of the conformance suite on the mock adapter.
 check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' \
   '*Failover*:Mirrors_R57.WithAdapters*'
 check 'campaign' campaign 1 250 100
-check 'packages' finish packages
+# The packages configure the release build, so nothing else may build there meanwhile.
+start packages scripts/package/test
 check 'models' finish models
 check "tests under $sanitizer" sanitized_tests
 [[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
+check 'packages' finish packages
 check 'clang-tidy' finish tidy
 check 'mutants' mutants
 printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"

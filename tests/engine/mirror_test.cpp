@@ -125,7 +125,7 @@ TEST_F(Mirrors_R57, ReadsAreInPlaceAndHoldTheMirrorButNoMember) {
   ASSERT_EQ(one->next_wait(entry, kPatienceNs), Code::ok);
   ASSERT_EQ(other->next_wait(same, kPatienceNs), Code::ok);
   EXPECT_EQ(entry.payload.data(), same.payload.data());
-  append(4 * kLap);
+  append(40 * kLap);  // more than the buffers of a connection hold
   EXPECT_EQ(text_of(entry.payload), entry_numbered(0));
   EXPECT_LT(status(*mirror).through, last);
   one.reset();
