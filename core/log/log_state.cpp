@@ -20,6 +20,14 @@ Cursor behind(const EntryHeader& header, Offset at) {
           header.chain};
 }
 
+// 0 if p lies before the first run.
+Term term_in(const std::vector<TermRun>& runs, Position p) {
+  const auto after =
+      std::upper_bound(runs.begin(), runs.end(), p,
+                       [](Position position, const TermRun& run) { return position < run.first; });
+  return after == runs.begin() ? Term{0} : (after - 1)->term;
+}
+
 }  // namespace
 
 LogState::LogState(const LogIdentity& identity, Ring ring, uint32_t streams_max,
@@ -29,12 +37,14 @@ LogState::LogState(const LogIdentity& identity, Ring ring, uint32_t streams_max,
       index_(std::make_unique<IndexSlot[]>(index_mask_ + 1)),
       streams_(streams_max, stream_window) {
   terms_.reserve(1024);
+  trimmed_terms_.reserve(kTrimmedTermsMax);
   reset(origin(identity));
 }
 
 void LogState::reset(const Cursor& trim, const ViewRun& view) {
   tail_ = batch_tail_ = trim_ = trim;
   terms_.clear();
+  trimmed_terms_.clear();
   views_.assign(1, view);
   checkpoint_ = Position{0};
   pending_last_ = kNoPosition;
@@ -201,8 +211,18 @@ void LogState::commit(Position p, Offset end) {
   time_marks_.commit(p);
 }
 
+void LogState::remember_terms(Position through) {
+  for (const TermRun& run : terms_) {
+    if (run.first > through) break;
+    if (!trimmed_terms_.empty() && trimmed_terms_.back().term == run.term) continue;
+    if (trimmed_terms_.size() == kTrimmedTermsMax) trimmed_terms_.erase(trimmed_terms_.begin());
+    trimmed_terms_.push_back(run);
+  }
+}
+
 void LogState::trim(const Cursor& to) {
   if (to.position <= trim_.position) return;
+  remember_terms(to.position);
   trim_ = to;
   publish_trim();
   while (views_.size() > 1 && views_[1].first <= to.position) views_.erase(views_.begin());
@@ -221,10 +241,11 @@ void LogState::trim(const Cursor& to) {
 Term LogState::term_at(Position p) const {
   if (p == trim_.position) return trim_.term;
   if (p < trim_.position || p > tail_.position) return Term{0};
-  const auto after =
-      std::upper_bound(terms_.begin(), terms_.end(), p,
-                       [](Position position, const TermRun& run) { return position < run.first; });
-  return after == terms_.begin() ? Term{0} : (after - 1)->term;
+  return term_in(terms_, p);
+}
+
+Term LogState::remembered_term_at(Position p) const {
+  return p < trim_.position ? term_in(trimmed_terms_, p) : term_at(p);
 }
 
 Code LogState::find(Position p, Cursor& out) const {

@@ -83,6 +83,9 @@ class LogState {
   const Cursor& trim_cursor() const { return trim_; }
   const std::vector<TermRun>& terms() const { return terms_; }
   Term term_at(Position p) const;  // 0 if not held
+  // The same, and also for the entries of the last kTrimmedTermsMax terms that trim() has removed.
+  Term remembered_term_at(Position p) const;
+  static constexpr size_t kTrimmedTermsMax = 64;
   // Views, ascending: the one in force at the trim point, and every later one. A view is in force
   // as soon as its entry is in the log, committed or not.
   const std::vector<ViewRun>& views() const { return views_; }
@@ -161,6 +164,7 @@ class LogState {
   void open_checkpoint(const EntryHeader& header);
   void settle_checkpoint();
   void remember(Position p, Offset start);
+  void remember_terms(Position through);
   void publish_trim();
   Code find(Position p, Cursor& out) const;
   Code verified(const Cursor& cursor, EntryView& out) const;
@@ -172,6 +176,7 @@ class LogState {
   Cursor batch_tail_;
   Cursor trim_;
   std::vector<TermRun> terms_;
+  std::vector<TermRun> trimmed_terms_;
   std::vector<ViewRun> views_;
   Position checkpoint_;
   Position pending_first_;  // of a checkpoint that is not committed yet

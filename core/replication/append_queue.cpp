@@ -22,8 +22,9 @@ AppendQueue::AppendQueue(uint32_t capacity) : capacity_(capacity), mask_(capacit
   ready_.reserve(1024);
 }
 
-void AppendQueue::push_duplicate(Durability level, uint64_t tag, Position position, Offset end) {
-  duplicates_.push_back({level, {tag, position.value, end.value}});
+void AppendQueue::push_duplicate(Durability level, uint64_t tag, const Token& original,
+                                 Offset end) {
+  duplicates_.push_back({level, {tag, original.position.value, end.value}, original.term});
 }
 
 inline void AppendQueue::drop(Fifo& fifo, uint64_t count) {
@@ -67,7 +68,8 @@ size_t AppendQueue::take(std::span<Resolution> out, const LevelMarks& marks, Ter
       ++i;
       continue;
     }
-    out[count++] = {duplicate.waiting.tag, Code::ok, Position{duplicate.waiting.position}, term};
+    out[count++] = {duplicate.waiting.tag, Code::ok, Position{duplicate.waiting.position},
+                    duplicate.term};
     duplicates_.erase(duplicates_.begin() + static_cast<std::ptrdiff_t>(i));
   }
   if (!answers_.empty()) [[unlikely]]
@@ -104,9 +106,7 @@ void AppendQueue::step_down(Term term, const LevelMarks& marks) {
     }
   }
   waiting_ = 0;
-  // The original entry of a retry may be of an older term, which this queue does not know. decide()
-  // could then not tell whether the log still has that entry. So the client has to repeat the
-  // append at the next leader.
+  // The client repeats a retry at the next leader, whose stream table knows the original entry.
   for (const Duplicate& duplicate : duplicates_) {
     ready_.push_back({duplicate.waiting.tag, Code::not_leader, {}, term});
   }

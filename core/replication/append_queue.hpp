@@ -56,7 +56,7 @@ class AppendQueue {
 
   // Adds a retry of an entry that is in the log, but has not reached the durability level of the
   // retry yet.
-  void push_duplicate(Durability level, uint64_t tag, Position position, Offset end);
+  void push_duplicate(Durability level, uint64_t tag, const Token& original, Offset end);
   // Adds an append that is resolved already.
   void push_ready(const Resolution& resolution) { ready_.push_back(resolution); }
 
@@ -108,6 +108,7 @@ class AppendQueue {
   struct Duplicate {
     Durability level;
     Waiting waiting;
+    Term term;  // of the original entry
   };
   struct Limbo {
     Durability level;

@@ -245,5 +245,23 @@ TEST(LogState, ATrimThroughTheTailLeavesAnEmptyLogThatGoesOn) {
   EXPECT_EQ(model.state().read(Position{5}, view), Code::trimmed);
 }
 
+TEST(LogState, RemembersTheLastTermsOfTrimmedEntries) {
+  constexpr uint64_t kTerms = LogState::kTrimmedTermsMax + 2;
+  LogModel model;
+  const LogState& state = model.state();
+  // Two entries in each term, which are trimmed one by one.
+  for (uint64_t p = 1; p <= 2 * kTerms; ++p) {
+    ASSERT_TRUE(model.append((p + 1) / 2, "x", true));
+    model.commit(p);
+    model.trim(p);
+  }
+  for (uint64_t p = 1; p <= 2 * kTerms; ++p) {
+    EXPECT_EQ(state.remembered_term_at(Position{p}), Term{p <= 4 ? 0 : (p + 1) / 2}) << p;
+  }
+  EXPECT_EQ(state.term_at(Position{2 * kTerms - 1}), Term{0});
+  model.state().reset(model.cursor(2 * kTerms));
+  EXPECT_EQ(state.remembered_term_at(Position{2 * kTerms - 1}), Term{0});
+}
+
 }  // namespace
 }  // namespace caisson::log

@@ -267,6 +267,30 @@ TEST_F(ServerRequests, RetryIsRecognisedInAnotherViewAndInAFullLog) {
   EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
 }
 
+TEST_F(ServerRequests, RetryGetsTheOriginalTokenFromALaterLeaderAndAfterATrim) {
+  Connection connection(*cluster, leader);
+  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  client::Append request = append(stream.incarnation, 1, {"once"});
+  const auto first = connection.ask<client::AppendResult>(request).outcomes;
+  ASSERT_EQ(first.at(0).code, Code::ok);
+  const int next = follower();
+  ASSERT_TRUE(cluster->until(
+      [&] { return cluster->log(leader).hand_over(id_of(next), kPatienceNs) == Code::ok; }));
+  const Completion later = cluster->appender(next)->append(bytes_of("later"));
+  ASSERT_GT(later.term, first.at(0).term);
+
+  Connection again(*cluster, next);
+  const auto expect_original = [&] {
+    for (const Durability level : {Durability::persisted, Durability::all}) {
+      request.durability = level;
+      EXPECT_EQ(again.ask<client::AppendResult>(request).outcomes, first) << name(level);
+    }
+  };
+  expect_original();
+  ASSERT_TRUE(cluster->until([&] { return cluster->log(next).trim(later.position) == Code::ok; }));
+  expect_original();
+}
+
 TEST_F(ServerRequests, ClientThatTakesNoAnswersHoldsUpNoOtherClient) {
   Connection writer(*cluster, leader);
   const auto stream = writer.ask<client::StreamOpened>(client::OpenStream{1, 77, false});

@@ -52,13 +52,14 @@ Code Appends::retry(const SingleAppend& s) {
   if (verdict.code != Code::exists || !s.resolves) return verdict.code;
   // A retry is never appended again. It waits for the fate of the original entry (P20).
   const bool reached = verdict.position <= c_.state.committed() || s.level == Durability::volatile_;
+  const Token original{c_.state.remembered_term_at(verdict.position), verdict.position};
   if (reached && s.level != Durability::all) {
-    queue_.push_ready({s.tag, Code::ok, verdict.position, c_.state.term_at(verdict.position)});
+    queue_.push_ready({s.tag, Code::ok, original.position, original.term});
   } else {
     writer_.fan_staging();  // cursor_at() reads the ring
     const auto cursor = c_.state.cursor_at(verdict.position);
     const Offset end = cursor.has_value() ? cursor->end : c_.state.tail().end;
-    queue_.push_duplicate(s.level, s.tag, verdict.position, end);
+    queue_.push_duplicate(s.level, s.tag, original, end);
   }
   return Code::exists;
 }
