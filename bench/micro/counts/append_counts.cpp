@@ -28,6 +28,8 @@ constexpr uint64_t kRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kElectionTurnNs = 200'000;
 constexpr int kElectionTurnsMax = 50'000;
 constexpr int kSettlingTurns = 1'000;  // heartbeats may connect after the election
+// After such a step every timer of a poller is due, however long the election took.
+constexpr uint64_t kAligningTurnNs = 2'000'000;
 constexpr uint64_t kWarmUpRounds = 8;
 // A round takes a round trip, and the time that its entries need on a link of 100 Gbit/s.
 constexpr uint64_t kRoundTripNs = 2'000;
@@ -81,7 +83,9 @@ class Cluster {
       turn_all();
     }
     for (int turns = 0; turns < kSettlingTurns; ++turns) turn_all();
-    return must(log(leader_).appender());
+    auto appender = must(log(leader_).appender());
+    turn_all(kAligningTurnNs);
+    return appender;
   }
 
   void turn_followers() {
@@ -95,8 +99,8 @@ class Cluster {
   Log& log(size_t i) { return *must(engines_[i]->open_log("main")); }
 
   // The threads of the control links get more time than passes for the pollers.
-  void turn_all() {
-    step_clock(kElectionTurnNs);
+  void turn_all(uint64_t step_ns = kElectionTurnNs) {
+    step_clock(step_ns);
     std::this_thread::sleep_for(std::chrono::nanoseconds(2 * kElectionTurnNs));
     for (const auto& engine : engines_) engine->poll();
   }
