@@ -52,14 +52,8 @@ start() {
   nodes[$1]=$!
 }
 client() { on 4 "caisson $* --config demo/client/client.toml"; }
-# COMMAND…: repeats it until it succeeds, for a minute at most.
-soon() {
-  local end=$((SECONDS + 60 * ${CAISSON_TEST_SLOWNESS:-1}))
-  until "$@"; do
-    ((SECONDS < end)) || return 1
-    sleep 0.2
-  done
-}
+# shellcheck source=tests/support/patience.bash
+source "$CAISSON_SOURCE_DIR/tests/support/patience.bash"
 leader() { client status --json 2>/dev/null | jq -e --argjson not "${1:-0}" '.logs[0].leader | values | select(. != $not)'; }
 # TEXT COMMAND…
 says() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
@@ -69,17 +63,17 @@ for n in 1 2 3; do mv "m4/demo/node-$n" "m$n"; done
 
 echo '== a founder is missing'
 for n in 1 2; do start "$n" "${readme[1]}"; done
-soon says 'needs all founding replicas' client status
+patiently says 'needs all founding replicas' client status
 says 'needs all founding replicas' client tail --timeout 0.2
 start 3 "${readme[1]}"
 on 4 "${readme[2]}"
-first=$(soon leader)
+first=$(patiently leader)
 seq 1 1000 | client append
 
 echo "== replica $first leads, and is cut off from its peers, but not from the client"
 ip -n "m$first" route add blackhole 10.78.0.0/30
 seq 1001 2000 | client append --timeout 8
-soon leader "$first"
+patiently leader "$first"
 ip -n "m$first" route delete blackhole 10.78.0.0/30
 
 echo '== gamma gets another address, and is then needed for a majority'
@@ -92,5 +86,5 @@ seq 2001 3000 | client append --timeout 60
 echo '== all nodes die'
 kill_nodes
 for n in 1 2 3; do start "$n" "${readme[1]% --create}"; done
-soon leader
+patiently leader
 client read | cmp - <(echo hello && seq 1 3000)

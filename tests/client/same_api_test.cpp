@@ -40,11 +40,14 @@ TEST_P(SameApi, AppendsAtEveryLevelAreReadBack) {
     EXPECT_EQ(text_of(payload), name(level));
     EXPECT_EQ(token, done.token());
     EXPECT_EQ(log.read(Position{1}, payload), Code::not_found);
-    if (cluster.shape().with_archives) continue;  // a time mark may follow the entry
-    EXPECT_EQ(log.token(), done.token());
-    EXPECT_EQ(log.marks().committed, done.position);
-    EXPECT_EQ(log.read(done.position + 1, payload), Code::not_yet);
-    EXPECT_EQ(log.wait_for(done.position + 1, 1'000'000), Code::timed_out);
+    // With an archive, one time mark may follow the entry.
+    const Position last = done.position + (cluster.shape().with_archives ? 1 : 0);
+    EXPECT_GE(log.token(), done.token());
+    EXPECT_LE(log.token(), (Token{done.term, last}));
+    EXPECT_GE(log.marks().committed, done.position);
+    EXPECT_LE(log.marks().committed, last);
+    EXPECT_EQ(log.read(last + 1, payload), Code::not_yet);
+    EXPECT_EQ(log.wait_for(last + 1, 1'000'000), Code::timed_out);
   }
   EXPECT_EQ(appender->acknowledged().sequence, 5U);
   EXPECT_EQ(log.members().voters.count(), cluster.shape().replicas);

@@ -10,6 +10,10 @@ std::string directory_of(pid_t process, int number, bool on_disks) {
          std::to_string(process) + "-" + std::to_string(number);
 }
 
+// Only a whole turn answers a flush, or a trim of an archive, and ServedPeers runs none.
+bool all_turn(const Shape& shape) { return !shape.runs_inline || shape.replicas == 1; }
+bool has_disks(const Shape& shape) { return shape.on_disks && all_turn(shape) && !shape.on_dpdk; }
+
 }  // namespace
 
 std::vector<uint16_t> free_ports(size_t count) {
@@ -33,7 +37,7 @@ std::vector<uint16_t> free_ports(size_t count) {
 Cluster::Cluster(Shape shape) : shape_(std::move(shape)) {
   static std::atomic<int> number{0};
   number_ = number++;
-  directory_ = directory_of(getpid(), number_, shape_.on_disks);
+  directory_ = directory_of(getpid(), number_, has_disks(shape_));
   std::filesystem::create_directories(directory_);
   ports_ = free_ports(shape_.replicas);
   engines_.resize(shape_.replicas);
@@ -48,9 +52,10 @@ Cluster::~Cluster() {
 
 void Cluster::clean_up_after(pid_t process) {
   std::error_code error;
-  int number = 0;
-  while (std::filesystem::remove_all(directory_of(process, number, disks_wanted()), error) > 0)
-    ++number;
+  const auto removes = [&](int number, bool on_disks) {
+    return std::filesystem::remove_all(directory_of(process, number, on_disks), error) > 0;
+  };
+  for (int number = 0; removes(number, false) || removes(number, true);) ++number;
 }
 
 EngineOptions Cluster::options(int id) const {
@@ -63,10 +68,7 @@ EngineOptions Cluster::options(int id) const {
     options.peers.push_back({ReplicaId{static_cast<uint8_t>(peer)}, "127.0.0.1",
                              ports_[static_cast<size_t>(peer - 1)], home(peer)});
   }
-  // Only a whole turn answers a flush, or a trim of an archive, and ServedPeers runs none.
-  const bool all_turn = !shape_.runs_inline || shape_.replicas == 1;
-  const bool on_disks = shape_.on_disks && all_turn && !shape_.on_dpdk;
-  options.persistence = on_disks ? PersistenceMode::disk : PersistenceMode::emulated;
+  options.persistence = has_disks(shape_) ? PersistenceMode::disk : PersistenceMode::emulated;
   for (size_t i = 0; i < shape_.logs.size(); ++i) {
     LogOptions log;
     log.name = shape_.logs[i];
@@ -81,7 +83,7 @@ EngineOptions Cluster::options(int id) const {
     options.logs.push_back(log);
   }
   test::add_features({.tls = shape_.with_tls,
-                      .archives = shape_.with_archives && all_turn,
+                      .archives = shape_.with_archives && all_turn(shape_),
                       .demotions = shape_.with_demotions},
                      keys(), options);
   options.inline_poller = shape_.runs_inline;

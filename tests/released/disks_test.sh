@@ -11,6 +11,8 @@ if ! pkg-config --exists 'rocksdb >= 7.8'; then
   echo 'skipped, because RocksDB is missing. Install librocksdb-dev'
   exit 77
 fi
+# shellcheck source=tests/support/patience.bash
+source "$CAISSON_SOURCE_DIR/tests/support/patience.bash"
 here=$CAISSON_SOURCE_DIR/tests/released/c187b79
 work=$(mktemp -d -p /var/tmp)
 cd "$work"
@@ -39,13 +41,6 @@ tar --no-same-owner -xJf "$here/data.tar.xz"
 holds() { caisson read "${@:3}" | cmp - <(seq -f %01000.0f "$1" "$2"); }
 # DIGEST READ-OPTION…
 hashes_to() { [[ $(caisson read --positions "${@:2}" | sha256sum) == "$1"* ]]; }
-soon() {
-  local end=$((SECONDS + 60 * ${CAISSON_TEST_SLOWNESS:-1}))
-  until "$@" >/dev/null 2>&1; do
-    ((SECONDS < end)) || { "$@"; return; }
-    sleep 0.2
-  done
-}
 # KEY FILE
 value_of() { sed -n "s/^$1 = \"\(.*\)\"/\1/p" "$2" | sed -n 1p; }
 says_ok() { [[ $("$@" | tee /dev/stderr) == ok ]]; }
@@ -78,7 +73,7 @@ caisson backup verify --from B --strict >/dev/null
 # CLUSTER
 as_written() {
   caisson cluster start --dir "$1" >/dev/null
-  soon caisson status --dir "$1" --strict
+  patiently caisson status --dir "$1" --strict >/dev/null
   for n in 1 2 3; do hashes_to 28e5a44492b22625 --dir "$1" --replica "$n" --linearizable leader; done
   holds 501 3000 --dir "$1"
   holds 1001 3000 --dir "$1" --since "@$(sed -n 's/^time //p' facts)"
@@ -107,8 +102,8 @@ caisson cluster stop --dir F >/dev/null
 echo '== the mirror'
 caisson mirror run --config M/mirror/mirror.toml >mirror.log 2>&1 &
 processes+=($!)
-soon caisson mirror status --config M/client/client.toml --strict
-soon holds 1 1601 --config M/client/client.toml
+patiently caisson mirror status --config M/client/client.toml --strict
+patiently holds 1 1601 --config M/client/client.toml
 python mirror M/client/client.toml
 
 echo '== the backup'

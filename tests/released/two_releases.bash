@@ -4,6 +4,7 @@
 # programs `old` and `new`, and the targets in `also` of both. Ends in an empty directory.
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 source tests/released/last.bash
+source tests/support/patience.bash
 : "${release:=$last_release}"
 root=$PWD tree=$PWD/build-$release
 new=$root/build/bin/caisson old=$tree/build/bin/caisson
@@ -28,7 +29,6 @@ processes=()
 trap 'kill "${processes[@]}" 2>/dev/null || true; wait; "$new" cluster stop --dir "$work/D" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT
 cd "$work" || exit
 export LD_LIBRARY_PATH=$root/build/lib
-patiently() { for _ in $(seq $((100 * ${CAISSON_TEST_SLOWNESS:-1}))); do "$@" >/dev/null 2>&1 && return; sleep 0.2; done; "$@"; }
 upgrade() {
   "$new" cluster kill --dir D --replica "$1" --signal TERM >/dev/null
   "$new" cluster start --dir D --replica "$1" >/dev/null
