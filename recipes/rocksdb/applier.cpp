@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <thread>
 
 #include "base/text.hpp"
 
@@ -20,6 +21,7 @@ using Clock = std::chrono::steady_clock;
 constexpr uint64_t kCheckpointsPerRing = 8;
 // Each attempt to trim wakes the poller, and takes a core from RocksDB.
 constexpr uint64_t kTrimsPerCheckpoint = 4;
+constexpr std::chrono::milliseconds kHandOverPause{10};
 constexpr uint64_t kEntryOverheadBytes = 2 * kCacheLineBytes;  // header and padding, at most
 constexpr auto kCheckpointAfter = std::chrono::milliseconds(100);
 // Each trim appends an entry of the engine. A checkpoint for each such entry would keep an idle
@@ -56,11 +58,16 @@ tl::unexpected<Error> checkpoint_of_another_history(const CheckpointStore& store
 }
 
 void give_up_the_lead(Log& log) {
-  const Leadership lead = log.leadership();
-  const ReplicaSet voters = log.members().voters;
-  for (uint8_t step = 1; step <= kReplicaIdMax && log.leadership().is_self; ++step) {
-    const ReplicaId next{static_cast<uint8_t>((lead.leader.value + step) % (kReplicaIdMax + 1))};
-    if (voters.has(next)) (void)log.hand_over(next, kHandOverNs);  // else the next one is tried
+  const ReplicaId self = log.leadership().leader;
+  const ReplicaSet others = log.members().voters - just(self);
+  // Just after an election, no other voter may be up to date yet.
+  const auto end = Clock::now() + std::chrono::nanoseconds(kHandOverNs);
+  while (!others.empty() && log.leadership().is_self && Clock::now() < end) {
+    for (uint8_t step = 1; step <= kReplicaIdMax && log.leadership().is_self; ++step) {
+      const ReplicaId next{static_cast<uint8_t>((self.value + step) % (kReplicaIdMax + 1))};
+      if (others.has(next) && log.hand_over(next, kHandOverNs) == Code::ok) return;
+    }
+    std::this_thread::sleep_for(kHandOverPause);
   }
 }
 
