@@ -146,7 +146,8 @@ TEST(Rights, ReaderCannotFillTheRingWithReadPoints) {
     return cluster.log(1).tail().value - before.value;
   };
   EXPECT_GE(growth(cluster.connect("writer")), 20U);
-  EXPECT_EQ(growth(cluster.connect("reader")), 0U);
+  // With an archive, one time mark follows the entries of the writer.
+  EXPECT_LE(growth(cluster.connect("reader")), cluster.shape().with_archives ? 1U : 0U);
 }
 
 }  // namespace

@@ -15,6 +15,7 @@ Shape away_shape(bool on_disks, uint32_t voters_min = 0) {
   shape.on_disks = on_disks;
   shape.on_tcp = on_disks && adapter_wanted() == nullptr;
   shape.on_dpdk = false;
+  shape.with_archives = false;  // the absent voter would not be in the way of appends
   shape.ring_bytes = kAwayRingBytes;
   shape.adjust = [voters_min](EngineOptions& options) {
     options.logs[0].absent = AbsentPolicy::demote;

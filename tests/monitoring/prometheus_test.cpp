@@ -67,9 +67,11 @@ class Prometheus {
     return alerts;
   }
   // True once no alert is pending or fires, and all three nodes are green.
+  // Other programs fill the disk of the archives, too. alert_cases.yml tests that alert.
   bool becomes_calm() const {
+    const std::string alerts = R"(ALERTS{alertname!="CaissonArchiveDiskFillsUp"})";
     return eventually(
-        [&] { return query("caisson_health_level == 0").size() == 3 && query("ALERTS").empty(); },
+        [&] { return query("caisson_health_level == 0").size() == 3 && query(alerts).empty(); },
         kPrometheusPatienceMs);
   }
   // With its errors, if it has ended.

@@ -105,4 +105,10 @@ struct RocksCluster : testing::Test {
   std::unique_ptr<RocksDatabase> database;
 };
 
+// In no setup does an archive or a demotion free the ring while a voter is absent.
+template <class Fixture>
+struct WithBoundedRing : Fixture {
+  WithBoundedRing() { this->cluster.setup.archives = this->cluster.setup.demotions = false; }
+};
+
 }  // namespace caisson::rocks_test

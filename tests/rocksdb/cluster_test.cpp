@@ -76,7 +76,9 @@ TEST_F(RocksCluster, LeaderWhoseCheckpointIsBehindDoesNotOpenTheDatabase) {
   EXPECT_EQ(get("key"), "only in the log");
 }
 
-TEST_F(RocksCluster, FullRingDrainsOnceTheAbsentVoterIsRemoved) {
+using RocksFullRing = WithBoundedRing<RocksCluster>;
+
+TEST_F(RocksFullRing, DrainsOnceTheAbsentVoterIsRemoved) {
   const int absent = follower();
   replicas.erase(absent);
   const std::string refusal = fill_until_refused();

@@ -11,7 +11,7 @@
 namespace caisson::rocks_test {
 namespace {
 
-struct RocksNoRoom : RocksDatabaseTest {
+struct RocksNoRoom : WithBoundedRing<RocksDatabaseTest> {
   // Lets every write to the files that the leader has open in `folder` fail with ENOSPC.
   void fill_the_disk(const std::string& folder, const std::string& suffix) const {
     const int full = ::open("/dev/full", O_WRONLY | O_CLOEXEC);
@@ -74,8 +74,11 @@ TEST_F(RocksNoRoom, AdviceNeverRemovesAVoterThatRuns) {
     return hold;
   };
   const auto advises = [&](const std::string& words) {
-    return eventually([&] { return static_cast<bool>(is(stall(), Code::held, words)); }) &&
-           !is(stall(), Code::held, "remove");
+    // A voter that has just started may still be suspected.
+    return eventually([&] {
+      const Error advice = stall();
+      return is(advice, Code::held, words) && !is(advice, Code::held, "remove");
+    });
   };
   auto hold = hold_on(leader);
   EXPECT_TRUE(advises("the reader 'state transfer'"));

@@ -18,11 +18,10 @@ struct WantedCluster : bench::LocalCluster {
     directory = std::move(below);
     ring_bytes = bytes_of_ring;
     ports = chosen_ports;
-    on_disks = test::wanted_setup().disks;
+    on_disks = setup.disks;
   }
 
   EngineOptions options(int id) const {
-    const test::Setup setup = test::wanted_setup();
     EngineOptions node = LocalCluster::options(id);
     if (setup.tcp) node.choose_fabric(FabricKind::tcp);
     test::add_features(setup, directory + "/keys", node);
@@ -32,6 +31,8 @@ struct WantedCluster : bench::LocalCluster {
   Result<std::unique_ptr<recipes::RocksReplica>> open(int id) const {
     return recipes::RocksReplica::open(options(id), {.directory = files_directory(id)});
   }
+
+  test::Setup setup = test::wanted_setup();
 };
 
 }  // namespace caisson::rocks_test
