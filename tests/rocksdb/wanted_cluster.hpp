@@ -24,6 +24,7 @@ struct WantedCluster : bench::LocalCluster {
   EngineOptions options(int id) const {
     EngineOptions node = LocalCluster::options(id);
     if (setup.tcp) node.choose_fabric(FabricKind::tcp);
+    if (const char* const level = std::getenv("CAISSON_TEST_LOG")) node.log_level = level;
     test::add_features(setup, directory + "/keys", node);
     return node;
   }
