@@ -214,7 +214,14 @@ Code LogImpl::hand_over_and_wait(ReplicaId to, uint64_t timeout_ns) {
   const Term led = leadership().term;
   if (to == self_ && leadership().is_self) return Code::ok;
   if (const Code code = hand_over(to); code != Code::ok) return code;
-  return await([&] { return !leadership().is_self || leadership().term != led; }, deadline_ns);
+  const auto replaced = [&] { return !leadership().is_self || leadership().term != led; };
+  // An attempt lapses if `to` is slow just then, or has only just started.
+  constexpr uint64_t kAgainNs = 500'000'000;
+  for (;; (void)hand_over(to)) {
+    const uint64_t until_ns = std::min(deadline_ns, poller_.clock().deadline_ns(kAgainNs));
+    const Code code = await(replaced, until_ns);
+    if (code != Code::timed_out || until_ns == deadline_ns || interrupted()) return code;
+  }
 }
 
 void LogImpl::expect_entries() const {

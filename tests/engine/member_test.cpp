@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Members through the API: admitted, handed over to, removed; views among the entries; appends that
 // are bound to a view.
+#include <future>
+
+#include "core/engine/engine_impl.hpp"
 #include "tests/engine/engine_cluster.hpp"
 #include "tests/support/replica_sets.hpp"
 
@@ -90,6 +93,27 @@ TEST(Member, TheLeadGoesWhereItIsHandedAndComesBack) {
   const auto appender = led.cluster.appender_at_leader(leads);
   ASSERT_NE(appender, nullptr);
   EXPECT_EQ(appender->append(bytes_of("two")).code, Code::ok);
+}
+
+TEST(Member, AHandOverOutlastsAPauseOfTheSuccessor) {
+  Shape shape;
+  shape.on_tcp = adapter_wanted() == nullptr;  // the successor persists nothing while it pauses
+  shape.suspect_after_us = 20'000'000;
+  Led led(shape);
+  ASSERT_NE(led.appender, nullptr);
+  ASSERT_EQ(led.appender->append(bytes_of("in step"), {.durability = Durability::all}).code,
+            Code::ok);
+  const int next = led.leader % 3 + 1;
+  std::promise<void> pauses;
+  const std::jthread pause([&] {
+    (void)engine::EngineAccess::of(led.cluster.engine(next)).first_poller().call([&](uint64_t) {
+      pauses.set_value();
+      std::this_thread::sleep_for(std::chrono::milliseconds(400));  // twice as long as an attempt
+    });
+  });
+  pauses.get_future().wait();
+  ASSERT_EQ(led.appender->append(bytes_of("missed")).code, Code::ok);
+  EXPECT_EQ(led.log().hand_over(ReplicaId{static_cast<uint8_t>(next)}, kPatienceNs / 6), Code::ok);
 }
 
 TEST(Member, ALeaderMayRemoveItself) {
