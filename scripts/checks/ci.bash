@@ -40,8 +40,8 @@ finish() {
 
 # Each sanitizer needs a build of its own, so there is time for one of four turns. The release build replays the fuzzers'
 # seeds in every turn.
-sanitizer=asan-ubsan share=()
-case $((${CAISSON_TURN:-$commits} % 4)) in
+turn=$((${CAISSON_TURN:-$commits} % 4)) sanitizer=asan-ubsan share=()
+case $turn in
   0) areas=("${areas_without_threads[@]}" recipes rocksdb) ;;
   1) sanitizer=tsan areas=("${areas_with_threads[@]}" recipes) ;;
   2) areas=("${areas_with_threads[@]}") ;;
@@ -57,6 +57,9 @@ sanitized_tests() {
 }
 
 release_tests() { scripts/test --quiet | tee "$logs/release"; }
+
+# A poller waits for its disk in an election, so nothing else may write meanwhile. The thousand clients take minutes.
+tests_as_init() { scripts/test --quiet --setup init -- -I "$((turn + 1)),,4" -E '^recipes/Claims_S22'; }
 
 small_quickstart() {
   git ls-files -z '*.md' | xargs -0 cat >"$logs/manual"
@@ -92,6 +95,7 @@ check "tests under $sanitizer" sanitized_tests
 [[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
 check 'packages' finish packages
 check 'clang-tidy' finish tidy
+check 'tests on TCP, TLS, disks and archives' tests_as_init
 check 'mutants' mutants
 printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"
 sed -n '/ tests passed, /,$p' "$logs/release"
