@@ -175,6 +175,9 @@ TEST(Member, RemovedReplicaThatComesBackIsSaidToTakeNoPart) {
   const Replicas replicas;
   ASSERT_EQ(replicas({"cluster", "kill", "--replica", "3"}).exit, 0);
   ASSERT_EQ(replicas({"member", "remove", "--replica", "3"}).exit, 0);
+  // The leader that removed it goes on telling it so for a moment.
+  const std::string other = std::to_string(3 - replicas.await_leader());
+  ASSERT_EQ(replicas({"leader", "transfer", "--to", other}).exit, 0);
   const Outcome back = replicas({"cluster", "start", "--replica", "3"});
   EXPECT_EQ(back.exit, 0) << back.errors;
   EXPECT_NE(back.errors.find("was removed"), std::string::npos) << back.errors;
