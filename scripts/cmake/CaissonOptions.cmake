@@ -76,6 +76,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_L
   # False reports inside std::string (GCC bug 105651) and std::variant; clang looks at the same code.
   target_compile_options(caisson_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
 endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
+  # Options are written with the fields that differ from their defaults.
+  target_compile_options(caisson_flags INTERFACE -Wno-missing-designated-field-initializers)
+endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC takes every file of a unity build for a header, and would warn about its unnamed namespaces.
   target_compile_options(caisson_flags INTERFACE -Wno-subobject-linkage)
