@@ -36,6 +36,8 @@ find_path(CAISSON_SPDLOG_INCLUDE_DIR spdlog/spdlog.h REQUIRED)
 add_library(caisson_spdlog INTERFACE)
 target_compile_definitions(caisson_spdlog INTERFACE FMT_HEADER_ONLY)
 target_include_directories(caisson_spdlog SYSTEM INTERFACE ${CAISSON_SPDLOG_INCLUDE_DIR})
+# Otherwise spdlog 1.14 and later keep a map for each thread, which is gone when a handler of exit() logs.
+target_compile_definitions(caisson_spdlog INTERFACE SPDLOG_NO_TLS)
 if(NOT EXISTS ${CAISSON_SPDLOG_INCLUDE_DIR}/spdlog/fmt/bundled)
   target_compile_definitions(caisson_spdlog INTERFACE SPDLOG_FMT_EXTERNAL=1)
 endif()
