@@ -103,6 +103,9 @@ TEST_F(DpdkInterface_R54, HostWithTheSameAddressIsNamedForAsLongAsItHasIt) {
     return std::chrono::steady_clock::now() > end;
   }));
   EXPECT_TRUE(reports(*own, "claim", listen));
+  // The rival pauses, and is named again once it answers.
+  EXPECT_TRUE(reports(*own, "", [&] { (void)receives(own->carrier(0), {}); }));
+  EXPECT_TRUE(reports(*own, "claim", listen));
   EXPECT_EQ(peer->ports()[0].trouble, "");
   rival.reset();
   EXPECT_TRUE(reports(*own, "", listen));

@@ -16,6 +16,8 @@ namespace {
 constexpr std::chrono::milliseconds kRestartPause{500};
 // Covers several answers of a rival, and lets the end of a trouble show within a second.
 constexpr std::chrono::milliseconds kSightingLasts{700};
+// A rival that pauses for longer than a sighting lasts must not be forgotten.
+constexpr std::chrono::seconds kRivalIsAskedFor{30};
 
 // DPDK aborts the process if it has no memory for its table of ports.
 bool has_room_for_tables() {
@@ -124,7 +126,8 @@ void Port::look_after() {
   if (needs_restart_ && now >= restart_at_ && (interface == nullptr || kernel.up)) restart();
   rival_.renew(now);
   cut_.renew(now);
-  if (rival_.value != 0) ask_rival();
+  if (rival_.value != 0) asks_rival_until_ = now + kRivalIsAskedFor;
+  if (now < asks_rival_until_) ask_rival();
   publish();
 }
 

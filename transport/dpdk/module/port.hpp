@@ -83,6 +83,7 @@ class Port {
   Sighting rival_, cut_;
   bool needs_restart_ = false;
   Clock::time_point restart_at_{};
+  Clock::time_point asks_rival_until_{};
   std::string restart_failure_;
   mutable std::mutex mutex_;
   PortState state_;  // guarded by mutex_
