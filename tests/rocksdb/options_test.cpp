@@ -267,7 +267,9 @@ TEST_F(RocksOptions, CallsAnswerAsOnRocksDbAloneAndTheNextLeaderHasTheResult) {
     options.rocksdb = options_of(variant);
     ASSERT_OK(open());
     // An older kernel has no direct I/O on tmpfs. The local files of caisson never use it.
-    const rocksdb::Options plain = options_of(variant.starts_with("use_direct") ? "" : variant);
+    // Nor do they recycle logs, with which a newer RocksDB refuses a write without one.
+    const bool ignored = variant.starts_with("use_direct") || variant.starts_with("recycle_log");
+    const rocksdb::Options plain = options_of(ignored ? "" : variant);
     std::unique_ptr<rocksdb::DB> alone;
     ASSERT_DONE(bench::open_into(
         alone, [&](auto out) { return rocksdb::DB::Open(plain, new_folder(), out); }));
