@@ -29,7 +29,7 @@ function(caisson_add_tests area)
     set(beside ${own_cores})
   endif()
   # One entry in each property, because gtest_discover_tests takes a list for several properties.
-  set(common TEST_PREFIX ${area}/ DISCOVERY_TIMEOUT 60 PROPERTIES LABELS ${area}
+  set(common TEST_PREFIX ${area}/ DISCOVERY_TIMEOUT 1800 PROPERTIES LABELS ${area}
     ENVIRONMENT CAISSON_PROGRAM=${PROJECT_BINARY_DIR}/bin/caisson
     ENVIRONMENT_MODIFICATION CAISSON_SOURCE_DIR=set:${PROJECT_SOURCE_DIR})
   if(area IN_LIST areas_with_setup)
