@@ -165,6 +165,27 @@ TEST(SlowReplica_S10, SlowReplicaThatAMajorityNeedsKeepsItsVote) {
   EXPECT_GT(over_seeds(1, 8, needed_all_the_same).constructed, 0u);
 }
 
+// Both followers pause with an entry that they have not validated, and are not suspected meanwhile.
+Outcome pause_without_suspicion(uint64_t seed) {
+  WorldOptions o = quiet_world(seed);
+  o.suspect_after_ns = 10 * o.fault_after_ns;
+  World world(o);
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  world.run_for(2 * kMs);
+  const Term term = world.machine(leader).replica->leading();
+  for (const uint8_t id : script.others(leader)) world.pause(id);
+  script.append(leader);
+  world.run_for(o.suspect_after_ns / 2);
+  if (world.machine(leader).replica->leading() != term)
+    world.breach("R29", "a pause that the detector allows has ended a term");
+  return conclude(world);
+}
+
+TEST(SlowReplica_S10, PauseThatTheDetectorAllowsIsNotTakenForCorruption) {
+  over_seeds(1, 10, pause_without_suspicion);
+}
+
 // S11: one direction of one link is cut for good, its data, its control messages, or both; all else
 // is healthy. At least half of what was appended before is appended then, while there is room: a
 // voter that is not heard holds the trim.

@@ -167,8 +167,10 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   const bool moved = peer.validated_end != peer.looked_end;
   peer.looked_end = peer.validated_end;
   if (moved || peer.validated_end >= peer.persisted) peer.moved_ns = now_ns;
-  if (!c_.detector.suspected(id) &&
-      now_ns - peer.moved_ns > c_.toward(just(id), c_.options.fault_after_ns)) {
+  const uint64_t patience_ns = c_.toward(just(id), c_.options.fault_after_ns);
+  // A paused replica validates nothing either, and a patient detector does not suspect it yet.
+  if (now_ns - peer.moved_ns > patience_ns && !c_.detector.suspected(id) &&
+      c_.detector.heard_ns(id) + patience_ns / 2 >= now_ns) {
     // The entries that the replica persisted do not validate (P12). A new seal makes it scan its
     // ring, and the repair starts at its tail.
     followers_.unseal(id, now_ns);
