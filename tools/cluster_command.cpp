@@ -261,8 +261,7 @@ Result<std::vector<ReplicaId>> start_missing(const Cluster& cluster, ReplicaId o
   return started;
 }
 
-// True if the replica was removed while it was away, and the log goes on without it. Nothing tells
-// that replica.
+// True if the leader's view lacks the replica. One that was removed while it was away is not told.
 bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::string& log,
                      ReplicaId id) {
   const ReplicaId leader = leader_of(cluster, log);
@@ -271,6 +270,22 @@ bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::strin
   const auto& members = leads->log(log)->members.members;
   return !members.empty() &&
          std::ranges::find(members, id, &MemberStatus::replica) == members.end();
+}
+
+// The leader's view decides, because a replica that returns just after its removal may still find a
+// leader. A spare without a vote may never have been admitted.
+void say_if_removed(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
+                    const ClusterReplica& replica) {
+  const auto own = std::ranges::find(reports, replica.id, &ReplicaReport::id);
+  for (const ClusterLog& log : cluster.logs) {
+    const LogStatus* const status = own != reports.end() ? own->log(log.name) : nullptr;
+    const bool was_member = !replica.spare || (status != nullptr && status->role != "learner");
+    if (!was_member || !goes_on_without(reports, log.name, replica.id)) continue;
+    std::fprintf(stderr,
+                 "replica %d runs, but is no member of log '%s', because it was removed; see %s\n",
+                 replica.id.value, log.name.c_str(), command_on(cluster, "member list").c_str());
+    return;
+  }
 }
 
 // Waits until the replica knows a leader, because it takes part from then on.
@@ -293,16 +308,10 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
     if (takes_part) return {};
     if (report && std::chrono::steady_clock::now() >= look_around) {
       const auto all = ask_cluster(cluster);
-      const auto removed = std::ranges::find_if(report->logs, [&](const LogStatus& log) {
+      const bool removed = std::ranges::any_of(report->logs, [&](const LogStatus& log) {
         return log.leader.value == 0 && goes_on_without(all, log.name, id);
       });
-      if (removed != report->logs.end()) {
-        std::fprintf(stderr,
-                     "replica %d runs, but is no member of log '%s', because it was removed; see "
-                     "%s\n",
-                     id.value, removed->name.c_str(), command_on(cluster, "member list").c_str());
-        return {};
-      }
+      if (removed) return {};
       look_around = std::chrono::steady_clock::now() + kLookAroundEvery;
     }
     const auto process = running(cluster, id);
@@ -385,6 +394,8 @@ Exit run_start(const StartOptions& options, bool json) {
   const auto reports = await_leaders(*cluster, timeout_ms, progress);
   progress.clear();
   if (!reports) return report(reports.error(), json);
+  if (only.value != 0 && !options.join)
+    say_if_removed(*cluster, *reports, **cluster->replica(only));
   if (json) {
     Json object = status_object(*cluster, *reports);
     Json list = Json::array();

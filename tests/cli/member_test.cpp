@@ -175,12 +175,20 @@ TEST(Member, RemovedReplicaThatComesBackIsSaidToTakeNoPart) {
   const Replicas replicas;
   ASSERT_EQ(replicas({"cluster", "kill", "--replica", "3"}).exit, 0);
   ASSERT_EQ(replicas({"member", "remove", "--replica", "3"}).exit, 0);
-  // The leader that removed it goes on telling it so for a moment.
-  const std::string other = std::to_string(3 - replicas.await_leader());
-  ASSERT_EQ(replicas({"leader", "transfer", "--to", other}).exit, 0);
   const Outcome back = replicas({"cluster", "start", "--replica", "3"});
   EXPECT_EQ(back.exit, 0) << back.errors;
   EXPECT_NE(back.errors.find("was removed"), std::string::npos) << back.errors;
+}
+
+TEST(Member, ReplicaThatKnowsOfItsRemovalIsSaidToTakeNoPartAndASpareIsNot) {
+  const Replicas replicas({"--spares", "1"});
+  ASSERT_EQ(replicas({"member", "remove", "--replica", "3"}).exit, 0);
+  for (const std::string id : {"3", "4"}) {
+    ASSERT_EQ(replicas({"cluster", "kill", "--replica", id}).exit, 0);
+    const Outcome back = replicas({"cluster", "start", "--replica", id});
+    EXPECT_EQ(back.exit, 0) << back.errors;
+    EXPECT_EQ(back.errors.find("was removed") != std::string::npos, id == "3") << back.errors;
+  }
 }
 
 // S14 on real processes: replaced to and fro while a client appends and the leader is killed.
