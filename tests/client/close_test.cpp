@@ -21,9 +21,21 @@ class Closing : public testing::TestWithParam<std::string> {
                    : cluster.engine(host_).close_within(timeout_ns);
   }
   void close() { client_ ? client_->close() : cluster.engine(host_).close(); }
+  // Over shared memory, the copies of a closed voter count until the leader has noticed its end.
+  void lose_a_voter() {
+    cluster.close(absent);
+    if (cluster.options(leader).fabric != FabricKind::shm) return;
+    const auto is_lost = [&](const monitoring::MemberStatus& member) {
+      return member.replica == replica(absent) && member.suspected == true &&
+             member.state == "detached";
+    };
+    ASSERT_TRUE(cluster.until([&] {
+      return std::ranges::any_of(must(cluster.log(leader).status()).members.members, is_lost);
+    }));
+  }
   // The append stays outstanding until the absent voter is opened again.
   void append_in_vain() {
-    cluster.close(absent);
+    lose_a_voter();
     ASSERT_EQ(appender->append_async(bytes_of("x"), 1, {.durability = Durability::all}), Code::ok);
   }
 
@@ -93,7 +105,7 @@ TEST_P(Closing, FailureWhoseCompletionCameBeforeIsNotReportedAgain) {
 }
 
 TEST_P(Closing, CallThatWaitsForItsAppendDoesNotDelayTheClose) {
-  cluster.close(absent);
+  lose_a_voter();
   const Position before = cluster.log(leader).tail();
   auto done = std::async(std::launch::async, [&] {
     return appender->append(bytes_of("x"), {.durability = Durability::all}).code;
