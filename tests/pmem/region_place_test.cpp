@@ -4,17 +4,13 @@
 #include <errno.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 
-#include <array>
-#include <cstddef>
 #include <filesystem>
 
 #include "tests/pmem/scratch.hpp"
+#include "tests/support/forbid_call.hpp"
 
 namespace caisson::pmem {
 namespace {
@@ -25,18 +21,7 @@ using testing::ScratchDirectory;
 using testing::spawn;
 
 // From here on this process makes links as on exFAT: it is told that it may not.
-bool forbid_links() {
-  std::array<sock_filter, 5> program{{
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_link, 1, 0),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_linkat, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-  }};
-  const sock_fprog filter{program.size(), program.data()};
-  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-         ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
-}
+bool forbid_links() { return test::forbid_call(SYS_link) && test::forbid_call(SYS_linkat); }
 
 TEST(RegionPlace, OrdinaryDirectoryHoldsRegionsAndIsLeftAsItWas) {
   ScratchDirectory directory;

@@ -2,6 +2,7 @@
 // Three replicas of a RocksDB in one process.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -46,6 +47,16 @@ struct RocksCluster : testing::Test {
     if (!opened) return tl::unexpected(opened.error());
     database = std::move(*opened);
     return {};
+  }
+  // A replica that has just started may be suspected until all links to it are up.
+  bool becomes_calm() const {
+    const auto is_up = [](const auto& link) { return link.second == "up"; };
+    const auto is_calm = [&](const auto& replica) {
+      const Engine& engine = replica.second->engine();
+      return std::ranges::all_of(engine.status().value().links, is_up) &&
+             engine.suspected().empty();
+    };
+    return eventually([&] { return std::ranges::all_of(replicas, is_calm); });
   }
   bool move_lead(int to) {
     const bool moved = eventually([&] {

@@ -97,9 +97,9 @@ TEST_F(RocksDirectory, LeaderWithADamagedFileHandsTheLeadToASoundReplica) {
   std::filesystem::copy_file(sound / std::filesystem::path(table).filename(), table,
                              std::filesystem::copy_options::overwrite_existing);
   replicas[damaged] = cluster.open(damaged).value();
-  // A replica that starts twice in a moment may be suspected once more.
-  options.lead_timeout_ns = 1'000'000'000;
-  ASSERT_TRUE(eventually([&] { return move_lead(damaged) && open(); }));
+  ASSERT_TRUE(becomes_calm());
+  ASSERT_TRUE(move_lead(damaged));
+  ASSERT_OK(open());
   EXPECT_EQ(get("key"), "value");
 }
 

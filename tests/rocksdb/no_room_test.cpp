@@ -74,12 +74,10 @@ TEST_F(RocksNoRoom, AdviceNeverRemovesAVoterThatRuns) {
     return hold;
   };
   const auto advises = [&](const std::string& words) {
-    // A voter that has just started may still be suspected.
-    return eventually([&] {
-      const Error advice = stall();
-      return is(advice, Code::held, words) && !is(advice, Code::held, "remove");
-    });
+    return eventually([&] { return static_cast<bool>(is(stall(), Code::held, words)); }) &&
+           !is(stall(), Code::held, "remove");
   };
+  ASSERT_TRUE(becomes_calm());
   auto hold = hold_on(leader);
   EXPECT_TRUE(advises("the reader 'state transfer'"));
   hold.reset();

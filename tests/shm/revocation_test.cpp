@@ -2,9 +2,6 @@
 // Revocation against real processes: writers that race it, that are stopped at every point of an
 // append and go on later, and owners that are killed (S2, H3, H7, H9).
 #include <gtest/gtest.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -14,6 +11,7 @@
 #include <thread>
 
 #include "tests/shm/endpoints.hpp"
+#include "tests/support/forbid_call.hpp"
 #include "transport/shm/shm_endpoint_impl.hpp"
 
 namespace caisson::transport::shm {
@@ -259,17 +257,6 @@ TEST(Revocation, AKilledOwnersRingIsSealedByItsNextProcess) {
   EXPECT_EQ(exit_status(writer), 0);
 }
 
-// As a seccomp profile does.
-bool forbid_membarrier() {
-  sock_filter lines[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-                         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_membarrier, 0, 1),
-                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
-                         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
-  const sock_fprog filter{static_cast<unsigned short>(std::size(lines)), lines};
-  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-         ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
-}
-
 // Its writers rely on fences that the next process may not have the kernel execute.
 TEST(Revocation, AnOwnerThatMayNotUseMembarrierAnyMoreEndsTheGrantOfOneThatCould) {
   ScratchDirectory directory;
@@ -288,7 +275,7 @@ TEST(Revocation, AnOwnerThatMayNotUseMembarrierAnyMoreEndsTheGrantOfOneThatCould
   ::kill(owner, SIGKILL);
   exit_status(owner);
   const pid_t next = spawn([&] {
-    if (!forbid_membarrier()) return 3;
+    if (!test::forbid_call(SYS_membarrier)) return 3;
     Replica target(directory, kB);
     if (target.endpoint.revoke_all() != Code::ok) return 4;
     const auto sealed = target.ring();

@@ -2,10 +2,7 @@
 // Pollers that sleep until there is news: nothing that was stored for them is slept through, and
 // the kernel itself wakes them when a peer dies.
 #include <gtest/gtest.h>
-#include <linux/filter.h>
 #include <linux/futex.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -16,6 +13,7 @@
 
 #include "pmem/persist.hpp"
 #include "tests/shm/endpoints.hpp"
+#include "tests/support/forbid_call.hpp"
 #include "transport/shm/asymmetric_fence.hpp"
 #include "transport/shm/shm_heartbeats.hpp"
 #include "transport/shm/shm_postbox.hpp"
@@ -91,24 +89,13 @@ TEST(Sleep, NothingIsSleptThrough) {
   EXPECT_FALSE(missed);
 }
 
-// Lets membarrier() fail in this thread.
-bool forbid_barriers() {
-  std::array<sock_filter, 4> rules{{{BPF_LD | BPF_W | BPF_ABS, 0, 0, offsetof(seccomp_data, nr)},
-                                    {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, SYS_membarrier},
-                                    {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ERRNO | EPERM},
-                                    {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ALLOW}}};
-  const sock_fprog program{rules.size(), rules.data()};
-  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-         prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
-}
-
 // Not every processor shows the race above.
 TEST(Sleep, NothingSleepsWithoutItsFence) {
   if (!heavy_half_available()) GTEST_SKIP() << "this kernel has no membarrier()";
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
   std::thread([&] {
-    ASSERT_TRUE(forbid_barriers());
+    ASSERT_TRUE(test::forbid_call(SYS_membarrier));
     EXPECT_FALSE((*pair.sleeper)->announce_sleep(0, WokenBy::any_news));
     EXPECT_FALSE((*pair.sleeper)->sleep_announced(0));
   }).join();

@@ -4,7 +4,6 @@
 
 #include <sys/types.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -120,12 +119,10 @@ std::string some_lines(uint64_t lines, uint32_t seed = 1);
 
 template <class Condition>
 bool eventually(Condition condition, uint64_t timeout_ms) {
-  const uint64_t begun_ms = now_ms();
+  const uint64_t until = now_ms() + patient(timeout_ms);
   while (!condition()) {
-    const uint64_t waited_ms = now_ms() - begun_ms;
-    if (waited_ms >= patient(timeout_ms)) return false;
-    // Most conditions start a program, which takes a core from the nodes and from other tests.
-    pause_ms(std::clamp<uint64_t>(waited_ms / 4, 10, 100));
+    if (now_ms() >= until) return false;
+    pause_ms(10);
   }
   return true;
 }
