@@ -17,14 +17,14 @@ namespace {
 using pmem::kBlockBytes;
 
 // A flush may begin and end inside a block.
-constexpr uint64_t kBufferBytes = BareFile::kFlushBytesMax + kBlockBytes;
+constexpr uint64_t kFileBufferBytes = BareFile::kFlushBytesMax + kBlockBytes;
 
 }  // namespace
 
 BareFile::BareFile(const std::filesystem::path& path, uint64_t file_bytes)
     : path_(path),
       file_bytes_(std::max(file_bytes, 2 * kFlushBytesMax)),
-      blocks_(static_cast<char*>(std::aligned_alloc(kBlockBytes, kBufferBytes)), &std::free),
+      blocks_(static_cast<char*>(std::aligned_alloc(kBlockBytes, kFileBufferBytes)), &std::free),
       file_(path_, O_WRONLY | O_CREAT | O_EXCL) {}
 
 Result<std::unique_ptr<BareFile>> BareFile::create(const std::filesystem::path& path,
@@ -35,7 +35,8 @@ Result<std::unique_ptr<BareFile>> BareFile::create(const std::filesystem::path& 
   // Where the file system refuses this, the writes go through the page cache, as those of a log do.
   (void)fcntl(bare->file_.fd(), F_SETFL, O_DIRECT);
   // Some disks store zeros faster than other bytes.
-  for (uint64_t i = 0; i < kBufferBytes; ++i) bare->blocks_.get()[i] = static_cast<char>(i * 131);
+  for (uint64_t i = 0; i < kFileBufferBytes; ++i)
+    bare->blocks_.get()[i] = static_cast<char>(i * 131);
   while (bare->end_bytes_ + kFlushBytesMax <= bare->file_bytes_) {
     if (const auto written = bare->flush(kFlushBytesMax); !written)
       return tl::unexpected(written.error());

@@ -19,6 +19,8 @@ namespace caisson::bench {
 
 namespace {
 
+using Json = nlohmann::ordered_json;
+
 // The filled part of the ring. The rest is for entries that are appended while nothing can be
 // trimmed, and for the room that the engine keeps free.
 constexpr uint64_t kFilledSixteenths = 10;
@@ -239,7 +241,6 @@ Result<MemberRunResult> run_member(const MemberRunOptions& options,
 }
 
 nlohmann::ordered_json to_json(const MemberRunResult& result) {
-  using Json = nlohmann::ordered_json;
   const MemberRunOptions& options = result.options;
   Json catch_ups = Json::array();
   for (const CatchUp& one : result.catch_ups) {

@@ -16,3 +16,8 @@ target_compile_features(append_counts PRIVATE cxx_std_20)
 target_link_libraries(append_counts PRIVATE caisson_mock_verbs caisson_engine caisson_flags)
 set_target_properties(caisson_mock_verbs append_counts PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+
+# Instructions are counted with g++, whose attribute noipa clang lacks.
+foreach(target caisson_mock_verbs append_counts)
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-unknown-attributes>)
+endforeach()
