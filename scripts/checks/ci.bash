@@ -58,7 +58,8 @@ sanitized_tests() {
 
 release_tests() { scripts/test --quiet | tee "$logs/release"; }
 
-# A poller waits for its disk in an election, so nothing else may write meanwhile. The thousand clients take minutes.
+# A poller waits for its disk in an election, so nothing else may write meanwhile.
+# On two cores, the TLS handshakes of a thousand clients time out (docs/limitations.md).
 tests_as_init() { scripts/test --quiet --setup init -- -I "$((turn + 1)),,4" -E '^recipes/Claims_S22'; }
 
 small_quickstart() {

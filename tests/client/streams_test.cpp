@@ -7,7 +7,7 @@ namespace caisson::engine_test {
 namespace {
 
 TEST(Outcomes_R48, CheckedFlushFailsWithTheFirstRefusal) {
-  ServedCluster cluster({.replicas = 1});
+  ServedCluster cluster({.replicas = 1, .with_archives = false});  // no time mark moves the tail
   for (Log* const log : {&cluster.log(1), &cluster.connect()}) {
     const auto appender = must(log->appender());
     ASSERT_EQ(appender->append_async(bytes_of("x"), 1), Code::ok);

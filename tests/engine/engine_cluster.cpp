@@ -38,6 +38,7 @@ Cluster::Cluster(Shape shape) : shape_(std::move(shape)) {
   static std::atomic<int> number{0};
   number_ = number++;
   directory_ = directory_of(getpid(), number_, has_disks(shape_));
+  std::filesystem::remove_all(directory_);  // a test that was killed may have had this process id
   std::filesystem::create_directories(directory_);
   ports_ = free_ports(shape_.replicas);
   engines_.resize(shape_.replicas);
@@ -159,6 +160,9 @@ int Cluster::leader(std::string_view name, const std::set<int>& besides) {
       if (!runs(id) || besides.contains(id)) continue;
       const Leadership known = log(id, name).leadership();
       if (known.leader != lead.leader || known.term != lead.term) return false;
+      // Over TCP, the first heartbeats may arrive after the election.
+      if (engine(id).suspected().has(lead.leader)) return false;
+      if (engine(leads).suspected().has(ReplicaId{static_cast<uint8_t>(id)})) return false;
     }
     return true;
   };

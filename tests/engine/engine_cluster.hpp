@@ -84,7 +84,8 @@ struct Shape {
 inline Shape inline_shape() {
   Shape shape;
   shape.runs_inline = true;
-  shape.suspect_after_us = 50'000;
+  // Over TCP a suspicion ends the connections, and only a turn of both nodes replaces them.
+  if (!shape.on_tcp) shape.suspect_after_us = 50'000;
   return shape;
 }
 
@@ -167,7 +168,7 @@ class Cluster {
   std::vector<uint16_t> ports_;
   std::vector<std::unique_ptr<Engine>> engines_;
   std::vector<bool> awake_;
-  ServedPeers served_{engines_};
+  ServedPeers served_{engines_, awake_};
 };
 
 // A cluster that runs, with an appender at its leader. The appender is null if no replica leads in

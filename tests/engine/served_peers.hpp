@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A call of an inline engine does not return until its peers have answered, but a test has only one
 // thread for all engines. So whenever one of them looks for frames, this serves the frames of all,
-// as RDMA adapters would. It runs no other part of an engine.
+// as RDMA adapters would. Only a peer that is awake and has stood still for long gets a whole turn.
+// On a busy machine its leader would otherwise give it up, and the call would never return.
 #pragma once
 
 #include <list>
@@ -15,7 +16,8 @@ namespace caisson::engine_test {
 class ServedPeers final : private engine::FaultHooks {
  public:
   using Engines = std::vector<std::unique_ptr<Engine>>;
-  explicit ServedPeers(const Engines& engines) : engines_(engines) {}
+  ServedPeers(const Engines& engines, const std::vector<bool>& awake)
+      : engines_(engines), awake_(awake) {}
 
   Result<std::unique_ptr<Engine>> open(const EngineOptions& options) {
     engine::FaultHooks& before = engine::fault_hooks();
@@ -28,6 +30,7 @@ class ServedPeers final : private engine::FaultHooks {
   }
 
  private:
+  static constexpr uint64_t kStillMaxNs = 100'000'000;
   using Carrier = transport::message::Carrier;
   struct Serving final : Carrier {
     Serving(ServedPeers& all, Carrier& made) : peers(all), inner(made) {}
@@ -55,14 +58,18 @@ class ServedPeers final : private engine::FaultHooks {
   Carrier& carrier(Carrier& made) override { return carriers_.emplace_back(*this, made); }
   void serve_all_but(const Serving& own) {
     if (std::exchange(serving_, true)) return;
-    for (const auto& each : engines_) {
-      if (each == nullptr || engine::EngineAccess::of(*each).closed()) continue;
-      if (each.get() != own.owner) engine::EngineAccess::of(*each).fabric().serve(0);
+    for (size_t i = 0; i < engines_.size(); ++i) {
+      if (engines_[i] == nullptr || engines_[i].get() == own.owner) continue;
+      auto& other = engine::EngineAccess::of(*engines_[i]);
+      if (other.closed()) continue;
+      other.fabric().serve(0);
+      if (awake_[i] && own.ordered() && other.first_poller().still_ns() > kStillMaxNs) other.poll();
     }
     serving_ = false;
   }
 
   const Engines& engines_;
+  const std::vector<bool>& awake_;
   std::list<Serving> carriers_;
   bool serving_ = false;
 };

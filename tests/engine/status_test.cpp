@@ -111,6 +111,8 @@ TEST(StatusFields, FormerLeaderSaysNothingOfTheStateOfMembers) {
   };
   ASSERT_TRUE(led.cluster.until(knows_states));
   const ReplicaId next{static_cast<uint8_t>(led.leader % 3 + 1)};
+  ASSERT_EQ(led.appender->append(bytes_of("in step"), {.durability = Durability::all}).code,
+            Code::ok);
   ASSERT_EQ(led.log().hand_over(next, 5'000'000'000), Code::ok);
   EXPECT_FALSE(knows_states());
 }

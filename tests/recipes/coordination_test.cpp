@@ -79,8 +79,12 @@ TEST(Sessions, HolderKeepsItsLockWhileAnAbsentVoterStopsRenewals) {
   site.close(absent);
   const Session session = must(holder.open_session(kTtlNs));
   const Token held = must(holder.lock(session, "job", 0));
-  while (rival.set_ephemeral(own, "load", std::string(4000, 'x')) && holder.renew(session)) {
-  }
+  // A slow disk lets a call time out before the ring is full.
+  const auto is_full = [](const auto& done) { return !done && done.error().code == Code::again; };
+  ASSERT_TRUE(site.until([&] {
+    return is_full(rival.set_ephemeral(own, "load", std::string(4000, 'x'))) ||
+           is_full(holder.renew(session));
+  }));
   const auto renew_and_poll = [&] {
     (void)rival.poll(10 * kMsNs);
     return holder.renew(session).has_value();

@@ -29,8 +29,8 @@ TEST(WatchFrom, PastChangesComeInOrderAndThenTheLaterOnes) {
       must(writer.transact(Transaction().erase("app/absent").erase("app/a"))).version;
 
   Watch past = must(watcher.watch_from("app/", second));
-  Watch future = must(watcher.watch_from("app/", watcher.applied() + 10));
   const Position awaited = watcher.applied() + 10;
+  Watch future = must(watcher.watch_from("app/", awaited));
   EXPECT_TRUE(past.initial.empty());
   std::vector<Change> wanted{
       {"app/count", "42", second}, {"app/a", "", second}, {"app/a", std::nullopt, third}};

@@ -27,6 +27,7 @@ struct RocksCluster : testing::Test {
     ASSERT_OK(cluster.choose_ports());
     for (int id = 1; id <= 3; ++id) ASSERT_OK(Engine::create(cluster.options(id)));
     for (int id = 1; id <= 3; ++id) replicas[id] = cluster.open(id).value();
+    ASSERT_TRUE(becomes_calm());
     // The first leader of a new cluster may lose the lead while the last replica starts.
     ASSERT_TRUE(eventually([&] {
       for (leader = 1; leader <= 3; ++leader) {

@@ -15,6 +15,7 @@ struct RocksImport : RocksCluster {
     ASSERT_OK(cluster.choose_ports());
     for (int id = 1; id <= 3; ++id) ASSERT_OK(Engine::create(cluster.options(id)));
     for (int id = 1; id <= 3; ++id) replicas[id] = cluster.open(id).value();
+    ASSERT_TRUE(becomes_calm());
     leader = 1;
     ASSERT_TRUE(eventually([&] { return (leader = log(1).leadership().leader.value) != 0; }));
     ASSERT_TRUE(move_lead(follower()));
