@@ -18,6 +18,9 @@
 #include "tests/simulator/program/second_judge.hpp"
 #include "tools/shared/command.hpp"
 
+// Only a build for scripts/coverage has it. _exit() would drop the counts of a worker.
+extern "C" [[gnu::weak]] int __llvm_profile_write_file();
+
 namespace caisson::simtest {
 
 namespace {
@@ -145,6 +148,7 @@ class Worker {
       tell(fd, seed, run(seed));
       if (last_ - seed < step_) break;
     }
+    if (__llvm_profile_write_file != nullptr) __llvm_profile_write_file();
     _exit(0);
   }
   void stop() {
