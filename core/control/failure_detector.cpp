@@ -38,11 +38,10 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
     } else if (beat.dead) {
       evidence = Evidence::death_notice;
     } else {
-      const uint64_t silence_ns = now_ns - peer.heard_ns;
       // An idle peer beats seldom. It was woken when its link dropped, so its silence counts from
       // then on.
       const uint64_t hint_from_ns = std::max(peer.heard_ns, peer.dropped_ns);
-      if (silence_ns >=
+      if (silence_ns(id) >=
           std::max(options_.suspect_after_ns, options_.far_suspect_after_ns[id.value])) {
         evidence = Evidence::silence;
       } else if (peer.link_down && !beat.connected &&

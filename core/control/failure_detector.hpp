@@ -45,8 +45,9 @@ class FailureDetector {
   // The peers that take no control messages, and therefore most likely no clients either (R63).
   transport::ReplicaSet unreachable() const { return unreachable_; }
   Evidence evidence(ReplicaId peer) const { return peers_[peer.value].evidence; }
-  // When the peer's counter was last seen to move.
-  uint64_t heard_ns(ReplicaId peer) const { return peers_[peer.value].heard_ns; }
+  // For how long the peer's counter had not moved at the last poll. It is no point in time, because
+  // a replica's clock differs from this one after a jump.
+  uint64_t silence_ns(ReplicaId peer) const { return polled_ns_ - peers_[peer.value].heard_ns; }
 
  private:
   struct Peer {

@@ -170,7 +170,7 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   const uint64_t patience_ns = c_.toward(just(id), c_.options.fault_after_ns);
   // A paused replica validates nothing either, and a patient detector does not suspect it yet.
   if (now_ns - peer.moved_ns > patience_ns && !c_.detector.suspected(id) &&
-      c_.detector.heard_ns(id) + patience_ns / 2 >= now_ns) {
+      c_.detector.silence_ns(id) <= patience_ns / 2) {
     // The entries that the replica persisted do not validate (P12). A new seal makes it scan its
     // ring, and the repair starts at its tail.
     followers_.unseal(id, now_ns);
