@@ -118,13 +118,14 @@ TEST(Silence_R48, WaitsEndWithNoQuorumWhileAMajorityIsAwayAndGoOnAfterwards) {
     SCOPED_TRACE(leader_stays ? "the leader stays" : "a follower stays");
     ServedCluster cluster;
     ClientOptions options = cluster.client_options();
-    options.no_quorum_after_ns = kSecondNs / 5;
+    options.no_quorum_after_ns = test::patient(kSecondNs / 2);  // a connection has to fit in
     const auto client = must(Client::connect(options));
     Log& log = *must(client->open_log("main"));
     const auto entries = must(log.subscribe(Position{0}));
     const auto events = must(log.events());
     Entry entry;
-    EXPECT_EQ(entries->next_wait(entry, kSecondNs / 2), Code::timed_out) << "the log is only quiet";
+    EXPECT_EQ(entries->next_wait(entry, 2 * options.no_quorum_after_ns), Code::timed_out)
+        << "the log is only quiet";
 
     const int stays = leader_stays ? cluster.leader() : cluster.leader() % 3 + 1;
     for (int id = 1; id <= 3; ++id) {

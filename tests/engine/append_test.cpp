@@ -72,8 +72,9 @@ TEST_P(Append, KeepsAThousandOutstandingInOrder) {
       EXPECT_EQ(batch[i].tag, completed);
       EXPECT_GT(batch[i].position, last);
       // The time marks of an archive take positions, too.
-      if (completed != 0 && !led.cluster.shape().with_archives)
+      if (completed != 0 && !led.cluster.shape().with_archives) {
         EXPECT_EQ(batch[i].position, last + 1);
+      }
       last = batch[i].position;
       ++completed;
     }

@@ -110,12 +110,12 @@ EngineOptions Cluster::options(int id) const {
 }
 
 TlsOptions Cluster::tls_of_client(const std::string& name, const engine::Validity& validity) const {
-  if (!shape_.with_tls) return {.enabled = false};
+  if (!shape_.with_tls) return test::without_tls();
   return test::certified(keys(), name, engine::Identity::of_client(shape_.uuid, name), validity);
 }
 
 TlsOptions Cluster::tls_of_mirror(const std::string& name) const {
-  if (!shape_.with_tls) return {.enabled = false};
+  if (!shape_.with_tls) return test::without_tls();
   return test::certified(keys(), "mirror-" + name, engine::Identity::of_mirror(shape_.uuid, name));
 }
 

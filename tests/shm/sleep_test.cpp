@@ -56,11 +56,11 @@ TEST(Sleep, NothingIsSleptThrough) {
   Pair pair;
   ASSERT_TRUE(pair.sleeper && pair.waker);
   constexpr uint32_t kRounds = 200'000;
-  struct alignas(kCacheLineBytes) Line {
+  struct alignas(kCacheLineBytes) Apart {
     std::atomic<uint32_t> word{0};
   };
-  std::array<Line, 32> payload;  // fills the store buffer, as an entry does: `news` leaves it late
-  Line news;
+  std::array<Apart, 32> payload;  // fills the store buffer, as an entry does: `news` leaves it late
+  Apart news;
   std::atomic<uint32_t> seen{0};
   std::atomic<bool> missed{false};
   std::thread sleeper([&] {
@@ -72,14 +72,14 @@ TEST(Sleep, NothingIsSleptThrough) {
         missed = true;
       (*pair.sleeper)->end_sleep(0);
       got = news.word.load(std::memory_order_acquire);
-      for (Line& line : payload) line.word.store(0, std::memory_order_relaxed);
+      for (Apart& line : payload) line.word.store(0, std::memory_order_relaxed);
       seen.store(got, std::memory_order_release);
     }
   });
   std::minstd_rand dice(2);
   for (uint32_t round = 1; round <= kRounds && !missed; ++round) {
     dawdle(dice);
-    for (Line& line : payload) line.word.store(round, std::memory_order_relaxed);
+    for (Apart& line : payload) line.word.store(round, std::memory_order_relaxed);
     news.word.store(round, std::memory_order_release);
     pmem::light_fence();
     (*pair.waker)->wake(kA, Postbox::News::entries);

@@ -13,6 +13,12 @@
 
 namespace caisson::test {
 
+inline TlsOptions without_tls() {
+  TlsOptions none;
+  none.enabled = false;
+  return none;
+}
+
 struct Setup {
   bool tcp = false;
   bool tls = false;
@@ -52,7 +58,7 @@ inline Setup wanted_setup() {
 // Gives a node the certificate, the archives and the demotions of `setup`. Its keys are in `keys`.
 inline void add_features(const Setup& setup, const std::filesystem::path& keys,
                          EngineOptions& node) {
-  node.tls = TlsOptions{.enabled = false};
+  node.tls = without_tls();
   if (setup.tls) {
     node.tls = certified(keys, std::to_string(node.replica.value),
                          engine::Identity::of_node(node.cluster, node.replica));
