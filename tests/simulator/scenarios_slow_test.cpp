@@ -186,6 +186,34 @@ TEST(SlowReplica_S10, PauseThatTheDetectorAllowsIsNotTakenForCorruption) {
   over_seeds(1, 10, pause_without_suspicion);
 }
 
+// An operator asks again and again for a successor that is paused, and not suspected.
+Outcome hand_over_to_a_paused_replica(uint64_t seed) {
+  WorldOptions o = quiet_world(seed);
+  o.suspect_after_ns = 1000 * kMs;
+  World world(o);
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  const uint8_t successor = script.others(leader)[0];
+  world.run_for(2 * kMs);
+  world.pause(successor);
+  for (int request = 0; request < 50; ++request) {
+    world.run_for(200 * kUs);
+    if (world.hand_over(successor) != Code::ok) world.breach("LIVE", "the request is refused");
+  }
+  const Position before = script.tail_position(leader);
+  script.append(leader);
+  if (script.tail_position(leader) == before)
+    world.breach("LIVE", "appends wait for a paused successor");
+  world.resume(successor);
+  if (!world.run_until([&] { return world.leader() == successor; }, 20 * kMs))
+    world.breach("LIVE", "the successor goes on, and does not lead");
+  return conclude(world);
+}
+
+TEST(SlowReplica_S10, PausedSuccessorHoldsAppendsUpOnlyOnce) {
+  over_seeds(1, 10, hand_over_to_a_paused_replica);
+}
+
 // S11: one direction of one link is cut for good, its data, its control messages, or both; all else
 // is healthy. At least half of what was appended before is appended then, while there is room: a
 // voter that is not heard holds the trim.

@@ -7,7 +7,9 @@ Code HandOver::begin(ReplicaId to, uint64_t now_ns) {
   if (to == c_.options.self) return Code::ok;
   if (!c_.membership().voters.has(to)) return Code::not_found;
   if (!followers_.in_step().has(to) || c_.detector.suspected(to)) return Code::no_quorum;
-  appoint(to, now_ns);
+  // Callers repeat their request. For a paused successor, appends wait only the first time.
+  const bool paused = to == appointed_ && c_.detector.silence_ns(to) > now_ns - appointed_ns_;
+  if (!paused) appoint(to, now_ns);
   return Code::ok;
 }
 
@@ -26,7 +28,8 @@ void HandOver::retire(uint64_t now_ns) {
 }
 
 void HandOver::appoint(ReplicaId successor, uint64_t now_ns) {
-  successor_ = successor;
+  successor_ = appointed_ = successor;
+  appointed_ns_ = now_ns;
   writer_.end_run();  // appends wait from now on
   told_ = false;
   until_ns_ = now_ns + 4 * c_.retry_ns(successor);

@@ -28,6 +28,8 @@ class HandOver {
   const Followers& followers_;
   Writer& writer_;
   ReplicaId successor_;
+  ReplicaId appointed_;  // the last successor, also if its hand-over has lapsed
+  uint64_t appointed_ns_ = 0;
   ReplicaId retired_to_;   // the last choice of retire()
   uint64_t until_ns_ = 0;  // then this leader takes appends again
   bool told_ = false;
