@@ -276,6 +276,14 @@ Exit run_remove(const ChangeOptions& options, bool json) {
   return change(options.choice, options.timeout_s, {goal}, json);
 }
 
+Error made_as_founder(const std::string& log, ReplicaId id) {
+  return {Code::exists,
+          formatted("log '{}': replica {} has a region that was recreated without --join, and "
+                    "nothing was changed. Stop the node, move its data directory away, start it "
+                    "empty (caisson node --create --join), and repeat this command",
+                    log, id)};
+}
+
 // The logs whose region `id` has lost: the node itself reports that its present region was never a
 // member. Empty: the views say that all lost regions were replaced already. not_found: the node
 // does not answer · exists: no region is lost.
@@ -290,15 +298,17 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
   bool replaced = false;
   for (const std::string& log : *logs) {
     LogClient node(*cluster, log, id);
-    const auto own = view_of(node, log);
+    const auto own = log_of(node, log);
     if (!own) {
       Error error = unheard(*cluster, log, id);
       error.message += "  " + own.error().message;
       return tl::unexpected(error);
     }
-    const std::string part = own->part(id);
+    if (own->status.replaced) return tl::unexpected(made_as_founder(log, id));
+    const SeenView view{own->status.members, {}, {}};
+    const std::string part = view.part(id);
     if (part.empty() || part == "joining") lost.insert(log);
-    replaced |= own->of(id).replaced;
+    replaced |= view.of(id).replaced;
   }
   if (!lost.empty() || replaced) return lost;
   return fail(Code::exists,
@@ -339,7 +349,9 @@ Error no_vote(const Cluster& cluster, const std::string& log, ReplicaId id) {
 // Repeats the request until `to` leads.
 Result<void> transfer_lead(const Cluster& cluster, const std::string& log, ReplicaId to,
                            Clock::time_point deadline) {
-  Error last{Code::timed_out, "log '" + log + "': the lead was not taken over"};
+  Error last{Code::timed_out, formatted("log '{}': the lead was not taken over. If replica {} is "
+                                        "paused, it may still take it when it goes on",
+                                        log, to)};
   LogClient client(cluster, log);
   while (Clock::now() < deadline) {
     const auto leader = client.reach(deadline - Clock::now());

@@ -83,6 +83,10 @@ TEST(Create, FounderThatWasMadeAnewHasNoVote) {
     return replicas({"status"}).output.find("has a recreated region, which has no vote") !=
            std::string::npos;
   }));
+  const Outcome refused = replicas(
+      {"member", "replace", "--replica", std::to_string(anew), "--by", std::to_string(anew)});
+  EXPECT_EQ(refused.exit, code(Exit::exists));
+  EXPECT_THAT(refused.errors, HasSubstr("recreated without --join"));
   node.signal(SIGTERM);
   EXPECT_EQ(node.wait(), 0);
 }
