@@ -95,6 +95,6 @@ done
 step bench-rdma 'the benchmark of three virtual machines' scripts/guest/bench
 step bench-dpdk 'the benchmark over DPDK' 'scripts/bench-dpdk --seconds 1'
 step bench-peers 'the comparison with other logs' \
-  'bench/peers/run --seconds 0.3 --rounds 1; bench/peers/run --seconds 0.3 --rounds 1 --disk /var/tmp'
+  'bench/peers/run --seconds 0.3 --rounds 1; bench/peers/run --seconds 1 --rounds 1 --disk /var/tmp'
 step bench-micro 'the hot functions, and the counts of an append' 'scripts/setup --counts; bench/micro/compare; bench/micro/compare --counts'
 step bench-python 'the Python package beside Redis' python_benchmark
