@@ -3,14 +3,16 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
 
 namespace caisson::replication {
 
 namespace {
 
-constexpr uint32_t kWalkedMax =
-    4096;  // entries read from a ring; if there are more, try again later
+constexpr uint32_t kWalkedMax = 4096;  // entries of one ring
+// The poller waits for each read of another ring, and has no heartbeat meanwhile. Mostly the first
+// read finds that nothing follows, so it takes only a header.
+constexpr std::array<size_t, 8> kReadBytes{
+    sizeof(log::EntryHeader), 4 << 10, 32 << 10, 32 << 10, 32 << 10, 32 << 10, 32 << 10, 32 << 10};
 
 using Standings = std::array<transport::Standing, kReplicaIdMax + 1>;
 
@@ -51,32 +53,59 @@ Code unsealed(const Context& c, const Standings& all, Term term, ReplicaSet read
   return Code::ok;
 }
 
-bool load(const Context& c, ReplicaId id, Offset at, log::EntryHeader& header) {
-  if (id != c.options.self) return c.endpoint.read(id, at, &header, sizeof header);
-  header = log::load_header(c.state.ring().at(at));
-  return true;
-}
+// The headers of one ring, at rising offsets.
+class Headers {
+ public:
+  Headers(const Context& c, ReplicaId id) : c_(c), id_(id) {}
+
+  // io: the ring cannot be read · too_large: that would take too many reads.
+  Code load(Offset at, log::EntryHeader& header) {
+    if (id_ == c_.options.self) {
+      header = log::load_header(c_.state.ring().at(at));
+      return Code::ok;
+    }
+    if (at >= end_) {
+      if (reads_ == kReadBytes.size()) return Code::too_large;
+      const size_t bytes = std::min<uint64_t>(kReadBytes[reads_++], c_.state.ring().bytes());
+      if (!c_.endpoint.read(id_, at, copy_.data(), bytes)) return Code::io;
+      begin_ = at;
+      end_ = at + bytes;
+    }
+    header = log::load_header(copy_.data() + (at - begin_));
+    return Code::ok;
+  }
+
+ private:
+  static_assert(sizeof(log::EntryHeader) <= kCacheLineBytes, "a header lies within one copy");
+
+  const Context& c_;
+  const ReplicaId id_;
+  size_t reads_ = 0;
+  Offset begin_, end_;  // of the copy
+  std::array<std::byte, kReadBytes.back()> copy_;
+};
 
 // The last entry of `term` that the replica's ring holds after our tail. Headers are enough,
-// because a payload that is still on its way only makes us wait for it. Nothing if the ring cannot
-// be read or goes on too far, or if it names a view that we have to know first.
-std::optional<Position> reach(const Context& c, ReplicaId id, Term term) {
+// because a payload that is still on its way only makes us wait for it. io: the ring cannot be read
+// · too_large: it goes on too far · not_yet: it names a view that we have to know first.
+tl::expected<Position, Code> reach(const Context& c, ReplicaId id, Term term) {
   Position last = c.state.tail().position;
   Offset at = c.state.tail().end;
   const Offset lap = at + c.state.ring().bytes();
+  Headers headers(c, id);
   for (uint32_t i = 0; i < kWalkedMax; ++i) {
     if (at >= lap) return last;
     log::EntryHeader header;
-    if (!load(c, id, at, header)) return std::nullopt;
+    if (const Code code = headers.load(at, header); code != Code::ok) return tl::unexpected(code);
     if (header.position != last.value + 1 || header.term != term.value ||
         header.offset_line != log::offset_line(at) || !log::header_sound(header)) {
       return last;
     }
-    if (header.kind == static_cast<uint8_t>(log::Kind::view)) return std::nullopt;
+    if (header.kind == static_cast<uint8_t>(log::Kind::view)) return tl::unexpected(Code::not_yet);
     last = last + 1;
     at = at + log::entry_bytes(header.payload_bytes);
   }
-  return std::nullopt;
+  return tl::unexpected(Code::too_large);
 }
 
 }  // namespace
@@ -95,8 +124,10 @@ Proof prove_following(const Context& c, const Follower& follower) {
   // leader write when its ring was read.
   std::array<Position, kReplicaIdMax + 1> last{};
   ReplicaSet readable;
+  bool far_behind = false;
   for_each(c.state.possible_voters() | just(c.options.self), [&](ReplicaId id) {
     const auto reached = reach(c, id, term);
+    far_behind = far_behind || (!reached.has_value() && reached.error() == Code::too_large);
     if (!reached.has_value()) return;
     readable.add(id);
     last[id.value] = *reached;
@@ -114,7 +145,7 @@ Proof prove_following(const Context& c, const Follower& follower) {
   });
   Position furthest = c.state.tail().position;
   for_each(readable, [&](ReplicaId id) { furthest = std::max(furthest, last[id.value]); });
-  return {unsealed(c, all, term, readable, c.state.tail().end, true), furthest};
+  return {unsealed(c, all, term, readable, c.state.tail().end, true), furthest, far_behind};
 }
 
 }  // namespace caisson::replication

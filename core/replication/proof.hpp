@@ -14,6 +14,7 @@ namespace caisson::replication {
 struct Proof {
   Code code = Code::no_quorum;
   Position position;
+  bool far_behind = false;  // a ring has not counted, because it is too far ahead of this follower
 };
 
 // For the leader of `term`, whose term-start entry is committed. With a `round` of

@@ -168,6 +168,8 @@ void Reads::prove() {
     if (w.position != Position{}) continue;
     if (proof.code == Code::not_yet) proof = prove_following(c_, follower_);
     w.reason = proof.code;
+    // One message costs less than this proof in every turn, until the follower has caught up.
+    if (proof.code != Code::ok && proof.far_behind) w.path = ReadPath::leader;
     if (proof.code != Code::ok) continue;
     w.position = proof.position;
     w.proven = promised;

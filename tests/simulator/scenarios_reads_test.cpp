@@ -285,6 +285,44 @@ TEST(Reads_P19, LaggingFollowerAnswersOnlyAfterItHasCaughtUp) {
   EXPECT_GT(over_seeds(1, 30, follower_behind).constructed, 20u);
 }
 
+// The poller waits for each read of another ring, and its peers would take it for dead if it made
+// one for each entry that it lacks.
+Outcome follower_far_behind(uint64_t seed, size_t entries, size_t bytes, uint64_t reads_max) {
+  WorldOptions o = quiet_world(seed);
+  o.ring_bytes = 4 << 20;
+  o.slow_after_ns = o.fault_after_ns = 20 * kMs;
+  World world(o);
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  if (leader == 0) return conclude(world);
+  world.run_for(kMs);
+  const uint8_t behind = script.others(leader).front();
+  world.fabric().hold(ReplicaId{leader}, ReplicaId{behind}, script.tail(leader));
+  uint64_t last = 0;
+  for (size_t i = 0; i < entries; ++i) last = script.append(leader, bytes);
+  const bool acknowledged = world.run_until([&] { return script.acknowledged(last); }, 20 * kMs);
+  const uint64_t before = world.fabric().counters().ring_reads;
+  const Read read(world, behind, ReadPath::proof, 40 * kMs);
+  world.run_for(500 * kUs);
+  if (read.answered()) world.breach("I7", "a follower that is behind answers");
+  if (const uint64_t reads = world.fabric().counters().ring_reads - before; reads > reads_max)
+    world.breach("LIVE", "a proof has made " + std::to_string(reads) + " reads of two rings");
+  world.fabric().release(ReplicaId{leader}, ReplicaId{behind});
+  if (!world.run_until([&] { return read.ok(); }, 40 * kMs))
+    world.breach("LIVE", "a follower that has caught up answers no read");
+  return conclude(world, acknowledged);
+}
+
+TEST(Reads_P19, ProofReadsManySmallEntriesAtOnce) {
+  const auto day = [](uint64_t seed) { return follower_far_behind(seed, 50, 64, 6); };
+  EXPECT_GT(over_seeds(1, 5, day).constructed, 3U);
+}
+
+TEST(Reads_P19, FollowerThatIsFarBehindAsksItsLeader) {
+  const auto day = [](uint64_t seed) { return follower_far_behind(seed, 36, 8000, 16); };
+  EXPECT_GT(over_seeds(1, 5, day).constructed, 3U);
+}
+
 // P19: a follower whose leader was deposed, and who has heard nothing of it, reads the words.
 Outcome follower_of_the_deposed(uint64_t seed) {
   World world(quiet_world(seed, 5));

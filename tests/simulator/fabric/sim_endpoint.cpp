@@ -150,6 +150,7 @@ bool SimEndpoint::read(ReplicaId target, Offset at, void* destination, size_t n)
 
   const uint64_t ring_bytes = other.region->geometry().ring_bytes;
   std::memcpy(destination, other.region->ring_data() + at.value % ring_bytes, n);
+  ++fabric_.counters_.ring_reads;
   return true;
 }
 

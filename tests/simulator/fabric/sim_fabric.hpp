@@ -70,6 +70,7 @@ struct SimCounters {
   uint64_t lines_again = 0;      // landed twice
   uint64_t late = 0;             // events that took long
   uint64_t events = 0;
+  uint64_t ring_reads = 0;  // one-sided
   // Of ordered connections.
   uint64_t connections = 0;
   uint64_t connections_timed_out = 0;
