@@ -11,6 +11,10 @@ if ((own)); then kernel=$dir/own tree=/ build=${CAISSON_GUEST_BUILD:-$PWD/build}
 [[ -f $kernel/initramfs ]] || { echo "$0: run scripts/guest/compile (or scripts/guest/own) first" >&2; exit 2; }
 mkdir -p "$dir/out"
 
+# Without tsc=reliable, an emulated machine takes its time from the HPET. That is slow to read, and wraps while the
+# machine is paused, so that its monotonic clock runs backward afterwards.
+kernel_options='console=ttyS0 panic=-1 quiet tsc=reliable'
+
 boot() {
   exec qemu-system-x86_64 "$@" -nographic -no-reboot -kernel "$kernel/kernel" -initrd "$kernel/initramfs" </dev/null
 }
@@ -18,13 +22,14 @@ boot() {
 # Tries out once whether a machine boots with KVM, because not every machine that has /dev/kvm can boot a stock kernel
 # with it.
 accelerator() {
-  if [[ ! -f $dir/accelerator ]]; then
-    local kvm=(-accel kvm -cpu host -m 512M -nic none -append 'console=ttyS0 panic=-1 quiet caisson.probe')
+  if [[ ! $dir/accelerator -nt ${BASH_SOURCE[0]} ]]; then
+    local kvm=(-accel kvm -cpu host -m 512M -nic none -append "$kernel_options caisson.probe")
     if [[ -w /dev/kvm ]] && timeout 30 bash -c "$(declare -f boot); kernel=$kernel; boot ${kvm[*]@Q}" 2>/dev/null |
       grep -q 'guest: alive'; then
       echo '-accel kvm -cpu host' >"$dir/accelerator"
     else
-      echo '-accel tcg,thread=multi -cpu max' >"$dir/accelerator"
+      # QEMU 7.2 may leave wrong flags after cmpxchg16b, and the kernel then panics in its allocator.
+      echo '-accel tcg,thread=multi -cpu max,cx16=off' >"$dir/accelerator"
     fi
   fi
   cat "$dir/accelerator"
