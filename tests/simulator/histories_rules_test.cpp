@@ -223,6 +223,7 @@ Outcome back_with_an_older_mark(uint64_t seed) {
   World world(quiet_world(seed));
   Script script(world);
   const uint8_t a = script.await_service();
+  world.run_for(kMs);  // so that no mark is behind yet in the next election
   world.kill(a);
   const uint8_t b = script.await_leader();
   if (b == 0) return conclude(world);
