@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/engine/engine_cluster.hpp"
 
+#include "tests/support/sanitized.hpp"
+
 namespace caisson::engine_test {
 
 namespace {
@@ -101,8 +103,9 @@ EngineOptions Cluster::options(int id) const {
     options.fabric = FabricKind::verbs;
     (std::isdigit(adapter[0]) != 0 ? options.verbs.address : options.verbs.device) = adapter;
   }
+  // By default an election has 40 ms. One message between sanitized threads may take longer.
+  if (options.fabric != FabricKind::shm || test::kSanitized) options.round_trip_us = 10'000;
   if (options.fabric != FabricKind::shm) {
-    options.round_trip_us = 10'000;
     for (PeerOptions& peer : options.peers) peer.directory.clear();
   }
   shape_.adjust(options);

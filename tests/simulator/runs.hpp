@@ -10,16 +10,12 @@
 #include "tests/simulator/world/chaos.hpp"
 #include "tests/simulator/world/client.hpp"
 #include "tests/simulator/world/world.hpp"
+#include "tests/support/sanitized.hpp"
 
 namespace caisson::simtest {
 
 // A sanitizer watches: it looks for other things than what takes thousands of runs to meet.
-#ifdef __has_feature
-inline constexpr bool kSanitized =
-    __has_feature(address_sanitizer) || __has_feature(thread_sanitizer);
-#else
-inline constexpr bool kSanitized = false;
-#endif
+using test::kSanitized;
 
 struct Outcome {
   std::vector<Violation> violations;
