@@ -36,12 +36,15 @@ class Connection {
     EXPECT_EQ(connection_->send(client::encode(client::Request{id, std::move(body)})), Code::ok);
   }
   std::optional<client::Reply> receive(milliseconds timeout = test::patient(milliseconds(60'000))) {
-    const auto frame = connection_->receive(timeout);
-    if (!frame) return std::nullopt;
-    auto reply = client::decode_reply(std::as_bytes(std::span(*frame)));
-    EXPECT_TRUE(reply) << reply.error().message;
-    if (!reply) return std::nullopt;
-    return std::move(*reply);
+    while (const auto frame = connection_->receive(timeout)) {
+      auto reply = client::decode_reply(std::as_bytes(std::span(*frame)));
+      EXPECT_TRUE(reply) << reply.error().message;
+      if (!reply) break;
+      // A node sends this while a request arrives slowly.
+      const bool sign_of_life = reply->id == 0 && std::holds_alternative<client::Done>(reply->body);
+      if (!sign_of_life) return std::move(*reply);
+    }
+    return std::nullopt;
   }
   // The next reply, which must be a T.
   template <class T>

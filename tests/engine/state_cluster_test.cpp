@@ -95,10 +95,6 @@ class StateCluster : public testing::Test {
   nlohmann::json transfer(int id) {
     return nlohmann::json::parse(cluster.log(id).status_json())["state_transfer"];
   }
-  bool half_way(int id) {
-    const nlohmann::json now = transfer(id);
-    return now["phase"] == "copying" && now["bytes_done"] >= (size_t{1} << 20);
-  }
 
   // It votes, and its application has come as far as everybody's, with the same state.
   void expect_whole(int id) {
@@ -135,6 +131,27 @@ class StateCluster : public testing::Test {
 class SlowStateCluster : public StateCluster {
  protected:
   SlowStateCluster() { bytes_per_s = 4 << 20; }
+  void TearDown() override {
+    for (const auto& disk : disks) disk->go_on();
+  }
+
+  // Wipes a follower. Returns once it has half of the state, where it stays until go_on().
+  void stop_half_way() {
+    fill_and_trim();
+    wiped = not_leading();
+    wipe(wiped);
+    target().stops_half_way = true;
+    readmit(wiped);
+    ASSERT_TRUE(cluster.until([&] {
+      const nlohmann::json now = transfer(wiped);
+      source = now["replica"];
+      return now["phase"] == "copying" && source != 0 && now["bytes_done"] >= (size_t{1} << 20);
+    })) << cluster.log(wiped).status_json();
+  }
+  ToyDisk& target() { return *disks[static_cast<size_t>(wiped - 1)]; }
+
+  int wiped = 0;
+  int source = 0;
 };
 
 TEST_F(StateCluster, AWipedReplicaGetsTheApplicationsState) {
@@ -147,48 +164,36 @@ TEST_F(StateCluster, AWipedReplicaGetsTheApplicationsState) {
 }
 
 TEST_F(SlowStateCluster, ATargetThatStopsHalfWayGoesOnFromThere) {
-  fill_and_trim();
-  const int id = not_leading();
-  wipe(id);
-  readmit(id);
-  ASSERT_TRUE(cluster.until([&] { return half_way(id); })) << cluster.log(id).status_json();
-  cluster.close(id);
-  cluster.open(id);
-  expect_whole(id);
-  EXPECT_EQ(disks[static_cast<size_t>(id - 1)]->begun, 1u);
+  ASSERT_NO_FATAL_FAILURE(stop_half_way());
+  target().go_on();  // an engine does not close while its hook waits
+  cluster.close(wiped);
+  cluster.open(wiped);
+  expect_whole(wiped);
+  EXPECT_EQ(target().begun, 1u);
 }
 
 TEST_F(SlowStateCluster, ASourceThatStopsHalfWayIsReplacedByAnother) {
-  fill_and_trim();
-  const int id = not_leading();
-  wipe(id);
-  readmit(id);
-  int source = 0;  // stays 0 while the replica is between two sources
-  ASSERT_TRUE(cluster.until([&] {
-    return half_way(id) && (source = transfer(id)["replica"]) != 0;
-  })) << cluster.log(id).status_json();
-  EXPECT_NE(source, cluster.leader({}, {id})) << "the leader has enough to do";
+  ASSERT_NO_FATAL_FAILURE(stop_half_way());
+  EXPECT_NE(source, cluster.leader({}, {wiped})) << "the leader has enough to do";
   cluster.close(source);
-  ASSERT_TRUE(cluster.until([&] { return disks[static_cast<size_t>(id - 1)]->finished == 1; }))
-      << cluster.log(id).status_json();
+  target().go_on();
+  ASSERT_TRUE(cluster.until([&] { return target().finished == 1; }))
+      << cluster.log(wiped).status_json();
   cluster.open(source);
-  expect_whole(id);
-  EXPECT_EQ(disks[static_cast<size_t>(id - 1)]->begun, 1u) << "the other one has the same bytes";
+  expect_whole(wiped);
+  EXPECT_EQ(target().begun, 1u) << "the other one has the same bytes";
 }
 
 TEST_F(SlowStateCluster, AppendsGoOnMeanwhile) {
-  fill_and_trim();
-  const int id = not_leading();
-  wipe(id);
-  readmit(id);
-  ASSERT_TRUE(cluster.until([&] { return half_way(id); })) << cluster.log(id).status_json();
+  ASSERT_NO_FATAL_FAILURE(stop_half_way());
   int leads = 0;
   const auto appender = cluster.appender_at_leader(leads);
   ASSERT_NE(appender, nullptr);
   for (int i = 0; i < 100; ++i) {
     ASSERT_EQ(appender->append(bytes_of("meanwhile " + std::to_string(i))).code, Code::ok);
   }
-  expect_whole(id);
+  target().go_on();
+  expect_whole(wiped);
 }
 
 TEST(StateOptions, AHookIsForApplicationsThatSayWhatTheyHaveApplied) {

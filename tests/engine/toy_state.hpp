@@ -8,6 +8,7 @@
 #include <cstring>
 #include <functional>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "caisson/caisson.hpp"
@@ -24,7 +25,12 @@ struct ToyDisk {
   std::vector<std::byte> arrived;
   std::atomic<uint64_t> begun{0};  // transfers that began at their first byte
   std::atomic<uint64_t> finished{0};
+  std::atomic<bool> stops_half_way{false};  // while true, a write into the second half waits
 
+  void go_on() {
+    stops_half_way = false;
+    stops_half_way.notify_all();
+  }
   void apply(Position at, std::span<const std::byte> payload) {
     const std::lock_guard lock(mutex);
     uint64_t hash = at.value * 0x9e3779b97f4a7c15;
@@ -71,6 +77,7 @@ class ToyState final : public StateHook {
 
   Position installed() override { return disk_.reached(); }
   StatePart held() override {
+    written_ = false;
     const std::lock_guard lock(disk_.mutex);
     return {disk_.arriving, disk_.arrived.size()};
   }
@@ -83,6 +90,9 @@ class ToyState final : public StateHook {
   }
   Result<void> write(uint64_t offset, std::span<const std::byte> bytes) override {
     if (fails != nullptr && fails->exchange(false)) return fail(Code::no_space, "the disk is full");
+    // The status says "copying" only after the first write of an attempt.
+    if (std::exchange(written_, true) && offset >= ToyDisk::kWords * 8 / 2)
+      disk_.stops_half_way.wait(true);
     const std::lock_guard lock(disk_.mutex);
     if (offset != disk_.arrived.size()) return fail(Code::invalid, "out of order");
     disk_.arrived.insert(disk_.arrived.end(), bytes.begin(), bytes.end());
@@ -104,6 +114,7 @@ class ToyState final : public StateHook {
  private:
   ToyDisk& disk_;
   std::vector<uint64_t> frozen_;
+  bool written_ = false;  // in this attempt
 };
 
 }  // namespace caisson::engine_test
