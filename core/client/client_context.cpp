@@ -87,6 +87,15 @@ void ClientContext::learn(const KnownNode& node) {
   }
 }
 
+void ClientContext::note_handshake(uint64_t took_ns, uint64_t now_ns) {
+  handshake_ns_.store(took_ns);
+  handshake_counts_until_ns_.store(now_ns + 4 * took_ns);
+}
+
+uint64_t ClientContext::recent_handshake_ns(uint64_t now_ns) const {
+  return now_ns < handshake_counts_until_ns_.load() ? handshake_ns_.load() : 0;
+}
+
 void ClientContext::start_pumping(Pumped& pumped) {
   const std::lock_guard lock(pump_mutex_);
   if (!pump_.joinable()) pump_ = own_thread("caisson-client", [this] { pump_all(); });

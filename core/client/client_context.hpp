@@ -54,6 +54,11 @@ class ClientContext {
   std::vector<KnownNode> nodes() const;
   void learn(const KnownNode& node);
 
+  // A handshake of a new connection has succeeded just now.
+  void note_handshake(uint64_t took_ns, uint64_t now_ns);
+  // The time that the last one took; 0 if it is too long ago to tell how busy the nodes are.
+  uint64_t recent_handshake_ns(uint64_t now_ns) const;
+
   void start_pumping(Pumped& pumped);
   // Returns only once `pumped` is no longer being called.
   void stop_pumping(Pumped& pumped);
@@ -90,6 +95,8 @@ class ClientContext {
   bool brief_ = false;
   std::atomic<bool> closed_{false};
   std::atomic<bool> without_clients_{false};
+  std::atomic<uint64_t> handshake_ns_{0};
+  std::atomic<uint64_t> handshake_counts_until_ns_{0};
   ConnectionBook book_{options_.on_log};
   ProcessMark process_;
   PendingAppends pending_;

@@ -11,9 +11,8 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kBelievedNs = 500'000'000;  // see recheck()
-// Then a handshake begins anew, and a silent leader is left although no other node leads.
-constexpr uint64_t kUnansweredNs = 10'000'000'000;
+constexpr uint64_t kBelievedNs = 500'000'000;    // see recheck()
+constexpr uint64_t kDialMaxNs = 60'000'000'000;  // as long as a node waits for a crowd
 constexpr uint64_t kPatienceMaxNs = 120'000'000'000;
 // The likely leader has this head start, so that a search mostly needs one handshake.
 constexpr uint64_t kHeadStartNs = 250'000'000;
@@ -205,14 +204,20 @@ void LeaderLink::Impl::dial(const std::shared_ptr<Node>& node) {
   options.brief = context.brief();
   if (context.of_mirrors()) options.wanted = DialOptions::Wanted::mirror;
   options.no_clients = &node->no_clients;
-  options.timeout = std::chrono::milliseconds(kUnansweredNs / 1'000'000);
+  options.timeout = std::chrono::milliseconds(node->dial_ns / 1'000'000);
   node->asked_ns = monotonic_ns();
   auto begun = Dial::start(io, std::move(options), [this, node](Result<Dialled> dialled) {
+    // A crowd would never get through if all its handshakes began anew after the same time.
+    const bool late = !dialled && dialled.error().code == Code::timed_out && node->dial &&
+                      node->dial->connected();
+    node->dial_ns = late ? std::min(2 * node->dial_ns, kDialMaxNs) : kUnansweredNs;
     node->dial.reset();
     if (!dialled) return lose(*node, dialled.error());
     node->known.id = dialled->node;
     context.learn(node->known);
     node->heard_ns = monotonic_ns();
+    // The dial of a spare stands still between the calls of the application.
+    if (!node->spare) context.note_handshake(node->heard_ns - node->asked_ns, node->heard_ns);
     // The callers of send() bound what they send.
     node->queue = std::make_shared<FrameQueue>(SIZE_MAX, FrameQueue::Overflow::refuse);
     node->stream = dialled->stream;
@@ -263,11 +268,14 @@ void LeaderLink::Impl::begin_search(uint64_t now_ns) {
 
 void LeaderLink::Impl::search(uint64_t now_ns) {
   if (search_ns == 0) begin_search(now_ns);
-  const bool head_start = in_failover() && std::ranges::any_of(nodes, [&](const auto& node) {
-                            return node->asked_ns != 0 && !node->said && node->known.id != used_ &&
-                                   now_ns < node->asked_ns + kCrowdHeadStartNs &&
-                                   (node->stream || (node->dial && node->dial->connected()));
-                          });
+  // Nodes that are slow to shake hands would be slower still if each client dialled all of them.
+  const uint64_t head_start_ns =
+      std::max(in_failover() ? kCrowdHeadStartNs : 0, 2 * context.recent_handshake_ns(now_ns));
+  const bool head_start = std::ranges::any_of(nodes, [&](const auto& node) {
+    return node->asked_ns != 0 && !node->said && node->known.id != used_ &&
+           now_ns < node->asked_ns + head_start_ns &&
+           (node->stream || (node->dial && node->dial->connected()));
+  });
   Node* farthest = nullptr;
   for (const auto& node : std::vector(nodes)) {  // a copy, because an answer may add nodes
     if (!may_ask(*node)) continue;

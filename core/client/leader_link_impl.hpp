@@ -25,6 +25,8 @@ class LeaderLink::Impl {
   static constexpr uint64_t kReplaceNs = 3 * kSilenceNs;
   // A search takes this long before it accepts a follower, or the refusal of a node.
   static constexpr uint64_t kSearchNs = 300'000'000;
+  // Then a handshake begins anew, and a silent leader is left although no other node leads.
+  static constexpr uint64_t kUnansweredNs = 10'000'000'000;
   static constexpr uint64_t kRetryMinNs = 500'000;
   static constexpr uint64_t kOwnRequest = 1;  // the id of the link's own questions
 
@@ -51,6 +53,7 @@ class LeaderLink::Impl {
     uint64_t due_ns = 0;    // of the next question of a search
     uint64_t pause_ns = kRetryMinNs;
     uint64_t patience_ns = kSilenceMaxNs;  // of a search with a silent connection
+    uint64_t dial_ns = kUnansweredNs;      // the time limit of its next dial
     bool tried = false;                    // in this search
     bool turned_away = false;              // its last connection has ended before any answer
     bool unresolved = false;  // its host has no address, as in some networks while it is down

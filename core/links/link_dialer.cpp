@@ -117,6 +117,7 @@ void Dial::await_next() {
 
 void Dial::on_connected(const std::shared_ptr<Attempt>& attempt) {
   attempt->stage = Stage::shaking;
+  connected_ = true;
   const auto stream = attempt->stream;
   stream->configure(0);
   stream->handshake(FrameStream::Side::dialled,

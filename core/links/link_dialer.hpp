@@ -54,8 +54,8 @@ class Dial : public std::enable_shared_from_this<Dial> {
   // Calls `done` once, from the io_context's thread, unless cancelled first.
   static std::shared_ptr<Dial> start(asio::io_context& io, DialOptions options, Done done);
   void cancel();
-  Error too_late() const;                                     // the result if the time ran out now
-  bool connected() const { return reached(Stage::shaking); }  // a machine has taken the connection
+  Error too_late() const;                        // the result if the time ran out now
+  bool connected() const { return connected_; }  // a machine has taken a connection
 
   Dial(asio::io_context& io, DialOptions options, Done done);
 
@@ -83,6 +83,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   Done done_;
   NameLookup lookup_;
   bool resolved_ = false;
+  bool connected_ = false;
   std::deque<asio::ip::tcp::endpoint> endpoints_;   // of the host, not tried yet
   std::vector<std::shared_ptr<Attempt>> attempts_;  // under way
   std::optional<Error> failure_;                    // the most telling one so far

@@ -86,6 +86,7 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
   void stop();
 
  private:
+  void await_greeting(int periods_left);
   void on_first_bytes();
   void refuse_other_kind();
   void on_shaken(Result<void> shaken);
@@ -213,6 +214,7 @@ class Links::Impl {
   std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);
   void forget(const std::shared_ptr<Incoming>& incoming);
+  size_t incoming() const { return incoming_.size(); }
   // Reports a refused connection from `who`, or counts it.
   void on_refused(const std::string& who, const Error& why);
   // A free seat for a client; none: it has to be refused.

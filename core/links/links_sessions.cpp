@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The objects at each end of a connection; see links_impl.hpp.
+#include <poll.h>
+
 #include <algorithm>
 #include <asio/post.hpp>
 #include <span>
@@ -20,8 +22,19 @@ constexpr unsigned kPeerLostAfterMs = 5'000;
 // of date, because every exchange is retried.
 constexpr size_t kFramesKeptOverReconnect = 16;
 
+// The handshakes of a crowd share the processors, and so are all late. If they were ended, their
+// clients would begin anew, and none would ever get through. So a connection has this many times
+// the usual time, while at least kCrowd of them have not greeted.
+constexpr int kGreetingPeriodsInACrowd = 12;
+constexpr size_t kCrowd = 16;
+
 constexpr uint64_t kSlowFrameNs = 100'000'000;
 constexpr std::chrono::seconds kSpareAfter{1};  // see Seat
+
+bool has_hung_up(FrameStream& stream) {
+  pollfd look{stream.socket().native_handle(), POLLRDHUP, 0};
+  return ::poll(&look, 1, 0) > 0;
+}
 
 }  // namespace
 
@@ -187,25 +200,33 @@ Incoming::Incoming(Links::Impl& links, std::shared_ptr<FrameStream> stream)
       queue_(std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse)) {}
 
 void Incoming::start() {
-  const auto self = shared_from_this();
+  await_greeting(kGreetingPeriodsInACrowd);
+  stream_->socket().async_wait(
+      FrameStream::Socket::wait_read,
+      [self = shared_from_this()](const asio::error_code&) { self->on_first_bytes(); });
+}
+
+void Incoming::await_greeting(int periods_left) {
   timer_.expires_after(std::chrono::milliseconds(links_.options.greeting_timeout_ms));
-  timer_.async_wait([self](const asio::error_code& error) {
+  timer_.async_wait([self = shared_from_this(), periods_left](const asio::error_code& error) {
     // If this thread was paused, the greeting and the timeout may be due at once. cancel() then
     // comes too late to stop this call.
     if (error || !self->stream_) return;
+    if (periods_left > 1 && self->links_.incoming() >= kCrowd)
+      return self->await_greeting(periods_left - 1);
     self->stream_->close();  // no protocol was agreed on in which to send a reason
     self->refuse(
         Error{Code::timed_out, self->stream_->who() +
                                    " connected and did not greet in time: it is another program, "
                                    "or a client that has paused and will connect again"});
   });
-  stream_->socket().async_wait(FrameStream::Socket::wait_read,
-                               [self](const asio::error_code&) { self->on_first_bytes(); });
 }
 
 void Incoming::on_first_bytes() {
   if (!stream_) return;  // refused meanwhile, because it was late
   if (stream_->meets_other_kind()) return refuse_other_kind();
+  // A client dials all nodes if the first is slow, and hangs up on those that it does not need.
+  if (stream_->tls() && has_hung_up(*stream_)) return refuse({Code::closed, who_ + " hung up"});
   stream_->handshake(FrameStream::Side::accepted, [self = shared_from_this()](Result<void> shaken) {
     self->on_shaken(std::move(shaken));
   });

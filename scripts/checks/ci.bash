@@ -59,8 +59,12 @@ sanitized_tests() {
 release_tests() { scripts/test --quiet | tee "$logs/release"; }
 
 # A poller waits for its disk in an election, so nothing else may write meanwhile.
-# On two cores, the TLS handshakes of a thousand clients time out (docs/limitations.md).
-tests_as_init() { scripts/test --quiet --setup init -- -I "$((turn + 1)),,4" -E '^recipes/Claims_S22'; }
+# The handshakes of a thousand clients may take minutes, so they belong to the turn with the shortest sanitized tests.
+tests_as_init() {
+  local crowd='^recipes/Claims_S22'
+  scripts/test --quiet --setup init -- -I "$((turn + 1)),,4" -E "$crowd"
+  ((turn != 3)) || CAISSON_TEST_SLOWNESS=2 scripts/test --quiet --setup init -- -R "$crowd"
+}
 
 small_quickstart() {
   git ls-files -z '*.md' | xargs -0 cat >"$logs/manual"

@@ -7,6 +7,7 @@
 #include <asio.hpp>
 #include <asio/ssl.hpp>
 #include <future>
+#include <list>
 #include <thread>
 
 #include "core/links/greeting.hpp"
@@ -25,6 +26,7 @@ class RawConnection {
   }
 
   void write(const std::string& bytes) { asio::write(socket_, asio::buffer(bytes), error_); }
+  void end_writing() { socket_.shutdown(asio::socket_base::shutdown_send, error_); }
 
   // Everything until the other side closes; true if it did within the patience of the test.
   bool closed_by_peer() {
@@ -252,6 +254,53 @@ TEST_F(AuthorisationTest, SilentConnectionIsDropped) {
   RawConnection raw(node->port());
   EXPECT_TRUE(raw.closed_by_peer());
   EXPECT_TRUE(told.wait_problem("did not greet in time", Code::timed_out)) << told.problems_text();
+}
+
+TEST_F(AuthorisationTest, ConnectionsOfACrowdHaveLongerToGreetButNotForEver) {
+  NodeRecorder told;
+  auto options = node_options(three_, {one_});
+  options.greeting_timeout_ms = 200;
+  auto node = start(options, told);
+  const auto began = std::chrono::steady_clock::now();
+  std::list<RawConnection> crowd;
+  for (int i = 0; i < 60; ++i) crowd.emplace_back(node->port());
+  for (RawConnection& each : crowd) EXPECT_TRUE(each.closed_by_peer());
+  EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::milliseconds(12 * 200));
+}
+
+std::string client_hello() {
+  asio::ssl::context context(asio::ssl::context::tls_client);
+  const std::unique_ptr<SSL, void (*)(SSL*)> ssl(SSL_new(context.native_handle()), &SSL_free);
+  BIO* const sent = BIO_new(BIO_s_mem());
+  SSL_set_bio(ssl.get(), BIO_new(BIO_s_mem()), sent);
+  SSL_connect(ssl.get());
+  std::string hello(BIO_ctrl_pending(sent), '\0');
+  BIO_read(sent, hello.data(), static_cast<int>(hello.size()));
+  return hello;
+}
+
+TEST_F(AuthorisationTest, BusyNodeShakesNoHandsWithACallerThatHasHungUp) {
+  NodeRecorder told, peer_told;
+  std::promise<void> busy, free;
+  told.on_frame_now = [&](ReplicaId, const std::string&) {
+    busy.set_value();
+    free.get_future().wait_for(kPatience);
+  };
+  auto node = start(node_options(three_, {one_}), told);
+  auto peer = start(node_options(one_, {three_}), peer_told);
+  connect_both(*node, three_, *peer, one_);
+  ASSERT_TRUE(peer_told.wait_link(three_, true)) << peer_told.problems_text();
+  peer->send(three_, "stand still");
+  ASSERT_EQ(busy.get_future().wait_for(kPatience), std::future_status::ready);
+  RawConnection gone(node->port()), waiting(node->port());
+  gone.write(client_hello());
+  gone.end_writing();
+  waiting.write(client_hello() + "no record of TLS");
+  free.set_value();
+  EXPECT_TRUE(gone.closed_by_peer());
+  EXPECT_EQ(gone.received.size(), 0U);
+  EXPECT_TRUE(waiting.closed_by_peer());
+  EXPECT_GT(waiting.received.size(), 100U) << "the same hello gets an answer otherwise";
 }
 
 // As a machine that is paused, or has too much to do: that the stranger is late and that it has

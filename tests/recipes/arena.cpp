@@ -75,9 +75,9 @@ void Arena::kill_leader() {
   start_replica(leader);
 }
 
-void Arena::await_steps(uint64_t count) {
+void Arena::await_steps(uint64_t count, uint64_t patience_ns) {
   const uint64_t goal = board_->steps + count;
-  insist(cluster.until([&] { return board_->steps >= goal || board_->failed; }),
+  insist(cluster.until([&] { return board_->steps >= goal || board_->failed; }, patience_ns),
          "the workers make no progress");
   insist(!board_->failed, "a worker has failed");
 }

@@ -60,7 +60,8 @@ class Arena {
   pid_t start(size_t number, const Work& work);  // a worker with a client
   int end(pid_t process, int signal = SIGKILL);  // returns its status; signal 0 only waits
   void kill_leader();                            // of the first log; and starts it again
-  void await_steps(uint64_t count);              // so many more
+  // So many more. The patience is that of Cluster::until().
+  void await_steps(uint64_t count, uint64_t patience_ns = 60 * kSecondNs);
   // Runs three workers, and kills them and the leader in turns. All workers are dead on return.
   void storm(const Work& work, uint64_t steps_per_round = 25);
   Log& log(std::string_view name = "main");  // of a client in this process

@@ -246,6 +246,10 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
   shape.ring_bytes = 16 << 20;
   shape.suspect_after_us = 10'000'000;  // a thousand threads keep the pollers from their cores
   Arena arena(shape);
+  // With TLS and a costly key exchange, the handshakes alone take two cores for minutes.
+  constexpr uint64_t kCrowdNs = 240 * kSecondNs;
+  ClientOptions of_crowd = options_of_client(arena.cluster);
+  of_crowd.timeout_ns = test::patient(kCrowdNs);
   const auto await_kill = [&] {
     while (counts->at(2) == 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
   };
@@ -258,8 +262,9 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
       std::vector<std::jthread> clients;
       for (size_t n = 0; n < kClientsOfEach; ++n) {
         clients.emplace_back([&, owner = std::to_string(worker.number * kClientsOfEach + n)] {
-          const auto client = connect_to(arena.cluster);
-          Coordinator names = must(Coordinator::open(*must(client->open_log("main")), kPatient));
+          const auto client = must(Client::connect(of_crowd));
+          Coordinator names = must(Coordinator::open(*must(client->open_log("main")),
+                                                     {.timeout_ns = of_crowd.timeout_ns}));
           ready.arrive_and_wait();
           if (owner == "0") await_kill();  // so the race is never over before the kill
           const Result<Token> token = names.claim("the name", owner);
@@ -272,7 +277,7 @@ TEST(Claims_S22, OneOfAThousandClientsWinsWhileTheLeaderIsKilled) {
       }
     }));
   }
-  arena.await_steps(1);
+  arena.await_steps(1, kCrowdNs);
   arena.kill_leader();
   counts->at(2) = 1;
   for (const pid_t process : processes) arena.end(process, 0);
