@@ -21,6 +21,8 @@ constexpr std::chrono::milliseconds kSilence{20};
 constexpr std::chrono::seconds kHandshakePatience{2};
 // The interrupt thread runs at least this often, because other drivers need it, too.
 constexpr std::chrono::seconds kInterruptsEvery{1};
+// A server of this process greets within a few runs. One of another process may be paused.
+constexpr int kRunsForAGreetingMax = 50;
 
 // Closes a knock that has ended, and returns its events. 0: it is still open.
 int close_if_ended(int knock_fd) {
@@ -97,7 +99,7 @@ bool MemifKeeper::server_answers(Kept& kept) {
   return (events & POLLIN) != 0;
 }
 
-void MemifKeeper::connect(Kept& kept, Clock::time_point now) {
+bool MemifKeeper::connect(Kept& kept, Clock::time_point now) {
   if (kept.port->has_link()) {
     kept.connect_at = now;
   } else if (now >= kept.connect_at && kept.port->stop()) {
@@ -105,7 +107,16 @@ void MemifKeeper::connect(Kept& kept, Clock::time_point now) {
   } else if (now >= kept.connect_at && !just_stopped_ && server_answers(kept) &&
              kept.port->start()) {
     kept.connect_at = now + kHandshakePatience;
+    return true;
   }
+  return false;
+}
+
+void MemifKeeper::run_interrupts() {
+  std::unique_lock lock(mutex_);
+  interrupts_ = Thread::runs_briefly;
+  changed_.notify_all();
+  changed_.wait(lock, [&] { return interrupts_ == Thread::held; });
 }
 
 void MemifKeeper::look_after() {
@@ -117,14 +128,16 @@ void MemifKeeper::look_after() {
   }
   if (!due) return;
   interrupts_due_ = now + kInterruptsEvery;
+  std::vector<Kept*> ungreeted;
   for (Kept& kept : ports_) {
     kept.port->suspend();
-    if (!kept.server.empty()) connect(kept, now);
+    if (!kept.server.empty() && connect(kept, now)) ungreeted.push_back(&kept);
   }
-  std::unique_lock lock(mutex_);
-  interrupts_ = Thread::runs_briefly;
-  changed_.notify_all();
-  changed_.wait(lock, [&] { return interrupts_ == Thread::held; });
+  int runs = 0;
+  do {
+    run_interrupts();
+    std::erase_if(ungreeted, [](Kept* kept) { return server_answers(*kept); });
+  } while (!ungreeted.empty() && ++runs < kRunsForAGreetingMax);
   just_stopped_ = false;
   for (const Kept& kept : ports_) kept.port->resume();
 }

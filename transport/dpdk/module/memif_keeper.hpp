@@ -7,7 +7,10 @@
 //   server. So the keeper knocks at the socket itself, and starts the port once the server has
 //   answered.
 // - A server that cannot greet a client closes the connection, but leaves it registered, and DPDK
-//   then aborts. So a knock stays open until it is answered, even if its port is removed.
+//   then aborts. So a knock stays open until it is answered, even if its port is removed. And the
+//   start of a port is followed by a second knock, whose answer shows that the port was greeted.
+//   Until then no port is closed, because the server could also take over its descriptor, and wait
+//   for ever on an event that belonged to the old one.
 // - The last server of a socket frees the listener, but leaves it open and registered. So each
 //   socket gets a second server, which is never started and stays until the process ends.
 #pragma once
@@ -46,7 +49,8 @@ class MemifKeeper {
     Clock::time_point connect_at{};
   };
   static bool server_answers(Kept& kept);
-  void connect(Kept& kept, Clock::time_point now);
+  bool connect(Kept& kept, Clock::time_point now);  // true: it has started the port
+  void run_interrupts();                            // for a moment
   static void hold(void* self);
 
   std::vector<Kept> ports_;
