@@ -61,8 +61,10 @@ struct BasicReplica {
   std::unique_ptr<pmem::FileRegion> region;
   BasicShmEndpoint<Probe> endpoint;
 
-  std::vector<std::byte> ring() const {
-    return {region->ring_data(), region->ring_data() + region->geometry().ring_bytes};
+  // Vectors of std::byte are compared byte by byte, which takes minutes under a sanitizer.
+  std::vector<uint8_t> ring() const {
+    const auto* const first = reinterpret_cast<const uint8_t*>(region->ring_data());
+    return {first, first + region->geometry().ring_bytes};
   }
 };
 using Replica = BasicReplica<>;

@@ -103,7 +103,7 @@ int write_for_ever(const ScratchDirectory& directory, WriterBoard& board) {
 }
 
 // Entries of a sealed ring that hold what `generation` wrote, counted from `from`.
-uint64_t held_through(const std::vector<std::byte>& ring, uint64_t from, uint64_t generation) {
+uint64_t held_through(const std::vector<uint8_t>& ring, uint64_t from, uint64_t generation) {
   uint64_t at = from;
   for (; at < from + kRing; at += kEntry) {
     const auto entry = entry_at(at, generation);
