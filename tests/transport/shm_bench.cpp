@@ -22,7 +22,11 @@ class ShmBench final : public FabricBench {
   }
 
   Endpoint& endpoint(ReplicaId id) override { return replica(id)->endpoint; }
-  std::vector<std::byte> ring(ReplicaId id) override { return replica(id)->ring(); }
+  std::vector<std::byte> ring(ReplicaId id) override {
+    const auto copy = replica(id)->ring();
+    const auto bytes = std::as_bytes(std::span(copy));
+    return {bytes.begin(), bytes.end()};
+  }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id)->region->store_ring(at, bytes.data(), bytes.size());
     (void)replica(id)->region->persist_ring(at, bytes.size());  // memory never fails
