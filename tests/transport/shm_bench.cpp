@@ -23,9 +23,8 @@ class ShmBench final : public FabricBench {
 
   Endpoint& endpoint(ReplicaId id) override { return replica(id)->endpoint; }
   std::vector<std::byte> ring(ReplicaId id) override {
-    const auto copy = replica(id)->ring();
-    const auto bytes = std::as_bytes(std::span(copy));
-    return {bytes.begin(), bytes.end()};
+    const auto& region = *replica(id)->region;
+    return {region.ring_data(), region.ring_data() + region.geometry().ring_bytes};
   }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id)->region->store_ring(at, bytes.data(), bytes.size());
