@@ -9,8 +9,8 @@
 // - A server that cannot greet a client closes the connection, but leaves it registered, and DPDK
 //   then aborts. So a knock stays open until it is answered, even if its port is removed. And the
 //   start of a port is followed by a second knock, whose answer shows that the port was greeted.
-//   Until then no port is closed, because the server could also take over its descriptor, and wait
-//   for ever on an event that belonged to the old one.
+//   The keeper waits briefly for it, and closes no port meanwhile. The server could otherwise take
+//   over that port's descriptor, and wait for ever on an event that belonged to the old one.
 // - The last server of a socket frees the listener, but leaves it open and registered. So each
 //   socket gets a second server, which is never started and stays until the process ends.
 #pragma once
