@@ -45,6 +45,18 @@ void empty(std::string& buffer) {
   if (buffer.capacity() > kKeptBytesMax) buffer.shrink_to_fit();
 }
 
+enum class FirstBytes : uint8_t { unknown, plain, tls };
+
+// Judges the first bytes that wait in a socket, and leaves them unread.
+FirstBytes peek_at(int socket) {
+  std::array<char, kFrameHeaderBytes> first{};
+  if (::recv(socket, first.data(), first.size(), MSG_PEEK | MSG_DONTWAIT) != std::ssize(first))
+    return FirstBytes::unknown;
+  // A greeting is short. TLS begins with 22 (handshake) and a version from 3.1 on.
+  if (load_length(first.data()) <= UINT16_MAX) return FirstBytes::plain;
+  return first[0] == 22 && first[1] == 3 ? FirstBytes::tls : FirstBytes::unknown;
+}
+
 }  // namespace
 
 FrameStream::FrameStream(asio::io_context& io, Socket socket, TlsContext tls, std::string who)
@@ -68,13 +80,12 @@ Error FrameStream::explain(const asio::error_code& error) const {
 }
 
 bool FrameStream::meets_other_kind() {
-  std::array<char, kFrameHeaderBytes> first{};
-  const int flags = MSG_PEEK | MSG_DONTWAIT;
-  if (::recv(socket_.native_handle(), first.data(), first.size(), flags) != std::ssize(first))
-    return false;
-  // A greeting is short. TLS begins with 22 (handshake) and a version from 3.1 on.
-  const bool plain = load_length(first.data()) <= UINT16_MAX;
-  return tls() ? plain : !plain && first[0] == 22 && first[1] == 3;
+  return peek_at(socket_.native_handle()) == (tls() ? FirstBytes::plain : FirstBytes::tls);
+}
+
+bool FrameStream::meets_abandoned_handshake() {
+  pollfd look{socket_.native_handle(), POLLRDHUP, 0};
+  return ::poll(&look, 1, 0) > 0 && peek_at(look.fd) == FirstBytes::tls;
 }
 
 void FrameStream::handshake(Side side, std::function<void(Result<void>)> done,

@@ -46,6 +46,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // True if the bytes that wait begin a TLS handshake although this stream is plain, or the
   // reverse. Leaves them unread.
   bool meets_other_kind();
+  // True if they begin a TLS handshake, and the other side has hung up since.
+  bool meets_abandoned_handshake();
   // Calls `done` at once without TLS, and never after close().
   void handshake(Side side, std::function<void(Result<void>)> done,
                  uint64_t records_per_key = TlsSession::kRecordsPerKey);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The objects at each end of a connection; see links_impl.hpp.
-#include <poll.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <asio/post.hpp>
 #include <span>
@@ -31,15 +28,6 @@ constexpr size_t kCrowd = 16;
 
 constexpr uint64_t kSlowFrameNs = 100'000'000;
 constexpr std::chrono::seconds kSpareAfter{1};  // see Seat
-
-// True if the caller has begun a TLS handshake, and has hung up since.
-bool has_given_up(FrameStream& stream) {
-  constexpr char kHandshakeRecord = 22;
-  pollfd look{stream.socket().native_handle(), POLLRDHUP, 0};
-  char first = 0;
-  return stream.tls() && ::poll(&look, 1, 0) > 0 &&
-         ::recv(look.fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1 && first == kHandshakeRecord;
-}
 
 }  // namespace
 
@@ -231,7 +219,7 @@ void Incoming::on_first_bytes() {
   if (!stream_) return;  // refused meanwhile, because it was late
   if (stream_->meets_other_kind()) return refuse_other_kind();
   // A client dials all nodes if the first is slow, and hangs up on those that it does not need.
-  if (has_given_up(*stream_)) return refuse({Code::closed, who_ + " hung up"});
+  if (stream_->meets_abandoned_handshake()) return refuse({Code::closed, who_ + " hung up"});
   stream_->handshake(FrameStream::Side::accepted, [self = shared_from_this()](Result<void> shaken) {
     self->on_shaken(std::move(shaken));
   });

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A TCP relay on loopback. It can limit the rate, or forget its open connections silently.
+// A TCP relay on loopback. It can limit the rate, delay new connections, or forget its open
+// connections silently.
 #pragma once
 
 #include <arpa/inet.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -41,6 +43,8 @@ class Relay {
   void aim_at(uint16_t port) { target_ = port; }
   void limit(uint64_t bytes_per_s) { bytes_per_s_ = bytes_per_s; }  // of each connection
   void forget() { ++age_; }
+  void delay(int ms) { delay_ms_ = ms; }  // a new connection reaches the target so much later
+  int accepted() const { return accepted_; }
 
  private:
   static sockaddr_in loopback(uint16_t port) {
@@ -49,16 +53,23 @@ class Relay {
 
   void accept_all() {
     for (int near = 0; (near = ::accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC)) >= 0;) {
+      ++accepted_;
       const int far = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
       sockets_.insert(sockets_.end(), {near, far});
-      const sockaddr_in address = loopback(target_);
-      if (::connect(far, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
-        ::shutdown(near, SHUT_RDWR);
-        continue;
-      }
-      carriers_.emplace_back([=, this, age = age_.load()] { carry(near, far, age); });
-      carriers_.emplace_back([=, this, age = age_.load()] { carry(far, near, age); });
+      carriers_.emplace_back([=, this, age = age_.load()] { join(near, far, age); });
     }
+  }
+
+  void join(int near, int far, int age) const {
+    pollfd hangs_up{near, POLLRDHUP, 0};
+    const sockaddr_in address = loopback(target_);
+    if (::poll(&hangs_up, 1, delay_ms_) > 0 ||
+        ::connect(far, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+      ::shutdown(near, SHUT_RDWR);
+      return;
+    }
+    const std::jthread back([&] { carry(far, near, age); });
+    carry(near, far, age);
   }
 
   void carry(int from, int to, int age) const {
@@ -78,6 +89,8 @@ class Relay {
   std::atomic<uint16_t> target_{0};
   std::atomic<uint64_t> bytes_per_s_{0};
   std::atomic<int> age_{0};
+  std::atomic<int> delay_ms_{0};
+  std::atomic<int> accepted_{0};
   std::list<int> sockets_;  // these two belong to the acceptor until it has ended
   std::list<std::thread> carriers_;
   std::thread acceptor_;

@@ -76,6 +76,29 @@ TEST_F(RelayedClient, ForgottenConnectionsAreReplacedLongBeforeTheTimeout) {
   EXPECT_THAT(lines(), HasSubstr("log 'main': connected to replica 1 at 127.0.0.1:"));
 }
 
+TEST_F(RelayedClient, HandshakeThatWasLateGetsLongerTheNextTime) {
+  relay_.delay(10'500);  // the first dial has 10 s
+  ClientOptions options = cluster_.client_options();
+  options.addresses = {"127.0.0.1:" + std::to_string(relay_.port())};
+  options.timeout_ns = 32 * kSecondNs;
+  const auto client = Client::connect(options);
+  EXPECT_TRUE(client) << client.error().message;
+}
+
+TEST_F(RelayedClient, NodeThatWasSlowToShakeHandsIsAwaitedBeforeOthersAreDialled) {
+  const Relay other;
+  relay_.delay(2000);
+  ClientOptions options = cluster_.client_options();
+  options.addresses = {"127.0.0.1:" + std::to_string(relay_.port()),
+                       "127.0.0.1:" + std::to_string(other.port())};
+  const auto client = must(Client::connect(options));
+  ASSERT_GT(other.accepted(), 0) << "the first handshake has only the usual head start";
+  relay_.delay(1500);
+  const int dials = other.accepted();
+  must(client->open_log("main"));
+  EXPECT_LE(other.accepted(), dials + 1) << "one dial of the first search may be counted late";
+}
+
 LogEvent next_leader_event(Events& events) {
   for (LogEvent event;;) {
     const Code code = events.next_wait(event, kPatienceNs);
