@@ -195,10 +195,20 @@ Outcome GuestCluster::operator()(Arguments arguments) const {
   return run(arguments);
 }
 
-Json GuestCluster::status() const { return (*this)({"status", "--json"}).json(); }
+// A TLS handshake may cost an emulated node a tenth of a second. A test that asked without a pause
+// would leave the nodes no time for their own links.
+Json GuestCluster::ask(const Arguments& question) const {
+  pause_ms(next_question_ms_ - std::min(next_question_ms_, now_ms()));
+  const uint64_t began_ms = now_ms();
+  Json answer = (*this)(question).json();
+  next_question_ms_ = now_ms() + std::min<uint64_t>(2 * (now_ms() - began_ms), 2000);
+  return answer;
+}
+
+Json GuestCluster::status() const { return ask({"status", "--json"}); }
 
 Json GuestCluster::replica_at(int n) const {
-  const Json now = (*this)({"status", "--json", "--replica", text(n)}).json();
+  const Json now = ask({"status", "--json", "--replica", text(n)});
   if (!now.is_object()) return Json::object();
   for (const Json& replica : now.value("replicas", Json::array())) {
     if (replica["id"] == n && replica["state"] == "running") return replica;

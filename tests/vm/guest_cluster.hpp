@@ -28,9 +28,8 @@ bool guests_have_disks();
 struct GuestShape {
   uint64_t mtu = 1500;
   std::string file_system = "ext4";  // of disks
-  // The lines of an hour fit into 128 MiB.
-  uint64_t ring_bytes = uint64_t{128} << 20;
-  bool archive = false;  // on the disk, in small segments
+  uint64_t ring_bytes = 0;           // 0: enough for all rounds
+  bool archive = false;              // on the disk, in small segments
 };
 
 class GuestCluster {
@@ -75,11 +74,13 @@ class GuestCluster {
   std::string last_words(int n) const;
 
  private:
+  Json ask(const Arguments& question) const;
   void make_cluster() const;
   Json replica_at(int n) const;
 
   const GuestShape shape_;
   mutable uint64_t committed_ = 0;
+  mutable uint64_t next_question_ms_ = 0;
   std::filesystem::path directory_;  // below what the machines have as /out
 };
 

@@ -28,6 +28,8 @@ class Guests : public testing::Test {
       GTEST_SKIP() << "needs virtual machines: scripts/guest/scenarios starts them";
     }
     shape.mtu = number_from("CAISSON_GUEST_MTU", shape.mtu);
+    // The lines of an hour fit into 128 MiB, but such a ring costs an emulated node half a minute.
+    if (shape.ring_bytes == 0) shape.ring_bytes = uint64_t{rounds_ <= 2 ? 32U : 128U} << 20;
     cluster_ = std::make_unique<GuestCluster>(shape);
     ASSERT_NE(cluster_->await_leader(), 0);
     load_ = std::make_unique<GuestLoad>(*cluster_);
