@@ -12,11 +12,12 @@ if ((own)); then kernel=$dir/own tree=/ build=${CAISSON_GUEST_BUILD:-$PWD/build}
 mkdir -p "$dir/out"
 
 # Without tsc=reliable, an emulated machine takes its time from the HPET. That is slow to read, and wraps while the
-# machine is paused, so that its monotonic clock runs backward afterwards.
-kernel_options='console=ttyS0 panic=-1 quiet tsc=reliable'
+# machine is paused, so that its monotonic clock runs backward afterwards. The other options save time.
+kernel_options='console=ttyS0 panic=-1 quiet tsc=reliable mitigations=off cryptomgr.notests init_on_alloc=0'
 
+# boot ARGUMENT…: the console reads the pipe `keyboard`, if that is set.
 boot() {
-  exec qemu-system-x86_64 "$@" -nographic -no-reboot -kernel "$kernel/kernel" -initrd "$kernel/initramfs" </dev/null
+  exec qemu-system-x86_64 "$@" -nographic -no-reboot -kernel "$kernel/kernel" -initrd "$kernel/initramfs" <>"${keyboard:-/dev/null}"
 }
 
 # Tries out once whether a machine boots with KVM, because not every machine that has /dev/kvm can boot a stock kernel

@@ -17,7 +17,7 @@ make_initramfs() {
   root=$(mktemp -d)
   mkdir -p "$root"/{bin,proc,sys,dev,modules,tree,over}
   cp "$tree/bin/busybox" "$root/bin/"
-  for applet in sh cat mount mkdir insmod dmesg tail sleep switch_root; do
+  for applet in sh head mount mkdir insmod dmesg tail sleep switch_root; do
     ln -s busybox "$root/bin/$applet"
   done
   [[ -f $tree/lib/modules/$version/modules.dep.bin ]] || depmod -b "$tree" "$version"
@@ -35,12 +35,18 @@ make_initramfs() {
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t devtmpfs dev /dev
-case $(cat /proc/cmdline) in *caisson.probe*) echo guest: alive; echo o >/proc/sysrq-trigger; sleep 10 ;; esac
+read -r cmdline </proc/cmdline
+case $cmdline in *caisson.probe*) echo guest: alive; echo o >/proc/sysrq-trigger; sleep 10 ;; esac
 for module in /modules/*; do
-  case "$(cat /proc/cmdline) $module" in *caisson.tcp*-ib_* | *caisson.tcp*-rdma_* | *caisson.tcp*_cm.ko*) continue ;; esac
+  # A large module takes seconds in an emulated machine.
+  case "$cmdline $module" in
+    *caisson.tcp*-ib_* | *caisson.tcp*-rdma_* | *caisson.tcp*_cm.ko*) continue ;;
+    *-ext4.ko) [ -b /dev/vda ] || continue ;;
+    *-xfs.ko) [ "$(head -c 4 /dev/vda 2>/dev/null)" = XFSB ] || continue ;;
+  esac
   insmod "$module" || { echo "guest: cannot load $module"; dmesg | tail -n 2; }
 done
-case $(cat /proc/cmdline) in *caisson.systemd*)
+case $cmdline in *caisson.systemd*)
   mount -t ext4 /dev/vda /tree
   for d in proc sys dev; do mount --move /$d /tree/$d; done
   exec switch_root /tree /sbin/init ;;
