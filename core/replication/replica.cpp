@@ -257,8 +257,7 @@ bool ReplicaImpl::turns_away(ReplicaId from, const control::Message& message) {
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
   const bool leads = leader_ || election_.stage() == Election::Stage::sealing ||
                      election_.stage() == Election::Stage::fetching;
-  const bool follows = led(now_ns) && !c_.detector.suspected(follower_.leader()) &&
-                       !leader_unreachable() && follower_.leader() != from;
+  const bool follows = follows_live_leader(now_ns) && follower_.leader() != from;
   // A later view than the sender's has removed the sender, so it can never lead.
   const bool dismissed = !c_.membership().electors().has(from) && c_.membership().view > m.view;
   c_.outbox.send(
@@ -267,6 +266,11 @@ void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSealReply& m, uint64_t now_ns) {
+  // This replica has heard its leader since it asked. A late agreement must not depose that one.
+  if (m.stale && election_.stage() == Election::Stage::asking && !follower_.unsure() &&
+      follows_live_leader(now_ns)) {
+    return election_.give_up();
+  }
   election_.on_preseal_reply(from, m, now_ns);
 }
 

@@ -196,6 +196,9 @@ class ReplicaImpl final : public Replica {
            (!follower_.unsure() || now_ns < quiet_until_ns_);
   }
   bool leader_unreachable() const;
+  bool follows_live_leader(uint64_t now_ns) const {
+    return led(now_ns) && !c_.detector.suspected(follower_.leader()) && !leader_unreachable();
+  }
   // It neither votes nor stands, because it could only delay the others (R63, R61), or would
   // continue a second history.
   bool abstains(uint64_t now_ns) const {

@@ -214,6 +214,34 @@ TEST(SlowReplica_S10, PausedSuccessorHoldsAppendsUpOnlyOnce) {
   over_seeds(1, 10, hand_over_to_a_paused_replica);
 }
 
+// Both followers suspect a paused leader. The agreement of one reaches the other only after the
+// leader has gone on.
+Outcome late_agreement(uint64_t seed) {
+  World world(quiet_world(seed));
+  Script script(world);
+  const uint8_t leader = script.await_leader();
+  const auto others = script.others(leader);
+  world.run_for(2 * kMs);
+  const auto asks = [&](uint8_t id) {
+    return world.machine(id).replica->status().role == replication::Role::asking;
+  };
+  world.clog(others[1], others[0], /*data=*/false);
+  world.pause(leader);
+  (void)world.run_until([&] { return asks(others[0]) && asks(others[1]); }, 20 * kMs);
+  world.run_for(50 * kUs);
+  world.resume(leader);
+  world.run_for(200 * kUs);
+  const bool still_asks = asks(others[0]);
+  world.unclog(others[1], others[0]);
+  world.run_for(5 * kMs);
+  if (world.leader() != leader) world.breach("R29", "a leader that all voters hear is deposed");
+  return conclude(world, still_asks);
+}
+
+TEST(FlakyLink_S11, LateAgreementDeposesNoLeaderThatIsHeardAgain) {
+  EXPECT_GE(over_seeds(1, 10, late_agreement).constructed, 10u);
+}
+
 // S11: one direction of one link is cut for good, its data, its control messages, or both; all else
 // is healthy. At least half of what was appended before is appended then, while there is room: a
 // voter that is not heard holds the trim.
