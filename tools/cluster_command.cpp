@@ -468,15 +468,19 @@ std::string expect_replica_or_leader(const std::string& text) {
 }
 
 Result<ReplicaId> replica_meant(const Cluster& cluster, const KillOptions& options) {
+  constexpr uint64_t kLateLeaderMs = 15'000;
   if (options.replica == "leader") {
     const auto log = cluster.log(options.log);
     if (!log) return tl::unexpected(log.error());
     if (const auto sound = check_client_files(cluster); !sound)
       return tl::unexpected(sound.error());
-    const ReplicaId leader = leader_of(ask_cluster(cluster), (*log)->name);
-    if (leader.value == 0)
-      return fail(Code::no_quorum, "log '" + (*log)->name + "' has no leader now");
-    return leader;
+    const std::string& name = (*log)->name;
+    auto reports = ask_cluster(cluster);
+    // A busy leader may only have been late.
+    if (leader_of(reports, name).value == 0) reports = ask_for_health(cluster, kLateLeaderMs);
+    if (const ReplicaId leader = leader_of(reports, name); leader.value != 0) return leader;
+    return fail(Code::no_quorum,
+                "log '" + name + "' has no leader now" + why_no_leader(cluster, reports, name));
   }
   const auto replica = cluster.replica(parse_replica(options.replica));
   if (!replica) return tl::unexpected(replica.error());

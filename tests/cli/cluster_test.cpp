@@ -257,6 +257,14 @@ TEST(Cluster, ClientsOfAnotherClusterAreTurnedAway) {
   write_file(other.directory() / "cluster.json", read_file(other.scratch() / "saved"));
 }
 
+TEST(Cluster, KillWithoutALeaderNamesTheReplicasThatAreMissing) {
+  const Replicas replicas;
+  replicas.stop();
+  const Outcome refused = replicas({"cluster", "kill", "--replica", "leader"});
+  EXPECT_EQ(refused.exit, code(Exit::unreachable));
+  EXPECT_THAT(refused.errors, HasSubstr("has no leader now\n  replica 1: "));
+}
+
 TEST(Cluster, ABadConfigurationIsNamedWithItsKey) {
   const Scratch scratch;
   write_file(scratch.path() / "node.toml", "[node]\nreplicaa = 1\n");
