@@ -46,6 +46,7 @@ for module in /modules/*; do
   esac
   insmod "$module" || { echo "guest: cannot load $module"; dmesg | tail -n 2; }
 done
+echo 1 >/sys/devices/system/cpu/cpu1/online
 case $cmdline in *caisson.systemd*)
   mount -t ext4 /dev/vda /tree
   for d in proc sys dev; do mount --move /$d /tree/$d; done
