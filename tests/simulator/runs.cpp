@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdio>
@@ -34,6 +35,15 @@ std::string commit() {
   }
   while (!text.empty() && text.back() == '\n') text.pop_back();
   return text.empty() ? "unknown" : text;
+}
+
+// The first bad seed is enough to look at, unless CAISSON_INVARIANTS names those that are sought.
+bool ends_the_search(const Outcome& outcome) {
+  const char* const sought = std::getenv("CAISSON_INVARIANTS");
+  return std::ranges::any_of(outcome.violations, [&](const auto& each) {
+    return sought == nullptr ||
+           ("," + std::string(sought) + ",").find("," + each.invariant + ",") != std::string::npos;
+  });
 }
 
 struct SeedRange {
@@ -148,8 +158,7 @@ Outcome over_seeds(uint64_t first, uint64_t count, const std::function<Outcome(u
     const Outcome one = run(seed);
     expect_sound(one, seed);
     add(sum, one);
-    // The first bad seed is enough to look at.
-    if (!one.violations.empty()) break;
+    if (ends_the_search(one)) break;
     if (minutes == 0) continue;
     if (spent_s() >= static_cast<int64_t>(minutes * 60)) break;
     if (spent_s() >= told_s + 10) {
