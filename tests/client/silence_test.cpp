@@ -17,14 +17,18 @@ class RelayedClient : public testing::Test {
                     options.peers[0].port = port;
                   }}) {
     relay_.aim_at(cluster_.options(1).listen_port);
-    ClientOptions options = cluster_.client_options();
-    options.addresses = {"127.0.0.1:" + std::to_string(relay_.port())};
+    ClientOptions options = relayed_options();
     options.on_log = [this](std::string_view line) {
       const std::lock_guard lock(mutex_);
       lines_ += std::string(line) + "\n";
     };
     client_ = must(Client::connect(options));
     log_ = must(client_->open_log("main"));
+  }
+  ClientOptions relayed_options() {
+    ClientOptions options = cluster_.client_options();
+    options.addresses = {"127.0.0.1:" + std::to_string(relay_.port())};
+    return options;
   }
   std::string lines() {
     const std::lock_guard lock(mutex_);
@@ -78,8 +82,7 @@ TEST_F(RelayedClient, ForgottenConnectionsAreReplacedLongBeforeTheTimeout) {
 
 TEST_F(RelayedClient, HandshakeThatWasLateGetsLongerTheNextTime) {
   relay_.delay(10'500);  // the first dial has 10 s
-  ClientOptions options = cluster_.client_options();
-  options.addresses = {"127.0.0.1:" + std::to_string(relay_.port())};
+  ClientOptions options = relayed_options();
   options.timeout_ns = 32 * kSecondNs;
   const auto client = Client::connect(options);
   EXPECT_TRUE(client) << client.error().message;
