@@ -124,7 +124,7 @@ class FailoverRounds {
   }
 
   void note_evidence() {
-    const auto reports = tools::ask_cluster(loaded_->cluster());
+    const auto reports = tools::ask_cluster_once(loaded_->cluster());
     const ReplicaId leader = tools::leader_of(reports, loaded_->log_name());
     for (const auto& report : reports) {
       if (report.id != leader) continue;

@@ -99,7 +99,8 @@ class IdleCluster {
       }
     }
     const auto until = std::chrono::steady_clock::now() + kLeaderTimeout;
-    while (tools::leader_of(tools::ask_cluster(cluster_), cluster_.logs.front().name).value == 0) {
+    while (tools::leader_of(tools::ask_cluster_once(cluster_), cluster_.logs.front().name).value ==
+           0) {
       if (std::chrono::steady_clock::now() > until) {
         return fail(Code::no_quorum, "no replica leads after 30 s");
       }

@@ -81,7 +81,7 @@ Result<ReplicaId> LoadedCluster::settled() {
   const auto until = std::chrono::steady_clock::now() + kSettleTimeout;
   std::string why;
   while (std::chrono::steady_clock::now() < until) {
-    const auto reports = tools::ask_cluster(cluster_);
+    const auto reports = tools::ask_cluster_once(cluster_);
     const ReplicaId leader = tools::leader_of(reports, log_name());
     why = leader.value == 0 ? "no leader" : "";
     if (leader.value != 0 && follow_closely(reports, leader, why) && fresh(leader, why))

@@ -208,7 +208,7 @@ Result<std::vector<ReplicaReport>> await_leaders(const Cluster& cluster, uint64_
   const auto until = since + std::chrono::milliseconds(timeout_ms);
   constexpr int kSettlingLooks = 25;
   for (int settling = 0;;) {
-    auto reports = ask_cluster(cluster);
+    auto reports = ask_cluster_once(cluster);
     const auto waiting = std::find_if(
         cluster.logs.begin(), cluster.logs.end(),
         [&](const ClusterLog& log) { return leader_of(reports, log.name).value == 0; });
@@ -307,7 +307,7 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
         });
     if (takes_part) return {};
     if (report && std::chrono::steady_clock::now() >= look_around) {
-      const auto all = ask_cluster(cluster);
+      const auto all = ask_cluster_once(cluster);
       const bool removed = std::ranges::any_of(report->logs, [&](const LogStatus& log) {
         return log.leader.value == 0 && goes_on_without(all, log.name, id);
       });
@@ -323,7 +323,7 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
               id, command_on(cluster, "cluster kill"), id));
     }
     if (std::chrono::steady_clock::now() >= until) {
-      const auto all = ask_cluster(cluster);
+      const auto all = ask_cluster_once(cluster);
       std::string why;
       for (const ClusterLog& log : cluster.logs) {
         if (leader_of(all, log.name).value == 0) why += why_no_leader(cluster, all, log.name);
@@ -475,9 +475,7 @@ Result<ReplicaId> replica_meant(const Cluster& cluster, const KillOptions& optio
     if (const auto sound = check_client_files(cluster); !sound)
       return tl::unexpected(sound.error());
     const std::string& name = (*log)->name;
-    auto reports = ask_cluster(cluster);
-    // A busy leader may only have been late.
-    if (leader_of(reports, name).value == 0) reports = ask_for_health(cluster, kLateLeaderMs);
+    const auto reports = ask_cluster(cluster, kLateLeaderMs);
     if (const ReplicaId leader = leader_of(reports, name); leader.value != 0) return leader;
     return fail(Code::no_quorum,
                 "log '" + name + "' has no leader now" + why_no_leader(cluster, reports, name));

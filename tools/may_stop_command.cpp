@@ -41,7 +41,7 @@ Exit run_may_stop(const MayStopOptions& options, bool json) {
   Progress progress(json);
   const auto started = Clock::now();
   for (;;) {
-    const auto evidence = evidence_of(*cluster, ask_for_health(*cluster), health::InStep::now);
+    const auto evidence = evidence_of(*cluster, ask_cluster(*cluster), health::InStep::now);
     const health::Health health = health::judge(evidence);
     auto answer = health::may_stop(evidence, health, node);
     if (answer || answer.error().code != Code::no_quorum ||

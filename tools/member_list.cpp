@@ -61,7 +61,7 @@ Result<Json> list_members(const Cluster& cluster, const std::string& log,
   LogClient client(cluster, log);
   if (const auto reached = client.reach(kCallTimeout); !reached)
     return tl::unexpected(reached.error());
-  if (!of_cluster) of_cluster = health_of(cluster, ask_for_health(cluster));
+  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
   const health::Health health = health_of_log(*of_cluster, log);
   auto view = view_of(client, log);
   if (!view) return tl::unexpected(view.error());

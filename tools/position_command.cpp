@@ -34,7 +34,7 @@ struct StatusOptions {
   LogChoice choice;
   unsigned replica = 0;
   bool strict = false;
-  double timeout_s = kHealthTimeoutMs / 1000.0;
+  double timeout_s = kBusyNodeMs / 1000.0;
 };
 
 Exit run_tail(const TailOptions& options, bool json) {
@@ -153,7 +153,7 @@ Exit run_status(const StatusOptions& options, bool json) {
   }
   if (const auto sound = check_client_files(*cluster); !sound) return report(sound.error(), json);
   const auto reports =
-      ask_for_health(*cluster, static_cast<uint64_t>(milliseconds_of(options.timeout_s).count()));
+      ask_cluster(*cluster, static_cast<uint64_t>(milliseconds_of(options.timeout_s).count()));
   if (json) {
     print_json(status_object(*cluster, reports));
   } else {

@@ -83,7 +83,7 @@ Json entry_object(const protocol::ReadEntry& entry, const std::string& freshness
 // from an older copy. Such a reader would miss every entry appended up to that position.
 void warn_of_a_gap(const Cluster& cluster, const std::string& log, Position from) {
   Position last;
-  for (const ReplicaReport& report : ask_cluster(cluster)) {
+  for (const ReplicaReport& report : ask_cluster_once(cluster)) {
     if (const LogStatus* const status = report.log(log)) {
       last = std::max(last, status->marks.committed);
     }

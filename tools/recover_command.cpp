@@ -82,7 +82,7 @@ class UnseenPeers {
     std::erase_if(subject->cluster.replicas, [&](const ClusterReplica& replica) {
       return replica.id == subject->id() || (sees_near && !far.has(replica.id));
     });
-    return ask_cluster(subject->cluster, kAnswerWithinMs);
+    return ask_cluster_once(subject->cluster, kAnswerWithinMs);
   }
 
   const RecoverOptions& options_;

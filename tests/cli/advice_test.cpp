@@ -36,7 +36,7 @@ class Advice : public testing::Test {
   std::vector<tools::ReplicaReport> reports(const tools::Cluster& cluster) const {
     std::vector<tools::ReplicaReport> all;
     EXPECT_TRUE(eventually([&] {
-      all = tools::ask_cluster(cluster, 5'000);
+      all = tools::ask_cluster_once(cluster, 5'000);
       return std::none_of(all.begin(), all.end(),
                           [](const auto& report) { return report.logs.empty(); });
     }));

@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "tests/cli/advice.hpp"
+#include "tests/client/relay.hpp"
 #include "tests/support/small_disk.hpp"
 #include "tools/shared/exit_codes.hpp"
 
@@ -54,6 +55,18 @@ class ArchivedLog_R53 : public testing::Test {
     std::fstream(file, std::ios::in | std::ios::out | std::ios::binary).seekp(100'000)
         << std::string(200, '\xff');
   }
+  void leave_the_only_copy_at_replica_3() const {
+    replicas_.stop();
+    for (const int id : {1, 2}) fs::remove(segments(archive(id))[1]);
+    spoil(segments(archive(3))[1]);  // so that the others cannot fetch it
+    for (int id = 1; id <= 3; ++id) {
+      const fs::path file = archive(id) / "../../node.toml";
+      std::string text = read_file(file);
+      write_file(file, text.insert(text.find("scrub_bytes_per_s"), "scrub_bytes_per_s = 0\n#"));
+    }
+    ASSERT_EQ(replicas_({"cluster", "start"}).exit, 0);
+    ASSERT_TRUE(eventually([&] { return replicas_({"status", "--strict"}).exit != 0; }));
+  }
   bool has_all(int id) const { return replicas_.read(id, {"--linearizable", "leader"}) == lines_; }
 
   const Replicas replicas_{{"--ring-bytes", "1MiB", "--archive", "--spares", "1"}};
@@ -98,16 +111,7 @@ TEST_F(ArchivedLog_R53, VerifyNamesDamageAndAReadMendsIt) {
 }
 
 TEST_F(ArchivedLog_R53, MemberWithTheOnlyCopyIsNotRemoved) {
-  replicas_.stop();
-  for (const int id : {1, 2}) fs::remove(segments(archive(id))[1]);
-  spoil(segments(archive(3))[1]);  // so that the others cannot fetch it
-  for (int id = 1; id <= 3; ++id) {
-    const fs::path file = archive(id) / "../../node.toml";
-    std::string text = read_file(file);
-    write_file(file, text.insert(text.find("scrub_bytes_per_s"), "scrub_bytes_per_s = 0\n#"));
-  }
-  ASSERT_EQ(replicas_({"cluster", "start"}).exit, 0);
-  ASSERT_TRUE(eventually([&] { return replicas_({"status", "--strict"}).exit != 0; }));
+  ASSERT_NO_FATAL_FAILURE(leave_the_only_copy_at_replica_3());
   const Outcome removal = replicas_({"member", "remove", "--replica", "3"});
   EXPECT_EQ(removal.exit, code(Exit::held));
   EXPECT_THAT(removal.errors, HasSubstr("only copy"));
@@ -116,6 +120,20 @@ TEST_F(ArchivedLog_R53, MemberWithTheOnlyCopyIsNotRemoved) {
   const std::string next = std::to_string(std::stoull(segments(archive(1))[1].filename()));
   EXPECT_THAT(read.errors, HasSubstr("read on from position " + next));
   EXPECT_TRUE(lines_.starts_with(read.output)) << "a gap was skipped";
+}
+
+TEST_F(ArchivedLog_R53, BusyMemberWithTheOnlyCopyIsNotRemoved) {
+  ASSERT_NO_FATAL_FAILURE(leave_the_only_copy_at_replica_3());
+  const fs::path file = replicas_.directory() / "cluster.json";
+  Json described = Json::parse(read_file(file));
+  engine_test::Relay relay;
+  relay.aim_at(described["replicas"][2]["port"]);
+  relay.delay(1'050);
+  described["replicas"][2]["port"] = relay.port();
+  write_file(file, described.dump());
+  const Outcome removal = replicas_({"member", "remove", "--replica", "3"});
+  EXPECT_EQ(removal.exit, code(Exit::held));
+  EXPECT_THAT(removal.errors, HasSubstr("only copy"));
 }
 
 TEST_F(ArchivedLog_R53, ReadTakesTimes) {

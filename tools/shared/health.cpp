@@ -22,29 +22,7 @@ void add_hearsay(const std::vector<ReplicaReport>& reports, health::Evidence& ev
   }
 }
 
-bool misses(const ReplicaReport& witness, ReplicaId id) {
-  const health::Report report = health::report_of(witness.node);
-  const health::PeerReport* const peer = report.peer(id);
-  return peer != nullptr && peer->unheard;
-}
-
 }  // namespace
-
-std::vector<ReplicaReport> ask_for_health(const Cluster& cluster, uint64_t timeout_ms) {
-  uint64_t left_ms = std::max<uint64_t>(timeout_ms, 1);
-  for (uint64_t step_ms = kStatusTimeoutMs;; step_ms *= 2) {
-    step_ms = std::min(step_ms, left_ms);
-    left_ms -= step_ms;
-    auto reports = ask_cluster(cluster, step_ms);
-    const auto in_doubt = [&](const ReplicaReport& one) {
-      return one.late && one.state != "stopped" &&
-             std::ranges::none_of(
-                 reports, [&](const ReplicaReport& witness) { return misses(witness, one.id); });
-    };
-    // A last round that is shorter than the one before would only lose answers.
-    if (left_ms < step_ms || std::ranges::none_of(reports, in_doubt)) return reports;
-  }
-}
 
 health::Evidence evidence_of(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
                              health::InStep in_step) {

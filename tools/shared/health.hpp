@@ -7,13 +7,6 @@
 
 namespace caisson::tools {
 
-inline constexpr uint64_t kHealthTimeoutMs = 5'000;
-
-// As ask_cluster(). But a busy node or a lost packet must raise no alarm, so it asks again, for so
-// long at most, while a node is late that the others do not miss.
-std::vector<ReplicaReport> ask_for_health(const Cluster& cluster,
-                                          uint64_t timeout_ms = kHealthTimeoutMs);
-
 health::Evidence evidence_of(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
                              health::InStep in_step = health::InStep::lately);
 // Of the cluster. If only one of its nodes was asked: as that node judges it.

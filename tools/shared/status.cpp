@@ -104,6 +104,12 @@ ViewStatus view_of_leader(const std::vector<ReplicaReport>& reports, const std::
   return status != nullptr ? status->members : ViewStatus{};
 }
 
+bool misses(const ReplicaReport& witness, ReplicaId id) {
+  const health::Report report = health::report_of(witness.node);
+  const health::PeerReport* const peer = report.peer(id);
+  return peer != nullptr && peer->unheard;
+}
+
 }  // namespace
 
 const LogStatus* ReplicaReport::log(const std::string& name) const {
@@ -121,7 +127,7 @@ Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::st
   return fail(Code::not_found, formatted("replica {} has no log '{}'", id, log));
 }
 
-std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_ms) {
+std::vector<ReplicaReport> ask_cluster_once(const Cluster& cluster, uint64_t timeout_ms) {
   std::vector<ReplicaReport> reports(cluster.replicas.size());
   std::vector<std::thread> askers;
   for (size_t i = 0; i < cluster.replicas.size(); ++i) {
@@ -167,6 +173,22 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
     report.problem = trouble->problem;
   }
   return reports;
+}
+
+std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_ms) {
+  uint64_t left_ms = std::max<uint64_t>(timeout_ms, 1);
+  for (uint64_t step_ms = kStatusTimeoutMs;; step_ms *= 2) {
+    step_ms = std::min(step_ms, left_ms);
+    left_ms -= step_ms;
+    auto reports = ask_cluster_once(cluster, step_ms);
+    const auto in_doubt = [&](const ReplicaReport& one) {
+      return one.late && one.state != "stopped" &&
+             std::ranges::none_of(
+                 reports, [&](const ReplicaReport& witness) { return misses(witness, one.id); });
+    };
+    // A last round that is shorter than the one before would only lose answers.
+    if (left_ms < step_ms || std::ranges::none_of(reports, in_doubt)) return reports;
+  }
 }
 
 ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log) {
@@ -269,7 +291,7 @@ std::string archive_advice(const Cluster& cluster, const std::string& log) {
 }
 
 std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t payload_bytes) {
-  const auto reports = ask_cluster(cluster);
+  const auto reports = ask_cluster_once(cluster);
   const LogStatus* const status = leading(reports, log);
   if (status == nullptr) return "";
   // As `room_bytes`, which a node of an older release does not report. Padding and the headers of
@@ -325,7 +347,7 @@ std::string lagging_standby(const Cluster& cluster, const std::string& log) {
   for (int look = 0; look < kLooks && any && text.empty(); ++look) {
     if (look > 0) std::this_thread::sleep_for(std::chrono::milliseconds(20));
     any = false;
-    for (const MemberStatus& member : view_of_leader(ask_cluster(cluster), log).members) {
+    for (const MemberStatus& member : view_of_leader(ask_cluster_once(cluster), log).members) {
       any = any || member.lag.has_value();
       if (!member.lag || !member.lag->at_bound) continue;
       const std::string id = std::to_string(member.replica.value);

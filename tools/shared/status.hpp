@@ -35,6 +35,7 @@ struct ReplicaReport {
 };
 
 inline constexpr uint64_t kStatusTimeoutMs = 1'000;
+inline constexpr uint64_t kBusyNodeMs = 5'000;
 
 // Asks one node. busy, timed_out, closed, denied, … `no_clients`, if given, is set if the node
 // serves no clients.
@@ -49,8 +50,12 @@ Result<LogStatus> log_status(const Cluster& cluster, ReplicaId id, const std::st
 
 // Asks all replicas at once. Those that do not answer are reported as such. If the cluster's
 // processes run on this machine, it also looks at them.
-std::vector<ReplicaReport> ask_cluster(const Cluster& cluster,
-                                       uint64_t timeout_ms = kStatusTimeoutMs);
+// A busy node must not count as a missing one. So this asks again, for `timeout_ms` at most, while
+// a node is late that the others do not miss.
+std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_ms = kBusyNodeMs);
+// One round of that, for a caller that repeats it, or that has a deadline of its own.
+std::vector<ReplicaReport> ask_cluster_once(const Cluster& cluster,
+                                            uint64_t timeout_ms = kStatusTimeoutMs);
 
 // The newest view of the log that any replica knows. Empty: none is known.
 ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log);
