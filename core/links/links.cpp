@@ -385,8 +385,7 @@ LinksOptions links_options(const EngineOptions& options) {
   out.listen_port = options.listen_port;
   out.tls = with_absolute_paths(options.tls);
   out.serves_clients = options.server.enabled;
-  out.clients_max = std::min<uint64_t>(options.server.clients_max,
-                                       std::max<uint64_t>(out.clients_max, open_files().limit / 2));
+  out.clients_max = std::min<uint64_t>(options.server.clients_max, files_for_clients(options));
   for (const PeerOptions& peer : options.peers) {
     if (peer.id == options.replica) out.own_host = peer.host;
     if (peer.id != options.replica) out.peers.push_back({peer.id, peer.host, peer.port});

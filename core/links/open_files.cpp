@@ -3,6 +3,7 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <iterator>
 #include <string>
@@ -36,6 +37,14 @@ Result<void> expect_open_files(const EngineOptions& options) {
               formatted("this process may have {} open files, and the node needs at least {} "
                         "(logs: {}, replicas: {}): {}",
                         limit, needed, options.logs.size(), options.peers.size(), kOpenFilesCure));
+}
+
+uint64_t files_for_clients(const EngineOptions& options) {
+  constexpr uint64_t kUsual = 256;
+  constexpr uint64_t kSpare = 64;
+  const uint64_t limit = open_files().limit;
+  const uint64_t left = limit - std::min(limit, open_files_needed(options) + kSpare);
+  return std::max(limit / 2, std::min(left, kUsual));
 }
 
 void raise_open_files() {

@@ -19,6 +19,10 @@ uint64_t open_files_needed(const EngineOptions& options);
 // too_large: the limit is below that number.
 Result<void> expect_open_files(const EngineOptions& options);
 
+// How many connections of clients the limit allows: half of it, or up to 256 if that leaves the
+// node enough for its own files, short commands and refusals.
+uint64_t files_for_clients(const EngineOptions& options);
+
 // Raises this process's limit as far as allowed. Only for a program that is nothing but a node,
 // because a library leaves its host's limits alone.
 void raise_open_files();

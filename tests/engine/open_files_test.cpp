@@ -6,6 +6,8 @@
 #include <gmock/gmock.h>
 #include <sys/resource.h>
 
+#include "core/links/links.hpp"
+
 namespace caisson::engine {
 namespace {
 
@@ -38,6 +40,20 @@ TEST(OpenFiles, TooFewForAllLogsAreRefusedBeforehand) {
   EXPECT_EQ(refused.error().code, Code::too_large);
   EXPECT_THAT(refused.error().message, HasSubstr("this process may have 512"));
   EXPECT_THAT(refused.error().message, HasSubstr("ulimit -n"));
+}
+
+TEST(OpenFiles, ClientsGetOnlyAShareOfAnyLimit) {
+  EngineOptions options;
+  options.peers.resize(3);
+  options.logs.resize(1);
+  const auto clients_under = [&](rlim_t files) {
+    const Limit limit(files);
+    return links_options(options).clients_max;
+  };
+  EXPECT_EQ(clients_under(128), 64U);
+  EXPECT_EQ(clients_under(256), 175U);
+  EXPECT_EQ(clients_under(400), 256U);
+  EXPECT_EQ(clients_under(1024), 512U);
 }
 
 TEST(OpenFiles, ALimitIsRaisedAsFarAsItMay) {
