@@ -244,7 +244,9 @@ bool missing(const OrphanEntry& entry) {
 
 Result<bool> write_record(OrphanSource& source, uint64_t record, const SalvageOptions& options,
                           FrameWriter& writer, bool json) {
-  return source.walk(record, OrphanPayloads::copied, [&](const OrphanEntry& entry) -> Result<bool> {
+  uint64_t unknown = 0;
+  const auto write = [&](const OrphanEntry& entry) -> Result<bool> {
+    if (entry.data && entry.fate == OrphanFate::unknown) ++unknown;
     if (!entry.data || (options.missing && !missing(entry))) return true;
     Result<void> written;
     if (json) {
@@ -258,7 +260,17 @@ Result<bool> write_record(OrphanSource& source, uint64_t record, const SalvageOp
     }
     if (!written) return tl::unexpected(written.error());
     return !writer.reader_gone();
-  });
+  };
+  auto whole = source.walk(record, OrphanPayloads::copied, write);
+  if (options.missing && unknown != 0) {
+    std::fputs(
+        formatted("record {}: left out because their fate is unknown: {} entries. The log may lack "
+                  "them, so export them without --missing before you discard the record\n",
+                  record, unknown)
+            .c_str(),
+        stderr);
+  }
+  return whole;
 }
 
 // Returns false if a record is damaged: the entries after the damage are missing.

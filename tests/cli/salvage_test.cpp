@@ -286,7 +286,9 @@ TEST_F(Salvage, OrphanThatItsClientAppendedAgainIsNotResubmitted) {
   const Json now = records()[0];
   // Of what was long ago it can only be said that it may be there.
   EXPECT_EQ(now["present"].get<uint64_t>() + now["unknown"].get<uint64_t>(), now["data_entries"]);
-  EXPECT_EQ(salvage({"export", "--replica", old(), "--missing"}).output, "");
+  const Outcome exported = salvage({"export", "--replica", old(), "--missing"});
+  EXPECT_EQ(exported.output, "");
+  EXPECT_THAT(exported.errors, HasSubstr("their fate is unknown: " + now["unknown"].dump()));
   const Outcome refused = resubmit();
   EXPECT_EQ(refused.exit, code(Exit::exists)) << refused.output;
   EXPECT_THAT(refused.output, HasSubstr("discard"));
