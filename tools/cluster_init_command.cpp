@@ -116,6 +116,9 @@ Result<void> write_homes(const InitOptions& options, const EngineOptions& common
   auto made = make_directories(directory / "authority").and_then([&] {
     return engine::make_authority(common.cluster, authority);
   });
+  std::vector<engine::NodeAddress> hosts;
+  hosts.reserve(common.peers.size());
+  for (const PeerOptions& peer : common.peers) hosts.push_back({peer.host, peer.port});
   Cluster clients;
   clients.directory = directory / "client";
   for (size_t i = 0; made && i < common.peers.size(); ++i) {
@@ -124,11 +127,7 @@ Result<void> write_homes(const InitOptions& options, const EngineOptions& common
     EngineOptions node = common;
     node.replica = peer.id;
     node.listen_port = peer.port;
-    // Nodes on one host get ports in a row.
-    const auto before =
-        std::ranges::count(std::span(common.peers).first(i), peer.host, &PeerOptions::host);
-    if (node.metrics.port != 0)
-      node.metrics.port = static_cast<uint16_t>(node.metrics.port + before);
+    avoid_collisions(hosts, i, node.listen_host, node.metrics);
     if (peer.spare) {
       node.persistence = PersistenceMode::disk;
       node.choose_fabric(FabricKind::tcp);

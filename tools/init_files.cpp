@@ -31,6 +31,17 @@ Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port) {
               formatted("'{}' is no host: write NAME, NAME:PORT or [IPV6]:PORT", text));
 }
 
+void avoid_collisions(std::span<const engine::NodeAddress> hosts, size_t index,
+                      std::string& listen_host, MetricsOptions& metrics) {
+  const engine::NodeAddress& own = hosts[index];
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    const bool both_loopback = hosts[i].host.starts_with("127.") && own.host.starts_with("127.");
+    if (i == index || (hosts[i].host != own.host && !both_loopback)) continue;
+    if (hosts[i].port == own.port) listen_host = own.host;
+    if (i < index && metrics.port != 0) ++metrics.port;
+  }
+}
+
 Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,
                        const std::string& stem, const engine::Identity& identity) {
   return make_directories(home)

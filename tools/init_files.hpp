@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <span>
 #include <string>
 
 #include "core/config/client_config.hpp"
@@ -17,6 +18,10 @@ void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max);
 
 // From NAME, NAME:PORT or [IPV6]:PORT. invalid.
 Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port);
+
+// Changes where `hosts[index]` listens, so that it collides with no other host on its machine.
+void avoid_collisions(std::span<const engine::NodeAddress> hosts, size_t index,
+                      std::string& listen_host, MetricsOptions& metrics);
 
 // Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
 Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,

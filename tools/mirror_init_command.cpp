@@ -94,13 +94,9 @@ Result<std::vector<MirrorOptions>> mirrors_for(const MirrorInitOptions& options,
     mirror.listen_host = "::";
     mirror.listen_port = hosts[i].port;
     if (!options.fabric_addresses.empty()) mirror.verbs.address = options.fabric_addresses[i];
-    // Mirrors on one host get ports in a row, and archives of their own.
-    const auto before =
-        std::ranges::count(std::span(hosts).first(i), hosts[i].host, &engine::NodeAddress::host);
-    if (options.metrics.port != 0) {
-      mirror.metrics = {engine::plain_host(options.metrics.listen_host),
-                        static_cast<uint16_t>(options.metrics.port + before)};
-    }
+    if (options.metrics.port != 0)
+      mirror.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
+    avoid_collisions(hosts, i, mirror.listen_host, mirror.metrics);
     for (const ClusterLog& log : cluster.logs) {
       if (!options.logs.empty() && std::ranges::count(options.logs, log.name) == 0) continue;
       mirror.logs.push_back(

@@ -265,6 +265,26 @@ TEST(Cluster, KillWithoutALeaderNamesTheReplicasThatAreMissing) {
   EXPECT_THAT(refused.errors, HasSubstr("has no leader now\n  replica 1: "));
 }
 
+TEST(Cluster, NodesAtTwoAddressesOfLoopbackStartAsInitWroteThem) {
+  const Scratch scratch;
+  const auto home = scratch.path() / "made";
+  ASSERT_EQ(run({"cluster", "init", "--dir", home, "--persistence", "emulated", "--ring-bytes",
+                 "1MiB", "--metrics-port", "7920", "127.0.9.1", "127.0.9.2"})
+                .exit,
+            0);
+  const auto start = [&](const std::string& node) {
+    return Background({"node", "--config", home / node / "node.toml", "--create"}, "",
+                      home / node / "log");
+  };
+  const Background first = start("node-1");
+  const Background second = start("node-2");
+  EXPECT_TRUE(eventually([&] {
+    return run({"append", "--config", home / "client/client.toml", "--timeout", "5"}, "x\n").exit ==
+           0;
+  })) << read_file(home / "node-1/log.err")
+      << read_file(home / "node-2/log.err");
+}
+
 TEST(Cluster, ABadConfigurationIsNamedWithItsKey) {
   const Scratch scratch;
   write_file(scratch.path() / "node.toml", "[node]\nreplicaa = 1\n");
