@@ -22,6 +22,7 @@
 #include "tools/shared/lost_regions.hpp"
 #include "tools/shared/memory_trouble.hpp"
 #include "tools/shared/options.hpp"
+#include "tools/shared/outside.hpp"
 #include "tools/shared/status.hpp"
 #include "tools/shared/waiting.hpp"
 
@@ -259,17 +260,6 @@ Result<std::vector<ReplicaId>> start_missing(const Cluster& cluster, ReplicaId o
   }
   if (!failed) return tl::unexpected(failed.error());
   return started;
-}
-
-// True if the leader's view lacks the replica. One that was removed while it was away is not told.
-bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::string& log,
-                     ReplicaId id) {
-  const ReplicaId leader = leader_of(cluster, log);
-  const auto leads = std::ranges::find(cluster, leader, &ReplicaReport::id);
-  if (leads == cluster.end() || leads->log(log) == nullptr) return false;
-  const auto& members = leads->log(log)->members.members;
-  return !members.empty() &&
-         std::ranges::find(members, id, &MemberStatus::replica) == members.end();
 }
 
 // The leader's view decides, because a replica that returns just after its removal may still find a

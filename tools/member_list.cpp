@@ -75,8 +75,9 @@ Result<Json> list_members(const Cluster& cluster, const std::string& log,
   if (json) return view->json;
   print_view(log, *view);
   for (const int id : outside) {
-    std::printf("  replica %-3d outside   is no member; to admit it: %s\n", id,
-                command_on(cluster, "member add", ReplicaId{static_cast<uint8_t>(id)}).c_str());
+    std::printf("  replica %-3d outside   is no member; to admit it: %s --log %s\n", id,
+                command_on(cluster, "member add", ReplicaId{static_cast<uint8_t>(id)}).c_str(),
+                log.c_str());
   }
   for (const health::LogHealth& judged : health.logs)
     std::printf("  health %s\n", verdict_text(judged).c_str());

@@ -12,6 +12,7 @@
 #include "tools/shared/health.hpp"
 #include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
+#include "tools/shared/outside.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::tools {
@@ -47,6 +48,7 @@ Exit run_tail(const TailOptions& options, bool json) {
     return client.call<protocol::TailIs>(protocol::Tail{});
   });
   if (!tail) return report(tail.error(), json);
+  warn_if_outside(*cluster, (*log)->name, ReplicaId{static_cast<uint8_t>(options.replica)});
   if (json) {
     print_json({{"ok", true},
                 {"log", (*log)->name},

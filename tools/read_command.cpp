@@ -16,6 +16,7 @@
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/moment.hpp"
 #include "tools/shared/options.hpp"
+#include "tools/shared/outside.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::tools {
@@ -114,6 +115,9 @@ std::string take_times(const ReadOptions& options, ReadSessionOptions& session) 
   return reversed ? "--since names a later time than --until: exchange them" : "";
 }
 
+// While no entry arrives.
+constexpr std::chrono::seconds kMembershipLookEvery{5};
+
 Exit run_read(const ReadOptions& options, bool json) {
   if (options.positions && options.framing == Framing::length32) {
     return report_usage(
@@ -147,7 +151,10 @@ Exit run_read(const ReadOptions& options, bool json) {
   ReadSession session(*cluster, session_options);
   const std::string freshness = freshness_of(options);
   FrameWriter writer(STDOUT_FILENO, options.framing);
+  bool warned = false;
+  auto next_look = Clock::now() + kMembershipLookEvery;
   const auto take = [&](const protocol::ReadEntry& entry) -> Result<bool> {
+    if (options.follow) next_look = Clock::now() + kMembershipLookEvery;
     const auto payload = std::as_bytes(std::span(entry.payload.data(), entry.payload.size()));
     Result<void> written;
     if (json) {
@@ -165,6 +172,10 @@ Exit run_read(const ReadOptions& options, bool json) {
   };
   const auto pause = [&]() -> Result<bool> {
     if (const auto flushed = writer.flush(); !flushed) return tl::unexpected(flushed.error());
+    if (!warned && Clock::now() >= next_look) {
+      warned = warn_if_outside(*cluster, (*log)->name, session_options.replica);
+      next_look = Clock::now() + kMembershipLookEvery;
+    }
     return !told_to_end.load() && !writer.reader_gone();
   };
   const auto ended = session.run(take, pause);
@@ -174,6 +185,7 @@ Exit run_read(const ReadOptions& options, bool json) {
   if (told_to_end.load()) return Exit::ok;
   if (!ended) return report(ended.error(), json);
   if (!flushed) return report(flushed.error(), json);
+  if (!options.follow) warn_if_outside(*cluster, (*log)->name, session_options.replica);
   return Exit::ok;
 }
 

@@ -149,6 +149,25 @@ TEST(Member, RemovedReplicaIsListedAsOutside) {
   EXPECT_EQ(replicas({"member", "list", "--json"}).json()["logs"][0]["outside"].dump(),
             "[" + id + "]");
   EXPECT_THAT(replicas({"member", "list"}).output, HasSubstr("replica " + id + "   outside"));
+  EXPECT_THAT(replicas({"member", "list"}).output, HasSubstr("--replica " + id + " --log main"));
+}
+
+TEST(Member, ReadersOfARemovedReplicaAreWarned) {
+  const Replicas replicas;
+  const std::string id = std::to_string(replicas.follower());
+  const std::string warning = "replica " + id + " is no member of log 'main'";
+  const Background reader({"read", "--dir", replicas.directory(), "--replica", id, "--follow"}, "",
+                          replicas.scratch() / "out");
+  EXPECT_EQ(replicas({"read", "--replica", id}).errors, "");
+  ASSERT_EQ(replicas({"member", "remove", "--replica", id}).exit, 0);
+  EXPECT_TRUE(
+      eventually([&] { return read_file(replicas.scratch() / "out.err").starts_with(warning); }));
+  for (const char* const command : {"read", "tail"}) {
+    const Outcome done = replicas({command, "--replica", id});
+    EXPECT_EQ(done.exit, 0);
+    EXPECT_THAT(done.errors, HasSubstr(warning));
+  }
+  EXPECT_THAT(replicas({"status"}).output, HasSubstr(id + "        outside"));
 }
 
 // R26: what the empty one lacks has been trimmed; it begins where the others' logs begin.

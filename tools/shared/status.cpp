@@ -17,6 +17,7 @@
 #include "tools/shared/lost_memory.hpp"
 #include "tools/shared/memory_trouble.hpp"
 #include "tools/shared/mirror_lags.hpp"
+#include "tools/shared/outside.hpp"
 
 namespace caisson::tools {
 
@@ -461,11 +462,13 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
       const LogStatus* status = report.log(log.name);
       if (status == nullptr) continue;
       const Marks& at = status->marks;
+      const bool outside =
+          status->role == "learner" && goes_on_without(reports, log.name, report.id);
       std::printf("  %-8u %-10s %10" PRIu64 " %12" PRIu64 " %12" PRIu64 " %12" PRIu64 " %12" PRIu64
                   "  %s of %s\n",
-                  unsigned{report.id.value}, status->role.c_str(), status->term.value,
-                  at.committed.value, at.delivered.value, at.applied.value, at.trimmed.value,
-                  human_bytes(static_cast<double>(status->used_bytes)).c_str(),
+                  unsigned{report.id.value}, outside ? "outside" : status->role.c_str(),
+                  status->term.value, at.committed.value, at.delivered.value, at.applied.value,
+                  at.trimmed.value, human_bytes(static_cast<double>(status->used_bytes)).c_str(),
                   human_bytes(static_cast<double>(status->ring_bytes)).c_str());
     }
     for (const ReplicaReport& report : reports) {
