@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <cstdio>
 
 #include "bench/bench_command.hpp"
@@ -7,8 +10,12 @@
 namespace caisson::tools {
 
 std::filesystem::path samples_directory(const std::string& given) {
-  return given.empty() ? std::filesystem::temp_directory_path() / "caisson-bench-samples"
-                       : std::filesystem::path(given);
+  if (!given.empty()) return given;
+  auto directory = std::filesystem::temp_directory_path() / "caisson-bench-samples";
+  struct stat found {};
+  if (::lstat(directory.c_str(), &found) == 0 && found.st_uid != ::geteuid())
+    directory += "-" + std::to_string(::geteuid());
+  return directory;
 }
 
 void print_succession(const std::string& did, uint64_t ring_bytes,
