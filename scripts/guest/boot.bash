@@ -28,7 +28,7 @@ boot() {
 accelerator() {
   if [[ ! $dir/accelerator -nt ${BASH_SOURCE[0]} ]]; then
     local kvm=(-accel kvm -cpu host -m 512M -nic none -append "$kernel_options caisson.probe")
-    if [[ -w /dev/kvm ]] && timeout 30 bash -c "$(declare -f boot); kernel=$kernel; boot ${kvm[*]@Q}" 2>/dev/null |
+    if [[ -w /dev/kvm ]] && timeout 30 bash -c "$(declare -f boot); kernel=${kernel@Q}; boot ${kvm[*]@Q}" 2>/dev/null |
       grep -q 'guest: alive'; then
       echo '-accel kvm -cpu host' >"$dir/accelerator"
     else
@@ -39,7 +39,8 @@ accelerator() {
   cat "$dir/accelerator"
 }
 
-share() { printf 'local,path=%s,mount_tag=%s,security_model=none,multidevs=remap%s' "$1" "$2" "${3:-}"; }
+# QEMU reads two commas as one that belongs to the path.
+share() { printf 'local,path=%s,mount_tag=%s,security_model=none,multidevs=remap%s' "${1//,/,,}" "$2" "${3:-}"; }
 
 # machine MIB NVDIMM…: sets `machine` to QEMU's arguments for two NUMA nodes with so much memory, and these files as
 # NVDIMMs.
@@ -53,7 +54,7 @@ machine() {
     -numa node,nodeid=0,cpus=0,memdev=m0 -numa node,nodeid=1,cpus=1,memdev=m1)
   for file in "$@"; do
     [[ -f $file ]] || truncate -s 256M "$file"
-    machine+=(-object "memory-backend-file,id=nv$n,share=on,mem-path=$file,size=256M"
+    machine+=(-object "memory-backend-file,id=nv$n,share=on,mem-path=${file//,/,,},size=256M"
       -device "nvdimm,memdev=nv$n,id=nvdimm$n,node=0")
     n=$((n + 1))
   done

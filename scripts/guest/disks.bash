@@ -37,7 +37,7 @@ start_disk() {
   # The cache is the only deleted file that the server has open.
   ln -s "$(find "/proc/$pid/fd" -lname '* (deleted)')" "$disk.cache"
   # shellcheck disable=SC2034 # the caller uses it
-  drive=(-drive "file=nbd:unix:$disk.socket,if=none,id=disk,format=raw,cache=writeback,werror=report,rerror=report"
+  drive=(-drive "file=nbd:unix:${disk//,/,,}.socket,if=none,id=disk,format=raw,cache=writeback,werror=report,rerror=report"
     -device 'virtio-blk-pci,bus=pcie.0,drive=disk')
 }
 

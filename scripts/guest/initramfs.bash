@@ -28,7 +28,7 @@ make_initramfs() {
     n=$((n + 1))
   done < <(for module in "${guest_modules[@]}"; do
     modprobe -C /dev/null -d "$tree" -S "$version" --show-depends "$module" 2>/dev/null |
-      awk '$1 == "insmod" { print $2 }'
+      sed -n 's/^insmod \(.*\.ko[^ ]*\).*/\1/p'
   done | awk '!seen[$0]++')
   cat >"$root/init" <<'INIT'
 #!/bin/sh

@@ -56,6 +56,7 @@ start_node() {
 await_green() {
   local started=$SECONDS
   until client status --strict >"$work/log" 2>&1; do
+    machines expect 1 2 3
     ((SECONDS < started + patience_s)) || die "$1 failed: $(cat "$work/log"; tail -n 15 "$work"/cluster/node-*/log)"
     progress "$1: $((SECONDS - started)) s …"
     sleep "$pause_s"
@@ -84,6 +85,7 @@ kill_leader() {
     ((SECONDS < until)) || die "no replica leads: $(cat "$work/log")"
     sleep "$pause_s"
   done
+  machines expect 1 2 3
   machines off "$leader"
   how='its machine lost its power'
 }
