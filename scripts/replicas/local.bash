@@ -37,13 +37,14 @@ bring_back() {
     die "replica $leader did not come back: $(cat "$work/log")"
 }
 
+# In a session of its own, where no Ctrl-C reaches it.
 stop_replicas() {
-  [[ -z $cluster ]] || client cluster stop >/dev/null 2>&1 || true
+  [[ -z $cluster ]] || setsid --wait "$caisson" cluster stop --dir "$cluster" >/dev/null 2>&1 || true
 }
 
 bench() {
   progress "measuring: caisson bench $* …"
-  "$caisson" bench "$@" --dir "$work/bench" --json 2>"$work/log" ||
+  TMPDIR=$work "$caisson" bench "$@" --dir "$work/bench" --json 2>"$work/log" ||
     die "caisson bench $* failed: $(cat "$work/log")"
 }
 
