@@ -12,10 +12,12 @@ trap 'rm -rf "$lint_samples"' EXIT
 lint_failures=0
 lint_expectations=0
 
-# files REGEX: the tree's own files whose path matches, tracked or about to be.
+# files REGEX: the tree's own files whose path matches, tracked or about to be. What a user has put beside the tree's
+# folders, such as the cluster and the programs of the README, is not its own.
 files() {
   { if [[ -e .git ]]; then
-      git ls-files --cached --others --exclude-standard --deduplicate
+      git ls-files --deduplicate
+      git ls-files | sed -n 's|/.*||p' | uniq | xargs -r -d '\n' git ls-files --others --exclude-standard --
     else
       find . -type f | sed 's|^\./||'
     fi; } | grep -E "$1" | while IFS= read -r path; do

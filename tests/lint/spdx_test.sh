@@ -24,4 +24,17 @@ sample pmem/CMakeLists.txt <<<'add_library(a a.cpp)'
 caught '^pmem/CMakeLists.txt: '
 sample a.proto <<<'// SPDX-License-Identifier: BSD-3-Clause'
 passed
+
+# PATH: a clone with this new file, which lacks the line.
+clone_with() {
+  sample core/README.md <<<'# Core'
+  git -C "$lint_samples" init -q
+  git -C "$lint_samples" add core
+  sample "$1" <<<'text'
+}
+clone_with core/new.cpp
+caught '^core/new.cpp: '
+clone_with try/node.toml
+sample hello.cpp <<<'int main() {}'
+passed
 finish
