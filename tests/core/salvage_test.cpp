@@ -225,7 +225,7 @@ RC_GTEST_PROP(Salvage, AgreesWithANaiveModel, (const std::vector<uint8_t>& steps
     } else {
       const Suffix suffix(1 + step / 64, ++number, size_t{step} * 20);
       const auto kept = suffix.keep(*area, 0, suffix.cursors.size() - 1);
-      RC_ASSERT(kept.has_value() || kept.error().code == Code::no_space);
+      if (!kept) RC_ASSERT(kept.error().code == Code::no_space);
       if (kept) {
         const uint64_t id = area->records().back().slot.id;
         RC_ASSERT(id > last);
