@@ -11,6 +11,7 @@
 #include "core/client/resubmission.hpp"
 #include "tools/commands.hpp"
 #include "tools/orphan_source.hpp"
+#include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/files.hpp"
