@@ -9,7 +9,7 @@ cd "$work/tree"
 unset "${!GIT_@}"
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 cp "$CAISSON_SOURCE_DIR"/.gitignore .
-cp "$CAISSON_SOURCE_DIR"/scripts/check-all scripts
+cp "$CAISSON_SOURCE_DIR"/scripts/{check-all,usage.bash} scripts
 cat >scripts/checks/steps.bash <<'END'
 step one 'the first' 'echo one >>../ran'
 step two 'the second' 'echo two >>../ran; [[ -e ../mended ]]; true'
