@@ -152,9 +152,10 @@ Exit run_read(const ReadOptions& options, bool json) {
   const std::string freshness = freshness_of(options);
   FrameWriter writer(STDOUT_FILENO, options.framing);
   bool warned = false;
+  bool took = false;
   auto next_look = Clock::now() + kMembershipLookEvery;
   const auto take = [&](const protocol::ReadEntry& entry) -> Result<bool> {
-    if (options.follow) next_look = Clock::now() + kMembershipLookEvery;
+    took = true;
     const auto payload = std::as_bytes(std::span(entry.payload.data(), entry.payload.size()));
     Result<void> written;
     if (json) {
@@ -172,6 +173,8 @@ Exit run_read(const ReadOptions& options, bool json) {
   };
   const auto pause = [&]() -> Result<bool> {
     if (const auto flushed = writer.flush(); !flushed) return tl::unexpected(flushed.error());
+    if (took) next_look = Clock::now() + kMembershipLookEvery;
+    took = false;
     if (!warned && Clock::now() >= next_look) {
       warned = warn_if_outside(*cluster, (*log)->name, session_options.replica);
       next_look = Clock::now() + kMembershipLookEvery;

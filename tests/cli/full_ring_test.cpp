@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/cli/advice.hpp"
+#include "tests/client/relay.hpp"
 #include "tools/shared/process.hpp"
 
 namespace caisson::test {
@@ -59,6 +60,23 @@ TEST_F(FullRing, ReplicaThatHoldsTheLogIsNamed) {
                     replicas_.scratch() / "in", replicas_.scratch() / "out");
   ASSERT_TRUE(eventually([&] { return told(); })) << errors();
   EXPECT_THAT(errors(), HasSubstr("replica " + gone + ", which does not answer, may still need"));
+}
+
+TEST_F(FullRing, NobodyIsAdvisedToRemoveABusyReplica) {
+  const auto file = replicas_.directory() / "cluster.json";
+  Json described = Json::parse(read_file(file));
+  const auto busy = static_cast<size_t>(replicas_.follower());
+  Json& port = described["replicas"][busy - 1]["port"];
+  engine_test::Relay relay;
+  relay.aim_at(port);
+  relay.delay(1'050);
+  port = relay.port();
+  write_file(file, described.dump());
+  Background append({"append", "--dir", replicas_.directory(), "--timeout", "120"},
+                    replicas_.scratch() / "in", replicas_.scratch() / "out");
+  ASSERT_TRUE(eventually([&] { return told(); })) << errors();
+  EXPECT_THAT(errors(), HasSubstr("replica " + std::to_string(busy) + ", which is slow to answer"));
+  EXPECT_EQ(count(errors(), "member remove"), 0u) << errors();
 }
 
 }  // namespace

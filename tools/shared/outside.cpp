@@ -10,10 +10,7 @@ namespace caisson::tools {
 
 bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::string& log,
                      ReplicaId id) {
-  const ReplicaId leader = leader_of(cluster, log);
-  const auto leads = std::ranges::find(cluster, leader, &ReplicaReport::id);
-  if (leads == cluster.end() || leads->log(log) == nullptr) return false;
-  const auto& members = leads->log(log)->members.members;
+  const auto members = view_of_leader(cluster, log).members;
   return !members.empty() &&
          std::ranges::find(members, id, &MemberStatus::replica) == members.end();
 }

@@ -99,16 +99,16 @@ const LogStatus* leading(const std::vector<ReplicaReport>& reports, const std::s
   return nullptr;
 }
 
-// Empty: the log has no leader.
-ViewStatus view_of_leader(const std::vector<ReplicaReport>& reports, const std::string& log) {
-  const LogStatus* const status = leading(reports, log);
-  return status != nullptr ? status->members : ViewStatus{};
-}
-
 bool misses(const ReplicaReport& witness, ReplicaId id) {
   const health::Report report = health::report_of(witness.node);
   const health::PeerReport* const peer = report.peer(id);
   return peer != nullptr && peer->unheard;
+}
+
+bool seems_busy(const std::vector<ReplicaReport>& reports, const ReplicaReport& one) {
+  return one.late && one.state != "stopped" &&
+         std::ranges::none_of(
+             reports, [&](const ReplicaReport& witness) { return misses(witness, one.id); });
 }
 
 }  // namespace
@@ -182,14 +182,15 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
     step_ms = std::min(step_ms, left_ms);
     left_ms -= step_ms;
     auto reports = ask_cluster_once(cluster, step_ms);
-    const auto in_doubt = [&](const ReplicaReport& one) {
-      return one.late && one.state != "stopped" &&
-             std::ranges::none_of(
-                 reports, [&](const ReplicaReport& witness) { return misses(witness, one.id); });
-    };
+    const auto in_doubt = [&](const ReplicaReport& one) { return seems_busy(reports, one); };
     // A last round that is shorter than the one before would only lose answers.
     if (left_ms < step_ms || std::ranges::none_of(reports, in_doubt)) return reports;
   }
+}
+
+ViewStatus view_of_leader(const std::vector<ReplicaReport>& reports, const std::string& log) {
+  const LogStatus* const status = leading(reports, log);
+  return status != nullptr ? status->members : ViewStatus{};
 }
 
 ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log) {
@@ -309,6 +310,12 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   // It is unknown how much a silent member has applied, and entries that it has not applied cannot
   // be trimmed.
   if (const ReplicaId silent = silent_voter(reports, log); silent.value != 0) {
+    const auto report = std::ranges::find(reports, silent, &ReplicaReport::id);
+    if (report != reports.end() && seems_busy(reports, *report)) {
+      return formatted(
+          "{}, and replica {}, which is slow to answer, may still need its entries: see {}", full,
+          silent, command_on(cluster, "status"));
+    }
     return formatted(
         "{}, and replica {}, which does not answer, may still need its entries. Start that replica "
         "again, or go on without it ({} --log {}); then {}",

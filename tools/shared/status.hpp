@@ -57,6 +57,8 @@ std::vector<ReplicaReport> ask_cluster(const Cluster& cluster, uint64_t timeout_
 std::vector<ReplicaReport> ask_cluster_once(const Cluster& cluster,
                                             uint64_t timeout_ms = kStatusTimeoutMs);
 
+// Empty: the log has no leader.
+ViewStatus view_of_leader(const std::vector<ReplicaReport>& reports, const std::string& log);
 // The newest view of the log that any replica knows. Empty: none is known.
 ViewStatus newest_view(const std::vector<ReplicaReport>& reports, const std::string& log);
 
