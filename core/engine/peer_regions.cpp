@@ -128,9 +128,10 @@ Result<void> expect_quorum_as_created(const EngineOptions& options, const LogOpt
   for (const PeerRegion& peer : peers) {
     const log::Membership& theirs = peer.superblock.membership;
     if (theirs.view != own.view || theirs.quorum == own.quorum) continue;
-    return fail(Code::invalid, where + peer.path + " was created with another quorum system than " +
-                                   path + ": remove the wrong one, and create it anew " +
-                                   "with the configuration of the other");
+    return fail(Code::invalid,
+                formatted("{}{} was created with another quorum system than {}: remove the wrong "
+                          "one, and create it anew with the configuration of the other",
+                          where, peer.path, path));
   }
   return {};
 }

@@ -293,7 +293,7 @@ size_t StreamTable::carry(Position committed, size_t part_bytes_max, size_t byte
   out.payloads_.clear();
   for (size_t i = 0; i < out.begins_.size(); ++i) {
     const size_t end = i + 1 < out.begins_.size() ? out.begins_[i + 1] : out.bytes_.size();
-    out.payloads_.push_back(std::span(out.bytes_).subspan(out.begins_[i], end - out.begins_[i]));
+    out.payloads_.emplace_back(std::span(out.bytes_).subspan(out.begins_[i], end - out.begins_[i]));
   }
   return left_out;
 }
