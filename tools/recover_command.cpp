@@ -308,8 +308,10 @@ Exit run_readmit(const RecoverOptions& options, bool json) {
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
         std::vector<engine::WentOn> told;
         for (const auto& [id, status] : peers.of(log.name)) {
-          if (const auto& was = status.recovered)
-            told.push_back({was->view, was->adopted_through, status.promised});
+          if (const auto& was = status.recovered) {
+            const Position committed{was->loss_from.value - 1};
+            told.push_back({was->view, {committed, was->adopted_through}, status.promised});
+          }
         }
         const auto agreed = engine::readmit_log(engine, log, trial, std::move(told));
         if (!agreed) return tl::unexpected(agreed.error());

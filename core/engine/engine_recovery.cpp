@@ -204,7 +204,7 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
-  Position through{UINT64_MAX};
+  replication::Adopted adopted{Position{UINT64_MAX}, Position{UINT64_MAX}};
   Term term;
   const PeerRegions peers = peer_regions(options, log);
   for (const UnseenRegion& peer : peers.unseen) {
@@ -215,11 +215,12 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
   }
   for (const PeerRegion& peer : peers.seen) {
     const log::Recovered& was = peer.superblock.recovered;
-    told.push_back({was.view, Position{was.position.value - 1}, peer.superblock.promised});
+    told.push_back({was.view, replication::adopted_by(was), peer.superblock.promised});
   }
   for (const WentOn& peer : told) {
     if (peer.view <= view.view) continue;
-    through = std::min(through, peer.adopted_through);
+    adopted.committed = std::min(adopted.committed, peer.adopted.committed);
+    adopted.through = std::min(adopted.through, peer.adopted.through);
     term = std::max(term, peer.promised);
   }
   if (term == Term{}) {
@@ -232,7 +233,7 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
   const auto birth = random_id();
   if (!birth) return tl::unexpected(birth.error());
   auto agreed = replication::leave_behind(*backend.region, {options.cluster, log.id},
-                                          options.replica, through, term, *birth, trial);
+                                          options.replica, adopted, term, *birth, trial);
   if (!agreed) return fail(agreed.error().code, where + ": " + agreed.error().message);
   return agreed;
 }

@@ -39,7 +39,7 @@ Result<replication::Takeover> promote_log(const EngineOptions& options, const Lo
 // The last takeover or recovery of a peer, as its region or its status says.
 struct WentOn {
   View view;
-  Position adopted_through;
+  replication::Adopted adopted;
   Term promised;
 };
 

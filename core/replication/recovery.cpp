@@ -259,19 +259,22 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
 }
 
 Result<Position> leave_behind(pmem::Region& region, const LogIdentity& identity, ReplicaId self,
-                              Position through, Term sealed_by, uint64_t birth, Trial trial) {
+                              Adopted adopted, Term sealed_by, uint64_t birth, Trial trial) {
   const auto held = look_through(region);
   if (!held) return tl::unexpected(held.error());
   if (auto own = expect_own(*held, identity, self); !own) return tl::unexpected(own.error());
   log::Superblock next = held->superblock;
   if (birth == 0) return fail(Code::invalid, "the new region id is 0");
-  if (next.trim.position > through) {
-    return fail(
-        Code::trimmed,
-        formatted("it has trimmed beyond position {}, where the log went on without it", through));
+  if (next.trim.position > adopted.through) {
+    return fail(Code::trimmed,
+                formatted("it has trimmed beyond position {}, where the log went on without it",
+                          adopted.through));
   }
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
-  const log::Cursor keep = batch_end_at(ring, *held, through);
+  // The survivor may never have heard of a term that begins among its uncommitted entries.
+  const log::Cursor sure = batch_end_at(ring, *held, adopted.committed);
+  const log::Cursor last = batch_end_at(ring, *held, adopted.through);
+  const log::Cursor keep = last.term == sure.term ? last : sure;
   // If an interrupted attempt has saved the entries after `keep` already, their absence here is no
   // damage.
   const auto records = read_salvage(region.salvage());

@@ -61,13 +61,22 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
                                  uint64_t birth, uint64_t nonce, Trial trial = Trial::no,
                                  Term known = {});
 
+// The entries with which a survivor went on.
+struct Adopted {
+  Position committed;  // as far as it knew. Another leader may have replaced the later ones
+  Position through;
+};
+constexpr Adopted adopted_by(const log::Recovered& recovered) {
+  return {Position{recovered.loss_from.value - 1}, Position{recovered.position.value - 1}};
+}
+
 // Prepares a replica that was given up to be admitted again, under the region id `birth`. Its
-// entries after `through` go to its salvage area, because the others' log went on without them
-// there, in the term `sealed_by`. Returns the last position that it keeps. The call may be
-// interrupted anywhere and repeated. trimmed: it has trimmed beyond `through` · damaged: one of its
-// entries cannot be read · no_space: the salvage area is full.
+// entries that may not be the adopted ones go to its salvage area, because the others' log went on
+// without them, in the term `sealed_by`. Returns the last position that it keeps. The call may be
+// interrupted anywhere and repeated. trimmed: it has trimmed beyond the adopted entries · damaged:
+// one of its entries cannot be read · no_space: the salvage area is full.
 Result<Position> leave_behind(pmem::Region& region, const LogIdentity& identity, ReplicaId self,
-                              Position through, Term sealed_by, uint64_t birth,
+                              Adopted adopted, Term sealed_by, uint64_t birth,
                               Trial trial = Trial::no);
 
 }  // namespace caisson::replication

@@ -120,7 +120,7 @@ auto promoted(const Stopped& stopped, uint64_t birth = kBirth) {
 }
 auto left_behind(const Stopped& stopped, Position through, uint64_t birth = kBirth) {
   return [&stopped, through, birth](pmem::Region& region) {
-    return leave_behind(region, stopped.identity, kSelf, through, term_of(9), birth);
+    return leave_behind(region, stopped.identity, kSelf, {through, through}, term_of(9), birth);
   };
 }
 
@@ -366,6 +366,36 @@ TEST(LeaveBehind, OrphansAreSavedOnceEvenWhenItIsRepeated) {
   EXPECT_EQ(after.salvage_bytes, displaced);
 }
 
+TEST(LeaveBehind, EntriesOfATermThatTheSurvivorMissedAreSaved) {
+  for (const uint64_t round : {2u, 3u}) {
+    Stopped survivor;
+    Stopped other;
+    for (Stopped* one : {&survivor, &other}) {
+      one->append(4);
+      one->settle();
+    }
+    const Cursor committed = survivor.tail;
+    survivor.append(3);
+    other.append(5, round);
+    other.settle();
+    const Cursor agreed = round == 2 ? survivor.tail : committed;
+    const auto recovered = alone(survivor)(survivor.region);
+    ASSERT_TRUE(recovered) << recovered.error().message;
+    ASSERT_EQ(recovered->loss_from, committed.position + 1);
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      const auto kept = leave_behind(other.region, other.identity, kSelf, adopted_by(*recovered),
+                                     term_of(9), kBirth);
+      ASSERT_TRUE(kept) << kept.error().message;
+      EXPECT_EQ(*kept, agreed.position);
+      const Cursor end = other.superblock().validated;
+      EXPECT_TRUE(other.ring_through(end) == survivor.ring_through(end));
+      const auto records = read_salvage(other.region.salvage());
+      ASSERT_EQ(records.size(), 1u);
+      EXPECT_EQ(records[0].bytes.size(), other.tail.end - agreed.end);
+    }
+  }
+}
+
 TEST(LeaveBehind, IsRefusedWhereItWouldLoseWhatOnlyThisReplicaHolds) {
   Stopped stopped;
   stopped.append(4, 2, 1000);
@@ -375,7 +405,8 @@ TEST(LeaveBehind, IsRefusedWhereItWouldLoseWhatOnlyThisReplicaHolds) {
   stopped.settle();
   expect_refused(stopped, Code::invalid, "region id", left_behind(stopped, early.position, 0));
   expect_refused(stopped, Code::wrong_cluster, "another", [&](pmem::Region& region) {
-    return leave_behind(region, stopped.identity, ReplicaId{3}, early.position, term_of(9), kBirth);
+    return leave_behind(region, stopped.identity, ReplicaId{3}, {early.position, early.position},
+                        term_of(9), kBirth);
   });
   expect_refused(stopped, Code::no_space, "", left_behind(stopped, early.position));
   stopped.change([&](log::Superblock& s) { s.trim = early; });

@@ -231,7 +231,8 @@ class Shipping {
                    world_.random().permille(500) ? Death::power : Death::process);
     for (int attempt = 0; attempt < 3 && !agreed; ++attempt) {
       world_.inside(m, [&] {
-        agreed = replication::leave_behind(*m.region, identity_, m.id, taken_.last.position,
+        agreed = replication::leave_behind(*m.region, identity_, m.id,
+                                           replication::adopted_by(taken_.recovered),
                                            Term{taken_.recovered.view.value}, birth);
       });
       m.plan = {};

@@ -31,6 +31,15 @@ bool holds_its_view(const replication::Replica& leader, const Machine& standby) 
                      });
 }
 
+// The one that leads now may be deposed, by one that has died since.
+Term last_term_led(const World& world) {
+  uint64_t term = 0;
+  for (const Event& e : world.history()) {
+    if (e.what == What::lead) term = std::max(term, e.term);
+  }
+  return Term{term};
+}
+
 }  // namespace
 
 // In the first life of a cluster others may be away, as long as their memory is whole: what was
@@ -68,7 +77,7 @@ bool Performer::take_over(const Action& action) {
   // A near one that no leader has reached since an earlier term may hold what that one never
   // committed (docs/limitations.md).
   const replication::Replica& leader = *world_.machine(world_.leader()).replica;
-  if (!world_.options().spares_are_far && m.replica->log().tail().term != leader.leading())
+  if (!world_.options().spares_are_far && m.replica->log().tail().term != last_term_led(world_))
     return false;
   if (!holds_its_view(leader, m)) return false;
   const LogIdentity identity = world_.identity();
@@ -103,9 +112,9 @@ void Performer::leave_behind(uint8_t id, const replication::Takeover& taken, Ran
   Machine& m = world_.machine(id);
   const uint64_t birth = random.next() | 1;
   shut_out_writers(world_, m);
-  const auto agreed =
-      replication::leave_behind(*m.region, world_.identity(), m.id, taken.last.position,
-                                Term{taken.recovered.view.value}, birth);
+  const auto agreed = replication::leave_behind(*m.region, world_.identity(), m.id,
+                                                replication::adopted_by(taken.recovered),
+                                                Term{taken.recovered.view.value}, birth);
   if (!agreed) return world_.destroy(id);  // holds nothing that could be kept
   m.birth = birth;
   restart_later(id, kMs, random.split());
