@@ -2,6 +2,7 @@
 // R65, R66 after a takeover and a recovery: tokens keep growing, and `read` skips nothing.
 #include <gmock/gmock.h>
 
+#include "core/replication/term_jump.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/exit_codes.hpp"
 
@@ -68,7 +69,8 @@ TEST_P(SetBack, ReaderOfLostEntriesFailsAndNewTokensAreHigher) {
   EXPECT_EQ(shorter.exit, code(Exit::set_back)) << shorter.errors;
 
   const std::string again = some_lines(50, 2);
-  EXPECT_GT(token_of(again).term, last_term);
+  // Each election skips terms at random, so the survivor's own might pass `last_term` by chance.
+  EXPECT_GT(token_of(again).term, Term{last_term.value + 4000 * replication::kTermStepMax});
   const Outcome regrown = read_after(lost);
   EXPECT_EQ(regrown.exit, code(Exit::set_back));
   EXPECT_EQ(regrown.output, "");
