@@ -2,7 +2,7 @@
 // R57 through the API: mirrors in this process, of engines on any fabric.
 #include <gmock/gmock.h>
 
-#include "tests/engine/engine_cluster.hpp"
+#include "tests/engine/server_fixture.hpp"
 #include "tests/support/must.hpp"
 
 namespace caisson::engine_test {
@@ -224,6 +224,10 @@ TEST_F(Mirrors_R57, AReadThatWaitsEndsWithTheRightOfItsClient) {
   expect_next(*subscription, 0, 1);
   Entry entry;
   ASSERT_EQ(subscription->next_wait(entry, kSecondNs / 10), Code::timed_out);
+  // The library also asks a silent mirror anew, and may be refused for that. This one only waits.
+  Connection waiting(led->cluster, ports[1], true);
+  const client::Read follow{.log = 1, .from = last, .to = {}, .follow = true};
+  ASSERT_EQ(waiting.ask<client::Entries>(follow).entries.size(), 1u);
   first.reset();
   options = options_of(0);
   options.logs[0].readers = {"bob"};
@@ -231,6 +235,7 @@ TEST_F(Mirrors_R57, AReadThatWaitsEndsWithTheRightOfItsClient) {
   append(1, false);
   await(*second);
   EXPECT_EQ(subscription->next_wait(entry, kPatienceNs), Code::denied);
+  EXPECT_EQ(waiting.expect<client::Failed>().code, Code::denied);
 }
 
 TEST_F(Mirrors_R57, AReaderLearnsThatNoLeaderIsHeard) {

@@ -16,12 +16,14 @@ using std::chrono::milliseconds;
 
 class Connection {
  public:
-  Connection(const Cluster& cluster, int id) {
+  Connection(const Cluster& cluster, int id)
+      : Connection(cluster, cluster.options(id).listen_port, false) {}
+  Connection(const Cluster& cluster, uint16_t port, bool at_mirror) {
     engine::ClientConnectionOptions options;
-    const EngineOptions node = cluster.options(id);
     options.host = "127.0.0.1";
-    options.port = node.listen_port;
-    options.cluster = node.cluster;
+    options.port = port;
+    options.at_mirror = at_mirror;
+    options.cluster = cluster.options(1).cluster;
     options.tls = cluster.tls_of_client();
     auto connection = engine::ClientConnection::connect(options);
     EXPECT_TRUE(connection) << connection.error().message;

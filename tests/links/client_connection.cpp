@@ -103,6 +103,7 @@ Result<void> ClientConnection::Impl::connect(const ClientConnectionOptions& opti
   dial.timeout = options.timeout;
   dial.no_clients = options.no_clients;
   dial.brief = options.brief;
+  if (options.at_mirror) dial.wanted = DialOptions::Wanted::mirror;
   dial.self = Identity::of_client(options.cluster, options.name);
   if (*context) {
     auto own = own_identity(options.tls, **context);

@@ -25,6 +25,7 @@ struct ClientConnectionOptions {
   // Set to true if the node refuses because it serves no clients, as a node that is embedded in an
   // application.
   bool* no_clients = nullptr;
+  bool at_mirror = false;  // a mirror has to answer, and no node
   bool brief = false;  // a command that asks a few questions; a node that is full still takes it
 };
 
