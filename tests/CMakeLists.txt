@@ -130,4 +130,8 @@ target_compile_options(embedding_host PRIVATE -O0)
 target_link_libraries(embedding_host PRIVATE caisson caisson_c caisson_flags OpenSSL::SSL)
 add_dependencies(test_embedding embedding_host caisson_client_c)
 
+add_library(held_flush MODULE cli/preload/held_flush.cpp)
+set_target_properties(held_flush PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+add_dependencies(test_cli held_flush)
+
 add_subdirectory(fuzz)

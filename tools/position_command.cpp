@@ -96,13 +96,17 @@ std::string holder_text(const Cluster& cluster, const std::string& log, ReplicaI
   return holder.value == 0 ? "a reader at " + replica : replica;
 }
 
-// A sound follower holds the latest entries until it has saved that it applied them.
+// A sound follower holds the latest entries until it has saved that it applied them. The leader
+// answers `again` after a second, but slow disks may need longer for the trim's own writes.
 Result<protocol::Trimmed> trim_at(LogClient& client, const TrimOptions& options) {
   constexpr std::chrono::milliseconds kSavedWithin{400};
-  const auto deadline = Clock::now() + std::min(kSavedWithin, milliseconds_of(options.timeout_s));
+  const auto began = Clock::now();
   for (;; std::this_thread::sleep_for(kSavedWithin / 20)) {
     auto trimmed = client.call<protocol::Trimmed>(protocol::Trim{0, Position{options.through}});
-    if (!trimmed || trimmed->code != Code::held || Clock::now() >= deadline) return trimmed;
+    const auto waited = Clock::now() - began;
+    if (!trimmed || waited >= milliseconds_of(options.timeout_s)) return trimmed;
+    const bool may_be_saving = trimmed->code == Code::held && waited < kSavedWithin;
+    if (trimmed->code != Code::again && !may_be_saving) return trimmed;
   }
 }
 
@@ -130,6 +134,13 @@ Exit run_trim(const TrimOptions& options, bool json) {
          formatted("position {} is not committed yet{}", options.through,
                    tail ? formatted("; the last committed one is {}", tail->position) : "")},
         json);
+  }
+  if (trimmed->code == Code::again) {
+    return report({Code::again, formatted("trimming through {} has not ended within {} s, and may "
+                                          "still take effect: a disk or a replica is slow. Repeat "
+                                          "the command with a longer --timeout",
+                                          options.through, options.timeout_s)},
+                  json);
   }
   if (trimmed->code != Code::ok) {
     return report({trimmed->code, formatted("trimming through {} is refused: {}", options.through,
@@ -189,7 +200,7 @@ void add_log_position(Commands& commands) {
                          trim, run_trim);
   add_log_choice(command, trim->choice);
   add_position(command, "--through", trim->through, "the last position to drop")->required();
-  add_timeout(command, trim->timeout_s, "how long to look for a leader");
+  add_timeout(command, trim->timeout_s, "how long to look for a leader, and to wait for the trim");
 }
 
 void add_status(Commands& commands) {
