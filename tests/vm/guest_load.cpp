@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cinttypes>
+#include <csignal>
 #include <sstream>
 #include <utility>
 
@@ -71,6 +72,12 @@ void GuestLoad::await_progress() {
   };
   EXPECT_TRUE(eventually(settled, kGuestPatienceMs)) << cluster_.status().dump(2);
   EXPECT_TRUE(append_.runs()) << "the appender has given up";
+}
+
+void GuestLoad::rest_during(const std::function<void()>& work) {
+  append_.signal(SIGSTOP);
+  work();
+  append_.signal(SIGCONT);
 }
 
 uint64_t GuestLoad::release_entries() {

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -53,6 +54,8 @@ class GuestLoad {
 
   // Waits until more appends have been committed. Fails at once if the appender has given up.
   void await_progress();
+  // Stops the appender for as long as `work` takes.
+  void rest_during(const std::function<void()>& work);
   // The position through which the log may be trimmed, because the reader's history has these
   // entries. The judgement no longer asks the replicas for them.
   uint64_t release_entries();

@@ -39,10 +39,20 @@ class PowerCuts : public Guests, public testing::WithParamInterface<const char*>
                 machines.size(), unflushed, kept);
   }
 
-  void cut_power_under_load(const Machines& machines, Keeps keeps) {
+  // A hold may meet a flush that has nothing to write, and the node then waits for it. False: a
+  // disk has got no write, and all are released for another try.
+  bool hold_with_writes(const Machines& machines) {
     for (const int n : machines) cluster_->disk(n).hold();
     const auto writes = [&](int n) { return !cluster_->disk(n).unflushed().empty(); };
-    EXPECT_TRUE(eventually([&] { return std::ranges::all_of(machines, writes); }));
+    if (eventually([&] { return std::ranges::all_of(machines, writes); }, 3'000)) return true;
+    for (const int n : machines) cluster_->disk(n).release();
+    std::printf("a disk has got no write while it was held\n");
+    pause_ms(kHoldMs);
+    return false;
+  }
+
+  void cut_power_under_load(const Machines& machines, Keeps keeps) {
+    EXPECT_TRUE(eventually([&] { return hold_with_writes(machines); }));
     pause_ms(kHoldMs);
     cut_power(machines, keeps);
   }
@@ -180,6 +190,26 @@ class PowerCutsOfArchives_R53 : public PowerCuts {
   uint64_t left_the_ring() const {
     return cluster_->log_at(cluster_->await_leader()).value("ring_trimmed", uint64_t{0});
   }
+
+  // The appender rests until all are back. Otherwise the first two would fill the ring, go on
+  // without the third, and so leave a gap in its archive that is no loss.
+  void cut_power_and_expect_whole_archives(Keeps keeps) {
+    cut_power_under_load(kAllGuests, keeps);
+    load_->rest_during([&] {
+      cluster_->power_on(kAllGuests);
+      cluster_->await_all_in_step();
+    });
+    load_->await_progress();
+    for (const int n : kAllGuests) {
+      Json archive;
+      const auto whole = [&] {
+        archive = cluster_->log_at(n).value("archive", Json::object());
+        return archive.value("missing_entries", -1) == 0;
+      };
+      EXPECT_TRUE(eventually(whole, kGuestPatienceMs)) << "replica " << n << ": " << archive;
+      EXPECT_EQ(archive.value("fetched_bytes", -1), 0) << "replica " << n << " had a gap";
+    }
+  }
 };
 
 // The first cut follows a trim of the rings, whose entries are then only in archives. The second
@@ -190,15 +220,10 @@ TEST_P(PowerCutsOfArchives_R53, CutsAfterTrimsAndDeletionsLoseNothing) {
     ASSERT_TRUE(eventually([&] { return (early = load_->release_entries()) > round * 1'000; },
                            kGuestPatienceMs));
     ASSERT_TRUE(eventually([&] { return left_the_ring() > early + 1'000; }, kGuestPatienceMs));
-    cut_power_under_load(kAllGuests, round % 2 == 1 ? Keeps::nothing : Keeps::some_sectors);
-    restore_power(kAllGuests);
+    cut_power_and_expect_whole_archives(round % 2 == 1 ? Keeps::nothing : Keeps::some_sectors);
     const Outcome trimmed = (*cluster_)({"trim", "--through", std::to_string(early)});
     EXPECT_EQ(trimmed.exit, 0) << trimmed.errors;
-    cut_power_under_load(kAllGuests, Keeps::some_sectors);
-    restore_power(kAllGuests);
-    for (const int n : kAllGuests)
-      EXPECT_EQ(cluster_->log_at(n)["archive"].value("fetched_bytes", -1), 0)
-          << "replica " << n << " had a gap";
+    cut_power_and_expect_whole_archives(Keeps::some_sectors);
   }
 }
 
