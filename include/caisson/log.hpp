@@ -109,7 +109,8 @@ class Log {
 
   // Leader only: drops all entries through `position`, if every voter has durably applied them and
   // no reader holds them (R8). held: `holder` names the replica that needs them, or 0 for a reader
-  // of this process · not_leader · not_yet: `position` is not committed · closed.
+  // of this process · not_leader · not_yet: `position` is not committed · again: it has not ended
+  // within a second, as on a slow disk, and may still take effect; repeat the call · closed.
   [[nodiscard]] Code trim(Position position, ReplicaId* holder = nullptr);
   // As above; `holder` also names the reader, and says when its hold expires.
   [[nodiscard]] Code trim(Position position, TrimHolder& holder);
