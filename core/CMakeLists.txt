@@ -39,8 +39,8 @@ caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_co
 file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp health/*.cpp metrics/*.cpp server/*.cpp
   mirror/*.cpp)
 caisson_add_library(caisson_engine SOURCES ${engine_sources} ${of_the_engine}
-  PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric caisson_spdlog PkgConfig::hwloc
-  PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
+  PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric PkgConfig::hwloc
+  PRIVATE caisson_engine_messages caisson_spdlog nlohmann_json::nlohmann_json)
 # A release build keeps small units, because with large ones pipelined appends were a quarter slower.
 if(CMAKE_BUILD_TYPE MATCHES "^Quickstart$" OR CAISSON_SANITIZE OR CMAKE_CXX_FLAGS MATCHES "-fcoverage-mapping")
   caisson_large_units(64 caisson_connecting)

@@ -4,7 +4,9 @@
 // what is safe (R21), so a drift against other clocks of some parts per million does not matter.
 #pragma once
 
-#include <x86intrin.h>
+// x86intrin.h would add 50,000 lines to nearly every source of the engine.
+#include <emmintrin.h>
+#include <x86gprintrin.h>
 
 #include <cstdint>
 
