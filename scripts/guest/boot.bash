@@ -33,7 +33,8 @@ accelerator() {
       echo '-accel kvm -cpu host' >"$dir/accelerator"
     else
       # QEMU 7.2 may leave wrong flags after cmpxchg16b, and the kernel then panics in its allocator.
-      echo '-accel tcg,thread=multi -cpu max,cx16=off' >"$dir/accelerator"
+      # With erms or fsrm, programs copy and clear memory by `rep movsb` and `rep stosb`, which QEMU runs byte by byte.
+      echo '-accel tcg,thread=multi -cpu max,cx16=off,erms=off,fsrm=off' >"$dir/accelerator"
     fi
   fi
   cat "$dir/accelerator"
