@@ -120,13 +120,11 @@ Offset SimFabric::on_its_way(ReplicaId from) const {
 
 void SimFabric::set_slowness(ReplicaId id, uint64_t factor) { node(id).slowness = factor; }
 
-uint64_t SimFabric::next_ns() const { return events_.empty() ? UINT64_MAX : events_.top().at_ns; }
+uint64_t SimFabric::next_ns() const { return events_.next_ns(); }
 
 void SimFabric::run_until(uint64_t now_ns) {
-  while (!events_.empty() && events_.top().at_ns <= now_ns) {
-    // The queue gives const access only; the event is popped before it can be seen again.
-    Event event = std::move(const_cast<Event&>(events_.top()));
-    events_.pop();
+  while (!events_.empty() && events_.next_ns() <= now_ns) {
+    const Agenda::Event event = events_.take_next();
     now_ns_ = event.at_ns;
     ++counters_.events;
     trace(event.order << 40);
@@ -147,7 +145,7 @@ uint64_t SimFabric::delay(uint64_t max_ns, ReplicaId at) {
 }
 
 void SimFabric::schedule(uint64_t after_ns, std::function<void()> run) {
-  events_.push({now_ns_ + after_ns, ++order_, std::move(run)});
+  events_.add({now_ns_ + after_ns, ++order_, std::move(run)});
 }
 
 bool SimFabric::application_store(ReplicaId id, const std::byte* address,

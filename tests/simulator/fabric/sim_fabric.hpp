@@ -14,12 +14,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <queue>
 #include <set>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include "tests/simulator/fabric/agenda.hpp"
 #include "tests/simulator/fabric/sim_random.hpp"
 #include "tests/simulator/memory/shadow_region.hpp"
 #include "transport/fabric.hpp"
@@ -140,14 +140,6 @@ class SimFabric {
   friend class SimHeartbeats;
   friend class SimStreams;
 
-  struct Event {
-    uint64_t at_ns;
-    uint64_t order;
-    std::function<void()> run;
-    bool operator>(const Event& other) const {
-      return at_ns != other.at_ns ? at_ns > other.at_ns : order > other.order;
-    }
-  };
   struct Line {
     uint64_t attachment = 0;  // 0: free
     uint32_t stamp = 0;       // tells events of an earlier use apart
@@ -254,7 +246,7 @@ class SimFabric {
   uint64_t now_ns_ = 0;
   uint64_t order_ = 0;
   uint64_t trace_ = 0xcbf29ce484222325u;
-  std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
+  Agenda events_;
   std::array<Node, kReplicaIdMax + 1> nodes_{};
   std::array<std::array<Link, kReplicaIdMax + 1>, kReplicaIdMax + 1> links_{};
   std::map<uint64_t, Attachment> attachments_;

@@ -152,21 +152,20 @@ World::~World() {
 // -----------------------------------------------------------------------------------------
 
 void World::after(uint64_t ns, std::function<void()> run) {
-  timed_.push({now_ns_ + ns, ++order_, std::move(run)});
+  timed_.add({now_ns_ + ns, ++order_, std::move(run)});
 }
 
 bool World::step(uint64_t until_ns) {
-  const uint64_t own_ns = timed_.empty() ? UINT64_MAX : timed_.top().at_ns;
+  const uint64_t own_ns = timed_.next_ns();
   const uint64_t next_ns = std::min(own_ns, fabric_->next_ns());
   if (next_ns > until_ns) return false;
   now_ns_ = std::max(now_ns_, next_ns);
   fabric_->run_until(now_ns_);
   if (own_ns <= now_ns_) {
-    std::function<void()> run = std::move(const_cast<Timed&>(timed_.top()).run);
+    const auto event = timed_.take_next();
     ++counters_.events;
-    trace_ = (trace_ ^ now_ns_ ^ timed_.top().order << 40) * 0x100000001b3u;
-    timed_.pop();
-    run();
+    trace_ = (trace_ ^ now_ns_ ^ event.order << 40) * 0x100000001b3u;
+    event.run();
   }
   if (look_) look_();
   return true;

@@ -10,7 +10,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <queue>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -18,6 +17,7 @@
 
 #include "core/control/failure_detector.hpp"
 #include "core/replication/replica.hpp"
+#include "tests/simulator/fabric/agenda.hpp"
 #include "tests/simulator/fabric/sim_fabric.hpp"
 #include "tests/simulator/memory/shadow_region.hpp"
 #include "tests/simulator/world/founding.hpp"
@@ -250,15 +250,6 @@ class World {
 
  private:
   class MachineOutbox;
-  struct Timed {
-    uint64_t at_ns;
-    uint64_t order;
-    std::function<void()> run;
-    bool operator>(const Timed& other) const {
-      return at_ns != other.at_ns ? at_ns > other.at_ns : order > other.order;
-    }
-  };
-
   void run_until_time(uint64_t until_ns);
   bool step(uint64_t until_ns);
   Code open_replica(Machine& m);
@@ -296,7 +287,7 @@ class World {
   Random random_;
   uint64_t now_ns_ = kMs;
   uint64_t order_ = 0;
-  std::priority_queue<Timed, std::vector<Timed>, std::greater<>> timed_;
+  transport::sim::Agenda timed_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::unique_ptr<SimFabric> fabric_;
   std::array<std::array<bool, 64>, 64> control_cut_{};
