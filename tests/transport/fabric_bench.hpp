@@ -39,7 +39,9 @@ class FabricBench {
   virtual ~FabricBench() = default;
   virtual Endpoint& endpoint(ReplicaId id) = 0;
   // The bytes that the replica's own processor finds in its ring.
-  virtual std::vector<std::byte> ring(ReplicaId id) = 0;
+  std::vector<std::byte> ring(ReplicaId id) { return {ring_data(id), ring_data(id) + kRingBytes}; }
+  // The same bytes in place, until the next call that changes this replica.
+  virtual const std::byte* ring_data(ReplicaId id) = 0;
   // The owner stores and persists, as recovery does.
   virtual void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) = 0;
   // An application stores at an address that claim() gave it, in time or too late.

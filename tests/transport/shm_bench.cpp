@@ -22,10 +22,7 @@ class ShmBench final : public FabricBench {
   }
 
   Endpoint& endpoint(ReplicaId id) override { return replica(id)->endpoint; }
-  std::vector<std::byte> ring(ReplicaId id) override {
-    const auto& region = *replica(id)->region;
-    return {region.ring_data(), region.ring_data() + region.geometry().ring_bytes};
-  }
+  const std::byte* ring_data(ReplicaId id) override { return replica(id)->region->ring_data(); }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id)->region->store_ring(at, bytes.data(), bytes.size());
     (void)replica(id)->region->persist_ring(at, bytes.size());  // memory never fails

@@ -41,9 +41,7 @@ class SimBench final : public FabricBench {
   }
 
   Endpoint& endpoint(ReplicaId id) override { return *process(id); }
-  std::vector<std::byte> ring(ReplicaId id) override {
-    return region(id)->ring_bytes_at(Offset{0}, kRingBytes);
-  }
+  const std::byte* ring_data(ReplicaId id) override { return region(id)->ring_data(); }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     region(id)->store_ring(at, bytes.data(), bytes.size());
     EXPECT_EQ(region(id)->persist_ring(at, bytes.size()), Code::ok);

@@ -30,10 +30,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
   }
 
   Endpoint& endpoint(ReplicaId id) override { return *node(id)->endpoint; }
-  std::vector<std::byte> ring(ReplicaId id) override {
-    const std::byte* const at = node(id)->region->ring_data();
-    return {at, at + kRingBytes};
-  }
+  const std::byte* ring_data(ReplicaId id) override { return node(id)->region->ring_data(); }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     node(id)->region->store_ring(at, bytes.data(), bytes.size());
     EXPECT_EQ(node(id)->region->persist_ring(at, bytes.size()), Code::ok);

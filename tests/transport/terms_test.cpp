@@ -90,11 +90,11 @@ class Terms {
     ASSERT_EQ(revoked, Code::ok);
     bench_.pass();
     const uint64_t persisted = persisted_of(leader, reported_.load());
-    const auto own = bench_.ring(writer);
+    const std::byte* const own = bench_.ring_data(writer);
     EXPECT_TRUE(alike(own, sealed, from.value, persisted))
         << "not all of " << from.value << " to " << persisted << " is there, which was reported "
         << "persisted";
-    EXPECT_TRUE(alike(bench_.ring(kB), sealed, 0, kRingBytes))
+    EXPECT_TRUE(alike(bench_.ring_data(kB), sealed, 0, kRingBytes))
         << "bytes of a grant that had ended became visible";
     count_missing(own, sealed, persisted, posted);
     leader.detach(kB);
@@ -140,20 +140,20 @@ class Terms {
     return known;
   }
 
-  static bool alike(const std::vector<std::byte>& a, const std::vector<std::byte>& b, uint64_t from,
+  static bool alike(const std::byte* a, const std::vector<std::byte>& b, uint64_t from,
                     uint64_t to) {
     while (from < to) {
       const uint64_t at = from % kRingBytes;
       const uint64_t n = std::min(to - from, kRingBytes - at);
-      if (std::memcmp(a.data() + at, b.data() + at, n) != 0) return false;
+      if (std::memcmp(a + at, b.data() + at, n) != 0) return false;
       from += n;
     }
     return true;
   }
 
   // Random bytes: one in 256 that did not arrive is what was there before.
-  void count_missing(const std::vector<std::byte>& own, const std::vector<std::byte>& sealed,
-                     uint64_t from, uint64_t to) {
+  void count_missing(const std::byte* own, const std::vector<std::byte>& sealed, uint64_t from,
+                     uint64_t to) {
     uint64_t missing = 0;
     for (uint64_t at = from; at < to; ++at) {
       missing += own[at % kRingBytes] != sealed[at % kRingBytes];

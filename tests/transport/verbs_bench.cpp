@@ -63,10 +63,7 @@ class VerbsBench final : public AdapterBench {
     if (connects_once_) get_acquainted();
     return *replica(id).endpoint;
   }
-  std::vector<std::byte> ring(ReplicaId id) override {
-    const std::byte* const at = replica(id).region->ring_data();
-    return {at, at + kRingBytes};
-  }
+  const std::byte* ring_data(ReplicaId id) override { return replica(id).region->ring_data(); }
   void store_own(ReplicaId id, Offset at, std::span<const std::byte> bytes) override {
     replica(id).region->store_ring(at, bytes.data(), bytes.size());
     EXPECT_EQ(replica(id).region->persist_ring(at, bytes.size()), Code::ok);
