@@ -16,6 +16,16 @@ bool has_place(const Machine& m, const log::Membership& view) {
   return !m.made_late || (view.view > kFoundingView && view.births[m.id.value] == m.birth);
 }
 
+// The votes count in the last view of the adopted log (P18). A leader may append a view of its own
+// in the very turn in which it begins to serve.
+const log::Membership& view_that_elected(const Machine& leader) {
+  const log::LogState& state = leader.replica->log();
+  const auto& views = state.views();
+  size_t last = views.size() - 1;
+  while (last > 0 && state.term_at(views[last].first) == leader.replica->leading()) --last;
+  return views[last].membership;
+}
+
 }  // namespace
 
 void Founding::shown(const Machine& m, const log::EntryView& entry) {
@@ -55,7 +65,7 @@ void Founding::answered(const Machine& from, const control::SealReply& reply) {
 }
 
 void Founding::led(const Machine& m) {
-  const log::Membership view = m.replica->status().membership;
+  const log::Membership& view = view_that_elected(m);
   const Votes& votes = votes_[m.replica->leading().value];
   ReplicaSet all = votes.with_place | votes.without;
   all.add(m.id);
