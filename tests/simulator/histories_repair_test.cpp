@@ -369,5 +369,55 @@ Outcome half_a_batch(uint64_t seed) {
 
 TEST(Batches_H16, ABatchIsAdoptedWholeOrNotAtAll) { over_seeds(1, 30, half_a_batch); }
 
+// A batch arrives in many frames, and the followers report each. The leader is lost as soon as it
+// has acknowledged the first entry as `replicated`, to the first attempt or to a retry.
+Outcome batch_in_many_frames(uint64_t seed, bool retried) {
+  WorldOptions options = quiet_machines(seed);
+  options.disks = false;
+  options.fabric.frame_bytes = options.fabric.stream_buffer_bytes = 1024;
+  World world(options);
+  Script script(world);
+  const uint8_t id = script.await_service();
+  const std::string text(500, 'x');
+  const std::vector<replication::Payload> payloads(12, std::as_bytes(std::span(text)));
+  for (uint64_t n = 1; n <= 1 + payloads.size(); ++n)
+    world.record({.what = What::submit, .id = {7, 1, n}, .digest = digest_of(payloads[0])});
+  // A leader takes a retry only after the first entry of the stream has committed.
+  bool begun = false, acknowledged = false;
+  EXPECT_EQ(world.submit(id, OneAppend{{7, 1, 1}, payloads[0]}, [&](const auto&) { begun = true; }),
+            Code::ok);
+  EXPECT_TRUE(world.run_until([&] { return begun; }, 20 * kMs));
+  const auto submit = [&](Durability level) {
+    std::vector<OnResolution> done(payloads.size(), [](const replication::Resolution&) {});
+    done[0] = [&, level](const replication::Resolution& resolved) {
+      if (resolved.code != Code::ok) return;
+      acknowledged = true;
+      world.record({.what = What::ack,
+                    .position = resolved.position.value,
+                    .term = resolved.term.value,
+                    .id = {7, 1, 2},
+                    .level = static_cast<uint64_t>(level)});
+    };
+    const replication::Submission batch{
+        {7, 1, 2}, payloads, 0, level, replication::Grouping::batch};
+    EXPECT_EQ(world.submit(id, batch, std::move(done)).code, Code::ok);
+  };
+  if (retried) submit(Durability::persisted);
+  submit(Durability::replicated);
+  EXPECT_TRUE(world.run_until([&] { return acknowledged; }, 20 * kMs));
+  world.kill(id);
+  script.await_service();
+  world.start(id);
+  return conclude(world);
+}
+
+TEST(Batches_H16, EntryIsReplicatedOnlyWithItsWholeBatch) {
+  over_seeds(1, 20, [](uint64_t seed) { return batch_in_many_frames(seed, false); });
+}
+
+TEST(Batches_H16, RetryIsReplicatedOnlyWithItsWholeBatch) {
+  over_seeds(1, 20, [](uint64_t seed) { return batch_in_many_frames(seed, true); });
+}
+
 }  // namespace
 }  // namespace caisson::simtest

@@ -6,6 +6,23 @@
 
 namespace caisson::replication {
 
+namespace {
+
+// The end of the batch that has the entry at `p`; the tail if that entry cannot be read.
+Offset end_of_batch_at(const log::LogState& state, Position p) {
+  const Offset tail = state.tail().end;
+  const auto before = state.cursor_at(Position{p.value - 1});
+  for (Offset at = before.has_value() ? before->end : tail; at < tail;) {
+    const log::EntryHeader header = log::load_header(state.ring().at(at));
+    if (!log::header_sound(header)) break;
+    at = at + log::entry_bytes(header.payload_bytes);
+    if ((header.flags & log::kFlagBatchEnd) != 0) return std::min(at, tail);
+  }
+  return tail;
+}
+
+}  // namespace
+
 Appends::Appends(Context& context, Term term, AppendQueue& queue, CommitCounter& counter,
                  const StandbyLimit& standbys, RingRoom& room, Writer& writer, Trimmer& trimmer,
                  const HandOver& hand_over)
@@ -26,7 +43,7 @@ void Appends::enqueue(const SingleAppend& s) {
   if (s.level == Durability::volatile_) [[unlikely]] {
     queue_.push_ready({s.tag, Code::ok, tail.position, term_});
   } else {
-    queue_.push(s.level, s.tag, tail.position, tail.end);
+    queue_.push(s.level, s.tag, tail.position, tail.end + s.following_bytes);
   }
 }
 
@@ -56,9 +73,8 @@ Code Appends::retry(const SingleAppend& s) {
   if (reached && s.level != Durability::all) {
     queue_.push_ready({s.tag, Code::ok, original.position, original.term});
   } else {
-    writer_.fan_staging();  // cursor_at() reads the ring
-    const auto cursor = c_.state.cursor_at(verdict.position);
-    const Offset end = cursor.has_value() ? cursor->end : c_.state.tail().end;
+    writer_.fan_staging();  // the next line reads the ring
+    const Offset end = end_of_batch_at(c_.state, verdict.position);
     queue_.push_duplicate(s.level, s.tag, original, end);
   }
   return Code::exists;
@@ -182,8 +198,12 @@ Taken Appends::submit_batch(const Submission& batch) {
     enqueue(SingleAppend::of(batch, 0));
     return {count};
   }
+  uint64_t following_bytes = 0;
+  for (const auto& payload : batch.payloads) following_bytes += log::entry_bytes(payload.size());
   for (uint32_t i = 0; i < count; ++i) {
     SingleAppend one = SingleAppend::of(batch, i);
+    following_bytes -= log::entry_bytes(one.payload.size());
+    one.following_bytes = following_bytes;
     one.batch_end = i + 1 == count;
     one.resolves = one.batch_end || !once;
     if (once) one.tag = batch.tag;

@@ -30,6 +30,9 @@ struct SingleAppend {
   View view;
   bool batch_end = true;  // false: commits only with the next one
   bool resolves = true;
+  // Of the later entries of its batch, in the ring. A new leader drops a batch that is not whole,
+  // so an entry reaches its level only with these (R5).
+  uint64_t following_bytes = 0;
 };
 
 inline tl::unexpected<Error> refused_claim(Code code) {
