@@ -73,8 +73,9 @@ Code Appends::retry(const SingleAppend& s) {
   if (reached && s.level != Durability::all) {
     queue_.push_ready({s.tag, Code::ok, original.position, original.term});
   } else {
-    writer_.fan_staging();  // the next line reads the ring
-    const Offset end = end_of_batch_at(c_.state, verdict.position);
+    writer_.fan_staging();  // end_of_batch_at() reads the ring
+    const bool waits_for_commit = s.level == Durability::persisted;
+    const Offset end = waits_for_commit ? Offset{} : end_of_batch_at(c_.state, verdict.position);
     queue_.push_duplicate(s.level, s.tag, original, end);
   }
   return Code::exists;
