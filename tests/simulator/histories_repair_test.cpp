@@ -402,7 +402,12 @@ Outcome batch_in_many_frames(uint64_t seed, bool retried) {
         {7, 1, 2}, payloads, 0, level, replication::Grouping::batch};
     EXPECT_EQ(world.submit(id, batch, std::move(done)).code, Code::ok);
   };
-  if (retried) submit(Durability::persisted);
+  if (retried) {
+    submit(Durability::persisted);
+    // The end that the leader finds for this retry must not count for the next batch.
+    const replication::Submission before{{7, 1, 1}, {payloads.data(), 1}, 0, Durability::all};
+    EXPECT_EQ(world.submit(id, before, {[](const replication::Resolution&) {}}).code, Code::ok);
+  }
   submit(Durability::replicated);
   EXPECT_TRUE(world.run_until([&] { return acknowledged; }, 20 * kMs));
   world.kill(id);

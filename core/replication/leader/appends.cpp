@@ -6,23 +6,6 @@
 
 namespace caisson::replication {
 
-namespace {
-
-// The end of the batch that has the entry at `p`; the tail if that entry cannot be read.
-Offset end_of_batch_at(const log::LogState& state, Position p) {
-  const Offset tail = state.tail().end;
-  const auto before = state.cursor_at(Position{p.value - 1});
-  for (Offset at = before.has_value() ? before->end : tail; at < tail;) {
-    const log::EntryHeader header = log::load_header(state.ring().at(at));
-    if (!log::header_sound(header)) break;
-    at = at + log::entry_bytes(header.payload_bytes);
-    if ((header.flags & log::kFlagBatchEnd) != 0) return std::min(at, tail);
-  }
-  return tail;
-}
-
-}  // namespace
-
 Appends::Appends(Context& context, Term term, AppendQueue& queue, CommitCounter& counter,
                  const StandbyLimit& standbys, RingRoom& room, Writer& writer, Trimmer& trimmer,
                  const HandOver& hand_over)
@@ -58,6 +41,23 @@ Code Appends::admit(uint64_t payload_bytes, uint32_t entries) {
   return room_.admit(end, entries);
 }
 
+// The end of the batch that has the entry at `p`; the tail if that entry cannot be read.
+Offset Appends::end_of_batch_at(Position p) {
+  if (walked_.first <= p && p <= walked_.last) return walked_.end;
+  const Offset tail = c_.state.tail().end;
+  const auto before = c_.state.cursor_at(Position{p.value - 1});
+  Offset at = before.has_value() ? before->end : tail;
+  for (Position last = p; at < tail; last = last + 1) {
+    const log::EntryHeader header = log::load_header(c_.state.ring().at(at));
+    if (!log::header_sound(header)) break;
+    at = at + log::entry_bytes(header.payload_bytes);
+    if ((header.flags & log::kFlagBatchEnd) == 0) continue;
+    walked_ = {p, last, std::min(at, tail)};
+    return walked_.end;
+  }
+  return tail;
+}
+
 Code Appends::retry(const SingleAppend& s) {
   // Wait until this client's newest session entry is committed. It may still be rolled back, so it
   // must not decide about an append. The table can roll back only one session per client.
@@ -75,7 +75,7 @@ Code Appends::retry(const SingleAppend& s) {
   } else {
     writer_.fan_staging();  // end_of_batch_at() reads the ring
     const bool waits_for_commit = s.level == Durability::persisted;
-    const Offset end = waits_for_commit ? Offset{} : end_of_batch_at(c_.state, verdict.position);
+    const Offset end = waits_for_commit ? Offset{} : end_of_batch_at(verdict.position);
     queue_.push_duplicate(s.level, s.tag, original, end);
   }
   return Code::exists;

@@ -77,6 +77,7 @@ class Appends {
   [[nodiscard]] Code admit_batch(uint64_t client, uint32_t count, uint64_t payload_bytes);
   [[nodiscard]] Code check(const SingleAppend& append);
   bool continues_run(const SingleAppend& append, uint64_t payload_max) const;
+  Offset end_of_batch_at(Position p);
   Code recognise(const SingleAppend& append, Code refusal);
   void write_for(const EntryIdentity& identity, log::Kind kind, Payload payload, uint64_t tag);
 
@@ -90,6 +91,11 @@ class Appends {
   Trimmer& trimmer_;
   const HandOver& hand_over_;
   const uint64_t staged_payload_max_;
+  // The last walk of end_of_batch_at(), which the other entries of a retried batch would repeat.
+  struct {
+    Position first, last;
+    Offset end;
+  } walked_;
 };
 
 }  // namespace caisson::replication
