@@ -209,8 +209,10 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
     const std::string copy = backup_file(backup, name);
     const auto opened = engine::open_backup(copy);
     if (!opened && opened.error().code == Code::amnesia) {
-      return fail(Code::damaged, copy + " is missing or incomplete, so this backup lacks log '" +
-                                     name + "': use another one");
+      return fail(
+          Code::damaged,
+          formatted("{} is missing or incomplete, so this backup lacks log '{}': use another one",
+                    copy, name));
     }
     if (!opened) return tl::unexpected(opened.error());
     const engine::CopiedLog& log = opened->log;
