@@ -82,6 +82,7 @@ step dpdk 'the engine over DPDK' over_dpdk
 step restart 'a cluster on one machine that loses its power' 'scripts/build release caisson_cli; scripts/guest/restart'
 step health 'the health under faults, on TCP and DPDK' \
   'scripts/build release caisson_cli caisson_dpdk; tests/health/faults tcp; tests/health/faults dpdk'
+step operations "the operator's campaign works" tests/operations/check
 
 step first-release 'a node of the first release' tests/released/mixed
 step last-release 'nodes of the last release, and a rolling upgrade' 'tests/released/neighbours; tests/released/rolling'

@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The procedures of the runbook, and the slips that people make in them.
+
+A chore runs beside a fault until its `yield`, and is finished once the fault has passed. It yields
+the promise that is at stake. A chore that ends before its `yield` was refused, or had no work.
+"""
+import shutil
+import signal
+import time
+from pathlib import Path
+from typing import Callable, Iterator
+
+from clients import Appender
+from cures import insist, mend, start_empty
+from judge import (PAUSE_S, expect, expect_appends, expect_durable, expect_entries, expect_log,
+                   expect_map, expect_service)
+from machine import Machine, cut_power
+from promises import Breach, Promise
+from record import Record
+from system import attempt, end, must, spawn, within
+from world import LINES_OF_A_RING, World
+
+Work = Iterator[Promise | None]
+Chore = Callable[[World], Work]
+CHORES: dict[str, Chore] = {}
+
+
+def chore(function: Chore) -> Chore:
+    CHORES[function.__name__] = function
+    return function
+
+
+def stop_one(world: World) -> Machine | None:
+    node = world.at_hand()[0]
+    if not world.may_stop(node):
+        return None
+    node.stop()
+    return node
+
+
+@chore
+def move_the_lead(world: World) -> Work:
+    world.tell("leader", "transfer", "--to", world.chance.choice(world.voters), timeout_s=3)
+    yield None
+
+
+@chore
+def restart_in_turn(world: World) -> Work:
+    for node in world.at_hand():
+        if not world.may_stop(node):
+            return
+        node.stop()
+        expect_appends(world, Promise.GREEN, 20)
+        node.start()
+    yield None
+
+
+@chore
+def replace_machines(world: World) -> Work:
+    """Destroys one machine after the other, as long as the health says that the logs survive it."""
+    def replace(nodes: list[Machine]) -> None:
+        for node in nodes:
+            if not world.survives():
+                return
+            world.say(f"the health says that machine {node} may be destroyed, so it is")
+            node.destroy()
+            expect_appends(world, Promise.GREEN, 20)
+            start_empty(world, node)
+            insist(world, "member", "replace", "--replica", node, "--by", node)
+            within(5, world.survives)
+
+    replace(world.at_hand()[:1])
+    yield Promise.GREEN
+    within(PAUSE_S, world.survives)
+    replace(world.at_hand())
+
+
+@chore
+def remove_a_voter(world: World) -> Work:
+    """Beside a fault, this is the wrong one."""
+    node = world.at_hand()[0]
+    world.tell("member", "remove", "--replica", node, timeout_s=5)
+    yield Promise.SLIP
+    insist(world, "member", "add", "--replica", node)
+
+
+@chore
+def trim(world: World) -> Work:
+    # The mirror and the readers have passed this position.
+    through = world.chance.randint(0, world.everywhere // 2)
+    if through > world.main.trimmed:
+        world.main.trimmed = through  # also a trim that fails may take effect
+        world.tell("trim", "--through", through, timeout_s=3)
+        yield None
+
+
+def expect_restore(world: World, backup: Path, through: int) -> None:
+    restored = world.desk.path / "restored"
+    persistence = ["--persistence", "disk"] if world.chance.random() < 0.5 else []
+    done = attempt("caisson", "restore", "--from", backup, "--dir", restored, "--replicas", 1,
+                   "--ring-bytes", "2MiB", *persistence)
+    expect(done, Promise.SUCCESS, f"a backup cannot be restored ({done})")
+    config = restored / "replica-1/node.toml"
+    if '"disk"' in config.read_text():
+        expect_durable(world, "restore")
+    elif "emulated" not in done.output + done.errors:
+        world.breaches.append(Breach(Promise.SUCCESS, "restore gives up the disks in silence"))
+    node = spawn("caisson", "node", "--config", config, log=Path("logs/restored"))
+    try:
+        expect_entries({at: line for at, line in world.main.owed().items() if at <= through},
+                       Promise.SUCCESS, "a restored log", "--config", restored / "client.toml")
+    finally:
+        end(node)
+    shutil.rmtree(restored)
+
+
+@chore
+def back_up(world: World) -> Work:
+    backup = world.desk.path / "backup"
+    made = world.tell("backup", "make", "--to", backup, "--json", at=world.at_hand()[0])
+    if made:
+        expect_durable(world, "backup make")
+        if not made.json()["warnings"]:
+            expect_restore(world, backup, max(world.everywhere, made.json()["logs"][0]["through"]))
+        shutil.rmtree(backup)
+        yield None
+
+
+@chore
+def renew_certificates(world: World) -> Work:
+    renewed = {node: world.files / f"node-{node}/node.crt" for node in world.at_hand()}
+    must("caisson", "cert", "renew", "--authority", world.files / "authority", *renewed.values())
+    expect_durable(world, "cert renew")
+    for node, file in renewed.items():
+        shutil.copy(file, node.home)
+        if world.ask("status", "--replica", node):  # SIGHUP ends a process that is just starting
+            node.send(signal.SIGHUP)
+    yield None
+
+
+@chore
+def decide_on_orphans(world: World) -> Work:
+    yield Promise.SUCCESS
+    for node in world.voters:
+        listed = node.caisson("salvage", "list", "--log", "main", "--replica", node, "--json")
+        for record in listed.json()["logs"][0]["replicas"][0].get("records", []) if listed else []:
+            verb = "resubmit" if record["absent"] == record["data_entries"] > 0 else "discard"
+            world.tell("salvage", verb, "--replica", node, "--record", record["record"], at=node)
+
+
+@chore
+def take_over(world: World) -> Work:
+    """The voters' site is lost as soon as the fault has passed, and returns later."""
+    standby = world.standby
+    assert standby
+    yield Promise.SUCCESS
+    cut_power(world.voters, 0.5)
+    world.stop_clients()
+    standby.stop()
+    promoted = world.tell("standby", "promote", "--i-accept-loss", "--json", at=standby)
+    expect(promoted, Promise.SLIP, f"the standby cannot take over ({promoted})")
+    loss = {log["log"]: log["loss"] for log in promoted.json()["logs"]}
+    for record in world.records:
+        record.give_up(loss[record.log]["from"], loss[record.log]["through"])
+    world.keys = {key: at for key, at in world.keys.items() if at < loss["map"]["from"]}
+    standby.start()
+    world.start_clients()
+    if world.mirror:
+        world.mirror.destroy()
+        world.mirror.start()
+    expect_service(world, Promise.SUCCESS)
+    for node in world.voters:
+        if world.tell("member", "readmit", at=node):
+            node.start()
+        else:
+            start_empty(world, node)
+        insist(world, "member", "add", "--replica", node)
+    insist(world, "leader", "transfer", "--to", world.voters[0])
+    insist(world, "member", "remove", "--replica", standby)
+    insist(world, "member", "add", "--replica", standby, "--standby")
+
+
+@chore
+def recover_needlessly(world: World) -> Work:
+    """Lets a stale replica go on alone, while a majority answers."""
+    if node := stop_one(world):
+        expect_appends(world, Promise.GREEN, 20)
+        recovered = world.tell("member", "recover", "--i-accept-loss", at=node)
+        expect(not recovered, Promise.SLIP, "member recover overrules a majority that answers")
+        node.start()
+        yield Promise.SLIP
+
+
+@chore
+def retain_on_one_node(world: World) -> Work:
+    if node := stop_one(world):
+        node.set_key("main", "retention_bytes", "1 MiB")
+        node.start()
+        within(10, lambda: world.tell("leader", "transfer", "--to", node, timeout_s=3))
+        expect_appends(world, Promise.SLIP, LINES_OF_A_RING)
+        time.sleep(3)  # for a trim that must not come
+        expect_log(world.main, Promise.SLIP)
+        yield Promise.SLIP
+        node.stop()
+        node.set_key("main", "retention_bytes", None)
+        node.start()
+
+
+@chore
+def forget_a_mount(world: World) -> Work:
+    if node := stop_one(world):
+        node.vault.unmount()
+        node.start()
+        if within(10, lambda: node and node.segments() and world.health()["level"] == "green"):
+            world.breaches.append(Breach(
+                Promise.GREEN, "a node begins its archive anew under a mount point, and is green"))
+        node.stop()
+        shutil.rmtree(node.vault.path / "archive", ignore_errors=True)
+        node.vault.mount()
+        node.start()
+        yield Promise.SLIP
+
+
+@chore
+def create_again(world: World) -> Work:
+    if node := stop_one(world):
+        world.tell("node", "--create", "--no-start", at=node)
+        node.start()
+        yield Promise.SLIP
+        mend(world)
+
+
+@chore
+def trim_the_map(world: World) -> Work:
+    world.tell("trim", "--log", "map", "--through", max(world.keys.values()), timeout_s=3)
+    yield Promise.SLIP
+
+
+@chore
+def append_to_the_map(world: World) -> Work:
+    record = Record("map")
+    appender = Appender(next(world.names), record, 0.1)
+    for _ in range(3):
+        appender.burst(LINES_OF_A_RING // 10)
+        time.sleep(1)  # a refusal is as good as an acknowledgement
+        expect_map(world, Promise.SLIP)
+    appender.close()
+    try:
+        expect_log(record, Promise.SLIP)
+    except Breach as breach:
+        world.breaches.append(breach)
+    yield Promise.SLIP
