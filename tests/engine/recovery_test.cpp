@@ -223,7 +223,9 @@ TEST(Takeover, AStandbyTakesOverOnceItsPrimaryIsGoneForSure) {
         now.learners == it ? MemberChange{.standby = it} : MemberChange{.learn = it}, 0);
     return false;
   }));
-  ASSERT_EQ(led.appender->append(bytes_of("kept")).code, Code::ok);
+  // The standby may have to answer a seal first, and a waiting append would turn only the leader.
+  ASSERT_TRUE(led.cluster.until(
+      [&] { return led.appender->append_async(bytes_of("kept"), 0) == Code::ok; }));
   ASSERT_TRUE(led.cluster.until([&] { return led.cluster.contents(kStandby).size() == 1; }));
   led.appender.reset();
   const EngineOptions options = led.cluster.options(kStandby);
