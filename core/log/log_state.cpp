@@ -48,7 +48,7 @@ void LogState::reset(const Cursor& trim, const ViewRun& view) {
   views_.assign(1, view);
   checkpoint_ = Position{0};
   pending_last_ = kNoPosition;
-  streams_.clear();
+  streams_.clear(trim.position);
   names_.reset(trim.position);
   time_marks_.rollback(Position{0});
   for (uint64_t i = 0; i <= index_mask_; ++i)

@@ -27,8 +27,16 @@ StreamTable::Recollection StreamTable::recall(const EntryIdentity& identity,
     if (known.incarnation == identity.incarnation) return {Is::other, Position{known.position}};
     taken |= known.incarnation == now.incarnation;
   }
-  // True if the table still has every entry of this client.
-  const bool whole = entry->count <= mask_ && entry->first_position != Position{0};
+  const bool from_its_start =
+      entry->first_position > knows_all_from_ &&
+      !(may_have_forgotten(identity.client) && identity.incarnation <= floor_);
+  const Slot first = entry->count != 0 ? slot(*entry, oldest) : Slot{};
+  const bool from_before =
+      first.position != 0 && std::pair(first.incarnation, first.sequence) <=
+                                 std::pair(identity.incarnation, identity.sequence);
+  // True if the table still has every entry of this client that could be this one.
+  const bool whole = entry->count <= mask_ && entry->first_position != Position{0} &&
+                     (from_its_start || from_before);
   const Run& before = entry->before;
   const bool never = identity.incarnation == before.stream.incarnation &&
                      identity.sequence > before.stream.last_sequence &&

@@ -147,7 +147,8 @@ void StreamTable::rollback(Position tail) {
   }
 }
 
-void StreamTable::clear() {
+void StreamTable::clear(Position trimmed) {
+  knows_all_from_ = Position{trimmed == Position{} ? 0 : UINT64_MAX};
   last_ = nullptr;
   streams_.clear();
   carried_.clear();
@@ -361,6 +362,7 @@ void StreamTable::merge(const CarriedStream& stream, std::span<const CarriedSlot
 }
 
 void StreamTable::settle(Position first) {
+  knows_all_from_ = std::min(knows_all_from_, first);
   floor_ = std::max(floor_, carried_floor_);
   forgot_named_ |= carried_forgot_named_;
   std::sort(carried_.begin(), carried_.end());

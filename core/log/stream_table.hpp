@@ -84,7 +84,7 @@ class StreamTable {
 
   // Forgets everything above `tail`.
   void rollback(Position tail);
-  void clear();
+  void clear(Position trimmed = {});  // it will not see the entries through `trimmed`
 
   struct Stream {
     uint32_t incarnation = 0;
@@ -193,6 +193,7 @@ class StreamTable {
   const uint32_t streams_max_;
   const uint64_t mask_;
   std::unordered_map<uint64_t, Entry> streams_;
+  Position knows_all_from_;  // a client that it has met earlier may have trimmed entries
   uint32_t floor_ = 0;
   uint32_t carried_floor_ = 0;
   bool forgot_named_ = false;  // a named stream was, or may have been, forgotten
