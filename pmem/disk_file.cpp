@@ -45,9 +45,8 @@ int write_whole(int fd, uint64_t at, std::span<iovec> parts) {
 
 std::string disk_fault_text(int error) {
   const bool full = error == ENOSPC || error == EDQUOT;
-  const std::string why =
-      error == ETIMEDOUT ? "a flush has not ended in time" : std::system_category().message(error);
-  return "its disk has failed (" + why + "), and the replica takes part in nothing: " +
+  return "its disk has failed (" + std::system_category().message(error) +
+         "), and the replica takes part in nothing: " +
          (full ? "free some space" : "look after the disk") +
          ", and start the node again. The entries on the disk are kept";
 }
@@ -119,8 +118,7 @@ bool DiskFile::flush_ended() {
   if (!busy()) return true;
   const uint64_t now_ns = monotonic_ns();
   taken_ns_ += std::min(now_ns - std::exchange(looked_ns_, now_ns), kLookGapMaxNs);
-  if (taken_ns_ >= limits_.fails_after_ns) fail_with(ETIMEDOUT);
-  return error() != 0;
+  return false;
 }
 
 bool DiskFile::hangs() const { return busy() && taken_ns_ >= limits_.hangs_after_ns; }

@@ -31,7 +31,6 @@ class DiskFile final : public Disk {
   };
   struct Limits {
     uint64_t hangs_after_ns = 1'000'000'000;
-    uint64_t fails_after_ns = 30'000'000'000;  // with ETIMEDOUT
   };
 
   // Locks the file. Codes of FileRegion::open().

@@ -19,6 +19,7 @@ namespace caisson::engine {
 namespace {
 
 constexpr uint64_t kNsPerMs = 1'000'000;
+constexpr uint64_t kDiskHangsAfterNs = 5'000 * kNsPerMs;
 
 uint64_t distance(Offset from, Offset to) { return to > from ? to - from : 0; }
 
@@ -195,6 +196,11 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   status.outstanding_max = options_.outstanding_max;
   status.orphans.area_bytes = options_.salvage_bytes;
   status.poison.deleted = file_deleted();
+  if (parts_.flushes != nullptr && parts_.flushes->open_ns() >= kDiskHangsAfterNs) {
+    status.disk_fault =
+        "its disk hangs, and the replica takes part in nothing: look after the disk. The replica "
+        "goes on by itself once the flush has ended";
+  }
   if (const log::Recovered& was = parts_.recovered; was.view.value != 0)
     status.recovered = {was.view, was.loss_from, Position{was.position.value - 1}};
   status.state_transfer = state_status_();
