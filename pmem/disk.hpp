@@ -24,6 +24,12 @@ class Disk {
   // Returns 0 or an errno. Only while no flush is under way.
   [[nodiscard]] virtual int read(uint64_t at, std::span<std::byte> out) = 0;
 
+  // The same without a wait. EINPROGRESS: repeat the call, also if a flush has begun since.
+  [[nodiscard]] virtual int try_read(uint64_t at, std::span<std::byte> out) {
+    return read(at, out);
+  }
+  // Says where the ring and the salvage area lie in memory, for a disk that has to be written anew.
+  virtual void keep_copy_of(std::span<const Write> /*memory*/) {}
   // Begins a flush: these writes, and then the command that makes all writes so far persistent.
   // One at a time, and none after a failure. The list and its bytes stay until the flush has ended.
   virtual void begin_flush(std::span<const Write> writes) = 0;

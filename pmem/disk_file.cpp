@@ -15,6 +15,7 @@
 
 #include "base/clock.hpp"
 #include "base/own_thread.hpp"
+#include "base/unheld_read.hpp"
 
 namespace caisson::pmem {
 
@@ -61,10 +62,16 @@ Result<std::unique_ptr<DiskFile>> DiskFile::open(const std::string& path, Hooks 
   const int fd = (*file)->fd();
   // A copy, or a run with emulated persistence, may have left the file in the page cache.
   if (::fsync(fd) != 0) return tl::unexpected(os_error("cannot flush region", path, errno));
+  std::vector<std::byte> front(RegionLayout((*file)->geometry()).salvage_at);
+  // A block that cannot be read stays blank, like a slot that was never written.
+  for (size_t at = 0; at < front.size(); at += kBlockBytes)
+    static_cast<void>(!::pread(fd, &front[at], kBlockBytes, static_cast<off_t>(at)));
   (void)::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
   // Where the file system refuses this, the same writes go through the page cache.
   (void)::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_DIRECT);
   std::unique_ptr<DiskFile> disk(new DiskFile(std::move(*file), std::move(hooks), limits));
+  disk->front_ = std::move(front);
+  disk->file_bytes_ = static_cast<uint64_t>(::lseek(fd, 0, SEEK_END));
   disk->thread_ = own_thread("caisson-disk", [raw = disk.get()] { raw->run(); });
   return disk;
 } catch (const std::system_error& error) {
@@ -103,6 +110,26 @@ int DiskFile::read(uint64_t at, std::span<std::byte> out) {
 
 // ---- The owner ----
 
+int DiskFile::try_read(uint64_t at, std::span<std::byte> out) {
+  const std::lock_guard lock(mutex_);
+  if (!reading_) {
+    reading_ = {at, out, EINPROGRESS};
+    begun_.notify_one();
+  }
+  const int result = reading_->result;
+  if (result != EINPROGRESS) reading_.reset();
+  return result;
+}
+
+void DiskFile::look_at_size() {
+  if (const uint64_t now = rewrites_.load(); std::exchange(rewrites_told_, now) != now)
+    hooks_.warn(file_->path() + " was cut short, and is written anew from memory: find out why");
+  if (error() != 0 || !cut_short()) return;
+  const std::lock_guard lock(mutex_);
+  rewrite_due_ = true;
+  begun_.notify_one();
+}
+
 void DiskFile::begin_flush(std::span<const Write> writes) {
   looked_ns_ = monotonic_ns();
   taken_ns_ = 0;
@@ -125,7 +152,8 @@ bool DiskFile::hangs() const { return busy() && taken_ns_ >= limits_.hangs_after
 
 bool DiskFile::idle_within(uint64_t ns) {
   std::unique_lock lock(mutex_);
-  return ended_.wait_for(lock, std::chrono::nanoseconds(ns), [this] { return !busy(); });
+  return ended_.wait_for(lock, std::chrono::nanoseconds(ns),
+                         [this] { return !busy() && !rewrite_due_; });
 }
 
 void DiskFile::await_flush() {
@@ -144,20 +172,67 @@ void DiskFile::fail_with(int error) {
 // ---- The disk's thread ----
 
 void DiskFile::run() {
+  const auto read_due = [this] { return reading_ && reading_->result == EINPROGRESS; };
   for (;;) {
     std::unique_lock lock(mutex_);
-    begun_.wait(lock, [this] { return stop_ || busy(); });
-    if (!busy()) return;
+    begun_.wait(lock, [&] { return stop_ || busy() || rewrite_due_ || read_due(); });
+    const bool flushes = busy();
+    if (!flushes && !rewrite_due_) {
+      if (stop_) return;
+      lock.unlock();
+      const int result = read(reading_->at, reading_->out);
+      lock.lock();
+      reading_->result = result;
+      continue;
+    }
+    const auto writes = flushes ? writes_ : std::span<const Write>();
     lock.unlock();
-    const int error = hooks_.flushes->time([this] { return write_and_flush(writes_); });
-    if (error != 0) fail_with(error);
+    if (error() == 0) fail_with(hooks_.flushes->time([&] { return flush_whole_file(writes); }));
     lock.lock();
-    busy_.store(false, std::memory_order_release);
+    rewrite_due_ = false;
+    if (flushes) busy_.store(false, std::memory_order_release);
     const bool told = !stop_;
     lock.unlock();
     ended_.notify_one();
     if (told) hooks_.flush_ended();
   }
+}
+
+// Unlike fstat(), this does not make the next write change the file's times.
+bool DiskFile::cut_short() const {
+  return static_cast<uint64_t>(::lseek(file_->fd(), 0, SEEK_END)) < file_bytes_;
+}
+
+// It looks before the writes, too, because they may give the file its size back.
+int DiskFile::flush_whole_file(std::span<const Write> writes) {
+  int error = cut_short() ? write_anew() : 0;
+  if (error == 0) error = write_and_flush(writes);
+  for (const Write& write : writes) {
+    if (write.at < front_.size()) std::ranges::copy(write.bytes, &front_[write.at]);
+  }
+  return error == 0 && cut_short() ? write_anew() : error;
+}
+
+// The front comes last, so that no start takes a part of the file for a whole one.
+// The owner may store meanwhile, and its next flush writes these bytes again.
+int DiskFile::write_anew() {
+  struct alignas(kBlockBytes) Piece : std::array<std::byte, size_t{1} << 20> {};
+  const auto piece = std::make_unique<Piece>();
+  int error = ::ftruncate(file_->fd(), 0) == 0 && ::fsync(file_->fd()) == 0 ? 0 : errno;
+  const auto put = [&](const Write& write) {
+    [[maybe_unused]] const UnheldRead unheld;
+    for (size_t at = 0; error == 0 && at < write.bytes.size(); at += piece->size()) {
+      iovec part{piece->data(), std::min(piece->size(), write.bytes.size() - at)};
+      std::memcpy(part.iov_base, &write.bytes[at], part.iov_len);
+      error = write_whole(file_->fd(), write.at + at, {&part, 1});
+    }
+  };
+  std::ranges::for_each(memory_, put);
+  if (error == 0 && ::ftruncate(file_->fd(), static_cast<off_t>(file_bytes_)) != 0) error = errno;
+  if (error == 0) error = write_and_flush({});
+  put({0, front_});
+  if (error == 0) ++rewrites_;
+  return error == 0 ? write_and_flush({}) : error;
 }
 
 // Writes that adjoin on the disk become one request.

@@ -7,8 +7,10 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/time_histogram.hpp"
 #include "pmem/disk.hpp"
@@ -28,6 +30,7 @@ class DiskFile final : public Disk {
     std::function<void(uint64_t waited_ns)> while_waiting = [](uint64_t) {};
     // Times each flush together with its writes.
     std::shared_ptr<FlushTimer> flushes = std::make_shared<FlushTimer>();
+    std::function<void(const std::string&)> warn = [](const std::string&) {};
   };
   struct Limits {
     uint64_t hangs_after_ns = 1'000'000'000;
@@ -45,8 +48,14 @@ class DiskFile final : public Disk {
   FileRegion& file() const { return *file_; }
   // Waits a little for the flush under way. False: it may still write, so the lock has to stay.
   bool finish();
+  // [one thread] Has a file that was cut short written anew, without a wait for the next flush.
+  void look_at_size();
 
   int read(uint64_t at, std::span<std::byte> out) override;
+  int try_read(uint64_t at, std::span<std::byte> out) override;
+  void keep_copy_of(std::span<const Write> memory) override {
+    memory_.assign(memory.begin(), memory.end());
+  }
   void begin_flush(std::span<const Write> writes) override;
   bool flush_ended() override;
   void await_flush() override;
@@ -60,12 +69,21 @@ class DiskFile final : public Disk {
   bool idle_within(uint64_t ns);
   void fail_with(int error);
   void run();
+  int flush_whole_file(std::span<const Write> writes);
+  bool cut_short() const;
+  int write_anew();
   int write_and_flush(std::span<const Write> writes) const;
 
   const std::unique_ptr<FileRegion> file_;
   const Hooks hooks_;
   const Limits limits_;
   std::atomic<int> error_{0};
+  std::atomic<uint64_t> rewrites_{0};
+  uint64_t rewrites_told_ = 0;  // by look_at_size()
+  uint64_t file_bytes_ = 0;
+  // All that the file has to hold: the bytes before the salvage area, and the rest.
+  std::vector<std::byte> front_;
+  std::vector<Write> memory_;
   // Of the owner: how long it has seen the flush under way, without its own pauses.
   uint64_t looked_ns_ = 0;
   uint64_t taken_ns_ = 0;
@@ -76,6 +94,13 @@ class DiskFile final : public Disk {
   std::span<const Write> writes_;
   std::atomic<bool> busy_{false};
   bool stop_ = false;
+  bool rewrite_due_ = false;
+  struct Reading {
+    uint64_t at;
+    std::span<std::byte> out;
+    int result;
+  };
+  std::optional<Reading> reading_;
   std::thread thread_;
 };
 

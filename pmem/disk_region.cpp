@@ -3,6 +3,7 @@
 #include "pmem/disk_region.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <utility>
 
@@ -85,6 +86,31 @@ Code DiskRegion::persist_ring(Offset at, uint64_t n) {
 Code DiskRegion::write_again(Offset at, uint64_t n) {
   adopt_ring(at, n);
   return persist_stores();
+}
+
+uint64_t DiskRegion::place_of(Offset at) const {
+  const auto [ring_bytes, segment_bytes, salvage_bytes] = geometry();
+  const uint64_t in_ring = at.value & (ring_bytes - 1);
+  return layout_.segments_at[in_ring / segment_bytes] + in_ring % segment_bytes;
+}
+
+bool DiskRegion::unreadable(Offset at, uint64_t n) const {
+  for (Offset block{block_of(at.value)}; block < at + n; block = block + kBlockBytes) {
+    if (std::ranges::count(unreadable_, place_of(block)) != 0) return true;
+  }
+  return false;
+}
+
+Code DiskRegion::compare_with_disk(Offset at, uint64_t n) {
+  advance();
+  if (flushing_ && !comparing_) return Code::again;
+  const uint64_t skipped = at.value % kBlockBytes;
+  const int error = disk_->try_read(place_of(at) - skipped,
+                                    std::span(compared_).first(round_up(skipped + n, kBlockBytes)));
+  comparing_ = error == EINPROGRESS;
+  if (comparing_) return Code::again;
+  const std::byte* const own = ring_.data() + (at.value & (geometry().ring_bytes - 1));
+  return error == 0 && std::memcmp(&compared_[skipped], own, n) == 0 ? Code::ok : Code::damaged;
 }
 
 // ---- Flushes ----

@@ -50,6 +50,9 @@ class DiskRegion final : public MappableRegion {
   Code superblock_state() override;
   Code await_superblock() override;
   Code write_again(Offset at, uint64_t n) override;
+  bool unreadable(Offset at, uint64_t n) const override;
+  size_t unreadable_blocks() const { return unreadable_.size(); }
+  Code compare_with_disk(Offset at, uint64_t n) override;
   bool hangs() const override { return disk_->hangs(); }
   int disk_error() const override { return disk_->error(); }
   std::span<const std::byte> salvage() const override;
@@ -82,6 +85,8 @@ class DiskRegion final : public MappableRegion {
 
   DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout);
   Result<void> reserve_memory(const std::string& name);
+  uint64_t place_of(Offset at) const;  // on the disk
+  int read_around_faults(uint64_t at, std::span<std::byte> out);
   int read_all();
   int read_salvage();
   void adopt_unnamed(Offset at, uint64_t n);
@@ -97,7 +102,10 @@ class DiskRegion final : public MappableRegion {
 
   const DiskLayout layout_;
   Front front_;
-  SlotFile memory_;  // of the ring
+  alignas(kBlockBytes) std::array<std::byte, kComparedBytesMax> compared_;
+  bool comparing_ = false;
+  std::vector<uint64_t> unreadable_;  // the places of blocks
+  SlotFile memory_;                   // of the ring
   RingMapping ring_;
   std::byte* salvage_ = nullptr;
 

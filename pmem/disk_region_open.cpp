@@ -18,6 +18,8 @@ namespace caisson::pmem {
 namespace {
 
 constexpr uint64_t kReadBytes = uint64_t{1} << 20;
+// A disk with more has failed as a whole, and each attempt may take seconds.
+constexpr size_t kUnreadableBlocksMax = 64;
 // The ring is one slot of its memory.
 constexpr std::array<uint32_t, 1> kOnlySlot{0};
 
@@ -83,11 +85,32 @@ Result<void> DiskRegion::reserve_memory(const std::string& name) {
                 name, ring_bytes, std::strerror(errno)));
 }
 
+// Zeros stand for a bad sector, which the scans then treat like other corrupt bytes.
+int DiskRegion::read_around_faults(uint64_t at, std::span<std::byte> out) {
+  const int error = disk_->read(at, out);
+  const bool of_medium = error == EIO || error == ENODATA || error == EILSEQ;
+  if (!of_medium || unreadable_.size() == kUnreadableBlocksMax) return error;
+  if (out.size() == kBlockBytes) {
+    std::ranges::fill(out, std::byte{0});
+    unreadable_.push_back(at);
+    return 0;
+  }
+  const size_t half = out.size() / kBlockBytes / 2 * kBlockBytes;
+  const int first = read_around_faults(at, out.first(half));
+  return first != 0 ? first : read_around_faults(at + half, out.subspan(half));
+}
+
 int DiskRegion::read_all() {
-  int error = disk_->read(layout_.superblock_at, {front_.block(0).data(), 2 * kBlockBytes});
+  int error = read_around_faults(layout_.superblock_at, {front_.block(0).data(), 2 * kBlockBytes});
+  if (unreadable_.size() == 2) return EIO;  // the fault may pass, so this is no amnesia
   const uint64_t segment_bytes = geometry().segment_bytes;
-  for (size_t i = 0; i < layout_.segments_at.size() && error == 0; ++i)
-    error = disk_->read(layout_.segments_at[i], {ring_.data() + i * segment_bytes, segment_bytes});
+  std::vector<Disk::Write> memory{{layout_.salvage_at, salvage()}};
+  for (size_t i = 0; i < layout_.segments_at.size() && error == 0; ++i) {
+    const std::span segment(ring_.data() + i * segment_bytes, segment_bytes);
+    error = read_around_faults(layout_.segments_at[i], segment);
+    memory.push_back({layout_.segments_at[i], segment});
+  }
+  disk_->keep_copy_of(memory);
   return error == 0 ? read_salvage() : error;
 }
 
@@ -95,7 +118,8 @@ int DiskRegion::read_salvage() {
   const uint64_t bytes = geometry().salvage_bytes;
   for (uint64_t at = 0; at < bytes; at += kReadBytes) {
     const std::span piece(salvage_ + at, std::min(kReadBytes, bytes - at));
-    if (const int error = disk_->read(layout_.salvage_at + at, piece); error != 0) return error;
+    if (const int error = read_around_faults(layout_.salvage_at + at, piece); error != 0)
+      return error;
     const bool blank =
         piece[0] == std::byte{0} && std::memcmp(&piece[0], &piece[1], piece.size() - 1) == 0;
     if (blank) ::madvise(piece.data(), piece.size(), MADV_DONTNEED);

@@ -85,6 +85,12 @@ class Region {
   // Makes sure that the media hold these bytes of the ring as they were found at the opening. A
   // disk may show bytes that an earlier process has failed to flush.
   [[nodiscard]] virtual Code write_again(Offset /*at*/, uint64_t /*n*/) { return Code::ok; }
+  // A part of these bytes could not be read at the opening, and zeros stand for it.
+  virtual bool unreadable(Offset /*at*/, uint64_t /*n*/) const { return false; }
+  // Compares persisted bytes of the ring with their copy on a disk. They cross no end of a segment,
+  // and no multiple of kComparedBytesMax. again: repeat the call later · damaged: they differ.
+  static constexpr uint64_t kComparedBytesMax = uint64_t{64} << 10;
+  [[nodiscard]] virtual Code compare_with_disk(Offset /*at*/, uint64_t /*n*/) { return Code::ok; }
   // A flush has been under way for so long that no caller should begin to wait for another one.
   virtual bool hangs() const { return false; }
   // The errno with which a disk has failed; 0: none has. The bytes on it are as after a power cut.

@@ -243,8 +243,8 @@ void Housekeeper::tell(const Event& event) {
           event.committed.value);
     case Event::Kind::corrupt:
       return logger_->error(
-          "log {}: {} entries have become corrupt since the start. They are copied from a peer "
-          "that has them. Look after the memory",
+          "log {}: {} entries have become corrupt since the start. They are repaired from a sound "
+          "copy. Look after the memory, or the disk",
           log, event.at);
     case Event::Kind::repaired:
       return logger_->warn("log {}: {} corrupt entries are repaired", log, event.at);

@@ -121,11 +121,13 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
     if (poller.still_ns() != 0) poller.note_alive(poller.clock().now_ns());  // 0: during a scan
     if (waited_ns < options_.suspect_after_us * 1000) fabric_->beat_only(index);
   };
+  const auto warn = [keeper = housekeeper_.get()](const auto& text) { keeper->say(true, text); };
   const bool on_disk = options_.persistence == PersistenceMode::disk;
   const auto flushes = on_disk ? std::make_shared<FlushTimer>() : nullptr;
-  auto backend = on_disk ? open_disk_backend(options_, log, *fabric_, index,
-                                             {[&poller] { poller.hint(); }, while_waiting, flushes})
-                         : open_log_backend(options_, log, fabric_.get(), index);
+  auto backend =
+      on_disk ? open_disk_backend(options_, log, *fabric_, index,
+                                  {[&poller] { poller.hint(); }, while_waiting, flushes, warn})
+              : open_log_backend(options_, log, fabric_.get(), index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);

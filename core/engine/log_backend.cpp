@@ -229,6 +229,7 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
 Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOptions& log,
                                      Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks) {
   const std::string path = region_path(options.directory, log.name);
+  const auto warn = hooks.warn;
   auto opened = pmem::DiskFile::open(path, std::move(hooks), {});
   if (!opened) return tl::unexpected(opened.error());
   pmem::DiskFile& disk = **opened;
@@ -236,6 +237,9 @@ Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOpti
     return tl::unexpected(alike.error());
   auto region = pmem::DiskRegion::open(std::move(*opened), disk.layout(), path);
   if (!region) return tl::unexpected(region.error());
+  if (const size_t blocks = (*region)->unreadable_blocks(); blocks != 0)
+    warn(formatted("{} blocks of {} cannot be read, and count as corrupt: look after the disk",
+                   blocks, path));
   auto access = fabric.connect_disk(**region, disk, poller);
   if (!access) return tl::unexpected(access.error());
   return backend_of(std::move(*region), disk.file(), std::move(*access));

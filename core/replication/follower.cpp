@@ -75,9 +75,22 @@ Code Follower::find_all() {
   return Code::ok;
 }
 
+// A bad sector at the end of the chain may have held acknowledged entries. The next write heals it,
+// so the damage is saved first.
+Code Follower::note_unreadable_end() {
+  const log::EntryHeader next = log::load_header(c_.state.ring().at(chained_end_));
+  const bool placed = log::header_sound(next) && next.offset_line == log::offset_line(chained_end_);
+  const Position lost = c_.state.batch_tail().position + 1;
+  const bool hidden =
+      c_.region.unreadable(chained_end_, log::entry_bytes(placed ? next.payload_bytes : 0));
+  return hidden && c_.durable.superblock().damaged_through < lost ? c_.durable.save_damage(lost)
+                                                                  : Code::ok;
+}
+
 // A disk may show bytes that an earlier process has failed to flush. So the entries after the saved
 // cursor, and the line that ends them, are written again before anything relies on them.
 Code Follower::believe_after_restart() {
+  if (const Code code = note_unreadable_end(); code != Code::ok) return code;
   const Offset from = std::min(c_.durable.superblock().validated.end, chained_end_);
   const Offset end = std::min(chained_end_ + log::kHeaderBytes, c_.state.window_end());
   return c_.region.write_again(from, end - from);

@@ -108,6 +108,7 @@ class Follower {
   DurableState::Progress progress() const;
   void take_place();
   Result<log::Cursor> trim_cursor_at(Position p) const;
+  [[nodiscard]] Code note_unreadable_end();
   [[nodiscard]] Code believe_after_restart();
   log::Cursor durable_tail() const;
   [[nodiscard]] Code let_in(const control::GrantRequest& request);

@@ -84,6 +84,7 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   // Trims last, because a trim forgets which term wrote an entry, and the steps above ask for it.
   if (!leader_) work += follower_.follow_trim();
   scrubber_.poll(now_ns, work == 0);
+  disk_scrubber_.poll(now_ns);
   return work;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/replication/context.hpp"
+#include "core/replication/disk_scrubber.hpp"
 #include "core/replication/election.hpp"
 #include "core/replication/follower.hpp"
 #include "core/replication/leader/leader.hpp"
@@ -229,6 +230,7 @@ class ReplicaImpl final : public Replica {
   Election election_;
   Reads reads_;
   Scrubber scrubber_;
+  DiskScrubber disk_scrubber_{c_};
   bool closed_ = false;
   bool withdrawn_ = false;  // takes part in nothing any more: poisoned (R44), or forgot_
   bool forgot_ = false;     // its region went back in time (P27)

@@ -62,6 +62,8 @@ ReplicaStatus ReplicaImpl::status() const {
   s.stuck = follower_.stuck();
   s.stuck_by = follower_.stuck_by();
   s.scrub = scrubber_.status();
+  s.scrub.findings += disk_scrubber_.repaired();
+  s.scrub.repaired += disk_scrubber_.repaired();
   return s;
 }
 

@@ -34,8 +34,11 @@ class Upkeep {
   // True if a change at a peer has made work for run(). Makes no system call.
   virtual bool outdated() const { return false; }
   // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
-  // longer counts (R44).
-  void look_at_file() { region_.look_at_name(); }
+  // longer counts (R44). A file on a disk that was cut short is written anew.
+  void look_at_file() {
+    region_.look_at_name();
+    if (disk_ != nullptr) disk_->look_at_size();
+  }
   bool file_deleted() const { return region_.deleted(); }
   // Called when the log is closed for good. Releases the lock of the region; memory in use by
   // readers stays mapped. False: the peers' access could not be ended, so the lock stays.
