@@ -81,6 +81,18 @@ Result<log::Cursor> cursor_at(Folder& folder, std::span<const Segment> segments,
   return fail(Code::damaged, folder.path() + "/" + holder->name() + " is corrupt");
 }
 
+size_t read_bytes(Folder& folder, std::span<const Segment> segments, Offset at,
+                  std::span<std::byte> out) {
+  const auto holder = std::find_if(segments.rbegin(), segments.rend(), [&](const Segment& each) {
+    return each.summary.before.end <= at && at < each.end.end;
+  });
+  if (holder == segments.rend()) return 0;
+  const auto file = folder.open(holder->name(), Folder::Use::read);
+  size_t bytes = file ? std::min(out.size(), holder->end.end - at) : 0;
+  while (bytes != 0 && !(*file)->read(holder->summary.place_of(at), out.first(bytes))) bytes /= 2;
+  return bytes;
+}
+
 Lineage trace(Folder& folder, std::span<const Segment> segments, log::Cursor anchor) {
   Lineage lineage;
   for (size_t i = segments.size(); i-- > 0;) {

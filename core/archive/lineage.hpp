@@ -23,6 +23,11 @@ Result<Inventory> take_inventory(Folder& folder, std::optional<LogIdentity> log)
 // The place after the entry at p. not_found: no segment has it · damaged.
 Result<log::Cursor> cursor_at(Folder& folder, std::span<const Segment> segments, Position p);
 
+// Reads bytes of the log, unverified, up to the end of their segment or to a bad sector. Returns
+// their number.
+size_t read_bytes(Folder& folder, std::span<const Segment> segments, Offset at,
+                  std::span<std::byte> out);
+
 struct Lineage {
   Segments proven;                 // they do not overlap, but may have gaps between them
   std::vector<uint64_t> diverged;  // the serials of segments that are of another history

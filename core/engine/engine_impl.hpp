@@ -93,7 +93,7 @@ class EngineImpl {
   Result<void> host(const LogOptions& log);
   Result<std::unique_ptr<Archivist>> open_archivist(const LogOptions& log);
   Poller& poller_for_next_log() const;
-  Result<LogParts> open_parts(const LogOptions& log, Poller& poller);
+  Result<LogParts> open_parts(const LogOptions& log, Poller& poller, const Archivist* archivist);
   Result<void> expect_near(const LogOptions& log, int ring_node, const Poller& poller);
 
   // Called by the housekeeper.

@@ -113,7 +113,8 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
 
 }  // namespace
 
-Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
+Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
+                                        const Archivist* archivist) {
   const uint32_t index = poller.options().index;
   // A poller that waits for a hung disk falls silent in the end, so that the others go on. It
   // stays live, because a restart would mend no disk.
@@ -140,6 +141,11 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller) {
   parts.mark = std::make_unique<MemoryMark>(mark_path(options_.directory, log.name), identity,
                                             backend->region_file, parts.region->persistence());
   replica.remembered = parts.mark->recall();
+  if (replica.archives) {
+    replica.own_archive = [archivist](Offset at, std::span<std::byte> out) {
+      return archive::read_bytes(archivist->catalog().folder(), archivist->found(), at, out);
+    };
+  }
   auto opened =
       replication::Replica::open(replica, *parts.region, *parts.endpoint, poller.detector(),
                                  *parts.outbox, poller.look_at_clock());
@@ -245,7 +251,7 @@ Result<void> EngineImpl::host(const LogOptions& log) {
   Result<void> hosted = fail(Code::closed, "the engine is closed");
   poller.call([&](uint64_t) {
     poller.note_alive(kNever);  // the scan of a ring takes as long as it takes
-    auto parts = open_parts(log, poller);
+    auto parts = open_parts(log, poller, archivist.get());
     poller.note_alive(poller.clock().now_ns());
     if (!parts) {
       hosted = tl::unexpected(parts.error());

@@ -322,17 +322,23 @@ Code LogState::committed_cursor(Position p, Cursor& out) const {
   return p > committed() ? Code::not_yet : find(p, out);
 }
 
-Position committed_beyond(const Ring& ring, const Cursor& tail, Offset window_end) {
-  Position highest;
+Token witness_beyond(const Ring& ring, const Cursor& tail, Offset window_end) {
+  Token highest;
   for (Offset at = tail.end; at + kHeaderBytes <= window_end; at = at + kEntryAlignBytes) {
     const EntryHeader header = load_header(ring.at(at));
     if (header.format != kEntryFormat || header.offset_line != offset_line(at) ||
         header.position <= tail.position.value || !header_sound(header)) {
       continue;
     }
-    highest = std::max(highest, commit_hint(header));
+    if (commit_hint(header) <= tail.position) continue;
+    highest = {std::max(highest.term, Term{header.term}),
+               std::max(highest.position, commit_hint(header))};
   }
-  return highest > tail.position ? highest : Position{0};
+  return highest;
+}
+
+Position committed_beyond(const Ring& ring, const Cursor& tail, Offset window_end) {
+  return witness_beyond(ring, tail, window_end).position;
 }
 
 }  // namespace caisson::log

@@ -201,5 +201,7 @@ inline Position commit_hint(const EntryHeader& header) {
 // (P16). Returns the highest commit mark in the sound headers after the tail, if that lies after
 // the tail, too: entries up to there were committed. 0: no header shows damage.
 Position committed_beyond(const Ring& ring, const Cursor& tail, Offset window_end);
+// The same, with the highest term of the headers that say so.
+Token witness_beyond(const Ring& ring, const Cursor& tail, Offset window_end);
 
 }  // namespace caisson::log

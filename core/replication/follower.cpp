@@ -7,6 +7,7 @@
 
 #include "core/log/view_entry.hpp"
 #include "core/replication/history.hpp"
+#include "core/replication/hole_filler.hpp"
 
 namespace caisson::replication {
 
@@ -36,6 +37,17 @@ Code Follower::mark_damaged() {
     return code;
   }
   return seal_ring(Extent::whole);
+}
+
+// The scan judges the result by P16, as after a start.
+void Follower::mend_from(std::span<const LogCopy> copies) {
+  if (!damaged() || stuck_ || !fill_holes(c_, copies)) return;
+  answer_ = 0;  // the last seal reply has described another ring (P23)
+  given_ = {};
+  const Position hinted = scan_on();
+  if (believe_after_restart() != Code::ok || look_for_damage({}) != Code::ok) return;
+  commit_hinted(std::max(hinted, c_.durable.superblock().committed));
+  publish();
 }
 
 Code Follower::expect_held(const log::Remembered& was) {

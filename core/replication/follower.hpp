@@ -23,6 +23,9 @@ class Follower {
   // An entry of the own log is corrupt, so this replica has no vote until a repair (P16). Scans the
   // whole ring again. Call it only while no replica has a grant for this ring.
   [[nodiscard]] Code mark_damaged();
+  // Repairs a damaged log from `copies`, if they have what it lacks (R71). Call it only while no
+  // replica has a grant for this ring.
+  void mend_from(std::span<const LogCopy> copies);
   // A peer remembers entries as committed with this replica's copy. If some of them are missing
   // here, this replica is damaged until a leader has repaired it (P27).
   [[nodiscard]] Code expect_held(const log::Remembered& was);

@@ -2,6 +2,7 @@
 // The turns of one replica, and its answers to messages.
 #include <algorithm>
 
+#include "core/replication/hole_filler.hpp"
 #include "core/replication/peer_memory.hpp"
 #include "core/replication/replica_impl.hpp"
 
@@ -13,6 +14,8 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
   if (const Code code = c_.durable.begin_incarnation(region_id); code != Code::ok) return code;
   c_.announce();
   if (const Code code = follower_.seal_ring(Follower::Extent::whole); code != Code::ok) return code;
+  if (c_.options.own_archive) follower_.mend_from({&c_.options.own_archive, 1});
+  mend_ns_ = now_ns + c_.options.quorum_patience_ns;
   c_.applied = c_.durable.superblock().applied;
   settle(now_ns, c_.options.leaderless_patience_ns);
   return Code::ok;
@@ -73,6 +76,8 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
           std::max(quiet_until_ns_, now_ns + c_.among_voters(c_.options.leaderless_patience_ns));
     }
     c_.state.streams().keep_spare();
+    if (follower_.damaged()) [[unlikely]]
+      mend_without_leader(now_ns);
     election_.poll(now_ns);
     watch(now_ns);
     if (election_.stage() == Election::Stage::won) lead(now_ns);
@@ -86,6 +91,13 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   scrubber_.poll(now_ns, work == 0);
   disk_scrubber_.poll(now_ns);
   return work;
+}
+
+// A leader repairs more, so it gets the first chance.
+void ReplicaImpl::mend_without_leader(uint64_t now_ns) {
+  if (follower_.granted() || !c_.elector() || abstains(now_ns) || now_ns < mend_ns_) return;
+  mend_ns_ = now_ns + c_.options.quorum_patience_ns * std::min<uint64_t>(++mends_, 5);
+  follower_.mend_from(rings_of_peers(c_, mends_));
 }
 
 bool ReplicaImpl::calm() const {

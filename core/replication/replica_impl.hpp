@@ -191,6 +191,7 @@ class ReplicaImpl final : public Replica {
   void withdraw(uint64_t now_ns);
   void met_higher(Term higher, uint64_t now_ns);
   void watch(uint64_t now_ns);
+  void mend_without_leader(uint64_t now_ns);
   // The replica that holds the grant has sent an entry of its term, or still has time to do so.
   bool led(uint64_t now_ns) const {
     return follower_.granted() && !leader_resigned_ &&
@@ -241,6 +242,7 @@ class ReplicaImpl final : public Replica {
   bool given_up_ = false;        // a peer has gone on without this voter
   uint64_t quiet_until_ns_ = 0;  // no candidacy before this
   uint64_t abstains_until_ns_ = 0;
+  uint64_t mend_ns_ = 0, mends_ = 0;  // the next attempt without a leader, and their number
   uint64_t hello_ns_ = 0;
   Offset hello_end_;              // our tail at hello_ns_
   bool leader_resigned_ = false;  // the replica that we follow is alive, but no longer leads

@@ -5,12 +5,16 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <span>
 
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
 #include "core/log/remembered.hpp"
 
 namespace caisson::replication {
+
+// Reads bytes of a log, unverified. Returns how many there are at `at`, up to the size of `out`.
+using LogCopy = std::function<size_t(Offset at, std::span<std::byte> out)>;
 
 struct ReplicaOptions {
   LogIdentity identity;
@@ -70,6 +74,7 @@ struct ReplicaOptions {
   // The replica has an archive, and trims its ring only as far as Replica::set_archive() says
   // (R53).
   bool archives = false;
+  LogCopy own_archive;  // mends a damaged ring; only called during Replica::open()
   // As leader, it appends time marks. It also does so if the marks of the log say `archived`.
   bool marks_time = false;
   std::function<int64_t()> wall_clock_ns = [] { return int64_t{0}; };
