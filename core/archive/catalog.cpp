@@ -16,6 +16,14 @@ std::optional<Segment> Catalog::find(Position p) const {
   return *found;
 }
 
+std::optional<Segment> Catalog::find(Offset at) const {
+  const std::lock_guard lock(mutex_);
+  const auto found =
+      std::ranges::upper_bound(segments_, at, {}, [](const Segment& each) { return each.end.end; });
+  if (found == segments_.end() || found->summary.before.end > at) return std::nullopt;
+  return *found;
+}
+
 std::optional<Position> Catalog::first_after(Position p) const {
   const std::lock_guard lock(mutex_);
   const auto found = std::ranges::lower_bound(segments_, p, {}, &Segment::before);
@@ -77,6 +85,12 @@ Result<Position> Catalog::mark_before(int64_t wall_ns, Position floor) const {
 void Catalog::publish(Segments proven) {
   const std::lock_guard lock(mutex_);
   segments_.swap(proven);
+}
+
+void Catalog::publish_earlier(const Segment& segment) {
+  const std::lock_guard lock(mutex_);
+  segments_.insert(std::ranges::upper_bound(segments_, segment.before(), {}, &Segment::before),
+                   segment);
 }
 
 void Catalog::publish_growth(const Segment& last) {

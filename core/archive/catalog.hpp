@@ -20,6 +20,7 @@ class Catalog {
   // ---- Readers ----
   Folder& folder() const { return *folder_; }
   std::optional<Segment> find(Position p) const;
+  std::optional<Segment> find(Offset at) const;
   // The first entry of the next segment that begins after p.
   std::optional<Position> first_after(Position p) const;
   void report_damage(const Segment& segment) const;
@@ -31,6 +32,7 @@ class Catalog {
 
   // ---- The archive's thread ----
   void publish(Segments proven);
+  void publish_earlier(const Segment& segment);  // it overlaps no other one
   void publish_growth(const Segment& last);
   std::vector<uint64_t> take_damaged();  // their serials
   void set_hopeless(bool hopeless) { hopeless_.store(hopeless); }

@@ -19,13 +19,11 @@ bool place(const log::Cursor& before, Offset end, Piece& give, std::vector<std::
   return true;
 }
 
-bool from_segment(const Catalog& catalog, Piece& give, std::vector<std::byte>& bytes) {
-  const auto segment = catalog.find(give.through);
-  if (!segment || segment->damaged ||
-      !place(segment->summary.before, segment->end.end, give, bytes))
-    return false;
-  const auto file = catalog.folder().open(segment->name(), Folder::Use::read);
-  return file && (*file)->read(segment->summary.place_of(give.at), bytes);
+bool from_segment(Folder& folder, const Segment& segment, Piece& give,
+                  std::vector<std::byte>& bytes) {
+  if (!place(segment.summary.before, segment.end.end, give, bytes)) return false;
+  bytes.resize(read_bytes(folder, {&segment, 1}, give.at, bytes));
+  return !bytes.empty();
 }
 
 // A trim may overtake the copy. The asker then finds that the chain breaks.
@@ -47,7 +45,14 @@ bool from_ring(const log::LogState& log, Piece& give, std::vector<std::byte>& by
 std::string answer(const Piece& ask, const Catalog& catalog, const log::LogState& log) {
   std::vector<std::byte> bytes;
   Piece give = ask;
-  const bool found = from_segment(catalog, give, bytes) || from_ring(log, give = ask, bytes);
+  // The asker may have begun with a copy whose segments end elsewhere.
+  const auto segment = ask.at == kFromTheStart ? catalog.find(ask.through) : catalog.find(ask.at);
+  const auto stored = [&](bool damaged) {
+    return segment && segment->damaged == damaged &&
+           from_segment(catalog.folder(), *segment, give = ask, bytes);
+  };
+  // The asker verifies each entry, so it can use the sound ones of a damaged segment.
+  const bool found = stored(false) || from_ring(log, give = ask, bytes) || stored(true);
   give.kind = found ? Piece::Kind::give : Piece::Kind::lack;
   if (found) give.bytes = bytes;
   return encode(give);

@@ -37,7 +37,11 @@ Result<void> Keeper::align(const log::LogState& log) {
   bool ahead = both < own;
   if (own > first.position) {
     const auto archived = cursor_at(shelf_.folder(), shelf_.all(), both);
-    if (!archived && archived.error().code == Code::not_found) {
+    // Segments after a gap cannot be compared before the log reaches them. They are of another
+    // history if their term is an older one, and they must not make a ring wait that fills up.
+    const bool stale = ahead && (shelf_.all().back().end.term < anchor.term ||
+                                 anchor.end - first.end >= log.ring().bytes() / 2);
+    if (!archived && archived.error().code == Code::not_found && !stale) {
       anchor = first;
     } else if (archived != anchor) {
       if (auto moved = shelf_.set_aside_after(first.position); !moved) return moved;

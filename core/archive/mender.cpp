@@ -41,12 +41,17 @@ void Mender::ask(uint64_t now_ns) {
 
 // The next source goes on where the last one has failed, because each may be damaged elsewhere.
 void Mender::next_source(uint64_t now_ns) {
-  if (job_->untried.empty()) {
-    return give_up(formatted("no replica that answers has entry {}", job_->gap.last.position),
-                   now_ns);
+  const ReplicaSet untried = job_->sources - job_->tried;
+  if (untried.empty()) {
+    const Position lacking =
+        job_->writer != nullptr ? job_->writer->last().position + 1 : job_->gap.last.position;
+    return give_up(formatted("no replica that answers has entry {}", lacking), now_ns);
   }
-  job_->source = job_->untried.has(options_.self) ? options_.self : job_->untried.lowest();
-  job_->untried.remove(job_->source);
+  // The first source says where the copy begins, and a peer may lack just those entries.
+  const ReplicaSet own = untried & just(options_.self);
+  const ReplicaSet preferred = failed_rounds_ % 2 == 0 ? own : untried - own;
+  job_->source = (preferred.empty() ? untried : preferred).lowest();
+  job_->tried.add(job_->source);
   job_->pending.clear();
   ask(now_ns);
 }
@@ -86,6 +91,7 @@ Result<bool> Mender::store(const Piece& piece) {
   fetched_bytes_ += bytes.size();
   const auto stop = job.writer->append({from, job.pending});
   if (!stop) return tl::unexpected(stop.error());
+  if (job.writer->last().end != from) job.tried = just(job.source);
   job.pending.erase(job.pending.begin(),
                     job.pending.begin() + static_cast<ptrdiff_t>(job.writer->last().end - from));
   return *stop == Outline::Stop::dry && !bytes.empty();
@@ -102,6 +108,7 @@ void Mender::take(ReplicaId from, const Piece& piece, uint64_t now_ns) {
   if (writer.last().end + job_->pending.size() < job_->gap.last.end) return;
   // A replica that was given up in a recovery has other entries at these positions.
   if (writer.last() != job_->gap.last) {
+    job_->sources.remove(from);
     discard_copy();
     return next_source(now_ns);
   }

@@ -38,7 +38,8 @@ class Mender {
 
   struct Job {
     Gap gap;
-    ReplicaSet untried;
+    ReplicaSet sources;  // not known to have another history
+    ReplicaSet tried{};  // for the next entry
     ReplicaId source{};
     bool asked = false;
     std::unique_ptr<SegmentWriter> writer{};

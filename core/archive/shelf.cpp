@@ -127,12 +127,38 @@ void Shelf::forget_last(const log::Cursor& before) {
   anchor_at(before);
 }
 
+// The gap that ends with this segment, if it goes on before it, and no other segment is concerned.
+Gap* Shelf::gap_with_room_for(const Segment& segment) {
+  const auto gap = std::ranges::find(gaps_, segment.end, &Gap::last);
+  if (gap == gaps_.end() || all_.size() != proven_.size()) return nullptr;
+  const auto next = std::ranges::lower_bound(all_, gap->after.position, {}, &Segment::before);
+  const bool alone = next != all_.end() && next->summary.before == segment.end;
+  const log::Cursor& before = segment.summary.before;
+  return alone && gap->after.position < before.position && gap->after.term <= before.term ? &*gap
+                                                                                          : nullptr;
+}
+
+// A new member fetches thousands of segments, so their lineage is not traced anew for each.
 Result<void> Shelf::put_fetched(Segment segment) {
+  segment.serial = ++serials_;
+  segment.points = nullptr;
+  Gap* const gap = gap_with_room_for(segment);
+  if (gap == nullptr) return replace_by(segment);
+  const std::string name = segment.name();
+  if (auto named = folder().rename(name + std::string(kFetchedEnding), name); !named) return named;
+  gap->last = segment.summary.before;
+  for (Segments* const list : {&all_, &proven_})
+    list->insert(std::ranges::upper_bound(*list, segment.before(), {}, &Segment::before), segment);
+  catalog_.publish_earlier(segment);
+  return folder().flush();
+}
+
+Result<void> Shelf::replace_by(const Segment& segment) {
   std::vector<std::string> replaced;
   Segments kept;
   for (const Segment& other : all_) {
-    const auto proven = std::ranges::find(proven_, other.serial, &Segment::serial);
-    const bool known = proven != proven_.end();
+    const auto proven = std::ranges::lower_bound(proven_, other.before(), {}, &Segment::before);
+    const bool known = proven != proven_.end() && proven->serial == other.serial;
     const Position end = known ? proven->end.position : other.end.position;
     const bool covered = other.before() >= segment.before() && end <= segment.end.position;
     if (!covered && other.before() != segment.before()) {
@@ -145,8 +171,6 @@ Result<void> Shelf::put_fetched(Segment segment) {
   }
   const std::string name = segment.name();
   if (auto named = folder().rename(name + std::string(kFetchedEnding), name); !named) return named;
-  segment.serial = ++serials_;
-  segment.points = nullptr;
   kept.insert(std::ranges::upper_bound(kept, segment.before(), {}, &Segment::before), segment);
   all_ = std::move(kept);
   retrace();

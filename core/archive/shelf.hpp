@@ -43,6 +43,8 @@ class Shelf {
  private:
   Result<void> set_aside(const std::string& name, const std::string& why);
   void forget(uint64_t serial);
+  Result<void> replace_by(const Segment& segment);
+  Gap* gap_with_room_for(const Segment& segment);
   void retrace();
 
   Catalog& catalog_;
