@@ -95,6 +95,7 @@ Archive::Turn Archive::poll(const log::LogState& log, Dropped dropped, uint64_t 
       take(options_.mending.self, decode_piece(frame).value(), log, now_ns);
     turn.due_ns = std::min(turn.due_ns, mender_.poll(dropped.through, now_ns));
     if (!to_self_.empty()) turn.due_ns = now_ns;
+    awaited_ = (catalog_.take_missed() || awaited_) && missing_entries() != 0;
     catalog_.set_hopeless(!mender_.trouble().empty());
   }
   move_hold(log);
@@ -106,6 +107,13 @@ Archive::Turn Archive::poll(const log::LogState& log, Dropped dropped, uint64_t 
   return turn;
 }
 
+uint64_t Archive::missing_entries() const {
+  uint64_t entries = 0;
+  for (const Gap& gap : shelf_.gaps(dropped_.through))
+    entries += gap.last.position - std::max(gap.after.position, dropped_.through);
+  return entries;
+}
+
 monitoring::ArchiveStatus Archive::status(uint64_t ring_bytes) const {
   const Folder& folder = catalog_.folder();
   const Room room = folder.room();
@@ -115,15 +123,13 @@ monitoring::ArchiveStatus Archive::status(uint64_t ring_bytes) const {
   status.segments = shelf_.all().size();
   status.bytes = shelf_.bytes();
   if (room.free_bytes != UINT64_MAX) status.free_bytes = room.free_bytes;
-  for (const Gap& gap : shelf_.gaps(dropped_.through))
-    status.missing_entries += gap.last.position - std::max(gap.after.position, dropped_.through);
+  status.missing_entries = missing_entries();
   status.fetched_bytes = mender_.fetched_bytes();
   status.findings = shelf_.findings();
   status.scrub_rounds = scrubber_.rounds();
   if (fault_) {
     status.fault =
-        formatted("its archive takes no entries, so appends wait once the ring is full: {}; {}",
-                  fault_->message, cure_of(*fault_));
+        formatted("its archive takes no entries: {}; {}", fault_->message, cure_of(*fault_));
   } else if (!mender_.trouble().empty()) {
     status.fault = "its archive lacks entries: " + mender_.trouble() +
                    "; start a replica that has them, or trim the log beyond them";

@@ -58,6 +58,8 @@ class Archive {
   const Catalog& catalog() const { return catalog_; }
   // Nothing above this position may leave the ring.
   Position hold() const { return hold_; }
+  uint64_t missing_entries() const;
+  bool awaited() const { return awaited_; }  // a reader has met a gap, and gaps are left
   const Expiry& expiry() const { return expiry_; }
   monitoring::ArchiveStatus status(uint64_t ring_bytes) const;
 
@@ -76,6 +78,7 @@ class Archive {
   std::vector<std::string> to_self_;  // frames
   Dropped dropped_;
   Position hold_;
+  bool awaited_ = false;
   Expiry expiry_;
   Position expired_by_;  // the last mark when expiry_ was computed
   std::optional<Error> fault_;

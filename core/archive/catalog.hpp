@@ -25,7 +25,10 @@ class Catalog {
   std::optional<Position> first_after(Position p) const;
   void report_damage(const Segment& segment) const;
   // The answer for an entry that is missing or damaged. not_yet: it may be fetched soon · damaged.
-  Code lack() const { return hopeless_.load() ? Code::damaged : Code::not_yet; }
+  Code lack() const {
+    missed_.store(true);
+    return hopeless_.load() ? Code::damaged : Code::not_yet;
+  }
   // The last time mark before the first one that has reached this time, or `floor` if that is
   // higher. not_found: no mark of the archive has reached it · the codes of lack().
   Result<Position> mark_before(int64_t wall_ns, Position floor) const;
@@ -34,14 +37,16 @@ class Catalog {
   void publish(Segments proven);
   void publish_earlier(const Segment& segment);  // it overlaps no other one
   void publish_growth(const Segment& last);
-  std::vector<uint64_t> take_damaged();  // their serials
+  std::vector<uint64_t> take_damaged();                   // their serials
+  bool take_missed() { return missed_.exchange(false); }  // a reader has got lack() since
   void set_hopeless(bool hopeless) { hopeless_.store(hopeless); }
 
  private:
   const std::shared_ptr<Folder> folder_;
   const std::function<void()> on_damage_;
   mutable std::atomic<bool> hopeless_{false};  // no peer has given the entries
-  mutable std::mutex mutex_;                   // guards the rest
+  mutable std::atomic<bool> missed_{false};
+  mutable std::mutex mutex_;  // guards the rest
   Segments segments_;
   mutable std::vector<uint64_t> damaged_;
 };

@@ -159,6 +159,9 @@ struct Holds {
   Term term;
   uint64_t nonce = 0;
   std::optional<Position> free{};  // set in the answer
+  // A follower also says these unasked, with the nonce 0, as long as one is true (R70).
+  bool stalled = false;  // its archive takes no entries
+  bool lacking = false;  // its archive lacks old ones
 };
 
 // A leader tells the other voters that a far standby has persisted the committed entries through

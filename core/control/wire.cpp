@@ -181,6 +181,8 @@ void put(const Holds& message, pb::Envelope& envelope) {
   out.set_term(message.term.value);
   out.set_nonce(message.nonce);
   out.set_answers(message.free.has_value());
+  out.set_stalled(message.stalled);
+  out.set_lacking(message.lacking);
   out.set_free(message.free.value_or(Position{}).value);
 }
 
@@ -339,7 +341,7 @@ Result<Message> get(const pb::ReadReply& in) {
 }
 
 Result<Message> get(const pb::Holds& in) {
-  Holds out{Term{in.term()}, in.nonce()};
+  Holds out{Term{in.term()}, in.nonce(), std::nullopt, in.stalled(), in.lacking()};
   if (in.answers()) out.free = Position{in.free()};
   return checked(out);
 }

@@ -23,6 +23,7 @@ constexpr uint64_t kMsNs = 1'000'000;
 constexpr uint64_t kGatherNs = 10 * kMsNs;
 constexpr uint64_t kManyBytes = 256 * kKiB;
 constexpr uint64_t kReportEveryNs = 50 * kMsNs;
+constexpr uint64_t kArchiveHangsAfterNs = 3'000 * kMsNs;
 // More are dropped, as on a lossy link, because every question is asked again.
 constexpr size_t kFramesMax = 64;
 // Retention drops whole segments, so it keeps about one of these parts more than its limit.
@@ -149,6 +150,7 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
   for (uint64_t reported_ns = 0; !stop_.load();) {
     rung_.store(false);
     resting_.store(false);
+    turn_began_ns_.store(clock.now_ns());
     take_frames(state);
     const uint64_t committed = state.committed().value;
     const bool appends = seen_.exchange(committed) != committed;
@@ -157,6 +159,10 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
         archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
     const uint64_t hold = archive_->hold().value;
     const uint64_t expired = archive_->expiry().through.value;
+    using replication::Past;
+    past_.store(archive_->awaited()                ? Past::awaited
+                : archive_->missing_entries() != 0 ? Past::lacking
+                                                   : Past::whole);
     const bool held = hold_.exchange(hold) != hold;
     if (expired_.exchange(expired) != expired || held) on_news();
 
@@ -169,6 +175,7 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
     if (turn.copied_bytes >= std::min(kManyBytes, log_.ring_bytes / 16) || turn.due_ns <= now_ns)
       continue;
     resting_.store(rests);
+    turn_began_ns_.store(0);
     place_.sleep(std::min(turn.due_ns - now_ns, rests ? 1000 * kGatherNs : kGatherNs),
                  [&] { return !rung_.load() && !stop_.load() && dropped_.load() == dropped; });
   }
@@ -187,7 +194,17 @@ void Archivist::describe(monitoring::LogStatus& status) const {
     return value != 0 ? std::optional(value) : std::nullopt;
   };
   const std::lock_guard lock(mutex_);
-  if (!log_.archive.empty()) status.archive = status_;
+  if (!log_.archive.empty()) {
+    status.archive = status_;
+    // The ring may have got a new base since the thread's last report.
+    const Position known = std::max(status_.through, status.marks.trimmed);
+    status.archive->missing_entries += std::max(known, status.ring_trimmed.value_or(known)) - known;
+    const uint64_t began_ns = turn_began_ns_.load();
+    if (began_ns != 0 && !stop_.load() &&
+        Clock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)
+      status.archive->fault =
+          "its archive takes no entries: the disk of " + log_.archive + " hangs; look after it";
+  }
   if (log_.retention_bytes != 0 || log_.retention_age_ms != 0)
     status.retention = {limit(log_.retention_bytes), limit(log_.retention_age_ms), refused_};
 }

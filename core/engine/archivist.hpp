@@ -11,6 +11,7 @@
 #include "base/time_histogram.hpp"
 #include "caisson/options.hpp"
 #include "core/archive/archive.hpp"
+#include "core/replication/replica.hpp"
 #include "core/threads/waiting.hpp"
 
 namespace caisson::engine {
@@ -44,6 +45,7 @@ class Archivist {
   // ---- Poller ----
   void tell(archive::Dropped dropped, Position committed);
   Position hold() const { return Position{hold_.load(std::memory_order_acquire)}; }
+  replication::Past past() const { return past_.load(); }
   Position expired() const { return Position{expired_.load(std::memory_order_acquire)}; }
 
   // ---- [any thread] ----
@@ -72,6 +74,8 @@ class Archivist {
   std::atomic<uint64_t> dropped_{0};  // twice the position, and 1 if it is marked
   std::atomic<uint64_t> seen_{0};     // the commit mark before the thread's last turn
   std::atomic<uint64_t> hold_{0};
+  std::atomic<replication::Past> past_{replication::Past::whole};
+  std::atomic<uint64_t> turn_began_ns_{0};  // 0: the thread sleeps
   std::atomic<uint64_t> expired_{0};
   mutable std::mutex mutex_;  // guards the rest
   std::deque<std::pair<ReplicaId, std::string>> arrived_;

@@ -141,7 +141,8 @@ Position LogImpl::push_holds(uint64_t now_ns) {
   const bool archives = past_.archive() != nullptr;
   // Until a mark says that the log has archives, a trim of the ring is the user's trim.
   replica().set_reader_hold(archives && marked ? lowest.in_ring : lowest.anywhere);
-  if (archives) replica().set_archive(parts_.archivist->hold(), lowest.anywhere);
+  if (archives)
+    replica().set_archive(parts_.archivist->hold(), lowest.anywhere, parts_.archivist->past());
   if (parts_.archivist != nullptr) parts_.archivist->tell({trimmed(), marked}, state_.committed());
   return lowest.anywhere;
 }

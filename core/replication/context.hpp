@@ -47,6 +47,8 @@ struct Context {
   // With an archive: nothing above these positions leaves the ring, and leaves the log.
   Position archived{options.archives ? 0 : UINT64_MAX};
   Position history_hold{UINT64_MAX};
+  Past past = Past::whole;
+  bool archive_stalled = false;
   ReplicaSet archives{};  // the peers whose last seal reply has named an archive
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).

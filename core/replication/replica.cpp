@@ -90,6 +90,7 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   if (!leader_) work += follower_.follow_trim();
   scrubber_.poll(now_ns, work == 0);
   disk_scrubber_.poll(now_ns);
+  archive_watch_.poll(follower_.leader(), now_ns);
   return work;
 }
 

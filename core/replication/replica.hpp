@@ -61,6 +61,9 @@ struct OpenedStream {
 };
 
 // Progress and findings of the scrubber, which verifies committed entries at rest (R44).
+// The entries before the ring. `awaited`: some are lacking, and a reader waits for them.
+enum class Past : uint8_t { whole, lacking, awaited };
+
 struct ScrubStatus {
   Position through;       // verified up to here in this round
   uint64_t rounds = 0;    // complete passes over the committed entries
@@ -251,7 +254,7 @@ class Replica {
   virtual void set_reader_hold(Position p) = 0;
   // Only with ReplicaOptions::archives. The archive has the entries through `archived` durably, or
   // does not need them. Readers need those above `history_hold`, but not in the ring.
-  virtual void set_archive(Position archived, Position history_hold) = 0;
+  virtual void set_archive(Position archived, Position history_hold, Past past) = 0;
   // The salvage area (R15). discard: not_found · not_yet: the log here has these entries again, and
   // they may still be committed.
   virtual const SalvageArea& orphans() const = 0;

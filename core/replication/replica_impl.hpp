@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/replication/archive_watch.hpp"
 #include "core/replication/context.hpp"
 #include "core/replication/disk_scrubber.hpp"
 #include "core/replication/election.hpp"
@@ -111,9 +112,12 @@ class ReplicaImpl final : public Replica {
     c_.reader_hold = p;
     follower_.publish();  // on an idle log, nothing else informs the leader
   }
-  void set_archive(Position archived, Position history_hold) override {
+  void set_archive(Position archived, Position history_hold, Past past) override {
+    c_.past = past;
     c_.history_hold = history_hold;
-    if (std::exchange(c_.archived, archived) != archived) follower_.publish();
+    if (std::exchange(c_.archived, archived) == archived) return;
+    archive_watch_.note_hold(archived);
+    follower_.publish();
   }
   const SalvageArea& orphans() const override { return follower_.salvaged(); }
   Code discard_orphans(uint64_t id) override {
@@ -145,9 +149,9 @@ class ReplicaImpl final : public Replica {
   void handle(ReplicaId, const control::ReadReply& m, uint64_t now_ns) {
     reads_.on_reply(m, now_ns);
   }
-  void handle(ReplicaId from, const control::Holds& m, uint64_t) {
+  void handle(ReplicaId from, const control::Holds& m, uint64_t now_ns) {
     if (!m.free) return c_.outbox.send(from, control::Holds{m.term, m.nonce, c_.history_free()});
-    if (leader_) leader_->history().on_answer(from, m);
+    if (leader_) leader_->on_holds(from, m, now_ns);
   }
   void handle(ReplicaId, const control::StandbyHolds& m, uint64_t) {
     c_.standbys_hold[m.standby.value] = m;
@@ -232,6 +236,7 @@ class ReplicaImpl final : public Replica {
   Reads reads_;
   Scrubber scrubber_;
   DiskScrubber disk_scrubber_{c_};
+  ArchiveWatch archive_watch_{c_};
   bool closed_ = false;
   bool withdrawn_ = false;  // takes part in nothing any more: poisoned (R44), or forgot_
   bool forgot_ = false;     // its region went back in time (P27)

@@ -100,7 +100,9 @@ void ArchivedWorld::turn(Machine& m, Node& node) {
   world_.inside(m, [&] {
     if (node.archive != nullptr) {
       node.archive->poll(replica.log(), dropped_of(replica.log()), world_.now());
-      replica.set_archive(node.archive->hold(), Position{UINT64_MAX});
+      replica.set_archive(node.archive->hold(), Position{UINT64_MAX},
+                          node.archive->missing_entries() != 0 ? replication::Past::lacking
+                                                               : replication::Past::whole);
       trim(node.archive->expiry().through);
     }
     if (wanted_trim_ > trimmed_) (void)replica.trim(wanted_trim_, nullptr);

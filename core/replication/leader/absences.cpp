@@ -37,11 +37,13 @@ void Absences::look_at(ReplicaId id, uint64_t now_ns) {
 
   const uint64_t patience_ns = c_.options.absent_after_ns;
   const uint64_t still_ns = now_ns - watched.moved_ns;
-  if (!present || !followers_.in_step().has(id) || still_ns > patience_ns / 2)
+  // Without its archive, a voter frees no room. The leader may have the same trouble.
+  const bool stalled = now_ns < followers_[id].stalled_until_ns && !c_.archive_stalled;
+  if (!present || stalled || !followers_.in_step().has(id) || still_ns > patience_ns / 2)
     watched.off_step_ns = now_ns;
   const log::Membership& view = c_.membership();
   const bool away = view.away.has(id);
-  if (still_ns >= patience_ns) {
+  if (still_ns >= patience_ns || stalled) {
     if ((c_.options.demotes_absent || away) && in_the_way(id))
       views_.demote(id, ViewChanger::Why::absent);
   } else if (away && now_ns - watched.off_step_ns >= patience_ns && view.settled() &&

@@ -42,9 +42,11 @@ struct FollowerState {
   bool kept_up = false;       // was in step at least once since it was attached
   Code refused = Code::ok;    // why the last attempt to attach it failed
   bool slow = false;
-  uint64_t pace_ns = 0;                  // when its pace last agreed with `slow`
-  uint64_t blocked_ns = 0;               // how long appends waited for it since it became slow
-  uint64_t based_until_ns = 0;           // until then, trims wait until it has its new base
+  uint64_t pace_ns = 0;           // when its pace last agreed with `slow`
+  uint64_t blocked_ns = 0;        // how long appends waited for it since it became slow
+  uint64_t based_until_ns = 0;    // until then, trims wait until it has its new base
+  uint64_t stalled_until_ns = 0;  // until then, its word counts that its archive takes nothing
+  uint64_t lacking_until_ns = 0;  // and that it lacks old entries
   control::Contradiction contradiction;  // it holds committed entries that this log lacks
 };
 

@@ -120,6 +120,13 @@ void Leader::on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_
   }
 }
 
+void Leader::on_holds(ReplicaId from, const control::Holds& holds, uint64_t now_ns) {
+  const uint64_t until_ns = now_ns + c_.options.absent_after_ns;
+  if (holds.stalled) followers_[from].stalled_until_ns = until_ns;
+  if (holds.lacking) followers_[from].lacking_until_ns = until_ns;
+  history_.on_answer(from, holds);
+}
+
 uint32_t Leader::look_at_followers(uint64_t now_ns) {
   constexpr uint64_t kEveryNs = 20'000;
   const uint64_t before_ns = followers_.looked_ns();

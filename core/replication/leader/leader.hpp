@@ -87,12 +87,12 @@ class Leader {
   [[nodiscard]] Code append_noop();
 
   void on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns);
+  void on_holds(ReplicaId from, const control::Holds& holds, uint64_t now_ns);
 
   const Followers& followers() const { return followers_; }
   const CommitCounter& counter() const { return counter_; }
   Appends& appends() { return appends_; }
   const Appends& appends() const { return appends_; }
-  HistoryTrimmer& history() { return history_; }
   HandOver& hand_over() { return hand_over_; }
   ViewChanger& views() { return views_; }
   Attacher& attacher() { return attacher_; }

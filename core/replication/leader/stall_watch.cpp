@@ -13,11 +13,13 @@ StallWatch::StallWatch(const Context& context, const Followers& followers,
       counter_(counter),
       hand_over_(hand_over),
       moved_ns_(now_ns),
-      own_moved_ns_(now_ns) {}
+      own_moved_ns_(now_ns),
+      archive_sound_ns_(now_ns) {}
 
 void StallWatch::look(uint64_t now_ns) {
   watch_entries(now_ns);
   watch_own_copy(now_ns);
+  watch_own_archive(now_ns);
 }
 
 // A follower that is being caught up counts as progress, because the commit may be waiting for it.
@@ -50,8 +52,23 @@ void StallWatch::watch_own_copy(uint64_t now_ns) {
   });
 }
 
+// Only another leader can demote this replica, or serve the readers that wait here. The wait gives
+// each follower the time to name troubles of its own archive.
+void StallWatch::watch_own_archive(uint64_t now_ns) {
+  const bool stalled = c_.archive_stalled && c_.options.demotes_absent;
+  if (!stalled && c_.past != Past::awaited) archive_sound_ns_ = now_ns;
+  if (now_ns - archive_sound_ns_ < c_.options.absent_after_ns) return;
+  archive_sound_ns_ = now_ns;
+  for_each(c_.membership().voters & c_.archives, [&](ReplicaId id) {
+    const FollowerState& peer = followers_[id];
+    const bool better =
+        now_ns >= peer.stalled_until_ns && (stalled || now_ns >= peer.lacking_until_ns);
+    if (better && !hand_over_.under_way()) (void)hand_over_.begin(id, now_ns);  // else the next one
+  });
+}
+
 void StallWatch::discount(uint64_t gap_ns, uint64_t now_ns) {
-  for (uint64_t* const since_ns : {&moved_ns_, &own_moved_ns_})
+  for (uint64_t* const since_ns : {&moved_ns_, &own_moved_ns_, &archive_sound_ns_})
     *since_ns = std::min(*since_ns + gap_ns, now_ns);
 }
 

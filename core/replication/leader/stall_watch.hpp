@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Notices that a leader is of no use although it and its followers are alive. Its entries may reach
-// no follower (R63), or its own disk may hang (R61).
+// no follower (R63), its own disk may hang (R61), or its archive may fail it (R70).
 #pragma once
 
 #include <array>
@@ -26,6 +26,7 @@ class StallWatch {
  private:
   void watch_entries(uint64_t now_ns);
   void watch_own_copy(uint64_t now_ns);
+  void watch_own_archive(uint64_t now_ns);
 
   const Context& c_;
   const Followers& followers_;
@@ -36,7 +37,8 @@ class StallWatch {
   uint64_t moved_ns_;  // when entries last got further, or none waited
   bool stalled_ = false;
   Offset own_end_;
-  uint64_t own_moved_ns_;  // when the own copy last got further, or had all committed entries
+  uint64_t own_moved_ns_;      // when the own copy last got further, or had all committed entries
+  uint64_t archive_sound_ns_;  // when the own archive last was no reason to hand over
 };
 
 }  // namespace caisson::replication
