@@ -102,9 +102,14 @@ Archive::Turn Archive::poll(const log::LogState& log, Dropped dropped, uint64_t 
   const log::PlacedMark latest = log.time_marks().committed();
   if (options_.retention.any() && (turn.copied_bytes != 0 || latest.position != expired_by_)) {
     expired_by_ = latest.position;
-    expiry_ = expired(shelf_.proven(), options_.retention, latest.mark, log.committed_end());
+    expiry_ = expired(shelf_.proven(), retention_, latest.mark, log.committed_end());
   }
   return turn;
+}
+
+void Archive::retain(uint64_t bytes, uint64_t age_ns) {
+  retention_ = {bytes, age_ns, retention_.by_segments};
+  expired_by_ = Position{UINT64_MAX};
 }
 
 uint64_t Archive::missing_entries() const {

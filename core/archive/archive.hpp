@@ -53,6 +53,9 @@ class Archive {
   Turn poll(const log::LogState& log, Dropped dropped, uint64_t now_ns);
   void take(ReplicaId from, const Piece& piece, const log::LogState& log, uint64_t now_ns);
 
+  // In place of the limits of the options. expiry() follows in the next poll().
+  void retain(uint64_t bytes, uint64_t age_ns);
+
   // The segments that were found, before the first poll().
   const Segments& found() const { return shelf_.all(); }
   const Catalog& catalog() const { return catalog_; }
@@ -79,6 +82,7 @@ class Archive {
   Dropped dropped_;
   Position hold_;
   bool awaited_ = false;
+  Retention retention_ = options_.retention;
   Expiry expiry_;
   Position expired_by_;  // the last mark when expiry_ was computed
   std::optional<Error> fault_;

@@ -12,6 +12,7 @@
 #include "caisson/types.hpp"
 #include "core/log/log_state.hpp"
 #include "core/log/remembered.hpp"
+#include "core/log/retention_limits.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::control {
@@ -81,6 +82,7 @@ struct SealReply {
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
   bool reads_names = true;       // as in a Seal
   bool archives = false;         // the sender has an archive (R53)
+  std::optional<log::RetentionLimits> retention{};  // nothing: a node before 0.1.3
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in

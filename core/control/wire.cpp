@@ -92,6 +92,10 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_region_id(message.region_id);
   out.set_reads_names(message.reads_names);
   out.set_archives(message.archives);
+  if (message.retention) {
+    out.mutable_retention()->set_bytes(message.retention->bytes);
+    out.mutable_retention()->set_age_ms(message.retention->age_ms);
+  }
   put(message.view, *out.mutable_view());
   put_remembered(message.remembered, out);
   for (const Epoch& epoch : message.epochs) {
@@ -276,6 +280,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.region_id = in.region_id();
   out.reads_names = in.reads_names();
   out.archives = in.archives();
+  if (in.has_retention()) out.retention = {in.retention().bytes(), in.retention().age_ms()};
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
   out.view = std::move(*view);

@@ -24,6 +24,7 @@ constexpr uint64_t kGatherNs = 10 * kMsNs;
 constexpr uint64_t kManyBytes = 256 * kKiB;
 constexpr uint64_t kReportEveryNs = 50 * kMsNs;
 constexpr uint64_t kArchiveHangsAfterNs = 3'000 * kMsNs;
+constexpr uint64_t kSayTrimEveryNs = 600'000 * kMsNs;
 // More are dropped, as on a lossy link, because every question is asked again.
 constexpr size_t kFramesMax = 64;
 // Retention drops whole segments, so it keeps about one of these parts more than its limit.
@@ -127,6 +128,16 @@ void Archivist::tell(archive::Dropped dropped, Position committed) {
     ring();
 }
 
+bool Archivist::retains(const log::RetentionLimits& limits) {
+  if (limits == log::RetentionLimits{kept_bytes_.load(), kept_ms_.load()})
+    return limits_taken_.load() == limits_told_.load();
+  kept_bytes_.store(limits.bytes);
+  kept_ms_.store(limits.age_ms);
+  ++limits_told_;
+  ring();
+  return false;
+}
+
 void Archivist::on_frame(ReplicaId from, std::string frame) {
   {
     const std::lock_guard lock(mutex_);
@@ -155,6 +166,10 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
     const uint64_t committed = state.committed().value;
     const bool appends = seen_.exchange(committed) != committed;
     const uint64_t dropped = dropped_.load();
+    say_trim(Position{dropped / 2}, clock.now_ns());
+    const uint64_t limits = limits_told_.load();
+    if (limits != limits_taken_.load())
+      archive_->retain(kept_bytes_.load(), std::min(kept_ms_.load(), UINT64_MAX / kMsNs) * kMsNs);
     const auto turn =
         archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
     const uint64_t hold = archive_->hold().value;
@@ -165,6 +180,7 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
                                                    : Past::whole);
     const bool held = hold_.exchange(hold) != hold;
     if (expired_.exchange(expired) != expired || held) on_news();
+    limits_taken_.store(limits);
 
     const uint64_t now_ns = clock.now_ns();
     const bool rests = !appends && turn.copied_bytes == 0;
@@ -179,6 +195,13 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
     place_.sleep(std::min(turn.due_ns - now_ns, rests ? 1000 * kGatherNs : kGatherNs),
                  [&] { return !rung_.load() && !stop_.load() && dropped_.load() == dropped; });
   }
+}
+
+void Archivist::say_trim(Position dropped, uint64_t now_ns) {
+  const bool moved = std::exchange(said_trimmed_, dropped) < dropped;
+  if (!moved || dropped > expired() || now_ns < say_trim_ns_) return;
+  say_trim_ns_ = now_ns + kSayTrimEveryNs;
+  hooks_.say(false, formatted("log {}: its retention has trimmed through {}", log_.name, dropped));
 }
 
 void Archivist::report() {

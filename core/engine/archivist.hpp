@@ -45,6 +45,8 @@ class Archivist {
   // ---- Poller ----
   void tell(archive::Dropped dropped, Position committed);
   Position hold() const { return Position{hold_.load(std::memory_order_acquire)}; }
+  // Sets the limits of the retention. False: expired() does not go by them yet.
+  bool retains(const log::RetentionLimits& limits);
   replication::Past past() const { return past_.load(); }
   Position expired() const { return Position{expired_.load(std::memory_order_acquire)}; }
 
@@ -58,6 +60,7 @@ class Archivist {
   Result<void> lock_directory();
   void run(const log::LogState& state, const std::function<void()>& on_news);
   void take_frames(const log::LogState& state);
+  void say_trim(Position dropped, uint64_t now_ns);
   void report();
   void ring();
 
@@ -77,6 +80,12 @@ class Archivist {
   std::atomic<replication::Past> past_{replication::Past::whole};
   std::atomic<uint64_t> turn_began_ns_{0};  // 0: the thread sleeps
   std::atomic<uint64_t> expired_{0};
+  std::atomic<uint64_t> kept_bytes_{log_.retention_bytes};
+  std::atomic<uint64_t> kept_ms_{log_.retention_age_ms};
+  std::atomic<uint64_t> limits_told_{0};   // counts the changes of these two
+  std::atomic<uint64_t> limits_taken_{0};  // and those that expired_ goes by
+  Position said_trimmed_;                  // these two are for thread_
+  uint64_t say_trim_ns_ = 0;
   mutable std::mutex mutex_;  // guards the rest
   std::deque<std::pair<ReplicaId, std::string>> arrived_;
   monitoring::ArchiveStatus status_;

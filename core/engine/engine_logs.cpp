@@ -75,6 +75,7 @@ void set_marks(replication::ReplicaOptions& replica, const LogOptions& log) {
   const archive::Cuts cuts = cuts_of(log);
   replica.archives = !log.archive.empty();
   replica.marks_time = log.retention_bytes != 0 || log.retention_age_ms != 0;
+  replica.retention = {log.retention_bytes, log.retention_age_ms};
   replica.wall_clock_ns = wall_clock_ns;
   replica.mark_after_bytes = std::min(replica.mark_after_bytes, cuts.bytes / 2);
   if (log.retention_age_ms != 0)

@@ -62,6 +62,8 @@ Result<Position> LogImpl::position_at_and_wait(int64_t wall_ns) const {
 }
 
 void LogImpl::retain(uint64_t now_ns) {
+  if (leading() != Term{} && !parts_.archivist->retains(replica_->retention()))
+    return retention_trim_.reset();
   const Position expired = parts_.archivist->expired();
   const Position through = std::exchange(retention_trim_, std::nullopt).value_or(expired);
   if (through <= trimmed() || leading() == Term{} || now_ns < retain_ns_) return;

@@ -152,6 +152,7 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
   reply.incarnation = superblock.incarnation;
   reply.persistence = c_.region.persistence();
   reply.archives = c_.options.archives;
+  reply.retention = c_.options.retention;
   if (code == Code::fenced) return reply;
   answer_ = superblock.incarnation.value << 32 | ++answers_;
   given_ = {};

@@ -332,6 +332,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::SealReply& m, uint64_t n
     if (leader_ && m.term == leader_->term()) met_higher(m.promised, now_ns);
     return;
   }
+  retentions_[from.value] = m.retention;
   c_.archives = m.archives ? c_.archives | just(from) : c_.archives - just(from);
   if (leader_) {
     leader_->attacher().on_seal_reply(from, m, now_ns);
@@ -415,6 +416,15 @@ void ReplicaImpl::handle(ReplicaId from, const control::Succeed& m, uint64_t now
   }
   settle(now_ns, c_.options.leaderless_patience_ns);
   if (election_.seal(m.term, now_ns) != Code::ok) election_.give_up();
+}
+
+// No trim passes a voter that has not answered a seal, so none is left out.
+log::RetentionLimits ReplicaImpl::retention() const {
+  log::RetentionLimits limits = c_.options.retention;
+  for_each(c_.state.possible_voters() | c_.membership().away, [&](ReplicaId id) {
+    limits = more_generous(limits, retentions_[id.value].value_or(limits));
+  });
+  return limits;
 }
 
 void ReplicaImpl::close(uint64_t now_ns) {

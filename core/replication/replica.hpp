@@ -255,6 +255,8 @@ class Replica {
   // Only with ReplicaOptions::archives. The archive has the entries through `archived` durably, or
   // does not need them. Readers need those above `history_hold`, but not in the ring.
   virtual void set_archive(Position archived, Position history_hold, Past past) = 0;
+  // For a leader: the limits that the retention of every voter allows (R72).
+  virtual log::RetentionLimits retention() const = 0;
   // The salvage area (R15). discard: not_found · not_yet: the log here has these entries again, and
   // they may still be committed.
   virtual const SalvageArea& orphans() const = 0;

@@ -119,6 +119,7 @@ class ReplicaImpl final : public Replica {
     archive_watch_.note_hold(archived);
     follower_.publish();
   }
+  log::RetentionLimits retention() const override;
   const SalvageArea& orphans() const override { return follower_.salvaged(); }
   Code discard_orphans(uint64_t id) override {
     return closed_ ? Code::closed : follower_.discard_orphans(id);
@@ -255,6 +256,7 @@ class ReplicaImpl final : public Replica {
   uint64_t failures_ = 0;   // failed candidacies in a row
   uint64_t elections_ = 0, repairs_ = 0, stalls_ = 0;
   Position base_wanted_;
+  std::array<std::optional<log::RetentionLimits>, kReplicaIdMax + 1> retentions_{};  // of peers
   control::Evidence evidence_ = control::Evidence::none;
 };
 

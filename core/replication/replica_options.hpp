@@ -10,6 +10,7 @@
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
 #include "core/log/remembered.hpp"
+#include "core/log/retention_limits.hpp"
 
 namespace caisson::replication {
 
@@ -77,6 +78,7 @@ struct ReplicaOptions {
   LogCopy own_archive;  // mends a damaged ring; only called during Replica::open()
   // As leader, it appends time marks. It also does so if the marks of the log say `archived`.
   bool marks_time = false;
+  log::RetentionLimits retention;
   std::function<int64_t()> wall_clock_ns = [] { return int64_t{0}; };
   uint64_t mark_after_ns = 100'000'000;  // between two marks, while entries arrive
   uint64_t mark_after_bytes = uint64_t{4}
