@@ -82,6 +82,16 @@ bool ViewChanger::may_demote(ReplicaId id) const {
          now.commits(rest) && next.commits(rest);
 }
 
+// True if the voters that `view` intends can commit with those of `able` that are alive.
+bool ViewChanger::keeps_a_quorum(log::Membership view, ReplicaSet able) const {
+  view.voters = (view.voters | view.joining) - view.leaving;
+  for_each(able - view.joining - just(c_.options.self), [&](ReplicaId id) {
+    if (c_.detector.suspected(id) || (has_new_region(id) && !followers_.attached(id)))
+      able.remove(id);
+  });
+  return view.commits(able);
+}
+
 void ViewChanger::demote(ReplicaId id, Why why) {
   log::Membership next = c_.membership();
   const bool returns = why == Why::absent && (next.joining & next.away).has(id);
@@ -158,6 +168,8 @@ Code ViewChanger::change(const MemberChange& change) {
   }
   // One change at a time. An earlier one may still be amended until it is joint.
   if (now.joint() || !may_change()) return Code::again;
+  const bool removes = !(next.leaving - now.leaving).empty();
+  if (removes && !keeps_a_quorum(next, next.members())) return Code::no_quorum;
   for_each(change.standby, [&](ReplicaId id) {
     const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
     if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
@@ -246,6 +258,8 @@ uint32_t ViewChanger::poll() {
   } else {
     // A joining replica gets its vote only once it holds all that the others hold (R25).
     if (!caught_up(now.joining)) return 0;
+    // A joint view cannot be taken back, so it would stop the log (R72).
+    if (!keeps_a_quorum(now, followers_.attached())) return 0;
     next.outgoing = now.voters;
     next.voters = (now.voters | now.joining) - now.leaving;
     next.away = now.away - now.joining;

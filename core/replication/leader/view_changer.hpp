@@ -53,6 +53,7 @@ class ViewChanger {
 
  private:
   void follow_view();
+  bool keeps_a_quorum(log::Membership view, ReplicaSet able) const;
   bool may_demote(ReplicaId id) const;
   // Appends `next` under the next number.
   [[nodiscard]] Code append_view(log::Membership next);
