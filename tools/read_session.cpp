@@ -34,13 +34,13 @@ Result<void> ReadSession::await_position() {
 
 Result<void> ReadSession::apply_times() {
   const uint64_t deadline_ns = deadline_in(nanoseconds_of(options_.timeout));
-  const auto first_at = [&](int64_t wall_ns) {
-    return client_.log().position_at(wall_ns, deadline_ns);
+  const auto first_at = [&](int64_t wall_ns, bool ends_span = false) {
+    return client_.log().position_at(wall_ns, deadline_ns, ends_span);
   };
   Result<void> done;
   if (options_.since_ns) done = first_at(*options_.since_ns).map([&](Position p) { next_ = p; });
   if (!done || !options_.until_ns) return done;
-  return first_at(*options_.until_ns).map([&](Position p) {
+  return first_at(*options_.until_ns, true).map([&](Position p) {
     limit_ = std::min(limit_, Position{p.value - 1});
   });
 }
@@ -151,7 +151,15 @@ Result<void> ReadSession::deliver(const TakeEntry& take, const Pause& pause) {
 }
 
 Result<void> ReadSession::run(const TakeEntry& take, const Pause& pause) {
-  return begin().and_then([&] { return next_ > limit_ ? confirm_seen() : deliver(take, pause); });
+  for (const auto began = Clock::now();;) {
+    if (auto begun = begin(); !begun) return begun;
+    const Position first = next_;
+    auto done = next_ > limit_ ? confirm_seen() : deliver(take, pause);
+    // A retention may pass the oldest entry before the read has got it.
+    const bool overtaken = !done && done.error().code == Code::trimmed && next_ == first &&
+                           options_.from == Position{} && seen_.position == Position{};
+    if (!overtaken || Clock::now() - began > options_.timeout) return done;
+  }
 }
 
 }  // namespace caisson::tools

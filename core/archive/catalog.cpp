@@ -8,6 +8,18 @@
 
 namespace caisson::archive {
 
+namespace {
+
+// `before` is the last mark before the segment. The log's own age never jumps.
+bool clock_went_back(const log::TimeMark& before, const Summary& summary) {
+  constexpr int64_t kDriftNs = 100'000'000;
+  const log::TimeMark& last = summary.mark.mark;
+  return summary.wall_max_ns > last.wall_ns ||
+         __int128{last.wall_ns} - before.wall_ns + kDriftNs < __int128{last.age_ns} - before.age_ns;
+}
+
+}  // namespace
+
 std::optional<Segment> Catalog::find(Position p) const {
   const std::lock_guard lock(mutex_);
   const auto found = std::ranges::lower_bound(
@@ -41,11 +53,21 @@ void Catalog::report_damage(const Segment& segment) const {
   on_damage_();
 }
 
+tl::unexpected<Error> Catalog::lacks(Position p) const {
+  return fail(lack(), formatted("its archive lacks the time of entry {}: ask another replica", p));
+}
+
+Result<std::shared_ptr<const Points>> Catalog::index_of(const Segment& segment) const {
+  auto points = folder_->open(segment.name(), Folder::Use::read).and_then([&](const auto& file) {
+    return points_of(*file, segment);
+  });
+  if (points || (points.error().code != Code::damaged && points.error().code != Code::not_found))
+    return points;
+  report_damage(segment);
+  return lacks(segment.before() + 1);
+}
+
 Result<Position> Catalog::mark_before(int64_t wall_ns, Position floor) const {
-  const auto lacks = [&](Position p) {
-    return fail(lack(),
-                formatted("its archive lacks the time of entry {}: ask another replica", p));
-  };
   Position mark = floor;
   Position covered = floor;  // no gap lies between `mark` and here
   Segment reaching;
@@ -63,22 +85,45 @@ Result<Position> Catalog::mark_before(int64_t wall_ns, Position floor) const {
     }
   }
   if (reaching.serial == 0) return fail(Code::not_found, "no time mark is that late");
-  const auto points =
-      folder_->open(reaching.name(), Folder::Use::read).and_then([&](const auto& file) {
-        return points_of(*file, reaching);
-      });
-  if (!points) {
-    if (points.error().code != Code::damaged && points.error().code != Code::not_found)
-      return tl::unexpected(points.error());
-    report_damage(reaching);
-    return lacks(reaching.before() + 1);
-  }
+  const auto points = index_of(reaching);
+  if (!points) return tl::unexpected(points.error());
   for (const Point& point : **points) {
     if (point.after.is_mark == 0) continue;
     if (point.wall_ns >= wall_ns || point.after.position > reaching.end.position.value) break;
     mark = std::max(mark, Position{point.after.position});
   }
   if (covered < reaching.before() && mark <= reaching.before()) return lacks(covered + 1);
+  return mark;
+}
+
+Result<Position> Catalog::last_mark_before(int64_t wall_ns, Position floor) const {
+  Position mark = floor;
+  Segments doubtful;  // they follow `mark`, and may have such a mark before their last one
+  {
+    const std::lock_guard lock(mutex_);
+    log::TimeMark before;
+    for (const Segment& segment : segments_) {
+      const log::PlacedMark& last = segment.summary.mark;
+      if (segment.end.position <= floor || last.position == Position{}) continue;
+      if (last.mark.wall_ns < wall_ns) {
+        mark = std::max(mark, std::min(last.position, segment.end.position));
+        doubtful.clear();
+      } else if (doubtful.empty() || clock_went_back(before, segment.summary)) {
+        doubtful.push_back(segment);
+      }
+      before = last.mark;
+    }
+  }
+  if (doubtful.empty()) return fail(Code::not_found, "no time mark is that late");
+  for (const Segment& segment : doubtful) {
+    const auto points = index_of(segment);
+    if (!points) return tl::unexpected(points.error());
+    for (const Point& point : **points) {
+      const Position at{point.after.position};
+      if (point.after.is_mark != 0 && point.wall_ns < wall_ns && at <= segment.end.position)
+        mark = std::max(mark, at);
+    }
+  }
   return mark;
 }
 

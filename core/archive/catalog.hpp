@@ -33,6 +33,10 @@ class Catalog {
   // higher. not_found: no mark of the archive has reached it · the codes of lack().
   Result<Position> mark_before(int64_t wall_ns, Position floor) const;
 
+  // The last time mark before this time, or `floor`. It is a later one than that of mark_before()
+  // if a clock was ahead. not_found: the archive ends with it · the codes of lack().
+  Result<Position> last_mark_before(int64_t wall_ns, Position floor) const;
+
   // ---- The archive's thread ----
   void publish(Segments proven);
   void publish_earlier(const Segment& segment);  // it overlaps no other one
@@ -42,6 +46,9 @@ class Catalog {
   void set_hopeless(bool hopeless) { hopeless_.store(hopeless); }
 
  private:
+  Result<std::shared_ptr<const Points>> index_of(const Segment& segment) const;
+  tl::unexpected<Error> lacks(Position p) const;
+
   const std::shared_ptr<Folder> folder_;
   const std::function<void()> on_damage_;
   mutable std::atomic<bool> hopeless_{false};  // no peer has given the entries

@@ -133,6 +133,7 @@ struct Tail {
   uint64_t timeout_us = 0;  // for every path but 0
   // Asks for the last position before this time, in place of the tail. not_yet: ask again soon.
   std::optional<int64_t> wall_ns{};
+  bool ends_span = false;  // if a clock has gone back: the last such position, and not the first
   bool operator==(const Tail&) const = default;
 };
 struct ChangeMembers {  // starts the change; the status shows when it is done

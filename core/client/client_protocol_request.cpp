@@ -112,6 +112,7 @@ void put(const DiscardOrphans& body, pb::Request& out) {
 void put(const Tail& body, pb::Request& out) {
   pb::Tail& to = *out.mutable_tail();
   to.set_by_time(body.wall_ns.has_value());
+  to.set_ends_span(body.ends_span);
   to.set_wall_ns(body.wall_ns.value_or(0));
   to.set_log(body.log);
   to.set_path(body.path);
@@ -225,7 +226,7 @@ Result<RequestBody> get(const pb::DiscardOrphans& in) {
 Result<RequestBody> get(const pb::Tail& in) {
   if (in.path() > static_cast<uint32_t>(ReadPath::proof)) return refuse("Tail.path is unknown");
   const auto wall_ns = in.by_time() ? std::optional(in.wall_ns()) : std::nullopt;
-  return RequestBody{Tail{in.log(), in.path(), in.timeout_us(), wall_ns}};
+  return RequestBody{Tail{in.log(), in.path(), in.timeout_us(), wall_ns, in.ends_span()}};
 }
 
 Result<RequestBody> body_of(pb::Request& in) {

@@ -229,10 +229,10 @@ Result<Position> RemoteLog::read_point(ReadPath path, uint64_t timeout_ns) {
   return tail->position;
 }
 
-Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns) {
+Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns, bool ends_span) {
   for (;; std::this_thread::sleep_for(kChangePause)) {
-    const auto before =
-        call<client::TailIs>(client::Tail{0, 0, 0, wall_ns}, Needs::any_node, deadline_ns);
+    const auto before = call<client::TailIs>(client::Tail{0, 0, 0, wall_ns, ends_span},
+                                             Needs::any_node, deadline_ns);
     if (before && before->by_time) return before->position + 1;
     if (before) return fail(Code::unsupported, "a node cannot read by time: upgrade it");
     if (before.error().code != Code::not_yet || has_passed(deadline_ns))

@@ -58,7 +58,7 @@ class RemoteLog final : public AnyLog {
   Result<Position> position_at(int64_t wall_ns) override {
     return position_at(wall_ns, usual_deadline_ns());
   }
-  Result<Position> position_at(int64_t wall_ns, uint64_t deadline_ns);
+  Result<Position> position_at(int64_t wall_ns, uint64_t deadline_ns, bool ends_span = false);
   Code wait_for(Position position, uint64_t timeout_ns) override;
 
   Position tail() override { return last_overview().marks.committed; }

@@ -106,7 +106,7 @@ class LogImpl {
   Code wait_for(Position position, uint64_t timeout_ns) const;
   // ---- log_impl_past.cpp ----
   Code committed_term(Position position, Term& out) const;  // as LogState's, also from the archive
-  Result<Position> position_at(int64_t wall_ns) const;      // see Log; not_yet: ask again soon
+  Result<Position> position_at(int64_t wall_ns, bool ends_span = false) const;  // see log_past.hpp
   Result<Position> position_at_and_wait(int64_t wall_ns) const;
   // ---- log_impl_reads.cpp ----
   Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,

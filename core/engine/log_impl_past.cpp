@@ -26,12 +26,14 @@ Code LogImpl::committed_term(Position position, Term& out) const {
 }
 
 Result<Position> position_by_time(const log::LogState& state, const archive::Catalog& catalog,
-                                  Position floor, int64_t wall_ns) {
+                                  Position floor, int64_t wall_ns, bool ends_span) {
   const log::PlacedMark latest = state.time_marks().committed();
   if (latest.position == Position{})
     return fail(Code::not_yet, "no leader has marked the time yet: give every voter an archive");
-  if (wall_ns > wall_clock_ns()) return state.committed() + 1;
-  const auto mark = catalog.mark_before(wall_ns, floor);
+  if (wall_ns > std::max(wall_clock_ns(), ends_span ? 0 : latest.mark.wall_ns))
+    return state.committed() + 1;
+  auto mark = catalog.mark_before(wall_ns, floor);
+  if (mark && ends_span) mark = catalog.last_mark_before(wall_ns, *mark);
   if (mark) return *mark + 1;
   if (mark.error().code != Code::not_found) return mark;
   if (latest.mark.wall_ns < wall_ns || latest.position <= floor)
@@ -39,11 +41,11 @@ Result<Position> position_by_time(const log::LogState& state, const archive::Cat
   return fail(Code::not_yet, "its archive has not reached that time: see caisson status");
 }
 
-Result<Position> LogImpl::position_at(int64_t wall_ns) const {
+Result<Position> LogImpl::position_at(int64_t wall_ns, bool ends_span) const {
   if (closed()) return fail(Code::closed, "the engine is closed");
   const Result<Position> found =
       parts_.archivist != nullptr
-          ? position_by_time(state_, parts_.archivist->catalog(), trimmed(), wall_ns)
+          ? position_by_time(state_, parts_.archivist->catalog(), trimmed(), wall_ns, ends_span)
           : fail(Code::unsupported,
                  "it knows no times: give it an archive, or retention_age or retention_bytes");
   if (found) return found;

@@ -58,8 +58,9 @@ class LogPast {
 };
 
 // The first position at or after a time, as Log::position_at(). `catalog` knows the time marks, and
-// no entry through `floor` is held. not_yet: ask again soon.
+// no entry through `floor` is held. With `ends_span`, no later entry has an earlier time, even
+// if a clock has gone back. not_yet: ask again soon.
 Result<Position> position_by_time(const log::LogState& state, const archive::Catalog& catalog,
-                                  Position floor, int64_t wall_ns);
+                                  Position floor, int64_t wall_ns, bool ends_span);
 
 }  // namespace caisson::engine

@@ -181,7 +181,7 @@ void MirrorSession::handle(uint64_t id, const client::Tail& request, uint64_t /*
     return refuse(id, {log->readable(), log->serves().error().message});
   const log::Cursor newest = feed::newest_of(log->state());
   if (request.wall_ns) {
-    const auto first = log->position_at(*request.wall_ns);
+    const auto first = log->position_at(*request.wall_ns, request.ends_span);
     if (!first) return refuse(id, first.error());
     return reply(id,
                  client::TailIs{request.log, Position{first->value - 1}, newest.term, false, true});

@@ -153,10 +153,10 @@ Result<ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_vi
                         kReadersMax));
 }
 
-Result<Position> MirroredLog::position_at(int64_t wall_ns) const {
+Result<Position> MirroredLog::position_at(int64_t wall_ns, bool ends_span) const {
   if (archivist_ == nullptr)
     return fail(Code::unsupported, "this mirror knows no times: give it an archive");
-  return position_by_time(state(), archivist_->catalog(), trimmed(), wall_ns);
+  return position_by_time(state(), archivist_->catalog(), trimmed(), wall_ns, ends_span);
 }
 
 monitoring::MirroredLogStatus MirroredLog::status() const {

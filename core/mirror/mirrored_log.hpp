@@ -65,7 +65,7 @@ class MirroredLog final : public feed::Source {
   Result<ReaderHolds::Seat*> take_seat(Position& from, std::string_view name, uint64_t expires_ns);
   void give_back(ReaderHolds::Seat& seat) { holds_.give_back(seat); }
   WaitingRoom& waiting_room() { return waiting_room_; }
-  Result<Position> position_at(int64_t wall_ns) const;
+  Result<Position> position_at(int64_t wall_ns, bool ends_span = false) const;
   monitoring::MirroredLogStatus status() const;
   void close();  // the Feeder has stopped
 

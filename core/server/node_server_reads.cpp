@@ -58,8 +58,8 @@ bool ServerSession::check_tails() {
          }) != 0;
 }
 
-void ServerSession::find_time(uint64_t id, int64_t wall_ns, const LogImpl& log) {
-  const auto first = log.position_at(wall_ns);
+void ServerSession::find_time(uint64_t id, int64_t wall_ns, bool ends_span, const LogImpl& log) {
+  const auto first = log.position_at(wall_ns, ends_span);
   if (!first) return caller_->fail(id, first.error().code, first.error().message);
   caller_->reply(id, client::TailIs{log.options().id, Position{first->value - 1},
                                     log.leadership().term, false, true});

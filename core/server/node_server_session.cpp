@@ -356,7 +356,7 @@ void ServerSession::handle(uint64_t id, const client::Tail& request) {
   LogImpl* const log =
       caller_->find_log(id, request.log, request.wall_ns ? Right::read : Right::any);
   if (log == nullptr) return;
-  if (request.wall_ns) return find_time(id, *request.wall_ns, *log);
+  if (request.wall_ns) return find_time(id, *request.wall_ns, request.ends_span, *log);
   if (request.path != 0) return make_sure(id, request, *log);
   caller_->reply(
       id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});

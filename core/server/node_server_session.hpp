@@ -152,7 +152,7 @@ class ServerSession final : public ClientHandler {
   // node_server_reads.cpp
   void make_sure(uint64_t id, const client::Tail& request, LogImpl& log);
   bool check_tails();
-  void find_time(uint64_t id, int64_t wall_ns, const LogImpl& log);
+  void find_time(uint64_t id, int64_t wall_ns, bool ends_span, const LogImpl& log);
   static uint64_t hold_ns(const Reading& reading);
   void hold(Reading& reading);
   bool advance(Reading& reading);
