@@ -56,6 +56,7 @@ class ClientContext {
 
   // A handshake of a new connection has succeeded just now.
   void note_handshake(uint64_t took_ns, uint64_t now_ns);
+  bool has_reached_a_node() const { return handshake_counts_until_ns_.load() != 0; }
   // The time that the last one took; 0 if it is too long ago to tell how busy the nodes are.
   uint64_t recent_handshake_ns(uint64_t now_ns) const;
 

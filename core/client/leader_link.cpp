@@ -20,6 +20,7 @@ constexpr uint64_t kHeadStartNs = 250'000'000;
 // connection. All clients of that leader dial at once, and each further handshake delays them all.
 constexpr uint64_t kCrowdHeadStartNs = 2'000'000'000;
 constexpr uint64_t kRetryMaxNs = 200'000'000;
+constexpr uint64_t kStandbysEveryNs = 6'000'000'000;
 // The longest wait before a look at ClientContext::closed(), and at an interrupt.
 constexpr uint64_t kLookNs = 50'000'000;
 constexpr uint64_t kCountedPauseMaxNs = 500'000'000;  // see unserved_ns()
@@ -84,12 +85,14 @@ void LeaderLink::Impl::lose(Node& node, const Error& why) {
   if (node.no_clients) context.note_node_without_clients();
   node.problem = why;
   const uint64_t now_ns = monotonic_ns();
-  node.refuses_ns = !refuses_for_good(why.code) ? 0
-                    : node.refuses_ns != 0      ? node.refuses_ns
-                                                : now_ns;
+  node.unresolved = why.code == Code::not_found && !node.stream;
+  // Once a name has worked, a missing one is no mistake in the client's file.
+  if (node.unresolved && context.has_reached_a_node()) node.problem->code = Code::closed;
+  node.refuses_ns = !refuses_for_good(node.problem->code) ? 0
+                    : node.refuses_ns != 0                ? node.refuses_ns
+                                                          : now_ns;
   node.insists = node.refuses_ns != 0 && now_ns >= node.refuses_ns + kSearchNs;
   node.turned_away = !node.said;
-  node.unresolved = why.code == Code::not_found && !node.stream;
   if (node.refuses_ns != 0) node.pause_ns = kRetryMaxNs;
   hang_up(node);
   rest(node, {});
@@ -328,6 +331,28 @@ void LeaderLink::Impl::end_doubt() {
   publish(false);
 }
 
+// A standby that the leader does not hear may have taken over. Its higher term then ends this
+// connection (R70). True while an answer is awaited.
+bool LeaderLink::Impl::asks_standbys(uint64_t now_ns) {
+  const client::LogDetails& details = current->said->details;
+  const ReplicaSet unheard = details.members.standbys & details.condition.suspected;
+  if (unheard.empty() || takes_any()) return false;
+  const bool due = now_ns >= standbys_due_ns_;
+  if (due) standbys_due_ns_ = now_ns + kStandbysEveryNs;
+  bool awaited = false;
+  for (const auto& node : std::vector(nodes)) {
+    if (!unheard.has(node->known.id)) continue;
+    if (due) ask(node);
+    awaited = awaited || node->asked_ns != 0;
+  }
+  awaited = awaited && now_ns < standbys_due_ns_ - kStandbysEveryNs / 2;
+  if (awaited && search_ns == 0) {
+    search_ns = now_ns;
+    current->stream->set_driven(false);
+  }
+  return awaited;
+}
+
 void LeaderLink::Impl::tend(uint64_t now_ns) {
   due_ns_ = now_ns + kLookNs;
   const uint64_t before_ns = std::exchange(tended_ns_, std::max(now_ns, tended_ns_));
@@ -351,6 +376,7 @@ void LeaderLink::Impl::tend(uint64_t now_ns) {
   // Only a new answer can say that the missing voters are back.
   if (!served() && current->asked_ns == 0 && now_ns >= current->said_ns + silence_ns_)
     ask_connected(*current);
+  if (asks_standbys(now_ns)) return;
   if (search_ns != 0) return end_search();
   if (now_ns >= spares_due_ns_) [[unlikely]]
     tend_spares(now_ns);

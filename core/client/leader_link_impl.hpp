@@ -110,6 +110,7 @@ class LeaderLink::Impl {
 
  private:
   void tend(uint64_t now_ns);
+  bool asks_standbys(uint64_t now_ns);
   void doubt();
   void end_doubt();
   bool in_failover() const { return connections != 0 && !takes_any(); }  // during a search
@@ -135,9 +136,10 @@ class LeaderLink::Impl {
   uint64_t due_ns_ = 0;  // of the next tend()
   uint64_t tended_ns_ = 0;
   uint64_t spares_due_ns_ = 0;  // of the next tend_spares()
-  ReplicaId used_;              // the node of the last connection
-  ReplicaId named_;             // the leader in the last answer
-  ReplicaSet suspected_;        // in that answer
+  uint64_t standbys_due_ns_ = 0;
+  ReplicaId used_;        // the node of the last connection
+  ReplicaId named_;       // the leader in the last answer
+  ReplicaSet suspected_;  // in that answer
   uint64_t silence_ns_ = kSilenceNs;
   uint64_t replace_ns_ = kReplaceNs;
 };

@@ -94,6 +94,7 @@ void Upstream::on_gap(size_t source, const State& state, uint64_t now_ns) {
       return follow(source, state, now_ns);
     }
   }
+  if (!current_) take_news(state, now_ns);  // it may not know yet which clients may read
   leave(source, formatted("it no longer has entry {}", next), now_ns);
   ways_[source].oldest = state.oldest.position;
 }

@@ -74,11 +74,21 @@ void Dial::resolve() {
                                [self = shared_from_this()](Result<Endpoints> found) {
                                  self->on_resolved(std::move(found));
                                });
-  if (!started) finish(tl::unexpected(std::move(started.error())));
+  if (!started) return finish(tl::unexpected(std::move(started.error())));
+  // A slow lookup runs on, and the next dial gets its answer.
+  next_.expires_after(kNextAddressAfter);
+  next_.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
+    if (!cancelled) self->try_last_addresses();
+  });
+}
+
+void Dial::try_last_addresses() {
+  if (auto last = last_addresses(options_.host, options_.port); !last.empty())
+    on_resolved(std::move(last));
 }
 
 void Dial::on_resolved(Result<Endpoints> found) {
-  if (!done_) return;
+  if (!done_ || resolved_) return;
   if (!found) return finish(tl::unexpected(std::move(found.error())));
   lookup_.cancel();
   resolved_ = true;

@@ -64,6 +64,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   enum class Stage : uint8_t { connecting, shaking, proven, greeted };
 
   void resolve();
+  void try_last_addresses();
   void on_resolved(Result<Endpoints> found);
   void connect_next();
   void await_next();

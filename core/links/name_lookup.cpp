@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <map>
 #include <memory>
 #include <mutex>
 #include <system_error>
@@ -42,6 +43,23 @@ struct LookupAnswer {
   Result<Endpoints> found;  // guarded by mutex
 };
 
+struct LastAnswers {
+  // It is only tried, because a fork may have copied it in the locked state.
+  std::mutex mutex;
+  std::map<std::pair<std::string, uint16_t>, Endpoints> all;
+};
+
+// Never destroyed, because a lookup may outlive main().
+LastAnswers& last_answers() {
+  static auto* const answers = new LastAnswers;
+  return *answers;
+}
+
+void remember(const std::string& host, uint16_t port, const Endpoints& found) {
+  const std::unique_lock lock(last_answers().mutex, std::try_to_lock);
+  if (lock) last_answers().all[{host, port}] = found;
+}
+
 tl::unexpected<Error> lookup_failed(const std::string& host, const std::string& why) {
   return fail(Code::io, host + " cannot be looked up (" + why +
                             "): raise the limits on threads and open files");
@@ -60,6 +78,11 @@ Result<Endpoints> find_addresses(const std::string& host, uint16_t port) try {
   return lookup_failed(host, error.what());
 }
 
+Endpoints last_addresses(const std::string& host, uint16_t port) {
+  const std::unique_lock lock(last_answers().mutex, std::try_to_lock);
+  return lock ? last_answers().all[{host, port}] : Endpoints();
+}
+
 Result<void> NameLookup::start(FindAddresses find, const std::string& host, uint16_t port,
                                Done done) {
   const auto answer = std::make_shared<LookupAnswer>();
@@ -73,7 +96,9 @@ Result<void> NameLookup::start(FindAddresses find, const std::string& host, uint
   }
   try {
     own_thread("caisson-lookup", [answer, find = std::move(find), host, port] {
-      answer->give(find(host, port));
+      auto found = find(host, port);
+      if (found) remember(host, port, *found);
+      answer->give(std::move(found));
     }).detach();
   } catch (const std::system_error& refused) {
     return lookup_failed(host, refused.what());

@@ -22,6 +22,9 @@ using FindAddresses = std::function<Result<Endpoints>(const std::string& host, u
 // Asks the system's resolver.
 Result<Endpoints> find_addresses(const std::string& host, uint16_t port);
 
+// The last answer that a lookup of this process has got, also a cancelled one. Empty: none.
+Endpoints last_addresses(const std::string& host, uint16_t port);
+
 // Thread: that of the io_context.
 class NameLookup {
  public:

@@ -32,13 +32,36 @@ Result<ClientOptions> load_client_of_mirrors(const std::filesystem::path& file) 
       formatted("the mirror of '{}' serves no clients: set mirror.listen_port", file.string()));
 }
 
-Result<monitoring::MirrorStatus> ask_mirror(const ClientOptions& client) {
+namespace {
+
+Result<monitoring::MirrorStatus> ask_first_mirror(const ClientOptions& client, bool& refused) {
   engine::ClientContext context(client);
   context.stay_briefly();
-  return engine::RemoteLog(context, {})
-      .call<protocol::StatusIs>(protocol::Status{}, engine::Needs::any_node,
-                                deadline_in(client.timeout_ns))
-      .and_then([](const auto& status) { return engine::decode_mirror_status(status.json); });
+  auto answer =
+      engine::RemoteLog(context, {})
+          .call<protocol::StatusIs>(protocol::Status{}, engine::Needs::any_node,
+                                    deadline_in(client.timeout_ns))
+          .and_then([](const auto& status) { return engine::decode_mirror_status(status.json); });
+  refused = !answer && context.has_reached_a_node();
+  return answer;
+}
+
+}  // namespace
+
+// A mirror without a source takes the connection, but gives no status.
+Result<monitoring::MirrorStatus> ask_mirror(const ClientOptions& client) {
+  bool refused = false;
+  auto status = ask_first_mirror(client, refused);
+  if (!refused || client.addresses.size() == 1) return status;
+  Error error{status.error().code, "no mirror serves this client"};
+  ClientOptions of_one = client;
+  of_one.timeout_ns /= client.addresses.size();
+  for (const std::string& address : client.addresses) {
+    of_one.addresses = {address};
+    if (status = ask_first_mirror(of_one, refused); status) return status;
+    error.message += "\n  " + address + ": " + status.error().message;
+  }
+  return tl::unexpected(error);
 }
 
 Result<Cluster> load_mirrors_of_file(const std::filesystem::path& file) {
