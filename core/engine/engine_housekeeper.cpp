@@ -13,6 +13,7 @@
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
 #include "core/engine/patient_sink.hpp"
+#include "core/engine/queued_sink.hpp"
 
 namespace caisson::engine {
 
@@ -68,6 +69,7 @@ Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& opt
     } else {
       sink = keeper->file_ = std::make_shared<LogFile>(options.log_file);
     }
+    if (options.log_level != "off") sink = std::make_shared<QueuedSink>(std::move(sink));
     keeper->logger_ = std::make_shared<spdlog::logger>(
         who.empty() ? formatted("replica {}", options.replica) : who, std::move(sink));
   } catch (const spdlog::spdlog_ex& error) {
