@@ -101,8 +101,8 @@ Result<StateFrame> decode_state(std::span<const std::byte> bytes) {
   if (header.checksum != checksum_of(header, frame.bytes)) {
     return fail(Code::damaged, "state transfer: a piece arrived damaged; it is asked for again");
   }
-  if (header.kind != static_cast<uint8_t>(StateKind::ask) &&
-      header.kind != static_cast<uint8_t>(StateKind::give)) {
+  if (header.kind < static_cast<uint8_t>(StateKind::ask) ||
+      header.kind > static_cast<uint8_t>(StateKind::done)) {
     return refuse_state("an unknown kind");
   }
   frame.kind = static_cast<StateKind>(header.kind);

@@ -20,6 +20,9 @@ inline constexpr uint32_t kStateChunkBytesMax = 512u << 10;
 enum class StateKind : uint8_t {
   ask = 1,   // target to source
   give = 2,  // its answer
+  // Notes of the target, without an answer.
+  installing = 3,  // it has the whole snapshot, and still needs the entries after it
+  done = 4,        // it needs these entries no more, or cannot use them for now
 };
 
 struct StateFrame {

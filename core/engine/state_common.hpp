@@ -26,6 +26,7 @@ class StateLog {
   virtual Position trimmed() const = 0;
   virtual bool votes() const = 0;  // here, as a sound and admitted replica
   virtual ReplicaSet peers() const = 0;
+  virtual ReplicaSet suspected() const = 0;
   virtual ReplicaId leader() const = 0;  // 0: not known
   virtual void mark_installed(Position p) = 0;
   // Nothing above p is trimmed while it is held. Without a value, the hold ends.

@@ -10,6 +10,7 @@
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
 #include "core/engine/log_backend.hpp"
+#include "core/engine/poller.hpp"
 #include "core/engine/state_source.hpp"
 #include "core/engine/state_target.hpp"
 #include "core/replication/context.hpp"
@@ -42,6 +43,7 @@ class LogOfCourier final : public StateLog {
            view.births[self_.value] == now.birth;
   }
   ReplicaSet peers() const override { return peers_; }
+  ReplicaSet suspected() const override { return log_.poller().suspected_by_node(); }
   // The owner of the promised term, whose number is in the term (P3). It may not write here yet.
   ReplicaId leader() const override { return replication::owner(log_.published().promised); }
   void mark_installed(Position p) override { log_.mark_installed(p); }
@@ -222,6 +224,8 @@ void StateCourier::take(const Arrival& arrival, uint64_t now_ns) {
   }
   if (frame->kind == control::StateKind::ask) {
     if (asked_.size() < kArrivalsMax) asked_.push_back(arrival);
+  } else if (frame->kind != control::StateKind::give) {
+    (*found)->source.take_note(*frame, now_ns);
   } else if ((*found)->target.has_value()) {
     (*found)->target->take(*frame, now_ns);
   }

@@ -65,6 +65,8 @@ size_t StateSource::answer(const control::StateFrame& ask, uint64_t now_ns) {
     return 0;
   }
   asked_ns_ = now_ns;
+  held_until_ns_[ask.from] = now_ns + kPatienceNs;
+  log_.hold(report_.snapshot.position);
   give.identity = report_.snapshot.identity;
   give.position = report_.snapshot.position;
   give.state_bytes = report_.snapshot.bytes;
@@ -84,8 +86,21 @@ size_t StateSource::answer(const control::StateFrame& ask, uint64_t now_ns) {
   return *count;
 }
 
+void StateSource::take_note(const control::StateFrame& note, uint64_t now_ns) {
+  const auto held = held_until_ns_.find(note.from);
+  if (held == held_until_ns_.end()) return;
+  held->second = note.kind == control::StateKind::installing ? now_ns + kInstallPatienceNs : 0;
+}
+
 void StateSource::keep(uint64_t now_ns) {
-  if (reading_ && now_ns - asked_ns_ >= kPatienceNs) rest();
+  if (!reading_) return;
+  const bool quiet = now_ns - asked_ns_ >= kPatienceNs;
+  std::erase_if(held_until_ns_, [&](const auto& each) {
+    return now_ns >= each.second || (quiet && log_.suspected().has(each.first));
+  });
+  if (!held_until_ns_.empty()) return;
+  log_.hold(std::nullopt);
+  if (quiet) rest();
 }
 
 void StateSource::rest() {

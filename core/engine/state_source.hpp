@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,13 +20,15 @@ class StateSource {
 
   // Returns the number of bytes that were given.
   size_t answer(const control::StateFrame& ask, uint64_t now_ns);
-  // Releases the snapshot, and the trim that it holds back, once no question has come for a while.
+  void take_note(const control::StateFrame& note, uint64_t now_ns);
+  // Releases the trim once no target needs it, and the snapshot after a while without a question.
   void keep(uint64_t now_ns);
   void rest();
   const StateReport& report() const { return report_; }
 
  private:
   static constexpr uint64_t kPatienceNs = 10'000'000'000;
+  static constexpr uint64_t kInstallPatienceNs = 300'000'000'000;
 
   Result<void> open(const control::StateFrame& ask);
   Result<size_t> read(const control::StateFrame& ask);
@@ -36,6 +39,7 @@ class StateSource {
   const StateSend send_;
   bool reading_ = false;
   uint64_t asked_ns_ = 0;
+  std::map<ReplicaId, uint64_t> held_until_ns_;  // for each target
   std::vector<std::byte> piece_;
   StateReport report_;
 };

@@ -38,8 +38,12 @@ void StateTarget::turn(uint64_t now_ns) {
     if (report_.phase != StatePhase::idle) report_ = {};
     asked_ = false;
     pause_ns_ = options_.pause_min_ns;
+    furthest_bytes_ = 0;
+    if (release_ns_ == 0) release_ns_ = now_ns + options_.catch_up_ns;
+    if (now_ns >= release_ns_) release_source();
     return;
   }
+  release_ns_ = 0;
   report_.wanted = wanted;
   if (report_.phase == StatePhase::pausing && now_ns < resume_ns_) return;
   if (!engaged()) {
@@ -98,15 +102,26 @@ void StateTarget::next_source(uint64_t now_ns, const Error& why) {
   if (pace_.due(now_ns)) ask(now_ns);
 }
 
+control::StateFrame StateTarget::frame_to(ReplicaId source, control::StateKind kind) const {
+  control::StateFrame frame;
+  frame.log = log_.identity();
+  frame.from = self_;
+  frame.to = source;
+  frame.kind = kind;
+  return frame;
+}
+
+// Its hold would stop all appends once the ring is full (R70).
+void StateTarget::release_source() {
+  if (const ReplicaId source = std::exchange(holder_, {}); source != ReplicaId{})
+    send_(source, frame_to(source, control::StateKind::done));
+}
+
 void StateTarget::ask(uint64_t now_ns) {
   asked_ = true;
   asked_ns_ = now_ns;
   ++asks_;
-  control::StateFrame frame;
-  frame.log = log_.identity();
-  frame.from = self_;
-  frame.to = report_.peer;
-  frame.kind = control::StateKind::ask;
+  control::StateFrame frame = frame_to(report_.peer, control::StateKind::ask);
   frame.nonce = ++nonce_;
   frame.identity = report_.snapshot.identity;
   frame.position = report_.wanted;
@@ -132,6 +147,8 @@ void StateTarget::take(const control::StateFrame& give, uint64_t now_ns) {
     return next_source(now_ns, {give.code, formatted("replica {} does not give the state ({})",
                                                      give.from, caisson::name(give.code))});
   }
+  if (holder_ != give.from) release_source();
+  holder_ = give.from;
   if (!adopt(give, now_ns)) return;
   write(give, now_ns);
 }
@@ -176,7 +193,11 @@ void StateTarget::write(const control::StateFrame& give, uint64_t now_ns) {
   pace_.spend(now_ns, give.bytes.size());
   report_.done_bytes += give.bytes.size();
   report_.error.reset();
-  pause_ns_ = options_.pause_min_ns;
+  // A hook that fails at the same place each time must leave the log ever longer pauses.
+  if (report_.done_bytes > furthest_bytes_ + options_.piece_bytes) {
+    furthest_bytes_ = report_.done_bytes;
+    pause_ns_ = options_.pause_min_ns;
+  }
   const uint64_t took_us = std::max<uint64_t>((now_ns - begun_ns_) / 1000, 1);
   report_.bytes_per_s = (report_.done_bytes - begun_bytes_) * 1'000'000 / took_us;
   if (give.last) return finish(now_ns);
@@ -184,6 +205,7 @@ void StateTarget::write(const control::StateFrame& give, uint64_t now_ns) {
 }
 
 void StateTarget::finish(uint64_t now_ns) {
+  send_(holder_, frame_to(holder_, control::StateKind::installing));
   if (const auto finished = hook_.finish(); !finished) return pause(now_ns, finished.error());
   const Position installed = hook_.installed();
   if (installed < report_.snapshot.position) {
@@ -202,6 +224,7 @@ void StateTarget::install(Position position) {
 }
 
 void StateTarget::pause(uint64_t now_ns, const Error& why) {
+  release_source();
   asked_ = false;
   report_.phase = StatePhase::pausing;
   report_.error = why;

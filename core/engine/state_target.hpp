@@ -14,6 +14,7 @@ struct StateTargetOptions {
   uint32_t asks_max = 3;  // of one piece, before another source is tried
   uint64_t pause_min_ns = 50'000'000;
   uint64_t pause_max_ns = 5'000'000'000;
+  uint64_t catch_up_ns = 2'000'000'000;  // the source keeps its entries for so long after the base
   uint32_t piece_bytes = 256u << 10;
 };
 
@@ -34,6 +35,8 @@ class StateTarget {
   }
   void begin(uint64_t now_ns);
   void next_source(uint64_t now_ns, const Error& why);
+  control::StateFrame frame_to(ReplicaId source, control::StateKind kind) const;
+  void release_source();
   void ask(uint64_t now_ns);
   void ask_again(uint64_t now_ns, const Error& why);
   bool adopt(const control::StateFrame& give, uint64_t now_ns);
@@ -59,6 +62,9 @@ class StateTarget {
   uint64_t resume_ns_ = 0;
   uint64_t begun_ns_ = 0;  // when bytes began to flow without a break
   uint64_t begun_bytes_ = 0;
+  uint64_t furthest_bytes_ = 0;  // of all attempts
+  ReplicaId holder_;             // the source that keeps entries for this replica; 0: none
+  uint64_t release_ns_ = 0;      // 0: the log has no base yet
 };
 
 }  // namespace caisson::engine
