@@ -30,6 +30,8 @@ struct Cause {
 inline constexpr Cause kNoLeader{"no_leader", "a-log-has-no-leader"};
 inline constexpr Cause kNoCommit{"no_commit", "a-log-commits-nothing"};
 inline constexpr Cause kRingFull{"ring_full", "the-ring-is-full"};
+inline constexpr Cause kTwoLeaders{"two_leaders", "the-old-primary-returns"};
+inline constexpr Cause kRetentionDiffers{"retention_differs", "an-archive-has-trouble"};
 // Of the ways between nodes.
 inline constexpr Cause kSilent{"silent", "a-replica-does-not-answer"};
 inline constexpr Cause kCutOff{"cut_off", "a-network-fails"};
@@ -67,6 +69,8 @@ inline constexpr Cause kDamaged{"damaged", "a-replica-is-damaged", Cause::Kind::
 inline constexpr Cause kStuck{"stuck", "a-network-fails", Cause::Kind::own};
 inline constexpr Cause kCorrupt{"corrupt", "entries-are-corrupt", Cause::Kind::own};
 inline constexpr Cause kArchive{"archive", "an-archive-has-trouble", Cause::Kind::own};
+inline constexpr Cause kFetching{"fetching", "an-archive-has-trouble", Cause::Kind::own};
+inline constexpr Cause kState{"state", "a-replica-is-behind", Cause::Kind::own};
 inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble", Cause::Kind::own};
 inline constexpr Cause kRetention{"retention", "an-archive-has-trouble", Cause::Kind::own};
 
@@ -79,7 +83,8 @@ inline constexpr std::array kCauses{
     kDisk,           kPoisoned,          kDeleted,          kAmnesia,
     kDiverged,       kSalvageFull,       kDamaged,          kStuck,
     kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
-    kGivenUp};
+    kGivenUp,        kTwoLeaders,        kRetentionDiffers, kFetching,
+    kState};
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;
@@ -91,6 +96,16 @@ inline Cause::Kind kind_of(const Trouble& trouble) {
 }
 inline bool is_own(const Trouble& trouble) { return kind_of(trouble) >= Cause::Kind::own; }
 inline bool is_grave(const Trouble& trouble) { return kind_of(trouble) == Cause::Kind::grave; }
+
+// The replica neither votes nor takes entries.
+inline bool withdraws(const Trouble& trouble) {
+  return is_grave(trouble) || has_cause(trouble, kDamaged) || has_cause(trouble, kStuck);
+}
+// The replica works, but the log cannot rest on its copy (R68).
+inline bool spoils_the_copy(const Trouble& trouble) {
+  return has_cause(trouble, kFetching) || has_cause(trouble, kArchive) ||
+         has_cause(trouble, kCorrupt);
+}
 
 // One line for people.
 inline std::string text_of(const Trouble& trouble) {

@@ -3,6 +3,7 @@
 
 #include "base/text.hpp"
 #include "core/health/ways.hpp"
+#include "core/replication/recovery.hpp"
 
 namespace caisson::health {
 
@@ -80,7 +81,8 @@ class LogJudge {
     if (of_leader_) add_leaders_findings();
     for_each(log_.away, [&](ReplicaId id) {
       add(kAway, id, "is away, and votes again once it is back and in step",
-          "start its node if it does not run");
+          evidence_.of(id) != nullptr ? "mend its other troubles, or wait"
+                                      : "start its node if it does not run");
     });
     for_each(log_.demoted, [&](ReplicaId id) {
       add(kDemoted, id, "was slow, and is a learner without a vote now",
@@ -88,7 +90,9 @@ class LogJudge {
     });
     const ReplicaSet taking =
         (of_leader_ ? log_.in_step : following()) - ways_.no_entries - withdrawn - log_.new_regions;
-    const ReplicaSet in_step = log_.members & (taking - ways_.no_votes);
+    const ReplicaSet in_step = log_.members & (taking - ways_.no_votes - spoilt_);
+    compare_retentions();
+    const bool split = add_second_leader();
     LogHealth health{log_.name,
                      "",
                      log_.leader,
@@ -99,12 +103,12 @@ class LogJudge {
     if (log_.leader != ReplicaId{})
       for_each(log_.members - in_step, [&](ReplicaId id) { explain(id); });
     const auto sound = static_cast<uint32_t>((in_step & log_.voters).count());
-    if (health.takes_appends) health.survives = sound - std::min(sound, quorum_of(log_));
+    if (health.takes_appends && !split) health.survives = sound - std::min(sound, quorum_of(log_));
     const bool troubled = std::ranges::any_of(troubles_, [&](const Trouble& trouble) {
       return concerns(trouble) &&
              (trouble.replica == ReplicaId{} || log_.members.has(trouble.replica));
     });
-    health.level = !health.takes_appends ? kRed : troubled ? kAmber : kGreen;
+    health.level = !health.takes_appends || split ? kRed : troubled ? kAmber : kGreen;
     return health;
   }
 
@@ -132,10 +136,39 @@ class LogJudge {
                           has_cause(trouble, kGivenUp);
       if (trouble.log != log_.name || !counts) continue;
       troubles_.push_back(trouble);
-      if (is_grave(trouble) || has_cause(trouble, kDamaged) || has_cause(trouble, kStuck))
-        withdrawn.add(trouble.replica);
+      if (withdraws(trouble)) withdrawn.add(trouble.replica);
+      if (spoils_the_copy(trouble)) spoilt_.add(trouble.replica);
     }
     return withdrawn;
+  }
+
+  void compare_retentions() {
+    std::map<std::string, ReplicaSet> keepers;
+    for (const Report& report : evidence_.reports) {
+      const LogReport* const log = report.log(log_.name);
+      if (log != nullptr && !log->retention.empty() && log_.voters.has(report.replica))
+        keepers[log->retention].add(report.replica);
+    }
+    if (keepers.size() < 2) return;
+    std::string what = "the retentions differ, so the most generous one counts";
+    for (const auto& [kept, replicas] : keepers)
+      what += formatted("; {} at {}", kept, replicas_text(replicas));
+    add(kRetentionDiffers, {}, what, "give every voter the same retention_bytes and retention_age");
+  }
+
+  // Only a takeover or a recovery can leave an earlier leader its quorum.
+  bool add_second_leader() {
+    const auto era = [](View view) { return view.value / replication::kRecoveryViews; };
+    return std::ranges::any_of(evidence_.reports, [&](const Report& report) {
+      const LogReport* const old = report.log(log_.name);
+      if (old == nullptr || old->leader != report.replica || era(old->view) >= era(log_.view))
+        return false;
+      add(kTwoLeaders, report.replica,
+          "still leads, although the log has gone on without it, so its new entries will be lost",
+          "stop " + replicas_text(old->voters - log_.voters) +
+              ", and keep their entries (caisson member readmit)");
+      return true;
+    });
   }
 
   void add_leaders_findings() {
@@ -161,7 +194,7 @@ class LogJudge {
     });
     if (!log_.holder.empty()) {
       add(kRingFull, {}, "the ring is full, because " + log_.holder,
-          "trim the log (caisson trim), or give it an archive");
+          log_.holder_cure.empty() ? "see caisson status" : log_.holder_cure);
     }
   }
 
@@ -227,6 +260,7 @@ class LogJudge {
   LogReport log_;
   const bool of_leader_;
   std::vector<Trouble>& troubles_;
+  ReplicaSet spoilt_;  // they take entries, but have no whole copy
 };
 
 }  // namespace
@@ -258,7 +292,7 @@ Health judge(const Evidence& evidence) {
     health.logs.push_back(
         LogJudge(evidence, ways, own, std::move(account), health.troubles).judge());
   if (!health.troubles.empty()) health.level = kAmber;
-  if (!std::ranges::all_of(health.logs, &LogHealth::takes_appends)) health.level = kRed;
+  if (std::ranges::count(health.logs, kRed, &LogHealth::level) != 0) health.level = kRed;
   return health;
 }
 
@@ -267,8 +301,11 @@ bool is_ready(const Evidence& evidence, const Health& health, ReplicaId node) {
     const Account account = account_of(evidence, judged.name);
     // Only the leader knows whether a follower has caught up.
     const bool known = account.of_leader || evidence.mute.has(judged.leader);
-    return judged.leader != ReplicaId{} && known && !set_of(judged.awaited).has(node) &&
-           !account.log.away.has(node);
+    // If no copy is whole, a load balancer still needs a node.
+    const bool as_good =
+        judged.in_step.empty() && judged.takes_appends && account.log.in_step.has(node);
+    return judged.leader != ReplicaId{} && known &&
+           (as_good || !set_of(judged.awaited).has(node)) && !account.log.away.has(node);
   });
 }
 

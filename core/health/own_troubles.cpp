@@ -74,7 +74,7 @@ void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
   if (log.role == "damaged") {
     troubles.add(
         kDamaged, log.name,
-        " lacks entries that it has acknowledged, and has no vote until a leader has repaired it",
+        " lacks entries that it has acknowledged, and has no vote until it is repaired",
         "start all replicas, and move the lead to a sound voter (caisson leader transfer)");
   }
 }
@@ -108,6 +108,18 @@ void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
     troubles.add_text(kArchive, log.name, log.archive->fault);
     troubles.add_text(kArchiveSpace, log.name, log.archive->warning);
   }
+  if (log.archive && log.archive->missing_entries != 0) {
+    troubles.add(kFetching, log.name, " lacks old entries, which it fetches into its archive",
+                 "wait, and keep the other replicas; caisson status shows how many are left");
+  }
+  if (log.base_wanted != Position{} && log.state_transfer.error) {
+    troubles.add(kState, log.name, " cannot get its application's state",
+                 log.state_transfer.error->message);
+  } else if (log.base_wanted != Position{} && !log.state_transfer.hook) {
+    troubles.add(kState, log.name,
+                 " needs its application's state, because entries have left the rings",
+                 "give the program a StateHook, or install a state and call mark_installed");
+  }
   if (log.retention) troubles.add_text(kRetention, log.name, log.retention->refused);
 }
 
@@ -125,6 +137,15 @@ void add_certificates(const monitoring::CertificateStatus& certificates, Trouble
 }
 
 }  // namespace
+
+std::optional<Trouble> withdrawal_of(ReplicaId id, const monitoring::LogStatus& log) {
+  Troubles troubles(id);
+  add_log(log, troubles);
+  for (const Trouble& trouble : troubles.take()) {
+    if (withdraws(trouble)) return trouble;
+  }
+  return std::nullopt;
+}
 
 std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status) {
   Troubles troubles(status.replica);

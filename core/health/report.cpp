@@ -36,14 +36,30 @@ PeerReport peer_report(const monitoring::NodeStatus& node, const monitoring::Pee
   return report;
 }
 
-std::string holder_text(const monitoring::LogStatus& log) {
+void add_holder(const monitoring::LogStatus& log, LogReport& report) {
   if (!log.trim_holder ||
-      log.trim_holder->free_through > log.ring_trimmed.value_or(log.marks.trimmed))
-    return "it has not been trimmed";
+      log.trim_holder->free_through > log.ring_trimmed.value_or(log.marks.trimmed)) {
+    report.holder = "it has not been trimmed";
+    report.holder_cure = log.ring_trimmed ? "give every voter an archive"
+                                          : "trim the log (caisson trim), or give it an archive";
+    return;
+  }
   const monitoring::HolderStatus& holder = *log.trim_holder;
-  return formatted("{}replica {} still needs its oldest entries",
-                   holder.reader.empty() ? "" : "reader '" + holder.reader + "' at ",
-                   holder.replica);
+  report.holder =
+      formatted("{}replica {} still needs its oldest entries",
+                holder.reader.empty() ? "" : "reader '" + holder.reader + "' at ", holder.replica);
+  report.holder_cure = !holder.reader.empty()
+                           ? "let it read on, or end it"
+                           : "mend the troubles of that replica. If it has none, its application "
+                             "or a reader there takes no entries. If the application has lost its "
+                             "state, replace the replica (caisson member replace)";
+}
+
+std::string retention_text(const monitoring::LogStatus& log) {
+  if (!log.retention) return "everything";
+  const auto& [bytes, age_ms, refused] = *log.retention;
+  return (bytes ? formatted("{} bytes", *bytes) : "") + (bytes && age_ms ? " or " : "") +
+         (age_ms ? formatted("{} s", *age_ms / 1000) : "");
 }
 
 void add_follower(const monitoring::MemberStatus& member, InStep in_step, LogReport& report) {
@@ -71,13 +87,14 @@ LogReport log_report(ReplicaId self, const monitoring::LogStatus& log, InStep in
     if (member.demoted) report.demoted.add(member.replica);
     if (log.leads) add_follower(member, in_step, report);
   }
+  report.retention = retention_text(log);
   if (!log.leads) return report;
   report.in_step.add(self);
   report.blocked = log.blocked_ms >= kLatelyMs;
   // An append takes a quarter of the ring at most.
   const bool for_room = log.marks.submitted == log.marks.committed && report.at_bound.empty() &&
                         log.room_bytes <= log.ring_bytes / 4;
-  if (report.blocked && for_room) report.holder = holder_text(log);
+  if (report.blocked && for_room) add_holder(log, report);
   return report;
 }
 

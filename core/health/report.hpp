@@ -51,6 +51,9 @@ struct LogReport {
   bool blocked = false;   // appends have waited for kLatelyMs
   std::string holder{};   // not empty: the ring is full, and this is the reason
   ReplicaSet diverged{};  // also while they do not run
+  std::string holder_cure{};
+
+  std::string retention{};  // from each node; empty: one before 0.1.3
   bool operator==(const LogReport&) const = default;
 };
 
@@ -76,5 +79,7 @@ Report report_of(const monitoring::NodeStatus& status, InStep in_step = InStep::
 
 // own_troubles.cpp
 std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status);
+// Why the replica neither votes nor takes entries. Commands go by this, and not by the flags.
+std::optional<Trouble> withdrawal_of(ReplicaId id, const monitoring::LogStatus& log);
 
 }  // namespace caisson::health

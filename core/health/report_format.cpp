@@ -46,6 +46,8 @@ void put(const LogReport& log, pb::Log& out) {
   out.set_diverged(log.diverged.bits);
   out.set_blocked(log.blocked);
   out.set_holder(plain(log.holder));
+  out.set_holder_cure(plain(log.holder_cure));
+  out.set_retention(plain(log.retention));
 }
 
 void put(const Trouble& trouble, pb::Trouble& out) {
@@ -85,7 +87,9 @@ LogReport taken(const pb::Log& in) {
           .new_regions = {in.new_regions()},
           .blocked = in.blocked(),
           .holder = plain(in.holder()),
-          .diverged = {in.diverged()}};
+          .diverged = {in.diverged()},
+          .holder_cure = plain(in.holder_cure()),
+          .retention = plain(in.retention())};
 }
 
 }  // namespace

@@ -197,7 +197,9 @@ class WayJudge {
   void add_small_mtu(ReplicaId id, ReplicaSet others) {
     add(kSmallMtu, id,
         "exchanges small packets with " + replicas_text(others) + ", but no large ones",
-        "check the MTU of each interface, switch and tunnel between them");
+        std::string("check the MTU of each interface, switch and tunnel between them") +
+            (evidence_.reports.front().one_network ? ", and whether the link is slow or overloaded"
+                                                   : ""));
     ways_.no_entries.add(id);
   }
 

@@ -57,8 +57,8 @@ health::Health health_of(const Cluster& cluster, const std::vector<ReplicaReport
 
 bool is_settling(const health::Health& health) {
   return std::ranges::any_of(health.troubles, [](const health::Trouble& trouble) {
-    const auto& causes = {health::kBehind, health::kCutOff, health::kControlLink, health::kDataPath,
-                          health::kSmallMtu};
+    const auto& causes = {health::kBehind,   health::kCutOff,   health::kControlLink,
+                          health::kDataPath, health::kSmallMtu, health::kFetching};
     return std::ranges::any_of(
         causes, [&](const health::Cause& cause) { return health::has_cause(trouble, cause); });
   });
