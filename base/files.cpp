@@ -46,12 +46,33 @@ int read_file(const std::string& path, std::string& content) {
   }
 }
 
+namespace {
+
+std::string directory_above(const std::string& path) {
+  const size_t slash = path.find_last_of('/');
+  return slash == std::string::npos ? "" : path.substr(0, std::max<size_t>(slash, 1));
+}
+
+// This user may lack the right to read the directory, and some file systems flush none.
+int sync_name_of(const Descriptor& file, const std::string& path) {
+  const int error = sync_names(directory_above(path));
+  if (error != EACCES && error != EINVAL) return error;
+  return ::syncfs(file.fd()) == 0 ? 0 : errno;
+}
+
+}  // namespace
+
+int publish_file(const Descriptor& file, const std::string& path, const std::string& draft) {
+  if (const int error = file.sync(); error != 0) return error;
+  if (!draft.empty() && std::rename(draft.c_str(), path.c_str()) != 0) return errno;
+  return sync_name_of(file, path);
+}
+
 int replace_content(const std::string& path, std::string_view content) {
   const std::string fresh = path + ".new";
   const Descriptor file(fresh, O_WRONLY | O_CREAT | O_TRUNC);
   int error = file ? file.write_at(0, content) : errno;
-  if (error == 0) error = file.sync();
-  if (error == 0 && std::rename(fresh.c_str(), path.c_str()) != 0) error = errno;
+  if (error == 0) error = publish_file(file, path, fresh);
   if (error != 0) ::unlink(fresh.c_str());
   return error;
 }
@@ -63,12 +84,9 @@ int sync_names(const std::string& directory) {
 
 int make_path(const std::string& directory) {
   if (directory.empty() || access(directory.c_str(), F_OK) == 0) return 0;
-  const size_t slash = directory.find_last_of('/');
-  const std::string above =
-      slash == std::string::npos ? "" : directory.substr(0, std::max<size_t>(slash, 1));
-  if (const int number = make_path(above); number != 0) return number;
-  if (mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) return errno;
-  return sync_names(above);
+  if (const int number = make_path(directory_above(directory)); number != 0) return number;
+  if (mkdir(directory.c_str(), 0777) != 0 && errno != EEXIST) return errno;
+  return sync_name_of(Descriptor(directory, O_RDONLY), directory);
 }
 
 }  // namespace caisson

@@ -33,8 +33,11 @@ class Descriptor {
 
 // Reads to the end, also where a file has no size, as in /proc or a pipe.
 [[nodiscard]] int read_file(const std::string& path, std::string& content);
-// Replaces a file by way of PATH.new. Readers find the old content or the new one, whole. After a
-// loss of power, the new one is there only if the caller has synced the directory.
+// Makes a finished file and its name durable (R69). Every file that a command leaves behind passes
+// here. If it was written under the name `draft`, it takes the place of `path` once it is whole.
+[[nodiscard]] int publish_file(const Descriptor& file, const std::string& path,
+                               const std::string& draft = {});
+// Publishes a file by way of PATH.new. Readers find the old content or the new one, whole.
 [[nodiscard]] int replace_content(const std::string& path, std::string_view content);
 // Makes the names in a directory durable. Empty: the working directory.
 [[nodiscard]] int sync_names(const std::string& directory);

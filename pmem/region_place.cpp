@@ -4,13 +4,16 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "pmem/region_format.hpp"
 
@@ -57,6 +60,28 @@ constexpr std::array kNoDisks{
     NoDisk{0x47504653, kRemote},   // GPFS
     NoDisk{0x19830326, kRemote}};  // BeeGFS
 
+uint32_t type_of(const std::string& path) {
+  struct statfs about {};
+  return ::statfs(path.c_str(), &about) == 0 ? static_cast<uint32_t>(about.f_type) : 0;
+}
+
+// The last field of a line of mountinfo has the options of the file system.
+bool is_volatile_overlay(const std::string& path) {
+  struct statx about {};
+  std::string mounts;
+  if (type_of(path) != OVERLAYFS_SUPER_MAGIC ||
+      ::statx(AT_FDCWD, path.c_str(), 0, STATX_MNT_ID, &about) != 0 ||
+      read_file("/proc/self/mountinfo", mounts) != 0)
+    return false;
+  const size_t line = ("\n" + mounts).find(formatted("\n{} ", uint64_t{about.stx_mnt_id}));
+  if (line == std::string::npos) return false;
+  const std::string fields = mounts.substr(line, mounts.find('\n', line) - line) + ",";
+  const auto has = [&](const char* option) {
+    return fields.find(option, fields.rfind(' ')) != std::string::npos;
+  };
+  return has(",volatile,") || has(",fsync=volatile,");
+}
+
 }  // namespace
 
 Result<void> expect_local_disk(const std::string& path, int fd) {
@@ -69,6 +94,33 @@ Result<void> expect_local_disk(const std::string& path, int fd) {
   return fail(Code::unsupported, path + " lies on " + found->why +
                                      ". With persistence \"disk\", choose a directory on a local "
                                      "disk, with ext4 or xfs");
+}
+
+std::string nearest_existing(const std::string& path) {
+  std::error_code ignored;
+  auto at = std::filesystem::absolute(path, ignored);
+  while (at.has_relative_path() && !std::filesystem::exists(at, ignored)) at = at.parent_path();
+  return at;
+}
+
+Result<void> expect_lasting_place(const std::string& path) {
+  const std::string there = nearest_existing(path);
+  const uint32_t type = type_of(there);
+  const char* const place = type == TMPFS_MAGIC          ? "tmpfs"
+                            : type == RAMFS_MAGIC        ? "ramfs"
+                            : is_volatile_overlay(there) ? "a volatile overlay"
+                                                         : nullptr;
+  if (place == nullptr) return {};
+  return fail(Code::unsupported, formatted("{} lies on {}, which keeps nothing through a loss of "
+                                           "power: choose a directory on a disk",
+                                           path, place));
+}
+
+std::string overlay_warning(const std::string& path) {
+  if (type_of(nearest_existing(path)) != OVERLAYFS_SUPER_MAGIC) return "";
+  return path +
+         " lies on an overlay, whose files may end with its container, or reach no disk: use a "
+         "volume";
 }
 
 Result<void> expect_place_for_regions(const std::string& directory) {

@@ -17,4 +17,11 @@ Result<void> expect_place_for_regions(const std::string& directory);
 // which `path` names; -1: open `path`. unsupported: it lies in memory, or on another machine.
 Result<void> expect_local_disk(const std::string& path, int fd = -1);
 
+// `path`, or the nearest directory above it that exists.
+std::string nearest_existing(const std::string& path);
+// unsupported: files at `path` are sure to end with the power. It need not exist yet.
+Result<void> expect_lasting_place(const std::string& path);
+// A warning if `path` lies on an overlay, which hides where its files go. Otherwise empty.
+std::string overlay_warning(const std::string& path);
+
 }  // namespace caisson::pmem

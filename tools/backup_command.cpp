@@ -79,6 +79,11 @@ void add_backup(Commands& commands) {
                  "copy only the entries in the ring")
       ->excludes(base);
 
+  command
+      ->add_flag("--from-archive", make->source.from_archive,
+                 "the regions are lost or damaged: copy what the archive holds")
+      ->excludes("--without-archive");
+
   auto verify = std::make_shared<BackupVerifyOptions>();
   command =
       commands.add(*group, "verify", "read a whole backup, and say whether it is a consistent cut",

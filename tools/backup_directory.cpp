@@ -63,6 +63,11 @@ Result<Json> read_list(const std::filesystem::path& backup) {
               list.string() + " is not the list of a backup: the backup is incomplete or damaged");
 }
 
+bool lists(const Json& whole, const char* key, const std::string& log) {
+  const Json names = whole.value(key, Json());
+  return std::count(names.begin(), names.end(), Json(log)) != 0;
+}
+
 Result<recipes::rocks::Listing> read_rocksdb(const std::filesystem::path& backup,
                                              const std::string& name,
                                              const engine::CopiedLog& log) {
@@ -188,6 +193,8 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
              {"rocksdb", Json::array()}};
   for (const BackedUpLog& log : logs) {
     whole["logs"].push_back(row_of(log.name, log.report));
+    if (log.on_disk) whole["on_disk"].push_back(log.name);
+    if (log.from_archive) whole["from_archive"].push_back(log.name);
     if (log.rocksdb) whole["rocksdb"].push_back(log.name);
     if (!log.archive) continue;
     whole["format"] = kBackupFormat;
@@ -199,7 +206,6 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
 Result<Backup> read_backup(const std::filesystem::path& backup) {
   auto list = read_list(backup);
   if (!list) return tl::unexpected(list.error());
-  const Json with_rocksdb = (*list)["rocksdb"];
   const bool made_as_a_cut = (*list)["cut"] == true;
   Json archives = (*list)["archives"].is_object() ? (*list)["archives"] : Json::object();
   Backup found;
@@ -221,10 +227,18 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
       return of_another_backup(backup, backup_file(backup, name));
     }
     found.logs.push_back({name, log.report, log.tail.term, std::nullopt});
+    found.logs.back().on_disk = lists(*list, "on_disk", name);
+    if (lists(*list, "from_archive", name)) {
+      found.warnings.push_back(
+          formatted("log '{}' was copied from an archive alone. It lacks the entries after "
+                    "position {}, which only the rings had: those of the last second, or more if "
+                    "that archive was behind. It has no orphans",
+                    name, log.report.through));
+    }
     if (auto read = read_archive(backup, archives[name], log, found); !read)
       return tl::unexpected(read.error());
     ties.push_back(read_ties(name, log));
-    if (std::count(with_rocksdb.begin(), with_rocksdb.end(), Json(name)) != 0) {
+    if (lists(*list, "rocksdb", name)) {
       auto listing = read_rocksdb(backup, name, log);
       if (!listing) return tl::unexpected(listing.error());
       found.logs.back().rocksdb = std::move(*listing);

@@ -26,6 +26,8 @@ struct BackedUpLog {
   std::optional<recipes::rocks::Listing> rocksdb;
   std::optional<archive::StoredArchive> archive{};
   bool had_archives = false;  // the original
+  bool on_disk = false;       // the original
+  bool from_archive = false;  // the copy was made without a region
 };
 
 struct Backup {

@@ -34,6 +34,7 @@ struct CopyJob {
   std::vector<std::string> lost_sources;  // not empty: the log is copied from these instead
   std::string archive;                    // its directory; empty: none is copied
   std::string base_archive;               // in an earlier backup
+  bool from_archive = false;
   std::string rocksdb_directory;
   std::optional<recipes::rocks::CheckpointCopy> rocksdb;
   std::optional<log::Superblock> start;  // of the region, before any log was copied
@@ -89,6 +90,18 @@ const EngineOptions& farthest(const std::vector<EngineOptions>& nodes, const Log
   return *best;
 }
 
+const EngineOptions& with_longest_archive(const std::vector<EngineOptions>& nodes,
+                                          const std::string& name) {
+  return *std::ranges::max_element(
+      nodes, {}, [&](const EngineOptions& node) -> std::pair<Term, Position> {
+        const auto log = std::ranges::find(node.logs, name, &LogOptions::name);
+        if (log == node.logs.end()) return {};
+        const auto found = archive::take_inventory(*archive::folder_at(log->archive), std::nullopt);
+        if (!found || found->segments.empty()) return {};
+        return {found->segments.back().end.term, found->segments.back().end.position};
+      });
+}
+
 Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vector<LostLog>& lost) {
   std::vector<CopyJob> jobs;
   const auto nodes = nodes_of(source);
@@ -97,10 +110,12 @@ Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vect
   for (const LogOptions& log : nodes ? nodes->front().logs : std::vector<LogOptions>()) {
     CopyJob& job = jobs.emplace_back();
     job.name = log.name;
-    job.node = farthest(*nodes, log);
+    job.from_archive = source.from_archive;
+    job.node = job.from_archive ? with_longest_archive(*nodes, log.name) : farthest(*nodes, log);
     job.log = log;
     const auto own = std::ranges::find(job.node.logs, log.name, &LogOptions::name);
-    if (!source.without_archive && own != job.node.logs.end()) job.archive = own->archive;
+    if (!source.without_archive && own != job.node.logs.end())
+      job.log.archive = job.archive = own->archive;
     if (!source.base.empty())
       job.base_archive = engine::archive_beside(backup_file(source.base, log.name));
   }
@@ -194,7 +209,8 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
   for (CopyJob& job : jobs) {
     job.draft.reset();
     const auto start = superblock_of(job.node, job.log);
-    job.start = start && job.lost_sources.empty() ? std::optional(*start) : std::nullopt;
+    job.start = start && job.lost_sources.empty() && !job.from_archive ? std::optional(*start)
+                                                                       : std::nullopt;
   }
   if (auto copied = copy_rocksdb(jobs); !copied) return copied;
   const bool on_disk = std::ranges::any_of(
@@ -204,7 +220,8 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
   for (CopyJob& job : jobs) {
     const std::string file = backup_file(to, job.name);
     auto draft =
-        !job.lost_sources.empty()
+        job.from_archive ? engine::BackupDraft::copy_archive_end(job.node, job.log, file)
+        : !job.lost_sources.empty()
             ? engine::rescue_log(job.lost_sources, file)
             : engine::BackupDraft::copy(job.node, job.log, file, job.start ? &*job.start : nullptr);
     if (!draft) return tl::unexpected(draft.error());
@@ -249,6 +266,8 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
     const auto report = job.draft->finish(std::max(ends[logs.size()], checkpoint));
     if (!report) return tl::unexpected(report.error());
     logs.push_back({job.name, *report, job.draft->log().tail.term, std::nullopt});
+    logs.back().on_disk = job.node.persistence == PersistenceMode::disk;
+    logs.back().from_archive = job.from_archive;
     if (!job.archive.empty()) {
       auto copied =
           copy_archive(job.draft->log(), job.archive,

@@ -21,6 +21,7 @@ struct BackupSource {
   unsigned replica = 0;              // 0: for each log, the one that has got farthest
   std::vector<std::string> rocksdb;  // the values of --rocksdb
   bool without_archive = false;
+  bool from_archive = false;
   std::string base;  // an earlier backup, whose segments need not be copied again
 };
 // --dir, --config, --replica and --log.

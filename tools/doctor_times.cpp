@@ -129,6 +129,9 @@ uint64_t examine_disk(std::vector<Finding>& findings, const std::filesystem::pat
     }
     return 0;
   }
+  if (const std::string warning = pmem::overlay_warning(directory); needed && !warning.empty())
+    findings.push_back(
+        {"place of the regions", Finding::Level::warn, warning, "change node.directory"});
   const Times times = flush_times(directory);
   if (times.error == 0) {
     findings.push_back({subject, Finding::Level::ok, times.text(), ""});

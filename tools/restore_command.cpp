@@ -11,6 +11,7 @@
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_restore.hpp"
 #include "core/replication/term_jump.hpp"
+#include "pmem/region_place.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "recipes/rocksdb/whereabouts.hpp"
 #include "tools/backup_directory.hpp"
@@ -29,7 +30,7 @@ struct RestoreOptions {
   std::string configuration;
   unsigned replicas = 0;    // 0: three, or as many as a commit needs
   uint64_t ring_bytes = 0;  // 0: the least that holds every log, and is as large as its original
-  std::string persistence = "emulated";
+  std::string persistence;  // empty: as the original, where that is possible
   Token highest;
   std::vector<std::string> rocksdb;
 };
@@ -199,7 +200,14 @@ Result<void> restore_cluster(const RestoreOptions& options, const Backup& backup
   return create_cluster(*shape).map([](const Cluster& /*made*/) {});
 }
 
-Exit run_restore(const RestoreOptions& options, bool json) {
+std::string persistence_for(const std::string& directory, const Backup& backup) {
+  const bool on_disk = std::ranges::any_of(backup.logs, &BackedUpLog::on_disk) &&
+                       pmem::expect_local_disk(pmem::nearest_existing(directory));
+  return on_disk ? "disk" : "emulated";
+}
+
+Exit run_restore(const RestoreOptions& asked, bool json) {
+  RestoreOptions options = asked;
   if (options.directory.empty() == options.configuration.empty()) {
     return report_usage(
         "name the target: --dir for a new cluster, or --config for one of its nodes", json);
@@ -212,6 +220,8 @@ Exit run_restore(const RestoreOptions& options, bool json) {
   }
   const auto rocksdb = rocksdb_directories(options.rocksdb, with_rocksdb);
   if (!rocksdb) return report(rocksdb.error(), json);
+  const bool chooses = !options.directory.empty() && options.persistence.empty();
+  if (chooses) options.persistence = persistence_for(options.directory, *backup);
   Restorer restorer(options, *backup, *rocksdb);
   const auto done =
       !options.directory.empty()
@@ -221,7 +231,12 @@ Exit run_restore(const RestoreOptions& options, bool json) {
             });
   if (!done) return report(done.error(), json);
   restorer.complete();
-  print_backup(*backup, "restored", json, {{"term", restorer.term().value}});
+  Json more{{"term", restorer.term().value}};
+  if (!options.directory.empty()) more["persistence"] = options.persistence;
+  print_backup(*backup, "restored", json, more);
+  if (!json && chooses && options.persistence == "emulated")
+    std::printf(
+        "its persistence is emulated, which survives no loss of power; see --persistence\n");
   if (!json)
     std::printf("new fencing tokens have terms above %" PRIu64 "\n", restorer.term().value);
   return Exit::ok;
@@ -252,9 +267,11 @@ void add_restore(Commands& commands) {
   add_bytes(command, "--ring-bytes", options->ring_bytes,
             "with --dir: of each log, a power of two; else one that fits")
       ->excludes(configuration);
-  command->add_option("--persistence", options->persistence, "with --dir: as for cluster start")
+  command
+      ->add_option(
+          "--persistence", options->persistence,
+          "with --dir: as for cluster start; disk if the original was on disks, else emulated")
       ->check(CLI::IsMember({"emulated", "real", "disk"}))
-      ->capture_default_str()
       ->excludes(configuration);
   add_highest_token(command, options->highest);
   command

@@ -7,6 +7,7 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "core/client/resubmission.hpp"
 #include "tools/commands.hpp"
@@ -336,15 +337,14 @@ Exit run_export(const SalvageOptions& options, bool json) {
   if (options.out.empty()) {
     return report_export(options, write_all(**source, options, STDOUT_FILENO, json), json);
   }
-  const int fd = open(options.out.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) {
+  const Descriptor file(options.out, O_WRONLY | O_CREAT | O_EXCL, 0600);
+  if (!file) {
     return report(system_error("'" + options.out + "' cannot be made", errno), json);
   }
-  auto written = write_all(**source, options, fd, json);
-  if (fsync(fd) != 0 && written) {
-    written = tl::unexpected(system_error("'" + options.out + "' cannot be written", errno));
+  auto written = write_all(**source, options, file.fd(), json);
+  if (const int error = written ? publish_file(file, options.out) : 0; error != 0) {
+    written = tl::unexpected(system_error("'" + options.out + "' cannot be written", error));
   }
-  close(fd);
   // After an error the file is removed, because it could be taken for a complete one. If only a
   // record is damaged, `*written` is false, and the file stays, because another attempt reads no
   // more of the record.

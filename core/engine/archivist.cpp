@@ -11,6 +11,7 @@
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archive_place.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/threads/clock.hpp"
 
@@ -76,6 +77,8 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
                 formatted("the archive of log '{}': {}", log.name, opened.error().message));
   }
   made->archive_ = std::move(*opened);
+  if (const auto lasts = expect_archive_to_last(options, log); !lasts && !of_mirror)
+    made->weak_place_ = lasts.error().message;
   made->report();
   return made;
 }
@@ -206,6 +209,7 @@ void Archivist::say_trim(Position dropped, uint64_t now_ns) {
 
 void Archivist::report() {
   monitoring::ArchiveStatus status = archive_->status(log_.ring_bytes);
+  if (status.warning.empty()) status.warning = weak_place_;
   std::string refused = archive_->expiry().refused ? kRefused : "";
   const std::lock_guard lock(mutex_);
   status_ = std::move(status);

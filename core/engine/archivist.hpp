@@ -68,6 +68,7 @@ class Archivist {
   const Hooks hooks_;
   const std::shared_ptr<FlushTimer> flushes_ = std::make_shared<FlushTimer>();
   std::optional<Descriptor> lock_;
+  std::string weak_place_;                     // a warning
   std::unique_ptr<archive::Archive> archive_;  // for thread_, but for its catalog
   std::thread thread_;
   ParkingPlace place_;

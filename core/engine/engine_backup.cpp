@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/engine_backup.hpp"
 
+#include <fcntl.h>
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <tuple>
 #include <vector>
 
+#include "base/errors.hpp"
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archive_end.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/entry_source.hpp"
@@ -76,7 +81,7 @@ Run walk(const log::Ring& ring, const log::Cursor& from, Position committed) {
 }
 
 Code copy_ring(const log::Ring& from, Offset begin, Offset end, pmem::Region& to) {
-  for (Offset at = begin; at < end;) {
+  for (Offset at = begin; at < end && from.at({}) != to.ring_data();) {
     const uint64_t n = std::min({kCopyBytes, end - at, from.bytes()});
     to.store_ring(at, from.at(at), n);
     at = at + n;
@@ -152,8 +157,19 @@ Draft copy_once(const EngineOptions& options, const LogOptions& log, const std::
     if (error.code != Code::amnesia && error.code != Code::wrong_cluster) {
       return tl::unexpected(error);
     }
-    return fail(Code::amnesia, source + " is missing, or holds no replica of log '" + log.name +
-                                   "' of this cluster");
+    return fail(Code::amnesia,
+                source + " is missing, or holds no replica of log '" + log.name +
+                    "' of this cluster" +
+                    (log.archive.empty() ? "" : ". If all regions are lost, use --from-archive"));
+  }
+  // The other marks of damage leave the commit mark as it was, so the copy can be judged by it.
+  if (now->damaged_through > now->committed &&
+      now->damaged_through < std::min(log::kForgotten, log::kDamagedForGood)) {
+    return fail(
+        Code::damaged,
+        formatted("{} is damaged, and lacks entries through position {}: start its node beside the "
+                  "others, which repairs it; or back up another replica, or use --from-archive",
+                  source, now->damaged_through));
   }
   log::Superblock superblock = earlier != nullptr ? *earlier : *now;
   superblock.committed = now->committed;
@@ -216,6 +232,29 @@ Draft BackupDraft::copy(const EngineOptions& options, const LogOptions& log,
                    [&] { return copy_once(options, log, file, std::exchange(earlier, nullptr)); });
 }
 
+Draft BackupDraft::copy_archive_end(const EngineOptions& options, const LogOptions& log,
+                                    const std::string& file) {
+  const auto end = end_of_archive(options, log);
+  if (!end) return tl::unexpected(end.error());
+  const log::Superblock& superblock = end->superblock;
+  pmem::CreateOptions create;
+  create.geometry = {log.ring_bytes, segment_bytes_of(log), kSalvageBytes};
+  auto made = pmem::FileRegion::create(file, create);
+  if (!made) return tl::unexpected(made.error());
+  pmem::Region& region = **made;
+  auto draft = std::make_unique<BackupDraft>(file, std::move(*made));
+  Offset at = superblock.trim.end;
+  auto done = end->stored.for_each([&](const log::EntryHeader& header, auto payload) {
+    if (header.position <= superblock.trim.position.value || at == superblock.validated.end) return;
+    region.store_ring(at, &header, sizeof header);
+    region.store_ring(at + sizeof header, payload.data(), payload.size());
+    at = at + log::entry_bytes(payload.size());
+  });
+  if (done)
+    done = draft->fill({region.ring_data(), log.ring_bytes}, superblock, superblock.committed);
+  return done.map([&] { return std::move(draft); });
+}
+
 BackupDraft::~BackupDraft() {
   std::error_code ignored;
   if (!finished_) fs::remove(file_, ignored);
@@ -265,6 +304,11 @@ Result<BackupReport> BackupDraft::finish(Position through) {
                     walk(log_.state->ring(), log_.superblock.trim, end.position));
   code = region_->write_superblock(log::encode(log_.superblock), pmem::Region::Slots::both);
   if (code != Code::ok) return fail(code, file_ + ": the superblock cannot be written");
+  const Descriptor file(file_, O_RDONLY);
+  if (const int error = file ? publish_file(file, file_) : errno; error != 0) {
+    return fail(code_of_errno(error), formatted("{} cannot be flushed: {}; name another place",
+                                                file_, std::strerror(error)));
+  }
   finished_ = true;
   return log_.report;
 }
@@ -282,6 +326,8 @@ Result<OpenBackup> open_backup(const std::string& file) {
   const auto bytes = (*region)->read_superblock();
   if (!bytes) return tl::unexpected(bytes.error());
   const auto superblock = log::decode_superblock(*bytes);
+  if (!superblock && superblock.error().code == Code::invalid)
+    return fail(Code::damaged, file + " is incomplete or damaged: use another one");
   if (!superblock) return tl::unexpected(superblock.error());
   const bool is_backup = superblock->incarnation == Incarnation{} &&
                          superblock->promised == Term{} &&

@@ -72,6 +72,11 @@ class BackupDraft {
   static Result<std::unique_ptr<BackupDraft>> copy(const EngineOptions& options,
                                                    const LogOptions& log, const std::string& file,
                                                    const log::Superblock* earlier = nullptr);
+  // The same from the archive alone, which the caller then adds for the earlier entries (R71).
+  // not_found: it has no entry · damaged.
+  static Result<std::unique_ptr<BackupDraft>> copy_archive_end(const EngineOptions& options,
+                                                               const LogOptions& log,
+                                                               const std::string& file);
   BackupDraft(std::string file, std::unique_ptr<pmem::Region> region)
       : file_(std::move(file)), region_(std::move(region)) {}
   ~BackupDraft();

@@ -7,6 +7,7 @@
 #include "base/chance.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/archive_place.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
@@ -41,7 +42,8 @@ Result<void> expect_blank(const EngineOptions& options) {
         who + " has existed before: " + trace + " is there, " + path +
             " is not. An empty replica would vote without knowing what it acknowledged: "
             "put the very file back (an older copy has forgotten, too), or go on without this "
-            "replica; to begin anew, remove the data directories of every replica");
+            "replica; " +
+            how_to_begin_anew(options));
   }
   return {};
 }
@@ -71,6 +73,10 @@ Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) 
   if (const auto made = make_directory(options.directory); !made) return made;
   if (options.persistence == PersistenceMode::disk) {
     if (auto local = pmem::expect_local_disk(options.directory); !local) return local;
+    if (auto lasts = pmem::expect_lasting_place(options.directory); !lasts) return lasts;
+  }
+  for (const LogOptions& log : options.logs) {
+    if (auto lasts = expect_archive_to_last(options, log); !lasts) return lasts;
   }
   // If all regions lie on devices, no file of the directory is ever mapped.
   if (std::ranges::any_of(options.logs, [](const LogOptions& log) { return log.device.empty(); })) {

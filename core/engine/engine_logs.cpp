@@ -10,12 +10,14 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
+#include "core/engine/archive_place.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/links/greeting.hpp"
 #include "core/replication/context.hpp"
+#include "pmem/region_place.hpp"
 
 namespace caisson::engine {
 
@@ -241,7 +243,14 @@ Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& 
   const auto say = [keeper = housekeeper_.get()](bool warning, const std::string& text) {
     keeper->say(warning, text);
   };
-  return Archivist::open(options_, log, {send, say});
+  for (const std::string& place : {options_.directory, log.archive}) {
+    if (place.empty() || options_.persistence != PersistenceMode::disk) continue;
+    if (const std::string warning = pmem::overlay_warning(place); !warning.empty())
+      say(true, warning);
+  }
+  return expect_archive_in_place(options_, log).and_then([&] {
+    return Archivist::open(options_, log, {send, say});
+  });
 }
 
 Result<void> EngineImpl::host(const LogOptions& log) {
@@ -270,6 +279,7 @@ Result<void> EngineImpl::host(const LogOptions& log) {
     logs_.add(std::move(made));
     hosted = {};
   });
+  if (hosted) note_archive(options_, log);
   if (hosted && archivist != nullptr)
     hosted =
         archivist->start(logs_.find(log.id)->log.state(), [&poller] { poller.wake_sleeper(); });

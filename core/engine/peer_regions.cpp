@@ -8,6 +8,7 @@
 
 #include "base/text.hpp"
 #include "core/config/sites.hpp"
+#include "core/engine/archive_place.hpp"
 #include "core/engine/log_backend.hpp"
 #include "pmem/backing_file.hpp"
 #include "transport/shm/cells.hpp"
@@ -150,7 +151,7 @@ Result<void> expect_never_ran(const EngineOptions& options, const LogOptions& lo
                 who + " may have run before: " + *trace +
                     ". An empty replica would vote without knowing what it acknowledged: put " +
                     options.directory + " back as it was, or " + std::string(kComeBackEmpty) +
-                    "; to begin anew, remove the data directories of every replica");
+                    "; " + how_to_begin_anew(options));
   }
   return {};
 }

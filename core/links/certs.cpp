@@ -76,7 +76,7 @@ Result<void> write_new_file(const std::filesystem::path& path, const std::string
   if (!file) return file_failed(path, errno);
   int error = ::fchmod(file.fd(), mode) == 0 ? 0 : errno;  // the umask may have removed rights
   if (error == 0) error = file.write_at(0, text);
-  if (error == 0) error = file.sync();
+  if (error == 0) error = publish_file(file, path);
   if (error == 0) return {};
   ::unlink(path.c_str());
   return file_failed(path, error);
@@ -106,8 +106,9 @@ Result<void> replace_file(const std::filesystem::path& path, const std::string& 
   if (auto written = write_new_file(fresh, text, old.st_mode & 07777); !written) return written;
   // Only root may give a file away. A certificate is no secret, so its owner does not matter.
   static_cast<void>(!::chown(fresh.c_str(), old.st_uid, old.st_gid));
-  if (::rename(fresh.c_str(), target.c_str()) == 0) return {};
-  const int error = errno;
+  const Descriptor file(fresh, O_RDONLY);
+  const int error = file ? publish_file(file, target, fresh) : errno;
+  if (error == 0) return {};
   ::unlink(fresh.c_str());
   return file_failed(path, error);
 }

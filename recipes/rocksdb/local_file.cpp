@@ -115,9 +115,7 @@ Result<std::string> read_whole(const std::string& path) {
 Result<void> replace_file(const std::string& directory, const std::string& name,
                           std::string_view content) {
   const std::string path = directory + "/" + name;
-  return outcome("write", path + ".new", replace_content(path, content)).and_then([&] {
-    return sync_directory(directory);
-  });
+  return outcome("write", path + ".new", replace_content(path, content));
 }
 
 Result<std::vector<std::string>> names_in(const std::string& directory) {

@@ -90,7 +90,6 @@ std::string first_line(const std::filesystem::path& path) {
 Result<void> write_text(const std::filesystem::path& path, const std::string& text) {
   const int error = replace_content(path, text);
   if (error != 0) return tl::unexpected(file_error(path, "cannot be written", Right::write, error));
-  (void)sync_names(path.parent_path());  // this user may lack the right to read the directory
   return {};
 }
 
@@ -105,8 +104,8 @@ Result<void> overwrite_text(const std::filesystem::path& path, const std::string
 }
 
 Result<void> make_directories(const std::filesystem::path& path) {
-  std::error_code error;
-  std::filesystem::create_directories(path, error);
+  std::error_code error(make_path(path), std::generic_category());
+  if (!error) std::filesystem::create_directories(path, error);  // refuses a file of this name
   if (error) {
     return tl::unexpected(with_missing_right(
         system_error("directory '" + path.string() + "' cannot be made", error.value()), path,
