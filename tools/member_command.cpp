@@ -32,6 +32,7 @@ struct ChangeOptions {
   unsigned by = 0;
   bool learner = false;
   bool standby = false;
+  bool accept_loss = false;
   double timeout_s = 60;
 };
 
@@ -44,7 +45,8 @@ struct TransferOptions {
 // The change of members that a command asks for, and the test whether a view has it.
 struct Goal {
   MemberChange change;
-  bool or_standby = false;  // a standby counts as a learner, too
+  bool or_standby = false;    // a standby counts as a learner, too
+  bool accepts_loss = false;  // of old entries that only a removed replica has
   // Replicas that the change both removes and adds: they have lost their region, and become voters
   // again with a new one.
   ReplicaSet anew() const { return change.add & change.remove; }
@@ -99,6 +101,12 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
                      ? "a voter cannot become a learner: remove it first"
                      : "the replica has not lost its region and is a member already; nothing was "
                        "changed";
+      break;
+    case Code::no_quorum:
+      message +=
+          "too few of the remaining voters are alive, so this would stop the log, and nothing was "
+          "changed. Start them, or remove the dead one first; see " +
+          command_on(cluster, "status");
       break;
     case Code::invalid:
       message += goal.change.remove.empty() ? "this changes nothing" : "no voter would be left";
@@ -158,7 +166,8 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
       // again.
       const bool anew = !goal.anew().empty();
       const bool unheard = done->code == Code::not_found || (anew && done->code == Code::exists);
-      const bool patient = unheard && (hello_in_time || (anew && taken));
+      const bool patient =
+          (unheard || done->code == Code::no_quorum) && (hello_in_time || (anew && taken));
       taken = taken || done->code == Code::ok;
       // The leader takes a standby only after it has caught up, so the request is repeated.
       const bool later = done->code == Code::again || done->code == Code::not_yet;
@@ -189,12 +198,41 @@ Result<void> expect_known(const Cluster& cluster, const std::vector<Goal>& goals
   return known;
 }
 
+// The old entries that the archives of these replicas lack, at most.
+uint64_t entries_to_fetch(const Cluster& cluster, const std::string& log, ReplicaSet replicas) {
+  uint64_t most = 0;
+  for_each(replicas, [&](ReplicaId id) {
+    const auto status = log_status(cluster, id, log, kBusyNodeMs);
+    if (status && status->archive) most = std::max(most, status->archive->missing_entries);
+  });
+  return most;
+}
+
+// A takeover keeps only what the standby has.
+Result<void> await_past(const Cluster& cluster, const std::string& log, ReplicaSet standbys,
+                        Clock::time_point deadline, Progress& progress) {
+  for (;; std::this_thread::sleep_for(kLookEveryMax)) {
+    const uint64_t left = entries_to_fetch(cluster, log, standbys);
+    if (left == 0) return {};
+    const std::string text =
+        formatted("log '{}': the standby has {} old entries to fetch", log, left);
+    if (Clock::now() >= deadline)
+      return fail(Code::timed_out,
+                  text + ", and goes on with that. Repeat the command to wait for it");
+    if (progress.due()) progress.show(text);
+  }
+}
+
 Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
                                const std::vector<Goal>& goals, Clock::time_point deadline,
                                Progress& progress) {
   Result<SeenView> view;
   for (const Goal& goal : goals) {
     view = reach(cluster, log, goal, deadline, progress);
+    if (view)
+      view = await_past(cluster, log, goal.change.standby, deadline, progress).map([&] {
+        return *view;
+      });
     progress.clear();
     if (!view && view.error().code == Code::invalid && !goal.anew().empty()) {
       // A leader of release 0.1.0 cannot remove and add the same replica in one change, so ask
@@ -213,23 +251,27 @@ Result<void> expect_history_to_stay(const Cluster& cluster, const std::string& l
                                     const std::vector<Goal>& goals) {
   ReplicaSet leaving;
   for (const Goal& goal : goals) leaving = leaving | (goal.change.remove - goal.change.add);
-  if (leaving.empty()) return {};
+  if (leaving.empty() || goals.front().accepts_loss) return {};
   const auto reports = ask_cluster(cluster);
   const ViewStatus view = newest_view(reports, log);
   std::array<uint64_t, 2> fewest_missing{UINT64_MAX, UINT64_MAX};  // of those who stay, and leave
+  bool silent = false;  // one who leaves, and may have everything
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     const bool member = std::ranges::count(view.members, report.id, &MemberStatus::replica) != 0;
+    if (status == nullptr && member && leaving.has(report.id)) silent = true;
     if (status == nullptr || !status->archive || !member) continue;
     if (leaving.has(report.id) && status->ring_trimmed <= status->marks.trimmed) continue;
     uint64_t& fewest = fewest_missing[leaving.has(report.id) ? 1 : 0];
     fewest = std::min(fewest, status->archive->missing_entries);
   }
+  if (silent && fewest_missing[0] != UINT64_MAX) fewest_missing[1] = 0;
   if (fewest_missing[0] <= fewest_missing[1]) return {};
   return fail(
       Code::held,
       formatted("log '{}': the replica to be removed may have the only copy of old entries. Wait "
-                "until {} shows another member with an archive and no entries to fetch",
+                "until {} shows another member with an archive and no entries to fetch, or give "
+                "them up with --i-accept-loss",
                 log, command_on(cluster, "status")));
 }
 
@@ -252,6 +294,14 @@ Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& 
             reach_in_turn(cluster, log, chosen ? goals : std::vector<Goal>(1), deadline, progress);
         if (!view) return tl::unexpected(view.error());
         if (!json) print_view(log, *view);
+        if (const uint64_t left = entries_to_fetch(cluster, log, goals.back().change.add);
+            left != 0) {
+          std::fputs(formatted("caisson: log '{}': the new voter has {} old entries to fetch. Keep "
+                               "all other replicas until the health is green\n",
+                               log, left)
+                         .c_str(),
+                     stderr);
+        }
         return view->json;
       });
 }
@@ -272,6 +322,7 @@ Exit run_add(const ChangeOptions& options, bool json) {
 
 Exit run_remove(const ChangeOptions& options, bool json) {
   Goal goal;
+  goal.accepts_loss = options.accept_loss;
   goal.change.remove = just(id_of(options.replica));
   return change(options.choice, options.timeout_s, {goal}, json);
 }
@@ -320,6 +371,7 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
 
 Exit run_replace(const ChangeOptions& options, bool json) {
   Goal goal;
+  goal.accepts_loss = options.accept_loss;
   goal.change.remove = just(id_of(options.replica));
   goal.change.add = just(id_of(options.by));
   if (options.by != options.replica) {
@@ -409,6 +461,11 @@ void add_choice(CLI::App* command, LogChoice& choice) {
   command->add_option("--log", choice.log, "only this one; else every log");
 }
 
+void add_accept_loss(CLI::App* command, ChangeOptions& options) {
+  command->add_flag("--i-accept-loss", options.accept_loss,
+                    "also if only the removed replica may have some old entries");
+}
+
 void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what) {
   command->add_option(option, replica, what)->required()->check(CLI::Range(1, 63));
 }
@@ -453,6 +510,7 @@ void add_member(Commands& commands) {
                          "  caisson member remove --dir D --replica 3\n", dismiss, run_remove);
   add_choice(command, dismiss->choice);
   add_replica(command, "--replica", dismiss->replica, "the replica to remove");
+  add_accept_loss(command, *dismiss);
   add_timeout(command, dismiss->timeout_s, "how long to wait until it is removed");
 
   auto swap = std::make_shared<ChangeOptions>();
@@ -465,6 +523,7 @@ void add_member(Commands& commands) {
   add_choice(command, swap->choice);
   add_replica(command, "--replica", swap->replica, "the replica to remove");
   add_replica(command, "--by", swap->by, "the replica to admit");
+  add_accept_loss(command, *swap);
   add_timeout(command, swap->timeout_s, "how long to wait until it is done");
 }
 

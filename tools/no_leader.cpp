@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/health/report.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/log_client.hpp"
@@ -25,25 +26,12 @@ std::string obstacle(const Cluster& cluster, const ReplicaReport& report, const 
         first.replica, first.key, command_on(cluster, "status"));
   }
   if (status == nullptr) return "does not have this log";
-  if (!status->disk_fault.empty()) return status->disk_fault;
-  if (status->poison.poisoned) {
-    return "its region is damaged or deleted, and it takes part in nothing";
-  }
-  if (status->given_up) {
-    return "it was given up by a takeover or a recovery; for the remedy run " +
-           command_on(cluster, "status");
-  }
-  if (status->replaced) {
-    return "its region was recreated, and has no vote; for the remedy run " +
-           command_on(cluster, "status");
+  if (const auto trouble = health::withdrawal_of(report.id, *status)) {
+    const std::string what = trouble->what.substr(formatted("replica {}", report.id).size());
+    if (what.starts_with(": ")) return what.substr(2);
+    return "it" + what + "; for the remedy run " + command_on(cluster, "status");
   }
   if (waits_to_be_admitted(*status)) return "its region is empty, and it waits to be admitted";
-  if (status->orphans.full) {
-    return "its salvage area is full, and it follows no leader until there is room";
-  }
-  if (status->stuck) {
-    return "it cannot end the grants of other nodes, and has no vote until it can";
-  }
   return "";
 }
 

@@ -11,12 +11,16 @@
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_rescue.hpp"
+#include "core/engine/stopped_log.hpp"
+#include "core/health/report.hpp"
+#include "core/health/ways.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/options.hpp"
 #include "tools/shared/status.hpp"
+#include "tools/shared_history.hpp"
 
 namespace caisson::tools {
 
@@ -28,6 +32,7 @@ struct RecoverOptions {
   unsigned replica = 0;
   std::vector<unsigned> lost;
   bool accept_loss = false;
+  bool accept_damage = false;
   Token highest;
 };
 
@@ -60,7 +65,8 @@ Result<Subject> subject_of(const RecoverOptions& options) {
 // The answers of the peers whose regions this machine cannot see. They are asked once.
 class UnseenPeers {
  public:
-  explicit UnseenPeers(const RecoverOptions& options) : options_(options) {}
+  explicit UnseenPeers(const RecoverOptions& options, bool also_seen = false)
+      : options_(options), also_seen_(also_seen) {}
 
   std::vector<std::pair<ReplicaId, LogStatus>> of(const std::string& log) {
     if (!reports_) reports_ = ask();
@@ -77,7 +83,8 @@ class UnseenPeers {
   std::vector<ReplicaReport> ask() const {
     auto subject = subject_of(options_);
     if (!subject) return {};
-    const bool sees_near = transport::traits_of(subject->options.fabric).shared_memory;
+    const bool sees_near =
+        !also_seen_ && transport::traits_of(subject->options.fabric).shared_memory;
     const ReplicaSet far = engine::far_peers_of(subject->options);
     std::erase_if(subject->cluster.replicas, [&](const ClusterReplica& replica) {
       return replica.id == subject->id() || (sees_near && !far.has(replica.id));
@@ -86,6 +93,7 @@ class UnseenPeers {
   }
 
   const RecoverOptions& options_;
+  const bool also_seen_;
   std::optional<std::vector<ReplicaReport>> reports_;
 };
 
@@ -187,6 +195,46 @@ Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way
   return Exit::ok;
 }
 
+// Names the old entries that the survivor had not fetched yet. Null: there are none.
+Json say_lacking_past(const EngineOptions& node, const LogOptions& log, bool prints) {
+  const auto lacking = engine::lacking_past(node, log);
+  if (!lacking && prints)
+    std::printf("  unknown     whether its archive is whole: %s\n",
+                lacking.error().message.c_str());
+  if (!lacking || !*lacking) return nullptr;
+  const auto [from, through] = **lacking;
+  if (prints) {
+    std::printf("  but         its archive lacks entries among the positions %" PRIu64
+                " to %" PRIu64 ": keep the archives of the others, from which it can fetch them\n",
+                from.value, through.value);
+  }
+  return {{"from", from.value}, {"through", through.value}};
+}
+
+// exists: the replicas that answer have a leader, or can elect one with this survivor (R72).
+Result<void> expect_quorum_lost(UnseenPeers& peers, const std::string& log, ReplicaSet survivor,
+                                ReplicaSet lost) {
+  ReplicaSet sound;
+  ViewStatus view;
+  bool led = false;
+  for (const auto& [id, status] : peers.of(log)) {
+    if (lost.has(id) || health::withdrawal_of(id, status) || status.role == "learner") continue;
+    sound.add(id);
+    led = led || status.leads;
+    if (status.members.view >= view.view) view = status.members;
+  }
+  const auto able = std::ranges::count_if(view.members, [&](const MemberStatus& member) {
+    return member.part == "voter" && (sound | survivor).has(member.replica);
+  });
+  const bool elects = view.settled && able >= std::max(view.election_quorum, view.commit_quorum);
+  if (!led && !elects) return {};
+  return fail(
+      Code::exists,
+      formatted("log '{}': no quorum is lost, as the answers of {} show. Start this replica; "
+                "nothing has to be given up. To give them up all the same, name each with --lost",
+                log, health::replicas_text(sound)));
+}
+
 Exit run_recover(const RecoverOptions& options, bool json) {
   if (!options.accept_loss) {
     return report_usage(
@@ -199,17 +247,24 @@ Exit run_recover(const RecoverOptions& options, bool json) {
   }
   ReplicaSet lost;
   for (const unsigned id : options.lost) lost.add(ReplicaId{static_cast<uint8_t>(id)});
+  UnseenPeers peers(options);
+  const auto damage = options.accept_damage ? engine::Damage::accepted : engine::Damage::refused;
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const auto recovered = engine::recover_log(engine, log, lost, trial, options.highest.term);
+        const ReplicaSet own = options.accept_damage ? ReplicaSet{} : just(engine.replica);
+        if (const auto gone = expect_quorum_lost(peers, log.name, own, lost); !gone)
+          return tl::unexpected(gone.error());
+        const auto recovered =
+            engine::recover_log(engine, log, lost, trial, options.highest.term, damage);
         if (!recovered) return tl::unexpected(recovered.error());
         if (!json && trial == engine::Trial::no) {
           print_recovered(log.name, engine.replica.value, *recovered);
         }
         return Json{{"view", recovered->view.value},
                     {"loss_from", recovered->loss_from.value},
-                    {"adopted_through", recovered->position.value - 1}};
+                    {"adopted_through", recovered->position.value - 1},
+                    {"lacks", say_lacking_past(engine, log, !json && trial == engine::Trial::no)}};
       },
       print_recovery_way_on);
 }
@@ -294,26 +349,50 @@ Exit run_promote(const RecoverOptions& options, bool json) {
         if (!json && trial == engine::Trial::no) {
           print_takeover(log.name, engine.replica.value, *takeover);
         }
-        return takeover_object(*takeover);
+        Json said = takeover_object(*takeover);
+        said["lacks"] = say_lacking_past(engine, log, !json && trial == engine::Trial::no);
+        return said;
       },
       print_recovery_way_on);
 }
 
 // ---- A replica that was given up returns ------------------------------------------------------
 
+// Where the peers have gone on without this replica.
+Result<std::vector<engine::WentOn>> ways_gone(const RecoverOptions& options, UnseenPeers& peers,
+                                              const EngineOptions& node, const LogOptions& log) {
+  const auto answers = peers.of(log.name);
+  std::vector<engine::WentOn> told;
+  for (const auto& [id, status] : answers) {
+    if (const auto& was = status.recovered) {
+      const Position committed{was->loss_from.value - 1};
+      told.push_back({was->view, {committed, was->adopted_through}, status.promised});
+    }
+  }
+  const auto own = engine::StoppedLog::open(node, log);
+  const auto subject = subject_of(options);
+  if (!own || !subject || answers.empty()) return told;  // the readmission names the obstacle
+  const View first = replication::decreed_after(own->state->membership().view);
+  const auto& [id, status] = *std::ranges::max_element(answers, {}, [](const auto& each) {
+    return std::pair(each.second.view, each.second.marks.committed);
+  });
+  if (status.view < first || std::ranges::count(told, first, &engine::WentOn::view) != 0)
+    return told;
+  LogClient member(subject->cluster, log.name, id);
+  const auto shared = last_shared(*own->state, member, status);
+  if (!shared) return tl::unexpected(shared.error());
+  told.push_back({status.view, {*shared, *shared}, status.promised});
+  return told;
+}
+
 Exit run_readmit(const RecoverOptions& options, bool json) {
-  UnseenPeers peers(options);
+  UnseenPeers peers(options, true);
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        std::vector<engine::WentOn> told;
-        for (const auto& [id, status] : peers.of(log.name)) {
-          if (const auto& was = status.recovered) {
-            const Position committed{was->loss_from.value - 1};
-            told.push_back({was->view, {committed, was->adopted_through}, status.promised});
-          }
-        }
-        const auto agreed = engine::readmit_log(engine, log, trial, std::move(told));
+        const auto agreed = ways_gone(options, peers, engine, log).and_then([&](const auto& told) {
+          return engine::readmit_log(engine, log, trial, told);
+        });
         if (!agreed) return tl::unexpected(agreed.error());
         if (!json && trial == engine::Trial::no) {
           std::printf("log %s: replica %u agrees through position %" PRIu64
@@ -362,8 +441,11 @@ void add_recover(Commands& commands) {
                  "confirm that no quorum will ever come back");
   command
       ->add_option("--lost", options->lost,
-                   "a replica whose region cannot be read and is gone for good; may be repeated")
+                   "a replica to give up, although it answers, or its region is damaged or cannot "
+                   "be read; may be repeated")
       ->check(CLI::Range(1, 63));
+  command->add_flag("--accept-damage", options->accept_damage,
+                    "every survivor is damaged: go on with the entries before the damage");
   add_highest_token(command, options->highest);
 
   auto back = std::make_shared<RecoverOptions>();

@@ -57,6 +57,7 @@ Result<ReplicaSet> still_there(const EngineOptions& options, const LogOptions& l
   ReplicaSet there;
   for (const PeerRegion& peer : peers.seen) {
     const log::Superblock& theirs = peer.superblock;
+    if (lost.has(peer.id) && theirs.damaged_through != Position{}) continue;
     if (log::speaks_for(view.births[peer.id.value], theirs.birth, theirs.region_id)) {
       there.add(peer.id);
     }
@@ -148,7 +149,7 @@ Done forgiven(const EngineOptions& options, const LogOptions& log, Trial trial, 
 }
 
 Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOptions& named,
-                                       ReplicaSet lost, Trial trial, Term known) {
+                                       ReplicaSet lost, Trial trial, Term known, Damage damage) {
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
@@ -164,8 +165,9 @@ Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOpt
   const auto birth = random_id();
   const auto nonce = random_id();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
-  auto recovered = replication::recover_alone(*backend.region, {options.cluster, log.id},
-                                              options.replica, *birth, *nonce, trial, known);
+  auto recovered =
+      replication::recover_alone(*backend.region, {options.cluster, log.id}, options.replica,
+                                 *birth, *nonce, trial, known, damage);
   if (!recovered) return fail(recovered.error().code, where + ": " + recovered.error().message);
   return recovered;
 }
@@ -234,6 +236,14 @@ Result<Position> readmit_stopped(const EngineOptions& wanted, const LogOptions& 
   if (!birth) return tl::unexpected(birth.error());
   auto agreed = replication::leave_behind(*backend.region, {options.cluster, log.id},
                                           options.replica, adopted, term, *birth, trial);
+  if (!agreed && agreed.error().code == Code::trimmed && !log.archive.empty()) {
+    return fail(Code::trimmed,
+                formatted("{}: its entries after position {}, where the log went on without it, "
+                          "have left its ring. Move its region and its archive {} away, and keep "
+                          "them: caisson log dump reads these entries there. Then start it empty "
+                          "(caisson node --create --join), and admit it (caisson member add)",
+                          where, adopted.through, log.archive));
+  }
   if (!agreed) return fail(agreed.error().code, where + ": " + agreed.error().message);
   return agreed;
 }
@@ -245,9 +255,9 @@ Term term_known_outside(Term named) {
 }
 
 Result<log::Recovered> recover_log(const EngineOptions& options, const LogOptions& log,
-                                   ReplicaSet lost, Trial trial, Term named) {
+                                   ReplicaSet lost, Trial trial, Term named, Damage damage) {
   return forgiven(options, log, trial,
-                  recover_stopped(options, log, lost, trial, term_known_outside(named)));
+                  recover_stopped(options, log, lost, trial, term_known_outside(named), damage));
 }
 
 Result<replication::Takeover> promote_log(const EngineOptions& options, const LogOptions& log,

@@ -16,6 +16,7 @@
 
 namespace caisson::engine {
 
+using replication::Damage;
 using replication::Trial;
 
 // The highest term that is known outside of a log that is set back: the one that the operator has
@@ -28,7 +29,8 @@ Term term_known_outside(Term named);
 // just not be mounted, counts as lost only if its replica is in `lost` · damaged, amnesia, denied:
 // this replica is no sound basis · not_found, wrong_cluster, io, no_space.
 Result<log::Recovered> recover_log(const EngineOptions& options, const LogOptions& log,
-                                   ReplicaSet lost = {}, Trial trial = Trial::no, Term named = {});
+                                   ReplicaSet lost = {}, Trial trial = Trial::no, Term named = {},
+                                   Damage damage = Damage::refused);
 
 // Has the stopped standby of `options` take over in `log`. busy: it runs, or a voter of the primary
 // runs, as far as can be seen · denied: it is no standby · damaged, amnesia, not_found,

@@ -174,6 +174,8 @@ Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint6
   next.promise_nonce = nonce;
   next.validated = behind;
   next.committed = behind.position;
+  next.applied = std::min(next.applied, held.tail.position);
+  next.damaged_through = {};
   const Code code = region.write_superblock(log::encode(next), pmem::Region::Slots::both);
   if (code != Code::ok) return fail(code, "the superblock cannot be written");
   return next.recovered;
@@ -195,12 +197,18 @@ Result<void> put_aside(pmem::Region& region, log::Superblock& superblock, const 
 
 Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& identity,
                                      ReplicaId self, uint64_t birth, uint64_t nonce, Trial trial,
-                                     Term known) {
+                                     Term known, Damage damage) {
   const auto held = look_through(region);
   if (!held) return tl::unexpected(held.error());
   if (auto own = expect_own(*held, identity, self); !own) return tl::unexpected(own.error());
   const Position evidence = std::max(held->evidence, held->beyond);
-  if (auto sound = expect_sound(*held, evidence); !sound) return tl::unexpected(sound.error());
+  if (auto sound = expect_sound(*held, evidence); !sound && damage == Damage::refused) {
+    return fail(
+        Code::damaged,
+        sound.error().message +
+            ". If all are damaged, start them together, so that they repair each other. If that "
+            "fails, keep a copy of the region, and give up its later entries with --accept-damage");
+  }
   const log::Membership& last = held->view.membership;
   // An interrupted recovery may have appended its view, and not yet saved the region id that this
   // view names. It may be repeated.

@@ -26,6 +26,8 @@ constexpr View decreed_after(View last) {
 // yes: only find out whether the call would be refused. If several logs are recovered, all of them
 // are tried before one is changed.
 enum class Trial : uint8_t { no, yes };
+// accepted: a damaged survivor goes on with the entries before its break.
+enum class Damage : uint8_t { refused, accepted };
 
 // The view in force at the end of a stopped replica's log. damaged: a page of its region is gone ·
 // amnesia, invalid, wrong_version: the superblock cannot be used.
@@ -39,7 +41,8 @@ Result<log::ViewRun> last_view(const pmem::Region& region);
 // ring is full.
 Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& identity,
                                      ReplicaId self, uint64_t birth, uint64_t nonce,
-                                     Trial trial = Trial::no, Term known = {});
+                                     Trial trial = Trial::no, Term known = {},
+                                     Damage damage = Damage::refused);
 
 // The takeover by a standby, and how much may be lost. The leader took an append only if the log
 // would then end at most `bounds` after the last entry of the standby. So every lost entry lies at

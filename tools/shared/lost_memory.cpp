@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "base/text.hpp"
+#include "core/health/report.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/lost_regions.hpp"
 
@@ -13,12 +14,6 @@ namespace caisson::tools {
 namespace {
 
 bool poisoned(const LogStatus& status) { return status.poison.poisoned; }
-
-// True if the replica lacks entries that it acknowledged or that the others have, or if its region
-// is another one.
-bool harmed(const LogStatus& status) {
-  return poisoned(status) || status.forgot || status.replaced || status.contradiction.has_value();
-}
 
 // The commands that replace the region of one log and move its remains away. If `log` is empty,
 // there are no remains to move.
@@ -33,7 +28,8 @@ std::vector<std::string> replacement(const Cluster& cluster,
 
 // True if the replica lacks entries that it had acknowledged, and a leader can repair it.
 bool damaged(const LogStatus& status) {
-  return status.role == "damaged" && !harmed(status) && !status.stuck && status.disk_fault.empty();
+  const auto trouble = health::withdrawal_of({}, status);
+  return trouble && has_cause(*trouble, health::kDamaged);
 }
 
 // A voter that can take over the lead; 0: there is none.
@@ -64,7 +60,7 @@ bool sound_quorum(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     for (const ReplicaReport& report : reports) {
       const LogStatus* const status = report.log(log);
       if (report.id != member.replica || status == nullptr) continue;
-      sound += harmed(*status) || report.state == "stopped" ? 0 : 1;
+      sound += health::withdrawal_of(report.id, *status) || report.state == "stopped" ? 0 : 1;
     }
   }
   const size_t quorum = std::max(view.commit_quorum, view.election_quorum);
@@ -133,6 +129,13 @@ void print_damage(const Cluster& cluster, const std::vector<ReplicaReport>& repo
         formatted("{} --to {} --log {}", command_on(cluster, "leader transfer"), next, log);
     std::printf("  if that takes more than a few seconds, let another replica lead:\n%s",
                 command_lines({transfer}).c_str());
+    return;
+  }
+  if (std::ranges::all_of(reports,
+                          [&](const ReplicaReport& one) { return one.log(log) != nullptr; })) {
+    std::printf(
+        "  the replicas repair each other within seconds. If that fails, stop the one that has "
+        "committed most, and let it go on alone (caisson member recover)\n");
     return;
   }
   std::printf("  start the other replicas, so that one of them can lead%s",

@@ -311,7 +311,9 @@ std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t p
   // be trimmed.
   if (const ReplicaId silent = silent_voter(reports, log); silent.value != 0) {
     const auto report = std::ranges::find(reports, silent, &ReplicaReport::id);
-    if (report != reports.end() && seems_busy(reports, *report)) {
+    const auto member = std::ranges::find(status->members.members, silent, &MemberStatus::replica);
+    const bool heard = member->suspected == false && member->state == "in_sync";
+    if (heard || (report != reports.end() && seems_busy(reports, *report))) {
       return formatted(
           "{}, and replica {}, which is slow to answer, may still need its entries: see {}", full,
           silent, command_on(cluster, "status"));
