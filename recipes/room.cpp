@@ -33,7 +33,8 @@ Result<RingLimits> limits_of(const Log& log) {
   const auto status = log.status();
   if (!status && status.error().code == Code::unsupported) return of_log(log, status.error());
   if (!status) return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
-  const RingLimits limits{status->ring_bytes, status->entry_bytes_max};
+  const RingLimits limits{status->ring_bytes, status->entry_bytes_max,
+                          status->ring_trimmed.has_value()};
   if (limits.entry_bytes_max < 1024)
     return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
   if (status->retention) {
@@ -128,14 +129,23 @@ tl::unexpected<Error> Room::too_large() const {
 // state.
 bool Room::snapshot_fits() const {
   return state_bytes_ <= limits_.ring_bytes / 4 &&
-         replay_.log_bytes() - replay_.latest().began_at + state_bytes_ <=
-             limits_.ring_bytes / 8 * 7;
+         (limits_.archived || replay_.log_bytes() - replay_.latest().began_at + state_bytes_ <=
+                                  limits_.ring_bytes / 8 * 7);
 }
 
 Result<void> Room::trim(bool from_anywhere) {
   const Position snapshot = replay_.latest().position;
   if (trimmed_to_ == snapshot) return {};
   const Position through{snapshot.value - 1};
+  if (const Position stray = replay_.last_stray();
+      stray != Position{} && stray > log_.marks().trimmed) {
+    return of_log(
+        log_,
+        {Code::held, formatted("it has entries that no recipe has written, and a recipe does not "
+                               "trim those. Give their writer another log, save them (caisson read "
+                               "--to {}), and drop them (caisson trim --through {})",
+                               stray, stray)});
+  }
   TrimHolder holder;
   Code code = Code::ok;
   if (log_.marks().trimmed < through) {

@@ -18,6 +18,7 @@ namespace caisson::recipes {
 struct RingLimits {
   uint64_t ring_bytes = 0;
   uint64_t entry_bytes_max = 0;
+  bool archived = false;  // entries leave the ring without a trim
 };
 // no_quorum: no node answers.
 Result<RingLimits> limits_of(const Log& log);

@@ -14,6 +14,7 @@
 #include "tools/shared/options.hpp"
 #include "tools/shared/outside.hpp"
 #include "tools/shared/status.hpp"
+#include "tools/trim_guard.hpp"
 
 namespace caisson::tools {
 
@@ -28,6 +29,7 @@ struct TailOptions {
 struct TrimOptions {
   LogChoice choice;
   uint64_t through = 0;
+  bool force = false;
   double timeout_s = 10;
 };
 
@@ -117,7 +119,10 @@ Exit run_trim(const TrimOptions& options, bool json) {
   if (!log) return report(log.error(), json);
   LogClient client(*cluster, (*log)->name);
   const auto trimmed = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto) {
-    return trim_at(client, options);
+    const auto safe =
+        options.force ? Result<void>()
+                      : expect_snapshot_after(*cluster, (*log)->name, Position{options.through});
+    return safe.and_then([&] { return trim_at(client, options); });
   });
   if (!trimmed) return report(trimmed.error(), json);
   if (trimmed->code == Code::held) {
@@ -200,6 +205,8 @@ void add_log_position(Commands& commands) {
                          trim, run_trim);
   add_log_choice(command, trim->choice);
   add_position(command, "--through", trim->through, "the last position to drop")->required();
+  command->add_flag("--force", trim->force,
+                    "also if that destroys a map, a lock or another recipe");
   add_timeout(command, trim->timeout_s, "how long to look for a leader, and to wait for the trim");
 }
 

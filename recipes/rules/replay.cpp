@@ -20,7 +20,22 @@ tl::unexpected<Error> newer_record(Position position) {
 
 }  // namespace
 
+Position Replay::last_stray() const {
+  const auto after = strays_.lower_bound(state_.latest.position);
+  return after != strays_.begin() ? *std::prev(after) : Position{};
+}
+
+void Replay::note_stray(const Entry& entry) {
+  Record record;
+  const bool stray = read_record(as_text(entry.payload), record) == Code::not_found;
+  if (std::exchange(in_strays_, stray) && stray) strays_.erase(std::prev(strays_.end()));
+  if (!stray) return;
+  strays_.erase(strays_.begin(), strays_.lower_bound(last_stray()));
+  strays_.insert(entry.position);
+}
+
 Result<void> Replay::feed(const Entry& entry) {
+  note_stray(entry);
   if (seeking_) return search(entry.token(), entry.identity.client, as_text(entry.payload));
   return take(entry.token(), entry.identity.client, as_text(entry.payload));
 }

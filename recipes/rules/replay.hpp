@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 
 #include "recipes/rules/callers.hpp"
 #include "recipes/rules/leases.hpp"
@@ -52,6 +53,8 @@ class Replay final : private Context {
   const SnapshotRound& round() const { return state_.round; }
   const SnapshotRound& latest() const { return state_.latest; }  // the last two complete ones
   const SnapshotRound& previous() const { return state_.previous; }
+  // The last entry before the latest snapshot that no recipe has written; 0: none was seen.
+  Position last_stray() const;
   Leases& leases() { return leases_; }
   std::string save() const;
 
@@ -78,6 +81,7 @@ class Replay final : private Context {
   bool renew_lease(Lease lease) override;
   void end_lease(Lease lease) override;
 
+  void note_stray(const Entry& entry);
   Result<void> take(Token token, uint64_t caller, std::string_view payload);
   Result<void> declare(std::string_view kind);
   void command(uint64_t caller, const Record& record);
@@ -100,6 +104,8 @@ class Replay final : private Context {
   std::optional<std::string> won_;
 
   Position loaded_;
+  std::set<Position> strays_;  // the last one of each run
+  bool in_strays_ = false;
   bool seeking_ = false;
   bool saw_record_ = false;
   std::deque<Kept> kept_;  // while seeking: the entries from the first `snapshot` record on
