@@ -6,6 +6,7 @@
 #include "core/links/utc.hpp"
 #include "tools/cert_command.hpp"
 #include "tools/shared/certificates.hpp"
+#include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
 
 namespace caisson::tools {
@@ -24,6 +25,7 @@ struct RenewOptions {
 struct Plan {
   fs::path authority;  // its directory
   std::vector<fs::path> certificates;
+  std::vector<fs::path> copies{};  // of the authority's certificate
 };
 
 Result<Plan> plan_of_cluster(const std::string& directory) {
@@ -34,7 +36,26 @@ Result<Plan> plan_of_cluster(const std::string& directory) {
   return Plan{cluster->directory, std::move(*shown)};
 }
 
+// The directory of `cluster init`. Each home in it has a copy of the authority's certificate.
+Plan plan_of_homes(const fs::path& directory) {
+  Plan plan{directory / "authority", {}};
+  std::error_code ignored;
+  for (const auto& home : fs::directory_iterator(directory, ignored)) {
+    for (const char* const name : {"node.crt", "client.crt"}) {
+      if (!fs::exists(home.path() / name, ignored)) continue;
+      plan.certificates.push_back(home.path() / name);
+      plan.copies.push_back(home.path() / "authority.crt");
+    }
+  }
+  std::ranges::sort(plan.certificates);
+  return plan;
+}
+
 Result<Plan> plan_of(const RenewOptions& options) {
+  std::error_code ignored;
+  if (!options.directory.empty() &&
+      fs::exists(options.directory + "/authority/authority.crt", ignored))
+    return plan_of_homes(options.directory);
   if (!options.directory.empty()) return plan_of_cluster(options.directory);
   return Plan{options.authority, {options.files.begin(), options.files.end()}};
 }
@@ -56,6 +77,13 @@ Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
     const auto done = engine::renew_authority(*cluster, authority, validity);
     if (!done) return tl::unexpected(done.error());
     renewed.push_back(authority.certificate);
+    for (const fs::path& copy : plan.copies) {
+      const auto copied = read_text(authority.certificate).and_then([&](const auto& text) {
+        return write_text(copy, text);
+      });
+      if (!copied) return tl::unexpected(copied.error());
+      renewed.push_back(copy);
+    }
   }
   engine::Validity validity;
   validity.ends_in = term;
@@ -70,7 +98,8 @@ Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
 Exit run_renew(const RenewOptions& options, bool json) {
   if (options.directory.empty() == options.authority.empty()) {
     return report_usage(
-        "name the certificates: --dir of a cluster that `cluster start` made, or --authority and "
+        "name the certificates: --dir of a cluster that `cluster start` or `init` made, or "
+        "--authority and "
         "the files to renew",
         json);
   }
@@ -93,7 +122,9 @@ Exit run_renew(const RenewOptions& options, bool json) {
     print_json({{"ok", true}, {"renewed", list}});
   } else {
     std::printf("Running nodes take their new files within seconds%s.\n",
-                options.directory.empty() ? "; copy each to where its node reads it" : "");
+                options.directory.empty() || !plan->copies.empty()
+                    ? "; copy each to where its node reads it"
+                    : "");
   }
   return Exit::ok;
 }

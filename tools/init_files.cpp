@@ -22,6 +22,9 @@ void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max) {
 }
 
 Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port) {
+  if (text.find_first_of(",; ") != std::string::npos)
+    return fail(Code::invalid,
+                formatted("'{}' is no host: give each host as an argument of its own", text));
   const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
   const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
   const auto address =

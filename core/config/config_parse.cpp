@@ -207,8 +207,8 @@ void read_history(Table& table, LogOptions& log) {
   if (log.retention_age_ms != 0) return;
   table.findings().refuse(table.key("retention_age"),
                           found_text(*node) +
-                              " is no age: write a number with s, m, h, d, w or y in quotes, such "
-                              "as \"7d\", or leave the key out");
+                              " is no age: write a number with s, m (minutes), h, d, w or y in "
+                              "quotes, such as \"7d\", and months as days, or leave the key out");
 }
 
 void read_metrics(Table& table, MetricsOptions& metrics) {

@@ -10,6 +10,7 @@
 
 #include "base/plain_text.hpp"
 #include "base/text.hpp"
+#include "core/config/size.hpp"
 #include "core/config/utf8.hpp"
 
 namespace caisson::engine {
@@ -107,23 +108,6 @@ std::optional<BrokenLine> line_toml_cannot_read(std::string_view text) {
                         "not valid TOML: names of tables are made of A-Z a-z 0-9 - _, anything "
                         "else is quoted"};
     }
-  }
-  return std::nullopt;
-}
-
-// "256 MiB", "4096 B".
-std::optional<uint64_t> bytes_of(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, status] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (status != std::errc{}) return std::nullopt;
-  std::string_view unit(end, static_cast<size_t>(text.data() + text.size() - end));
-  while (!unit.empty() && unit.front() == ' ') unit.remove_prefix(1);
-  static constexpr std::pair<std::string_view, int> kUnits[] = {
-      {"B", 0}, {"KiB", 10}, {"MiB", 20}, {"GiB", 30}, {"TiB", 40}};
-  for (const auto& [suffix, shift] : kUnits) {
-    if (unit != suffix) continue;
-    if (number > std::numeric_limits<uint64_t>::max() >> shift) return std::nullopt;
-    return number << shift;
   }
   return std::nullopt;
 }
@@ -298,7 +282,7 @@ bool Table::bytes(std::string_view name, uint64_t& out) {
   if (const auto whole = node->value_exact<int64_t>(); whole && *whole >= 0) {
     value = static_cast<uint64_t>(*whole);
   } else if (const auto text = node->value_exact<std::string_view>()) {
-    value = bytes_of(*text);
+    value = size_bytes_of(*text);
   }
   if (!value) {
     findings_.refuse(key(name),

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cstdio>
 
+#include "core/config/size.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
 
@@ -93,43 +94,11 @@ std::string human_ns(double ns) { return scaled(ns, 1000, {" ns", " us", " ms", 
 std::string human_count(double count) { return scaled(count, 1000, {"", " k", " M", " G"}); }
 
 Result<uint64_t> parse_bytes(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const auto bad = [&] {
-    return fail(Code::invalid, "'" + std::string(text) +
-                                   "' is not a size: write bytes, or a number with KiB, MiB, GiB, "
-                                   "TiB, KB, MB or GB");
-  };
-  if (error != std::errc() || end == text.data()) return bad();
-  std::string_view unit(end, static_cast<size_t>(text.data() + text.size() - end));
-  struct Unit {
-    std::string_view name;
-    uint64_t factor;
-  };
-  static constexpr std::array kUnits = {Unit{"", 1},
-                                        Unit{"B", 1},
-                                        Unit{"KiB", uint64_t{1} << 10},
-                                        Unit{"MiB", uint64_t{1} << 20},
-                                        Unit{"GiB", uint64_t{1} << 30},
-                                        Unit{"TiB", uint64_t{1} << 40},
-                                        Unit{"K", uint64_t{1} << 10},
-                                        Unit{"M", uint64_t{1} << 20},
-                                        Unit{"G", uint64_t{1} << 30},
-                                        Unit{"KB", 1'000},
-                                        Unit{"MB", 1'000'000},
-                                        Unit{"GB", 1'000'000'000}};
-  for (const Unit& candidate : kUnits) {
-    if (candidate.name.size() != unit.size()) continue;
-    bool equal = true;
-    for (size_t i = 0; i < unit.size(); ++i) {
-      equal = equal && std::tolower(static_cast<unsigned char>(unit[i])) ==
-                           std::tolower(static_cast<unsigned char>(candidate.name[i]));
-    }
-    if (!equal) continue;
-    if (number > UINT64_MAX / candidate.factor) return bad();
-    return number * candidate.factor;
-  }
-  return bad();
+  if (const auto bytes = engine::size_bytes_of(text)) return *bytes;
+  return fail(
+      Code::invalid,
+      "'" + std::string(text) +
+          "' is not a size: write bytes, or a number with KiB, MiB, GiB, TiB, KB, MB or GB");
 }
 
 CLI::Option* add_bytes(CLI::App* command, const std::string& name, uint64_t& bytes,
