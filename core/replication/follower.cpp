@@ -172,7 +172,16 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
 // there.
 Result<uint64_t> Follower::put_aside(const log::Cursor& keep, Term sealed_by) {
   const Offset end = std::max(chained_end_, c_.state.tail().end);
-  const auto kept = salvage_.keep(c_.state.ring(), keep, end, sealed_by);
+  // A leader that stops often leaves a time mark behind, on which no operator has to decide.
+  log::Cursor marks = keep;
+  while (marks.end < end) {
+    const log::Step next = log::step(c_.state.ring(), marks, end);
+    if (next.reason != log::Break::none ||
+        !log::time_mark_of(next.header, log::payload(c_.state.ring(), marks.end, next.header)))
+      break;
+    marks = next.next;
+  }
+  const auto kept = salvage_.keep(c_.state.ring(), marks.end == end ? marks : keep, end, sealed_by);
   if (!kept.has_value()) return kept;
   return c_.durable.superblock().salvage_bytes + *kept;
 }
