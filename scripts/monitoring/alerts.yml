@@ -104,7 +104,7 @@ groups:
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-node-takes-no-more-clients
 
       - alert: CaissonReplicaBehind
-        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"behind|away"})
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"behind|away|state"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -176,7 +176,7 @@ groups:
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#acknowledged-entries-are-on-one-replica-only
 
       - alert: CaissonReplicaGivenUp
-        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="given_up"})
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"given_up|two_leaders"})
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -212,7 +212,7 @@ groups:
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#entries-are-corrupt
 
       - alert: CaissonArchiveTrouble
-        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"archive|archive_space|retention"})
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"archive|archive_space|retention|retention_differs|fetching"})
         for: 1m
         labels: {severity: warning}
         annotations:
