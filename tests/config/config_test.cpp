@@ -12,6 +12,8 @@
 #include <string>
 #include <utility>
 
+#include "core/config/size.hpp"
+
 namespace caisson::engine {
 namespace {
 
@@ -279,7 +281,7 @@ TEST(Config, RefusesWrongTypes) {
   expect_refused({{"\"/data/2\"", "17"}}, 5, "17 is no text: put it in double quotes");
   expect_refused({{"enabled = false", "enabled = 0"}}, 8, "use true or false");
   expect_refused({{"[tls]\nenabled = false", "tls = 3"}}, 7, "");
-  expect_refused({{"ring_bytes = \"1 MiB\"", "ring_bytes = \"1 MB\""}}, 22, "is no size");
+  expect_refused({{"ring_bytes = \"1 MiB\"", "ring_bytes = \"1 MBit\""}}, 22, "is no size");
   expect_refused({{"ring_bytes = \"1 MiB\"", "ring_bytes = \"99999999 TiB\""}}, 22, "is no size");
   expect_refused({{"ring_bytes = \"1 MiB\"", "ring_bytes = -5"}}, 22, "-5 is no size");
 }
@@ -635,6 +637,14 @@ TEST(ClusterUuid, TakesDashesAndBothCases) {
         "g123456789abcdef0123456789abcdef", "----", "00000000000000000000000000000000"}) {
     EXPECT_FALSE(parse_cluster_uuid(text).has_value()) << text;
   }
+}
+
+TEST(Sizes_R72, AreTakenAsPeopleTypeThem) {
+  EXPECT_EQ(engine::size_bytes_of("500GB"), 500'000'000'000U);
+  EXPECT_EQ(engine::size_bytes_of("500g"), uint64_t{500} << 30);
+  EXPECT_EQ(engine::size_bytes_of("1.5 TiB"), uint64_t{3} << 39);
+  for (const char* const bad : {"", "GB", "1.5", "1,5 GB", "1.000 GB", "1..5G", "-1", "1e3"})
+    EXPECT_EQ(engine::size_bytes_of(bad), std::nullopt) << bad;
 }
 
 }  // namespace

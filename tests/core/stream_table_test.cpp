@@ -461,5 +461,14 @@ TEST(StreamTable, AFullTableTakesNoNewClient) {
   EXPECT_EQ(table.judge({3, 1, 1}, 1, Position{1}).code, Code::ok);
 }
 
+TEST(StreamTable_R69, EntryThatMayHaveLeftTheRingIsNotCalledAbsent) {
+  StreamTable table(16, kWindow);
+  table.clear(Position{100});
+  for (uint64_t sequence = 50; sequence < 60; ++sequence)
+    table.apply(header_of(51 + sequence, {7, 2, sequence}), 0);
+  EXPECT_EQ(table.recall({7, 1, 3}, 0).is, StreamTable::Recollection::Is::unknown);
+  EXPECT_EQ(table.recall({7, 2, 60}, 0).is, StreamTable::Recollection::Is::absent);
+}
+
 }  // namespace
 }  // namespace caisson::log

@@ -26,10 +26,12 @@ class FakeLog final : public engine::StateLog {
   Position trimmed() const override { return {}; }
   bool votes() const override { return voter; }
   ReplicaSet peers() const override { return {0b1110}; }
+  ReplicaSet suspected() const override { return silent; }
   ReplicaId leader() const override { return ReplicaId{1}; }
   void mark_installed(Position p) override { installed = p; }
   void hold(std::optional<Position> p) override { held = p; }
 
+  ReplicaSet silent;
   Position wanted;
   Position end{1000};
   bool voter = true;
@@ -85,7 +87,11 @@ class Line {
       } else if (frame->kind == StateKind::give) {
         target->take(*frame, now_ns);
       } else if (const auto end = ends.find(frame->to.value); end != ends.end()) {
-        end->second.source->answer(*frame, now_ns);
+        if (frame->kind == StateKind::ask) {
+          end->second.source->answer(*frame, now_ns);
+        } else {
+          end->second.source->take_note(*frame, now_ns);
+        }
       }
     }
     target->turn(now_ns);
@@ -253,7 +259,7 @@ TEST(StateTransfer, TheTrimIsHeldBackWhileItLastsAndNotForEver) {
   ASSERT_TRUE(line.until([&] { return line.target->report().done_bytes != 0; }));
   EXPECT_EQ(line.ends[2].log.held, Position{100});
   ASSERT_TRUE(line.arrives());
-  ASSERT_TRUE(line.until([&] { return !line.ends[2].log.held.has_value(); }));
+  ASSERT_TRUE(line.until([&] { return !line.ends[2].log.held.has_value(); }, 400'000));
 }
 
 TEST(StateTransfer, KeepsToItsPace) {
@@ -262,6 +268,33 @@ TEST(StateTransfer, KeepsToItsPace) {
   const uint64_t began_ns = line.now_ns;
   ASSERT_TRUE(line.arrives());
   EXPECT_GE(line.now_ns - began_ns, 1'700 * kMillisecondNs) << "2 MiB, the last piece unpaid";
+}
+
+TEST(StateTransfer_R70, HookThatFailsHoldsNoTrim) {
+  Line line;
+  line.fails = true;
+  int held = 0;
+  for (int step = 0; step < 20'000; ++step) {
+    line.step();
+    held += line.ends[2].log.held ? 1 : 0;
+  }
+  EXPECT_GT(held, 0);
+  EXPECT_LT(held, 1'000);
+}
+
+TEST(StateTransfer_R70, HoldLastsUntilTheTargetHasItsBaseOrIsGone) {
+  for (const bool dies : {false, true}) {
+    Line line;
+    ASSERT_TRUE(line.arrives());
+    const auto released = [&] { return !line.ends[2].log.held; };
+    EXPECT_FALSE(line.until(released, 30'000));
+    if (dies) {
+      line.ends[2].log.silent = just(ReplicaId{1});
+    } else {
+      line.own_log.wanted = {};
+    }
+    EXPECT_TRUE(line.until(released, 3'000));
+  }
 }
 
 }  // namespace

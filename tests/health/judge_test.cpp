@@ -184,5 +184,26 @@ TEST(Health_R64, VoterThatIsAwayIsAwaitedBeforeAnotherOneStops) {
   EXPECT_EQ(three.stop(2), Code::no_quorum);
 }
 
+TEST(Health_R68, VoterWithoutAWholeCopyCountsForNoFailure) {
+  for (const std::string cause : {"fetching", "archive", "corrupt"}) {
+    Reports three;
+    three.of(3).troubles.push_back({cause, node(3), "main", "", ""});
+    EXPECT_EQ(three.verdict(), "amber 0 " + cause + ":3");
+    EXPECT_FALSE(three.ready(3));
+    EXPECT_EQ(three.stop(1), Code::no_quorum);
+    EXPECT_EQ(three.stop(3), Code::ok);
+    for (const int id : {1, 2}) three.of(id).troubles.push_back({cause, node(id), "main", "", ""});
+    EXPECT_TRUE(three.ready(3)) << "no node is better";
+  }
+}
+
+TEST(Health_R68, LeaderFromBeforeATakeoverIsRed) {
+  Reports four(4);
+  const ReplicaSet alone = just(node(4));
+  four.log(4) = {"main", node(4), Term{1 << 20}, View{1 << 16}, true, 1, 1, alone, alone};
+  four.log(4).in_step = alone;
+  EXPECT_EQ(four.verdict(), "red 0 two_leaders:1");
+}
+
 }  // namespace
 }  // namespace caisson::health

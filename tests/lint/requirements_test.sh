@@ -7,7 +7,7 @@ source "$(dirname "$0")/lint.bash"
 
 page=tests/requirements.md
 mutants=tests/mutants/table.txt
-numbers=(R{1..67} P{1..27} I{1..8} S{1..23} H1 H1Prime H2a H2b H2c H{3..16})
+numbers=(R{1..72} P{1..27} I{1..8} S{1..23} H1 H1Prime H2a H2b H2c H{3..16})
 
 # One line for each item, its fields separated by tabs: number, tests, mutants, open or not.
 items() {

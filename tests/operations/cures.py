@@ -27,7 +27,7 @@ def follow(world: World, trouble: Any) -> None:
     node = next((each for each in world.nodes if each.number == trouble["replica"]), None)
     if re.fullmatch(r"caisson( [\w-]+)+", cure):
         world.tell(*cure.split()[1:], *log)
-    elif node and "--join" in cure:
+    elif node and "--join" in cure and trouble["cause"] != "diverged":  # that one is a breach
         start_empty(world, node)
     elif node and "caisson leader transfer" in cure:
         unfit = (node, world.leader())

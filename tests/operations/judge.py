@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What has to hold. The judge believes only its own record, and takes the product at its word."""
+import re
 import time
 from pathlib import Path
 
@@ -72,7 +73,8 @@ def expect_entries(owed: dict[int, str], promise: Promise, place: str, *source: 
 
     def answered() -> bool:
         nonlocal wrong
-        read = attempt("caisson", "read", *source, "--positions", "--from", min(owed),
+        first = () if "--since" in source else ("--from", min(owed))
+        read = attempt("caisson", "read", *source, "--positions", *first,
                        "--timeout", 10 * SLOWNESS, "--wait-for", max(owed))
         wrong = difference(owed, read.output) + ("" if read else f" ({read})")
         return bool(read)
@@ -89,6 +91,9 @@ def expect_log(record: Record, promise: Promise) -> None:
 def expect_map(world: World, promise: Promise) -> None:
     key = f"key-{next(world.names)}"
     put = world.ask("map", "put", "--log", "map", key, key * 300, timeout_s=PAUSE_S)
+    while cure := re.search(r"\(caisson (trim --through \d+)\)", put.errors):
+        expect(world.tell(*cure[1].split(), "--log", "map"), Promise.SLIP, f"{cure[1]} fails")
+        put = world.ask("map", "put", "--log", "map", key, key * 300, timeout_s=PAUSE_S)
     expect(put, promise, f"the map takes no write ({put})")
     world.keys[key] = int(put.output)
     listed = world.ask("map", "list", "--log", "map", timeout_s=PAUSE_S)
@@ -128,15 +133,14 @@ def expect_copies(world: World, promise: Promise) -> None:
 
 
 def expect_times(world: World) -> None:
-    """A read by time has the entries of its span, or warns. All clocks have to be right."""
+    """A read by time has the entries of its span. All clocks have to be right."""
     since_s, before = int(time.time()) - 2, world.main.last()
     expect_appends(world, Promise.MINORITY, 20)
     owed = {at: line for at, line in world.main.owed().items()
             if at > before and world.main.entries[at].acknowledged_s > since_s + 2}
-    read = world.ask("read", "--positions", "--since", f"@{since_s - PAUSE_S}",
-                     "--until", f"@{since_s + 600}", "--wait-for", world.main.last())
-    if read and not read.errors and (wrong := difference(owed, read.output)):
-        world.breaches.append(Breach(Promise.SUCCESS, f"a read by time {wrong}"))
+    time.sleep(1.5)  # a span that ends in the future needs no search
+    span = ("--since", f"@{since_s - PAUSE_S}", "--until", f"@{int(time.time())}")
+    expect_entries(owed, Promise.SUCCESS, "a read by time", *CLIENT, *span)
 
 
 def expect_durable(world: World, command: str) -> None:

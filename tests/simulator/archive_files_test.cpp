@@ -25,7 +25,8 @@ class LogByHand {
       log::EntryHeader header{};
       header.position = tail.position.value + 1;
       const bool marks = header.position % 10 == 0;
-      const log::TimeMark mark{.archived = 1, .wall_ns = static_cast<int64_t>(header.position)};
+      const log::TimeMark mark{.archived = 1,
+                               .wall_ns = static_cast<int64_t>(header.position) + ahead_ns};
       std::byte* const at = &ring_[tail.end.value];
       if (marks) std::memcpy(at + log::kHeaderBytes, &mark, sizeof mark);
       header.term = term;
@@ -51,6 +52,7 @@ class LogByHand {
   std::vector<std::byte> ring_ = std::vector<std::byte>(size_t{8} << 20);
 
  public:
+  int64_t ahead_ns = 0;
   log::LogState state{kByHand, log::Ring(ring_.data(), ring_.size()), 16, 16};
 };
 
@@ -248,6 +250,47 @@ TEST(ArchiveFiles_R53, SegmentsOfAnotherLogAreRefused) {
   node.start();
   EXPECT_EQ(archive::take_inventory(*node.disk, LogIdentity{{7}, 2}).error().code,
             Code::wrong_cluster);
+}
+
+TEST(ArchiveFiles_R71, SegmentThatIsCorruptEverywhereIsPutTogether) {
+  NodeByHand one, two{.self = ReplicaId{2}};
+  for (NodeByHand* const node : {&one, &two}) {
+    node->log->append_through(100, kLost);
+    node->start();
+    node->log->trim(90);
+    for (const uint64_t entry : {2U, 6U})
+      node->disk->flip_bit(node->disk->segments()[0], (entry + node->self.value) * 1088 - 400);
+    EXPECT_EQ(node->term_at(9), 0U);
+    node->run();
+  }
+  one.peer = &two;
+  one.run();
+  for (uint64_t p = 1; p <= 100; ++p) ASSERT_EQ(one.term_at(p), kLost) << p;
+}
+
+TEST(ArchiveFiles_R70, LostHistoryBeyondTheEndOfTheLogHoldsNoRing) {
+  NodeByHand node;
+  recover(node, 47);
+  while (archive::position_before(node.disk->segments().front()) < Position{50})
+    ASSERT_TRUE(node.disk->remove(node.disk->segments().front()));
+  node.start();
+  EXPECT_EQ(node.archive->hold(), Position{47});
+}
+
+TEST(ArchiveFiles_R69, SpanEndsAtItsLastMarkAlthoughAClockWasAhead) {
+  for (uint64_t wrong = 10; wrong <= 70; wrong += 10) {
+    NodeByHand node;
+    node.log->append_through(wrong - 1, kLost);
+    node.log->ahead_ns = 3'600'000'000'000;
+    node.log->append_through(wrong, kLost);
+    node.log->ahead_ns = 0;
+    node.log->append_through(100, kLost);
+    node.start();
+    for (uint64_t mark = wrong + 10; mark < 100; mark += 10)
+      EXPECT_EQ(node.archive->catalog().last_mark_before(static_cast<int64_t>(mark + 5), {}),
+                Position{mark})
+          << wrong;
+  }
 }
 
 }  // namespace

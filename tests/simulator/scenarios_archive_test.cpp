@@ -240,5 +240,23 @@ TEST(Retention_R53, MonotonicClockThatJumpsTrimsNothingEarly) {
   expect_no_early_trim(Jumps::monotonic);
 }
 
+TEST(Archive_R70, VoterWithAFullDiskStopsNothingAndVotesAgain) {
+  for (const bool leads : {false, true}) {
+    WorldOptions options = quiet_world(1);
+    options.demotes_absent = true;
+    ArchivedWorld archived(options, {});
+    World& world = archived.world();
+    add_writers(world);
+    ASSERT_TRUE(archived.await_laps(1));
+    const auto full = static_cast<uint8_t>(leads ? world.leader() : world.leader() % 3 + 1);
+    archived.disk(full).capacity_bytes = 2 * world.options().ring_bytes;
+    EXPECT_TRUE(archived.await_laps(6));
+    EXPECT_EQ(world.view().away, just(ReplicaId{full}));
+    archived.disk(full).capacity_bytes = UINT64_MAX;
+    EXPECT_TRUE(world.run_until([&] { return world.view().voters.count() == 3; }, 200 * kMs));
+    expect_sound(archived.conclude(), 1);
+  }
+}
+
 }  // namespace
 }  // namespace caisson::simtest

@@ -215,5 +215,25 @@ TEST(Disks_R61, BytesOfAFailedFlushAreWrittenAgainBeforeTheyCount) {
   EXPECT_GT(over_seeds(1, 10, unflushed_bytes_are_found).constructed, 5U);
 }
 
+Outcome two_return(uint64_t seed) {
+  World world(quiet_machines(seed));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  if (leader == 0) return conclude(world);
+  const auto others = script.others(leader);
+  world.machine(others[0]).disk->set_slowness(8);
+  load_disks(world, 3);
+  world.run_for(2 * kMs + world.random().below(kMs));
+  world.power_cut_all();
+  world.machine(others[0]).disk->heal();
+  for (const uint8_t id : others) world.start(id);
+  script.await_leader();
+  return conclude(world, world.counters().late_sectors != 0);
+}
+
+TEST(Disks_R70, TwoOfThreeElectAlthoughOneHasATornFlush) {
+  EXPECT_GE(over_seeds(1, 30, two_return).constructed, 10U);
+}
+
 }  // namespace
 }  // namespace caisson::simtest

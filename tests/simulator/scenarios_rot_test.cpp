@@ -357,5 +357,52 @@ TEST(PoisonedMemory_R44, LeaderWithAPoisonedPageStepsDown) {
   over_seeds(1, 20, a_page_of_the_leader);
 }
 
+// ---- Repair without a leader ----
+
+void spoil_entries(World& world, uint8_t id, Offset from, uint64_t entries) {
+  world.wreck(id);
+  for (uint64_t i = 0; i < entries * kEntryBytes; i += 16) rot(world, id, from + i);
+}
+
+Outcome each_ring_has_a_hole(uint64_t seed) {
+  World world(still_world(seed));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  const Offset begin = script.tail(leader);
+  for (int i = 0; i < 10; ++i) script.append_acknowledged(leader);
+  world.run_for(2 * kMs);
+  world.power_cut_all();
+  for (const uint8_t id : world.ids()) spoil_entries(world, id, begin + 2 * id * kEntryBytes, 2);
+  world.heal();
+  return conclude(world, script.await_service() != 0);
+}
+
+TEST(Repair_R71, DamagedReplicasMendEachOther) {
+  EXPECT_EQ(over_seeds(1, 10, each_ring_has_a_hole).constructed, 10U);
+}
+
+// The peer has all entries through the saved cursor. The hole hides an acknowledged one after it.
+Outcome hole_has_no_end(uint64_t seed) {
+  World world(still_world(seed));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  const auto others = script.others(leader);
+  const Offset begin = script.tail(leader);
+  script.append_acknowledged(leader);
+  world.run_for(2 * kMs);
+  world.isolate(others[1]);
+  const bool acknowledged = script.append_acknowledged(leader);
+  world.power_cut_all();
+  spoil_entries(world, others[0], begin, 2);
+  script.reconnect(others[1]);
+  for (const uint8_t id : others) world.start(id);
+  if (script.await_successor(leader) != 0) world.breach("P16", "a leader lacks an entry");
+  return conclude(world, acknowledged);
+}
+
+TEST(Repair_R71, HoleWithoutAnEndKeepsTheDamage) {
+  EXPECT_EQ(over_seeds(1, 10, hole_has_no_end).constructed, 10U);
+}
+
 }  // namespace
 }  // namespace caisson::simtest
