@@ -2,6 +2,7 @@
 #include "core/archive/mender.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.hpp"
 
@@ -65,7 +66,7 @@ void Mender::give_up(std::string why, uint64_t now_ns) {
 }
 
 void Mender::discard_copy() {
-  const auto writer = std::move(job_->writer);
+  const auto writer = std::exchange(job_->writer, nullptr);
   job_->pending.clear();
   if (writer == nullptr) return;
   const Position before = writer->outline().summary().before.position;

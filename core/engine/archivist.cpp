@@ -225,7 +225,9 @@ void Archivist::describe(monitoring::LogStatus& status) const {
     status.archive = status_;
     // The ring may have got a new base since the thread's last report.
     const Position known = std::max(status_.through, status.marks.trimmed);
-    status.archive->missing_entries += std::max(known, status.ring_trimmed.value_or(known)) - known;
+    const Position ring = std::max(known, status.ring_trimmed.value_or(known));
+    if (hold() < ring || past() != replication::Past::whole)
+      status.archive->missing_entries += ring - known;
     const uint64_t began_ns = turn_began_ns_.load();
     if (began_ns != 0 && !stop_.load() &&
         Clock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)

@@ -131,6 +131,9 @@ void Housekeeper::problem(const Error& error) {
 void Housekeeper::reopen_log() {
   end_watch(std::unique_lock(watch_mutex_));  // the chore may have something to renew, too
   if (file_ == nullptr) return;
+  const auto queue = std::dynamic_pointer_cast<QueuedSink>(logger_->sinks().front());
+  if (queue != nullptr && !queue->drain())
+    return say(true, "the log file was not reopened, because it hung: send SIGHUP again");
   try {
     file_->reopen();
   } catch (const spdlog::spdlog_ex& error) {

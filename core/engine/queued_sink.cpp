@@ -59,13 +59,18 @@ QueuedSink::QueuedSink(spdlog::sink_ptr inner)
       thread_(own_thread("caisson-lines",
                          [queue = queue_, sink = std::move(inner)] { queue->run(*sink); })) {}
 
-QueuedSink::~QueuedSink() {
+bool QueuedSink::drain() {
   std::unique_lock lock(queue_->mutex);
-  queue_->stop = true;
+  return queue_->changed.wait_for(lock, kLastLinesWithin, [this] { return queue_->lines.empty(); });
+}
+
+QueuedSink::~QueuedSink() {
+  const bool written = drain();
+  {
+    const std::lock_guard lock(queue_->mutex);
+    queue_->stop = true;
+  }
   queue_->changed.notify_all();
-  const bool written =
-      queue_->changed.wait_for(lock, kLastLinesWithin, [this] { return queue_->lines.empty(); });
-  lock.unlock();
   if (written) {
     thread_.join();
   } else {

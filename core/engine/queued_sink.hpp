@@ -19,6 +19,9 @@ class QueuedSink final : public spdlog::sinks::base_sink<std::mutex> {
   QueuedSink(const QueuedSink&) = delete;
   QueuedSink& operator=(const QueuedSink&) = delete;
 
+  // Waits a little for the lines so far. False: some are left.
+  bool drain();
+
  private:
   struct Queue;
   void sink_it_(const spdlog::details::log_msg& message) override;

@@ -232,6 +232,12 @@ TEST(FullArchive_R53, AppendNamesTheDiskAndGoesOnOnceItHasRoom) {
   replicas.stop();
   const SmallDisk disk(replicas.directory() / "replica-2/archive", "32m");
   if (!disk.mounted()) GTEST_SKIP() << "no right to mount";
+  fs::remove(replicas.directory() / "replica-2/data/logs/main/has-archive");
+  for (int id = 1; id <= 3; ++id) {
+    const fs::path file = replicas.directory() / ("replica-" + std::to_string(id)) / "node.toml";
+    std::string text = read_file(file);
+    write_file(file, text.insert(text.find("absent = "), "absent = \"wait\"\n#"));
+  }
   ASSERT_EQ(replicas({"cluster", "start"}).exit, 0);
   disk.fill();
   const std::string lines = some_lines(25'000);

@@ -62,7 +62,7 @@ TEST_F(Promises, RegionFilesThatAreCutShortAreWrittenAnew) {
 TEST_F(Promises, RegionFileIsScrubbed) {
   ASSERT_EQ(replicas_({"map", "put", "--log", "map", "needle", "1"}).exit, 0);
   const fs::path file = home(2) / "data/logs/map/region";
-  ASSERT_EQ(replicas_({"map", "put", "--log", "map", "later", std::string(9000, 'x')}).exit, 0);
+  ASSERT_EQ(replicas_({"map", "put", "--log", "map", "later", std::string(4000, 'x')}).exit, 0);
   ASSERT_TRUE(eventually([&] { return read_file(file).find("later") != std::string::npos; }));
   spoil_needle(file);
   EXPECT_TRUE(eventually([&] { return read_file(file).find("needle") != std::string::npos; }));
@@ -144,12 +144,13 @@ TEST_F(Promises, TrimDestroysAMapOnlyByForce) {
 
 TEST_F(Promises, MapTrimsNoForeignEntryAndItsCureWorks) {
   const auto put = [&] {
-    return replicas_(
-        {"map", "put", "--log", "map", "a", std::string(30'000, 'x'), "--timeout", "2"});
+    return replicas_({"map", "put", "--log", "map", "a", "1", "--timeout", "2"});
   };
   ASSERT_TRUE(eventually([&] { return put().exit == 0; }));
   const std::string stray =
-      replicas_.append("stray\n", {"--log", "map", "--json"}).json()["last_position"].dump();
+      replicas_.append(some_lines(8'000) + "stray\n", {"--log", "map", "--json"})
+          .json()["last_position"]
+          .dump();
   ASSERT_TRUE(
       eventually([&] { return put().errors.find("--through " + stray) != std::string::npos; }));
   EXPECT_EQ(replicas_({"read", "--log", "map", "--from", stray, "--to", stray}).output, "stray\n");

@@ -272,9 +272,9 @@ TEST(StateTransfer, KeepsToItsPace) {
 
 TEST(StateTransfer_R70, HookThatFailsHoldsNoTrim) {
   Line line;
-  line.fails = true;
   int held = 0;
   for (int step = 0; step < 20'000; ++step) {
+    line.fails = true;
     line.step();
     held += line.ends[2].log.held ? 1 : 0;
   }

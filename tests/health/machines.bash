@@ -31,8 +31,17 @@ write_files() {
       -e 's/^suspect_after_us.*/suspect_after_us = 500000/' -e 's/^round_trip_us.*/round_trip_us = 5000/' \
       -e 's/^link_hint_us = 5000/link_hint_us = 400000/' "$work/node-$n/node.toml"
     mkdir "$work/node-$n/archive"
-    mount -t tmpfs -o size=64m none "$work/node-$n/archive"
+    small_disk "$work/node-$n/archive"
   done
+}
+
+# DIRECTORY. A log on disks takes no archive in memory, and only root has loop devices.
+small_disk() {
+  if [[ $fabric != tcp ]]; then
+    mount -t tmpfs -o size=64m none "$1"
+  elif ! { mkfs.ext4 -q -m 0 "$1.image" 64m && mount -o loop "$1.image" "$1"; } >/dev/null 2>&1; then
+    mount --bind "$1" "$1"
+  fi
 }
 
 # MACHINE [OPTION…]

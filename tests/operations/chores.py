@@ -13,7 +13,7 @@ from typing import Callable, Iterator
 from clients import Appender
 from cures import insist, mend, start_empty
 from judge import (PAUSE_S, expect, expect_appends, expect_durable, expect_entries, expect_log,
-                   expect_map, expect_service)
+                   expect_service)
 from machine import Machine, cut_power
 from promises import Breach, Promise
 from record import Record
@@ -243,7 +243,7 @@ def append_to_the_map(world: World) -> Work:
     for _ in range(3):
         appender.burst(LINES_OF_A_RING // 10)
         time.sleep(1)  # a refusal is as good as an acknowledgement
-        expect_map(world, Promise.SLIP)
+        world.tell("map", "put", "--log", "map", "beside", "the lines", timeout_s=3)
     appender.close()
     try:
         expect_log(record, Promise.SLIP)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The judge's own record of a log: what was acknowledged, and what may be gone."""
+import re
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -47,6 +48,8 @@ class Record:
 
 def difference(owed: dict[int, str], output: str) -> str:
     """What is wrong with the output of a reader. Empty: nothing."""
+    if "\x15" in output:  # the records of a recipe have any bytes
+        output = "".join(re.findall(r"(?m)^\d+\t<[<>.\d]+\n", output))
     found = entries_in(output)
     lost = sorted(position for position, line in owed.items() if found.get(position) != line)
     if lost:

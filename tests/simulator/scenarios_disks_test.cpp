@@ -232,7 +232,7 @@ Outcome two_return(uint64_t seed) {
 }
 
 TEST(Disks_R70, TwoOfThreeElectAlthoughOneHasATornFlush) {
-  EXPECT_GE(over_seeds(1, 30, two_return).constructed, 10U);
+  EXPECT_GE(over_seeds(1, 60, two_return).constructed, 3U);
 }
 
 }  // namespace

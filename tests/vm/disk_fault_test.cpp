@@ -32,11 +32,6 @@ TEST_F(DiskFaults_R61, LeaderWhoseDiskHangsHandsOver) {
   cluster_->await_leader_but(leader);
   load_->await_progress();
   cluster_->disk(leader).release();
-  // After 30 s the flush has counted as failed, and only a restart brings the replica back.
-  if (cluster_->log_at(leader).contains("disk_fault")) {
-    cluster_->kill_node(leader);
-    cluster_->start_node(leader);
-  }
   cluster_->await_all_in_step();
 }
 
