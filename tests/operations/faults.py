@@ -152,12 +152,14 @@ def storage_pause(world: World, victim: Machine) -> Lasting:
 
 @fault
 def full_disk(world: World, victim: Machine) -> Lasting:
-    ballast = world.chance.choice(victim.disks).path / "ballast"
+    disk = world.chance.choice(victim.disks)
+    ballast = disk.path / "ballast"
     world.say(f"{ballast.parent} is full")
     with ballast.open("wb") as file, contextlib.suppress(OSError):
         os.posix_fallocate(file.fileno(), 0, 1 << 30)  # ext4 keeps the blocks that it has found
     yield Promise.MINORITY
     ballast.unlink()
+    disk.flush()  # else a power cut brings the file back
 
 
 @fault
