@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/archive/holes.hpp"
 #include "core/archive/lineage.hpp"
 #include "core/archive/segment_reader.hpp"
 
@@ -38,8 +39,12 @@ void SegmentJudge::judge_file(const archive::File& file, const archive::Segment&
                               const std::string& name, bool is_last) {
   const uint64_t beyond_bytes =
       file.bytes().value_or(0) - segment.summary.place_of(segment.summary.last.end);
-  if (segment.damaged || !archive::points_of(file, segment)) {
+  if ((segment.damaged && segment.finished) || !archive::points_of(file, segment)) {
     note(Verdict::damaged, name + ": its label or its index is corrupt");
+  } else if (const auto all = archive::read_past_holes(file, segment);
+             all && all->end.position > segment.end.position + 1) {
+    note(Verdict::damaged, formatted("{}: entry {} is corrupt, and entries follow it through {}",
+                                     name, segment.end.position + 1, all->end.position));
   } else if (!segment.finished && beyond_bytes != 0) {
     const bool torn = is_last && beyond_bytes <= archive::kUnflushedBytesMax;
     note(torn ? Verdict::unfinished : Verdict::damaged,

@@ -135,9 +135,11 @@ monitoring::ArchiveStatus Archive::status(uint64_t ring_bytes) const {
   if (fault_) {
     status.fault =
         formatted("its archive takes no entries: {}; {}", fault_->message, cure_of(*fault_));
-  } else if (!mender_.trouble().empty()) {
-    status.fault = "its archive lacks entries: " + mender_.trouble() +
-                   "; start a replica that has them, or trim the log beyond them";
+  } else if (status.missing_entries != 0 && !mender_.trouble().empty()) {
+    status.fault = formatted(
+        "its archive lacks entries: {}; start a replica that has them. Or save the sound ones "
+        "(caisson log dump), and give up all through that segment: caisson trim --through {}",
+        mender_.trouble(), shelf_.gaps(dropped_.through).front().last.position);
   }
   if (room.free_bytes <
       std::min(std::max(room.capacity_bytes / 20, 4 * ring_bytes), room.capacity_bytes / 4)) {

@@ -99,19 +99,27 @@ Result<Position> Catalog::mark_before(int64_t wall_ns, Position floor) const {
 Result<Position> Catalog::last_mark_before(int64_t wall_ns, Position floor) const {
   Position mark = floor;
   Segments doubtful;  // they follow `mark`, and may have such a mark before their last one
+  std::optional<Position> hidden;  // a gap after this position may have such a mark
   {
     const std::lock_guard lock(mutex_);
     log::TimeMark before;
+    Position covered = floor;
+    std::optional<Position> gap;  // since `before`
     for (const Segment& segment : segments_) {
       const log::PlacedMark& last = segment.summary.mark;
-      if (segment.end.position <= floor || last.position == Position{}) continue;
+      if (segment.end.position <= floor) continue;
+      if (segment.before() > covered) gap = covered;
+      covered = segment.end.position;
+      if (last.position == Position{}) continue;
       if (last.mark.wall_ns < wall_ns) {
         mark = std::max(mark, std::min(last.position, segment.end.position));
         doubtful.clear();
       } else if (doubtful.empty() || clock_went_back(before, segment.summary)) {
         doubtful.push_back(segment);
+        if (gap) hidden = gap;
       }
       before = last.mark;
+      gap.reset();
     }
   }
   if (doubtful.empty()) return fail(Code::not_found, "no time mark is that late");
@@ -124,6 +132,7 @@ Result<Position> Catalog::last_mark_before(int64_t wall_ns, Position floor) cons
         mark = std::max(mark, at);
     }
   }
+  if (hidden >= mark) return lacks(*hidden + 1);
   return mark;
 }
 

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "core/log/ring_copy.hpp"
+
 namespace caisson::archive {
 
 namespace {
@@ -26,7 +28,6 @@ bool from_segment(Folder& folder, const Segment& segment, Piece& give,
   return !bytes.empty();
 }
 
-// A trim may overtake the copy. The asker then finds that the chain breaks.
 bool from_ring(const log::LogState& log, Piece& give, std::vector<std::byte>& bytes) {
   const log::Cursor first = log.published_trim();
   const log::Cursor before = give.before.position > first.position ? give.before : first;
@@ -36,8 +37,7 @@ bool from_ring(const log::LogState& log, Piece& give, std::vector<std::byte>& by
       last.cursor.end - before.end > std::min(kFromRingBytesMax, log.ring().bytes())) {
     return false;
   }
-  std::copy_n(log.ring().at(give.at), bytes.size(), bytes.begin());
-  return true;
+  return log::copy_committed(log, give.at, bytes);
 }
 
 }  // namespace

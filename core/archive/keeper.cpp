@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/log/ring_copy.hpp"
 
 namespace caisson::archive {
 
@@ -26,7 +27,7 @@ Result<void> expect_room(const Folder& folder, uint64_t bytes) {
 // ring's commit mark, or in entries that a recovery has dropped from the log.
 Result<void> Keeper::align(const log::LogState& log) {
   // Readers need the anchor also while the disk takes no writes.
-  const Result<void> tidied = shelf_.tidy();
+  const Result<void> tidied = shelf_.tidy(log.trimmed());
   const log::Cursor first = log.published_trim();
   const Position own = shelf_.all().empty() ? Position{} : shelf_.all().back().end.position;
   const Position both = std::max(first.position, std::min(own, log.committed()));
@@ -88,6 +89,9 @@ Result<uint64_t> Keeper::copy(const log::LogState& log, uint64_t now_ns) {
   if (end <= from.end) return 0;
   const uint64_t bytes = std::min({end - from.end, kStretchBytesMax, log.ring().bytes()});
   if (auto room = expect_room(shelf_.folder(), bytes); !room) return tl::unexpected(room.error());
+  // The writer verifies the copy, so the ring may be corrupt without harm to the archive.
+  buffer_.resize(bytes);
+  if (!log::copy_committed(log, from.end, buffer_)) return 0;
   if (writer_ == nullptr) {
     auto made = SegmentWriter::create(shelf_.folder(), shelf_.log(), from, cuts_);
     if (!made) return tl::unexpected(made.error());
@@ -97,8 +101,6 @@ Result<uint64_t> Keeper::copy(const log::LogState& log, uint64_t now_ns) {
   }
   if (!unflushed()) unflushed_since_ns_ = now_ns;
   copied_ns_ = now_ns;
-  // The copy is verified, so the ring may be corrupt or overwritten without harm to the archive.
-  buffer_.assign(log.ring().at(from.end), log.ring().at(from.end) + bytes);
   const Position marked = writer_->outline().summary().mark.position;
   const auto stop = writer_->append({from.end, buffer_});
   if (!stop) return tl::unexpected(stop.error());

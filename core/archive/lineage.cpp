@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/archive/holes.hpp"
 #include "core/archive/segment_reader.hpp"
 #include "core/replication/term_jump.hpp"
 
@@ -25,6 +26,13 @@ Result<void> take_file(Folder& folder, const std::string& name, Inventory& found
                 path +
                     " belongs to another log or cluster: give each log an archive directory of "
                     "its own, and move the segments of an earlier cluster away");
+  }
+  // A file whose first entry is corrupt is no rubbish.
+  if (examined && examined->segment.end == examined->segment.summary.before) {
+    examined = read_past_holes(**file, examined->segment, examined->segment.before() + 1)
+                   .map([&](Segment segment) {
+                     return Examined{examined->log, std::move(segment), examined->file_bytes};
+                   });
   }
   const bool empty = examined ? examined->segment.end == examined->segment.summary.before
                               : (*file)->bytes().value_or(UINT64_MAX) <= kLabelBytes;

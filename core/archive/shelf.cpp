@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/archive/holes.hpp"
 #include "core/archive/segment_writer.hpp"
 
 namespace caisson::archive {
@@ -11,6 +12,7 @@ namespace caisson::archive {
 namespace {
 
 constexpr char kOfAnotherHistory[] = "it has entries that the log has lost in a recovery";
+constexpr size_t kSizesPerLook = 1024;
 
 }  // namespace
 
@@ -58,7 +60,7 @@ Result<void> Shelf::set_aside(const std::string& name, const std::string& why) {
   return folder().flush();
 }
 
-Result<void> Shelf::tidy() {
+Result<void> Shelf::tidy(Position ring_trimmed) {
   for (; !left_.rubbish.empty(); left_.rubbish.pop_back()) {
     if (auto removed = folder().remove(left_.rubbish.back()); !removed) return removed;
   }
@@ -71,7 +73,9 @@ Result<void> Shelf::tidy() {
     if (segment.finished) continue;
     auto finished =
         folder().open(segment.name(), Folder::Use::write).and_then([&](const auto& file) {
-          return finish_abandoned(*file, log_, segment);
+          return read_past_holes(*file, segment, ring_trimmed).and_then([&](Segment found) {
+            return finish_abandoned(*file, log_, std::move(found));
+          });
         });
     const Code code = finished ? Code::ok : finished.error().code;
     if (code == Code::not_found || code == Code::damaged) {
@@ -79,6 +83,7 @@ Result<void> Shelf::tidy() {
     } else if (!finished) {
       return tl::unexpected(finished.error());
     } else {
+      if (finished->damaged && !segment.damaged) tell_damage(segment);
       segment = std::move(*finished);
       segment.points = nullptr;
     }
@@ -204,15 +209,31 @@ Result<void> Shelf::set_aside_after(Position p) {
   return {};
 }
 
+void Shelf::tell_damage(const Segment& segment) {
+  ++findings_;
+  say_(formatted("{}/{} is damaged or missing; it is fetched from a peer", folder().path(),
+                 segment.name()));
+}
+
 void Shelf::note_damage(uint64_t serial, bool damaged) {
   const auto found = std::ranges::find(all_, serial, &Segment::serial);
   if (found == all_.end() || std::exchange(found->damaged, damaged) == damaged) return;
-  if (damaged) {
-    ++findings_;
-    say_(formatted("{}/{} is damaged or missing; it is fetched from a peer", folder().path(),
-                   found->name()));
-  }
+  if (damaged) tell_damage(*found);
   retrace();
+}
+
+void Shelf::look_at_sizes() {
+  bool found = false;
+  for (size_t left = std::min(kSizesPerLook, all_.size()); left != 0; --left) {
+    Segment& each = all_[measured_++ % all_.size()];
+    const auto bytes = folder().open(each.name(), Folder::Use::read).and_then([](const auto& file) {
+      return file->bytes();
+    });
+    if (each.damaged || !bytes || *bytes >= each.summary.place_of(each.end.end)) continue;
+    found = each.damaged = true;
+    tell_damage(each);
+  }
+  if (found) retrace();
 }
 
 void Shelf::look_for_files() {
@@ -221,7 +242,7 @@ void Shelf::look_for_files() {
   std::ranges::sort(*names);
   const size_t gone = std::erase_if(
       all_, [&](const Segment& each) { return !std::ranges::binary_search(*names, each.name()); });
-  if (gone == 0) return;
+  if (gone == 0) return look_at_sizes();
   findings_ += gone;
   say_(formatted("{} segments are missing in {}; they are fetched from a peer", gone,
                  folder().path()));

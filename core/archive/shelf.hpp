@@ -21,8 +21,9 @@ class Shelf {
   uint64_t bytes() const;
   uint64_t findings() const { return findings_; }  // segments that were damaged or missing
 
-  // Removes rubbish, and finishes all unfinished segments. Precondition: none has a writer.
-  Result<void> tidy();
+  // Removes rubbish, and finishes all unfinished segments. The ring has the entries after
+  // `ring_trimmed`, so only those may be cut off. Precondition: no segment has a writer.
+  Result<void> tidy(Position ring_trimmed);
   // The entry at `anchor` is a committed one of the log.
   void anchor_at(const log::Cursor& anchor);
   // The last segment has grown, or was finished. Without a serial it is a new one.
@@ -36,7 +37,7 @@ class Shelf {
   // Renames the segments that begin after p.
   Result<void> set_aside_after(Position p);
   void note_damage(uint64_t serial, bool damaged);
-  // Forgets the segments whose files are gone.
+  // Forgets the segments whose files are gone, and notes the damage of some that were cut short.
   void look_for_files();
   const Segment* find(uint64_t serial) const;
 
@@ -45,6 +46,8 @@ class Shelf {
   void forget(uint64_t serial);
   Result<void> replace_by(const Segment& segment);
   Gap* gap_with_room_for(const Segment& segment);
+  void tell_damage(const Segment& segment);
+  void look_at_sizes();
   void retrace();
 
   Catalog& catalog_;
@@ -58,6 +61,7 @@ class Shelf {
   // segments.
   std::vector<Gap> gaps_;
   uint64_t serials_;
+  size_t measured_ = 0;  // look_at_sizes() goes on there
   uint64_t findings_ = 0;
 };
 

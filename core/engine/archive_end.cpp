@@ -3,7 +3,9 @@
 
 #include <utility>
 
+#include "base/shell_word.hpp"
 #include "base/text.hpp"
+#include "core/archive/holes.hpp"
 #include "core/engine/log_backend.hpp"
 
 namespace caisson::engine {
@@ -27,6 +29,22 @@ Result<void> find_ring(const archive::StoredArchive& stored, log::Superblock& fo
   });
 }
 
+Result<void> expect_no_hole(archive::Folder& folder, const archive::Segment& last) {
+  const auto all =
+      folder.open(last.name(), archive::Folder::Use::read).and_then([&](const auto& file) {
+        return archive::read_past_holes(*file, last);
+      });
+  if (!all) return tl::unexpected(all.error());
+  if (all->end.position <= last.end.position + 1) return {};
+  return fail(
+      Code::damaged,
+      formatted(
+          "entry {} of the archive is corrupt, and entries follow it through {}: use another "
+          "replica. To give them up, keep a copy of the file, and cut it: truncate --size {} {}",
+          last.end.position + 1, all->end.position, last.summary.place_of(last.end.end),
+          shell_word(folder.path() + "/" + last.name())));
+}
+
 }  // namespace
 
 Result<ArchiveEnd> end_of_archive(const EngineOptions& options, const LogOptions& log) {
@@ -43,6 +61,9 @@ Result<ArchiveEnd> end_of_archive(const EngineOptions& options, const LogOptions
                                            "replica, or another log with --log",
                                            options.replica, log.name));
   }
+  if (auto whole = expect_no_hole(*archive::folder_at(log.archive), inventory->segments.back());
+      !whole)
+    return tl::unexpected(whole.error());
   auto stored =
       archive::StoredArchive::open(log.archive, found.identity, inventory->segments.back().end);
   if (!stored) return tl::unexpected(stored.error());

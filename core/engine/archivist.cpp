@@ -33,7 +33,8 @@ constexpr uint64_t kPartsOfRetention = 8;
 
 constexpr char kRefused[] =
     "its retention trims nothing, because the log belongs to a recipe or to RocksDB, whose only "
-    "snapshot might be dropped: remove retention_bytes and retention_age from the configuration";
+    "snapshot might be dropped, and which refuses to work there: remove retention_bytes and "
+    "retention_age from the configuration";
 
 }  // namespace
 

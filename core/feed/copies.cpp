@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/unheld_read.hpp"
+#include "core/log/ring_copy.hpp"
 
 namespace caisson::feed {
 
@@ -98,10 +99,7 @@ Code Copies::from_ring(std::vector<std::byte>& frame, size_t wanted_bytes) {
     if (more > end - from - bytes || bytes + more > kBodyBytesMax) break;
     bytes += more;
   } while (bytes < wanted_bytes && bytes < end - from);
-  std::memcpy(body_of(frame, bytes), ring.at(from), bytes);
-  std::atomic_thread_fence(std::memory_order_acquire);
-  // Below its base, a ring may hold orphans that continue the mirror's chain.
-  if (from.value < state.bounds().based_end.load(std::memory_order_acquire)) return Code::trimmed;
+  if (!log::copy_committed(state, from, {body_of(frame, bytes), bytes})) return Code::trimmed;
   pass_sound_entries(frame, bytes);
   if (body_bytes_ != 0) return Code::ok;
   return passed_.position < state.trimmed() ? Code::trimmed : Code::damaged;
