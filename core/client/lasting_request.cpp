@@ -2,6 +2,7 @@
 #include "core/client/lasting_request.hpp"
 
 #include "base/deadline.hpp"
+#include "core/client/refusals.hpp"
 
 namespace caisson::engine {
 
@@ -15,6 +16,7 @@ LastingRequest::LastingRequest(RemoteLog& log, Needs needs, Make make)
     : no_quorum_after_ns_(log.context().no_quorum_after_ns()),
       link_(log.take_link()),
       needs_(needs),
+      of_one_replica_(log.only() != ReplicaId{}),
       make_(std::move(make)) {}
 
 Result<client::ReplyBody> LastingRequest::next_any(uint64_t deadline_ns) {
@@ -46,7 +48,8 @@ Result<client::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
       const auto* const failed = std::get_if<client::Failed>(&reply->body);
       if (failed == nullptr) return std::move(reply->body);
       sent_on_ = 0;
-      if (!passes_with_the_lead(failed->code)) return fail(failed->code, failed->message);
+      if (!passes_with_the_lead(failed->code) && (of_one_replica_ || !has_withdrawn(*failed)))
+        return fail(failed->code, failed->message);
       link_->give_up({failed->code, failed->message});
     }
     const bool over = ran && (called_ns_ >= deadline_ns || interrupted());

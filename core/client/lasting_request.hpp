@@ -39,6 +39,7 @@ class LastingRequest {
   const uint64_t no_quorum_after_ns_;
   const std::unique_ptr<LeaderLink> link_;
   const Needs needs_;
+  const bool of_one_replica_;
   const Make make_;
   uint64_t sent_on_ = 0;
   uint64_t id_ = 0;

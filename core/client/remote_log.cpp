@@ -3,6 +3,7 @@
 
 #include "base/deadline.hpp"
 #include "base/text.hpp"
+#include "core/client/refusals.hpp"
 #include "core/client/remote_appender.hpp"
 #include "core/client/status_json.hpp"
 #include "core/replication/term_jump.hpp"
@@ -128,7 +129,8 @@ Result<client::ReplyBody> RemoteLog::exchange(client::RequestBody request, Needs
       const auto* const failed = std::get_if<client::Failed>(&reply->body);
       const auto* const opened = std::get_if<client::LogOpened>(&reply->body);
       const auto* const waited = std::get_if<client::Waited>(&reply->body);
-      if (only_ == ReplicaId{} && failed != nullptr && passes_with_the_lead(failed->code)) {
+      if (only_ == ReplicaId{} && failed != nullptr &&
+          (passes_with_the_lead(failed->code) || has_withdrawn(*failed))) {
         link->give_up({failed->code, failed->message});
         break;
       }

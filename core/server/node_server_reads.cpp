@@ -110,7 +110,8 @@ bool ServerSession::advance(Reading& reading) {
     if (code == Code::damaged) message += "; " + why_damaged(*reading.log, reading.next());
     if (code == Code::trimmed) message += ": begin there, or later";
     if (code == Code::closed) message += "; this node is ending: read from another one";
-    caller_->fail(reading.request, code, std::move(message));
+    caller_->fail(reading.request, code, std::move(message),
+                  reading.log->poisoned() ? caller_->hint_of(*reading.log) : client::LeaderHint{});
     reading.done = true;
     return true;
   }
