@@ -3,9 +3,12 @@
 #include <cstdio>
 
 #include "base/shell_word.hpp"
+#include "base/text.hpp"
+#include "core/replication/term_jump.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/backup_making.hpp"
 #include "tools/commands.hpp"
+#include "tools/shared/status.hpp"
 
 namespace caisson::tools {
 
@@ -35,13 +38,37 @@ void print_way_on(const BackupMakeOptions& options, const std::vector<LostLog>& 
       process_list(lost).c_str());
 }
 
+std::vector<ReplicaReport> ask_nodes(const LogChoice& choice) {
+  constexpr uint64_t kAnswerWithinMs = 1'000;
+  const auto cluster = chosen_cluster(choice);
+  return cluster ? ask_cluster_once(*cluster, kAnswerWithinMs) : std::vector<ReplicaReport>();
+}
+
+// `before` has the answers of the nodes from before the copy.
+void say_if_stale(const BackedUpLog& log, const std::vector<ReplicaReport>& before) {
+  for (const ReplicaReport& report : before) {
+    const LogStatus* const status = report.log(log.name);
+    if (status == nullptr || !status->leads || log.from_archive) continue;
+    const bool given_up = status->promised.value >= log.term.value + replication::kTermJump / 2;
+    if (!given_up && status->marks.committed <= log.report.through) continue;
+    const std::string text = formatted(
+        "caisson: log '{}': the copied replica {}. The backup ends at position {}, and the leader "
+        "had committed {} before: back up replica {} instead\n",
+        log.name, given_up ? "was given up" : "is behind", log.report.through,
+        status->marks.committed, report.id);
+    std::fputs(text.c_str(), stderr);
+  }
+}
+
 Exit run_backup_make(const BackupMakeOptions& options, bool json) {
   const std::vector<LostLog> lost = lost_of(options.source);
+  const std::vector<ReplicaReport> before = ask_nodes(options.source.choice);
   const auto backup = make_backup(options.source, lost, options.to).and_then([&] {
     return read_backup(options.to);
   });
   if (!backup) return report(backup.error(), json);
   print_backup(*backup, "copied", json);
+  for (const BackedUpLog& log : backup->logs) say_if_stale(log, before);
   if (!json && !lost.empty()) print_way_on(options, lost);
   return Exit::ok;
 }

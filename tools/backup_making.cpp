@@ -90,15 +90,19 @@ const EngineOptions& farthest(const std::vector<EngineOptions>& nodes, const Log
   return *best;
 }
 
+// Of those that reach equally far, the one with the most entries.
 const EngineOptions& with_longest_archive(const std::vector<EngineOptions>& nodes,
                                           const std::string& name) {
   return *std::ranges::max_element(
-      nodes, {}, [&](const EngineOptions& node) -> std::pair<Term, Position> {
+      nodes, {}, [&](const EngineOptions& node) -> std::tuple<Term, Position, uint64_t> {
         const auto log = std::ranges::find(node.logs, name, &LogOptions::name);
         if (log == node.logs.end()) return {};
         const auto found = archive::take_inventory(*archive::folder_at(log->archive), std::nullopt);
         if (!found || found->segments.empty()) return {};
-        return {found->segments.back().end.term, found->segments.back().end.position};
+        uint64_t entries = 0;
+        for (const archive::Segment& each : found->segments)
+          entries += each.end.position - each.before();
+        return {found->segments.back().end.term, found->segments.back().end.position, entries};
       });
 }
 

@@ -198,21 +198,34 @@ Result<void> expect_known(const Cluster& cluster, const std::vector<Goal>& goals
   return known;
 }
 
-// The old entries that the archives of these replicas lack, at most.
-uint64_t entries_to_fetch(const Cluster& cluster, const std::string& log, ReplicaSet replicas) {
-  uint64_t most = 0;
+// The old entries that the archives of these replicas lack, at most. Null: one does not answer.
+std::optional<uint64_t> entries_to_fetch(const Cluster& cluster, const std::string& log,
+                                         ReplicaSet replicas) {
+  std::optional<uint64_t> most = 0;
   for_each(replicas, [&](ReplicaId id) {
     const auto status = log_status(cluster, id, log, kBusyNodeMs);
-    if (status && status->archive) most = std::max(most, status->archive->missing_entries);
+    if (!status) most.reset();
+    if (most && status->archive) most = std::max(*most, status->archive->missing_entries);
   });
   return most;
+}
+
+// An embedded replica may have no server, so a missing answer is no error.
+void warn_of_past(const Cluster& cluster, const std::string& log, ReplicaSet added) {
+  const auto left = entries_to_fetch(cluster, log, added);
+  if (left == 0) return;
+  const std::string what = left ? formatted("has {}", *left) : "does not answer, and may have";
+  std::fprintf(stderr,
+               "caisson: log '%s': the new member %s old entries to fetch. Keep all other replicas "
+               "until the health is green\n",
+               log.c_str(), what.c_str());
 }
 
 // A takeover keeps only what the standby has.
 Result<void> await_past(const Cluster& cluster, const std::string& log, ReplicaSet standbys,
                         Clock::time_point deadline, Progress& progress) {
-  for (;; std::this_thread::sleep_for(kLookEveryMax)) {
-    const uint64_t left = entries_to_fetch(cluster, log, standbys);
+  for (uint64_t left = 0;; std::this_thread::sleep_for(kLookEveryMax)) {
+    left = entries_to_fetch(cluster, log, standbys).value_or(left);
     if (left == 0) return {};
     const std::string text =
         formatted("log '{}': the standby has {} old entries to fetch", log, left);
@@ -294,14 +307,7 @@ Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& 
             reach_in_turn(cluster, log, chosen ? goals : std::vector<Goal>(1), deadline, progress);
         if (!view) return tl::unexpected(view.error());
         if (!json) print_view(log, *view);
-        if (const uint64_t left = entries_to_fetch(cluster, log, goals.back().change.add);
-            left != 0) {
-          std::fputs(formatted("caisson: log '{}': the new voter has {} old entries to fetch. Keep "
-                               "all other replicas until the health is green\n",
-                               log, left)
-                         .c_str(),
-                     stderr);
-        }
+        warn_of_past(cluster, log, goals.back().change.add | goals.back().change.standby);
         return view->json;
       });
 }

@@ -196,14 +196,17 @@ Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way
 }
 
 // Names the old entries that the survivor had not fetched yet. Null: there are none.
-Json say_lacking_past(const EngineOptions& node, const LogOptions& log, bool prints) {
+Json say_lacking_past(const EngineOptions& node, const LogOptions& log, engine::Trial trial,
+                      bool json) {
+  if (trial == engine::Trial::yes) return nullptr;
   const auto lacking = engine::lacking_past(node, log);
-  if (!lacking && prints)
-    std::printf("  unknown     whether its archive is whole: %s\n",
-                lacking.error().message.c_str());
+  if (!lacking) {
+    std::fprintf(stderr, "caisson: log '%s': its archive may lack old entries: %s\n",
+                 log.name.c_str(), lacking.error().message.c_str());
+  }
   if (!lacking || !*lacking) return nullptr;
   const auto [from, through] = **lacking;
-  if (prints) {
+  if (!json) {
     std::printf("  but         its archive lacks entries among the positions %" PRIu64
                 " to %" PRIu64 ": keep the archives of the others, from which it can fetch them\n",
                 from.value, through.value);
@@ -235,6 +238,30 @@ Result<void> expect_quorum_lost(UnseenPeers& peers, const std::string& log, Repl
                 log, health::replicas_text(sound)));
 }
 
+// held: a member that answers has committed entries that this survivor lacks (R72).
+Result<void> expect_farthest(UnseenPeers& peers, const EngineOptions& node, const LogOptions& log,
+                             ReplicaSet lost) {
+  const auto own = engine::StoppedLog::open(node, log);
+  if (!own) return {};  // the recovery names the obstacle
+  const Position tail = own->state->tail().position;
+  for (const auto& [id, status] : peers.of(log.name)) {
+    if (lost.has(id) || status.view < own->state->membership().view ||
+        status.marks.committed <= tail)
+      continue;
+    return fail(
+        Code::held,
+        formatted("log '{}': replica {} has committed through position {}, and this one ends at "
+                  "{}. Let that one go on instead. To give it up all the same, add --lost {}",
+                  log.name, id, status.marks.committed, tail, id));
+  }
+  return {};
+}
+
+bool is_damaged(const EngineOptions& node, const LogOptions& log, ReplicaSet lost) {
+  const auto tried = engine::recover_log(node, log, lost, engine::Trial::yes);
+  return !tried && tried.error().code == Code::damaged;
+}
+
 Exit run_recover(const RecoverOptions& options, bool json) {
   if (!options.accept_loss) {
     return report_usage(
@@ -252,9 +279,12 @@ Exit run_recover(const RecoverOptions& options, bool json) {
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const ReplicaSet own = options.accept_damage ? ReplicaSet{} : just(engine.replica);
+        const bool sound = !options.accept_damage || !is_damaged(engine, log, lost);
+        const ReplicaSet own = sound ? just(engine.replica) : ReplicaSet{};
         if (const auto gone = expect_quorum_lost(peers, log.name, own, lost); !gone)
           return tl::unexpected(gone.error());
+        if (const auto best = expect_farthest(peers, engine, log, lost); !best)
+          return tl::unexpected(best.error());
         const auto recovered =
             engine::recover_log(engine, log, lost, trial, options.highest.term, damage);
         if (!recovered) return tl::unexpected(recovered.error());
@@ -264,7 +294,7 @@ Exit run_recover(const RecoverOptions& options, bool json) {
         return Json{{"view", recovered->view.value},
                     {"loss_from", recovered->loss_from.value},
                     {"adopted_through", recovered->position.value - 1},
-                    {"lacks", say_lacking_past(engine, log, !json && trial == engine::Trial::no)}};
+                    {"lacks", say_lacking_past(engine, log, trial, json)}};
       },
       print_recovery_way_on);
 }
@@ -292,7 +322,7 @@ void print_takeover(const std::string& log, unsigned replica,
               " entries, %s",
               first, first + most - 1, most, engine::bytes_text(takeover.bounds.bytes).c_str());
   if (takeover.bounds.ms != 0) std::printf(", within %" PRIu64 " ms", takeover.bounds.ms);
-  std::printf("\n");
+  std::printf("\n  unless      it was removed from the members before, which it cannot know\n");
   if (takeover.beyond > takeover.last.position) {
     std::printf("  certainly   the primary had committed through position %" PRIu64 "\n",
                 takeover.beyond.value);
@@ -350,7 +380,7 @@ Exit run_promote(const RecoverOptions& options, bool json) {
           print_takeover(log.name, engine.replica.value, *takeover);
         }
         Json said = takeover_object(*takeover);
-        said["lacks"] = say_lacking_past(engine, log, !json && trial == engine::Trial::no);
+        said["lacks"] = say_lacking_past(engine, log, trial, json);
         return said;
       },
       print_recovery_way_on);

@@ -83,7 +83,6 @@ Result<std::unique_ptr<Housekeeper>> Housekeeper::start(const EngineOptions& opt
                                    "\" is unknown: use trace, debug, info, warn, error or off");
   }
   keeper->logger_->set_level(level);
-  keeper->logger_->flush_on(spdlog::level::info);
   keeper->thread_ = own_thread("caisson-house", [raw = keeper.get()] { raw->run(); });
   return keeper;
 }

@@ -9,6 +9,7 @@
 
 #include "base/chance.hpp"
 #include "base/text.hpp"
+#include "core/archive/lineage.hpp"
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/engine_directory.hpp"
@@ -148,6 +149,34 @@ Done forgiven(const EngineOptions& options, const LogOptions& log, Trial trial, 
   return done;
 }
 
+// Puts the entries that a damaged ring has lost back from the archive. The hole may reach further,
+// so only a replica that goes on alone may vote afterwards (P16).
+Result<void> refill_from_archive(pmem::Region& region, const LogOptions& log) {
+  const auto superblock = region.read_superblock().and_then(log::decode_superblock);
+  if (!superblock || log.archive.empty()) return {};
+  const auto folder = archive::folder_at(log.archive);
+  const auto inventory = archive::take_inventory(*folder, superblock->identity);
+  if (!inventory) return tl::unexpected(inventory.error());
+  const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
+  const Offset window_end = superblock->trim.end + ring.bytes();
+  const Position held = std::max(superblock->validated.position, superblock->damaged_through);
+  std::vector<std::byte> buffer(archive::kStretchBytesMax);
+  log::Stretch copy{superblock->trim.end, {}};
+  for (log::Cursor at = superblock->trim; at.position < held;) {
+    log::Step next = log::step(ring, at, window_end);
+    if (next.reason != log::Break::none) {
+      if (at.end >= copy.end() || log::step(copy, at).reason == log::Break::window)
+        copy = {at.end, std::span(buffer).first(
+                            archive::read_bytes(*folder, inventory->segments, at.end, buffer))};
+      next = log::step(copy, at);
+      if (next.reason != log::Break::none || next.next.end > window_end) break;
+      region.store_ring(at.end, copy.at(at.end), next.next.end - at.end);
+    }
+    at = next.next;
+  }
+  return {};
+}
+
 Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOptions& named,
                                        ReplicaSet lost, Trial trial, Term known, Damage damage) {
   auto stopped = open_stopped(wanted, named);
@@ -165,9 +194,16 @@ Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOpt
   const auto birth = random_id();
   const auto nonce = random_id();
   if (!birth || !nonce) return tl::unexpected(birth ? nonce.error() : birth.error());
-  auto recovered =
-      replication::recover_alone(*backend.region, {options.cluster, log.id}, options.replica,
-                                 *birth, *nonce, trial, known, damage);
+  pmem::Region& region = *backend.region;
+  const auto recover = [&](Trial form) {
+    return replication::recover_alone(region, {stopped->options.cluster, stopped->log.id},
+                                      wanted.replica, *birth, *nonce, form, known, damage);
+  };
+  if (damage == Damage::accepted && trial == Trial::no && recover(Trial::yes)) {
+    if (auto filled = refill_from_archive(region, log); !filled)
+      return tl::unexpected(filled.error());
+  }
+  auto recovered = recover(trial);
   if (!recovered) return fail(recovered.error().code, where + ": " + recovered.error().message);
   return recovered;
 }

@@ -141,10 +141,12 @@ void add_certificates(const monitoring::CertificateStatus& certificates, Trouble
 std::optional<Trouble> withdrawal_of(ReplicaId id, const monitoring::LogStatus& log) {
   Troubles troubles(id);
   add_log(log, troubles);
+  // Most other reasons show as damage, too.
+  std::optional<Trouble> found;
   for (const Trouble& trouble : troubles.take()) {
-    if (withdraws(trouble)) return trouble;
+    if (withdraws(trouble) && (!found || has_cause(*found, kDamaged))) found = trouble;
   }
-  return std::nullopt;
+  return found;
 }
 
 std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status) {

@@ -206,7 +206,8 @@ Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& id
     return fail(
         Code::damaged,
         sound.error().message +
-            ". If all are damaged, start them together, so that they repair each other. If that "
+            ". If all are damaged, start them together, so that peers and archives repair them. If "
+            "that "
             "fails, keep a copy of the region, and give up its later entries with --accept-damage");
   }
   const log::Membership& last = held->view.membership;
@@ -218,7 +219,13 @@ Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& id
                                         "it may lack any entry. Recover another survivor",
                                         self));
   }
-  return go_on_alone(region, *held, birth, nonce, trial, known);
+  auto recovered = go_on_alone(region, *held, birth, nonce, trial, known);
+  // The region may remember an earlier recovery, but this one has a loss of its own.
+  if (recovered && evidence > held->tail.position) {
+    recovered->loss_from = std::min(held->committed, held->tail.position) + 1;
+    recovered->position = held->tail.position + 1;
+  }
+  return recovered;
 }
 
 uint64_t entries_at_most(const StandbyBounds& bounds) {

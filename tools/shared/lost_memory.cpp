@@ -131,6 +131,10 @@ void print_damage(const Cluster& cluster, const std::vector<ReplicaReport>& repo
                 command_lines({transfer}).c_str());
     return;
   }
+  if (leader_of(reports, log).value != 0) {
+    std::printf("  its leader repairs it; stop no replica until then\n");
+    return;
+  }
   if (std::ranges::all_of(reports,
                           [&](const ReplicaReport& one) { return one.log(log) != nullptr; })) {
     std::printf(

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/health/report.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/lost_memory.hpp"
 
@@ -23,11 +24,16 @@ std::string come_back(const Cluster& cluster, const std::vector<ReplicaReport>& 
          command_lines(replace_commands(cluster, all, id, log, {home, home.string() + ".older"}));
 }
 
+bool withdrawn_for(const LogStatus& log, const health::Cause& cause) {
+  const auto trouble = health::withdrawal_of({}, log);
+  return trouble && has_cause(*trouble, cause);
+}
+
 }  // namespace
 
 bool in_memory_trouble(const ReplicaReport& report) {
   return std::any_of(report.logs.begin(), report.logs.end(), [](const LogStatus& log) {
-    return log.forgot || log.contradiction.has_value();
+    return withdrawn_for(log, health::kAmnesia) || withdrawn_for(log, health::kDiverged);
   });
 }
 
@@ -36,7 +42,7 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
                                             const ReplicaReport& report) {
   const std::string who = formatted("replica {}", report.id);
   for (const LogStatus& log : report.logs) {
-    if (log.forgot) {
+    if (withdrawn_for(log, health::kAmnesia)) {
       return MemoryTrouble{
           "amnesia",
           "log " + log.name + ": the data of " + who +
@@ -44,7 +50,7 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
               come_back(cluster, all, report.id, log.name),
           Code::amnesia};
     }
-    if (!log.contradiction) continue;
+    if (!withdrawn_for(log, health::kDiverged)) continue;
     const std::string from = std::to_string(log.contradiction->from.value);
     const std::string through = std::to_string(log.contradiction->through.value);
     return MemoryTrouble{
