@@ -7,6 +7,6 @@ caisson_add_library(caisson_sim SOURCES ${fabric_sources} PUBLIC caisson_message
 # What the tests and the program caisson-sim share.
 file(GLOB world_sources CONFIGURE_DEPENDS world/*.cpp)
 caisson_add_library(caisson_simulator SOURCES ${world_sources}
-  PUBLIC caisson_core caisson_sim nlohmann_json::nlohmann_json)
+  PUBLIC caisson_core caisson_archive caisson_sim nlohmann_json::nlohmann_json)
 
 add_subdirectory(program)

@@ -6,7 +6,7 @@
 #include "core/archive/archive.hpp"
 #include "core/archive/reader.hpp"
 #include "core/replication/term_jump.hpp"
-#include "tests/simulator/archive_disk.hpp"
+#include "tests/simulator/world/archive_disk.hpp"
 
 namespace caisson::simtest {
 namespace {
@@ -61,7 +61,8 @@ struct NodeByHand {
     archive::ArchiveOptions options{.log = kByHand,
                                     .cuts = {.bytes = 20'000},
                                     .retention = {},
-                                    .mending = {self, just(peer_id())}};
+                                    .mending = {self, just(peer_id())},
+                                    .scrub_bytes_per_s = scrub_bytes_per_s};
     const auto send = [this](ReplicaId /*to*/, std::string frame) {
       sent.push_back(std::move(frame));
       return peer != nullptr;
@@ -91,6 +92,7 @@ struct NodeByHand {
   ReplicaId peer_id() const { return ReplicaId{static_cast<uint8_t>(3 - self.value)}; }
 
   ReplicaId self{1};
+  uint64_t scrub_bytes_per_s = archive::ArchiveOptions().scrub_bytes_per_s;
   std::unique_ptr<LogByHand> log = std::make_unique<LogByHand>();
   std::shared_ptr<ArchiveDisk> disk = std::make_shared<ArchiveDisk>();
   std::unique_ptr<archive::Archive> archive{};
@@ -291,6 +293,50 @@ TEST(ArchiveFiles_R69, SpanEndsAtItsLastMarkAlthoughAClockWasAhead) {
                 Position{mark})
           << wrong;
   }
+}
+
+TEST(ArchiveFiles_R69, SpanDoesNotEndBeforeAGapThatMayHaveItsLastMark) {
+  NodeByHand node;
+  node.log->append_through(200, kLost);
+  node.start();
+  node.log->trim(190);
+  const std::string lost = node.disk->segments()[3];
+  const auto time = static_cast<int64_t>(archive::position_before(lost)->value + 15);
+  ASSERT_TRUE(node.disk->remove(lost));
+  node.start();
+  EXPECT_FALSE(node.archive->catalog().last_mark_before(time, {}));
+  EXPECT_EQ(node.archive->catalog().last_mark_before(25, {}), Position{20});
+  EXPECT_EQ(node.archive->catalog().last_mark_before(155, {}), Position{150});
+}
+
+TEST(ArchiveFiles_R71, StartKeepsWhatFollowsACorruptEntryOfAnUnfinishedSegment) {
+  for (const uint64_t within_entry : {8U, 500U}) {  // header and payload
+    NodeByHand one, two{.self = ReplicaId{2}};
+    for (NodeByHand* const node : {&one, &two}) {
+      node->log->append_through(15, kLost);
+      node->start();
+      node->log->trim(14);
+      for (const uint64_t entry : {0U, 4U})
+        node->disk->flip_bit(
+            node->disk->segments()[0],
+            archive::kLabelBytes + (entry + 2 * (node->self.value - 1U)) * 1088 + within_entry);
+      node->start();
+    }
+    one.peer = &two;
+    one.run();
+    for (uint64_t p = 1; p <= 15; ++p) ASSERT_EQ(one.term_at(p), kLost) << p;
+  }
+}
+
+TEST(ArchiveFiles_R68, SegmentThatIsCutShortIsMissedWithoutAScrub) {
+  NodeByHand node{.scrub_bytes_per_s = 0};
+  node.log->append_through(100, kLost);
+  node.start();
+  node.log->trim(90);
+  ASSERT_TRUE(
+      node.disk->open(node.disk->segments()[1], archive::Folder::Use::write).value()->shorten(0));
+  node.run();
+  EXPECT_GT(node.archive->missing_entries(), 0U);
 }
 
 }  // namespace

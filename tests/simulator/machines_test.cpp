@@ -16,7 +16,8 @@ TEST(Machines_R61, EveryInvariantHoldsWhileConnectionsBreakAndDisksFail) {
     add(sum, verdict.totals);
     return Outcome{verdict.violations};
   });
-  for (auto i = static_cast<size_t>(Fault::reset); i < kFaults; ++i)
+  for (auto i = static_cast<size_t>(Fault::reset); i <= static_cast<size_t>(Fault::disk_failure);
+       ++i)
     EXPECT_GT(sum.by_class[i], 0U) << name(static_cast<Fault>(i)) << " never struck";
   for (const uint64_t count :
        {sum.committed, sum.connections_timed_out, sum.buffers_filled, sum.frames_cut_off,
@@ -29,6 +30,18 @@ TEST(Machines_R61, DayWrittenAsTextIsTheSameRun) {
   const Schedule day = draw_schedule(kMachinesSeedFirst + 3);
   ASSERT_TRUE(day.world.disks);
   EXPECT_EQ(run_day(schedule_of(Json::parse(to_json(day).dump()))).trace, run_day(day).trace);
+}
+
+TEST(Machines_R53, EveryMemberHasTheWholeHistoryAfterABadDay) {
+  Totals sum;
+  over_seeds(1, kSanitized ? 8 : 20, [&](uint64_t seed) {
+    const Verdict verdict =
+        run_day(schedule_of(Json::parse(to_json(draw_schedule(kArchivesSeedFirst + seed)).dump())));
+    add(sum, verdict.totals);
+    return Outcome{verdict.violations};
+  });
+  for (auto i = static_cast<size_t>(Fault::archive_full); i < kFaults; ++i)
+    EXPECT_GT(sum.by_class[i], 0U) << name(static_cast<Fault>(i)) << " never struck";
 }
 
 TEST(Machines_R61, EarlierSeedsKeepTheirFabric) {

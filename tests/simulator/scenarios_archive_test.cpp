@@ -3,7 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/simulator/archived_world.hpp"
+#include "tests/simulator/script.hpp"
+#include "tests/simulator/world/archived_world.hpp"
 
 namespace caisson::simtest {
 namespace {
@@ -17,6 +18,29 @@ WorldOptions archived_machines(uint64_t seed) {
 
 void add_writers(World& world) {
   add_clients(world, 2, {.payload_max = 1000, .pace_ns = 60 * kUs});
+}
+
+// Laps of the ring, from now on.
+testing::AssertionResult await_laps(ArchivedWorld& archived, uint64_t laps) {
+  World& world = archived.world();
+  const Offset goal = archived.committed_end() + laps * world.options().ring_bytes;
+  if (world.run_until([&] { return archived.committed_end() >= goal; }, laps * 40 * kMs))
+    return testing::AssertionSuccess();
+  return testing::AssertionFailure()
+         << "seed " << world.options().seed << ": " << goal - archived.committed_end()
+         << " bytes are missing " << archived.describe();
+}
+
+Outcome conclude_archived(ArchivedWorld& archived) {
+  World& world = archived.world();
+  world.heal();
+  for (const auto& client : world.clients()) client->finish();
+  archived.heal_disks();
+  world.run_for(2 * kMs);
+  world.power_cut_all();  // the kernel's cache hides what is not durable
+  world.heal();
+  for (const Violation& lack : archived.lacks()) world.breach(lack.invariant, lack.what);
+  return conclude(world, true);
 }
 
 // One machine, or all, die at a step of an archive, or just between two.
@@ -42,8 +66,8 @@ Outcome cuts_between_all_steps(uint64_t seed) {
     strike_an_archive(archived);
     if (round % 8 == 7) archived.trim(Position{archived.committed().value / 8});
   }
-  EXPECT_TRUE(archived.await_laps(1));
-  return archived.conclude();
+  EXPECT_TRUE(await_laps(archived, 1));
+  return conclude_archived(archived);
 }
 
 TEST(Archive_R53, PowerCutsBetweenWriteFlushTrimAndDeletionLoseNothing) {
@@ -55,15 +79,15 @@ Outcome failed_flush_and_restart(uint64_t seed) {
   World& world = archived.world();
   add_writers(world);
   for (int round = 0; round < 6; ++round) {
-    EXPECT_TRUE(archived.await_laps(1));
+    EXPECT_TRUE(await_laps(archived, 1));
     archived.disk(2).failing_flushes = 1;
     EXPECT_TRUE(world.run_until([&] { return archived.disk(2).failing_flushes == 0; }, 10 * kMs));
     if (round % 2 == 0) continue;
     world.kill(2);
     world.heal();
   }
-  EXPECT_TRUE(archived.await_laps(1));
-  return archived.conclude();
+  EXPECT_TRUE(await_laps(archived, 1));
+  return conclude_archived(archived);
 }
 
 TEST(Archive_R53, BytesOfAFailedFlushAreWrittenAgain) {
@@ -74,14 +98,14 @@ TEST(Archive_R53, ReplicaHoldsItsRingUntilItsArchiveHasOpened) {
   ArchivedWorld archived(quiet_world(1), {.fetches = false});
   World& world = archived.world();
   add_writers(world);
-  ASSERT_TRUE(archived.await_laps(1));
+  ASSERT_TRUE(await_laps(archived, 1));
   archived.late = just(ReplicaId{2});
   world.kill(2);
   world.heal();
   world.run_for(30 * kMs);
   archived.late = {};
-  EXPECT_TRUE(archived.await_laps(1));
-  expect_sound(archived.conclude(), 1);
+  EXPECT_TRUE(await_laps(archived, 1));
+  expect_sound(conclude_archived(archived), 1);
 }
 
 Outcome damage_and_absence(uint64_t seed) {
@@ -91,9 +115,9 @@ Outcome damage_and_absence(uint64_t seed) {
   World& world = archived.world();
   Random& random = world.random();
   add_writers(world);
-  EXPECT_TRUE(archived.await_laps(2));
+  EXPECT_TRUE(await_laps(archived, 2));
   world.kill(3, Death::power);
-  EXPECT_TRUE(archived.await_laps(3));
+  EXPECT_TRUE(await_laps(archived, 3));
   const std::vector<std::string> names = archived.disk(1).segments();
   for (size_t i = 0; i < names.size(); i += 1 + random.below(4)) {
     if (random.permille(300)) {
@@ -104,7 +128,7 @@ Outcome damage_and_absence(uint64_t seed) {
   }
   world.heal();
   for (int round = 0; round < 4; ++round) strike_an_archive(archived);
-  return archived.conclude();
+  return conclude_archived(archived);
 }
 
 TEST(Archive_R53, VoterThatWasAwayAndDamagedSegmentsGetTheirEntriesFromPeers) {
@@ -117,16 +141,16 @@ Outcome new_member(uint64_t seed) {
   ArchivedWorld archived(options, {});
   World& world = archived.world();
   add_writers(world);
-  EXPECT_TRUE(archived.await_laps(3));
+  EXPECT_TRUE(await_laps(archived, 3));
   archived.trim(Position{40});
-  EXPECT_TRUE(archived.await_laps(1));
+  EXPECT_TRUE(await_laps(archived, 1));
   EXPECT_TRUE(world.run_until([&] { return world.change({.add = just(ReplicaId{4})}) == Code::ok; },
                               20 * kMs));
   const log::LogState& joined = world.machine(4).replica->log();
   EXPECT_TRUE(world.run_until([&] { return joined.trimmed() > Position{40}; }, 20 * kMs));
   EXPECT_EQ(joined.time_marks().trimmed(), Position{40}) << "its readers would begin at its ring";
   EXPECT_TRUE(world.run_until([&] { return world.view().voters.count() == 4; }, 100 * kMs));
-  return archived.conclude();
+  return conclude_archived(archived);
 }
 
 TEST(Archive_R53, NewMemberGetsTheHistory) { over_seeds(1, 2, new_member); }
@@ -136,7 +160,7 @@ TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
   ArchivedWorld archived(quiet_world(1), {.mark_after_ns = 1000 * kMs});
   World& world = archived.world();
   add_writers(world);
-  ASSERT_TRUE(archived.await_laps(2));
+  ASSERT_TRUE(await_laps(archived, 2));
   archived.trim(Position{30});
   world.after_each_step([&] {
     for (const uint8_t id : world.ids()) {
@@ -147,7 +171,7 @@ TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
     }
   });
   for (int round = 0; round < 3; ++round) {
-    ASSERT_TRUE(archived.await_laps(2));
+    ASSERT_TRUE(await_laps(archived, 2));
     world.power_cut_all();
     world.heal();
     // The rings fill up, and can then be trimmed as far as their last entry.
@@ -155,7 +179,7 @@ TEST(Archive_R53, TrimPointOfTheUserOutlivesEveryTrimOfTheRings) {
     world.run_for(30 * kMs);
     world.machine(2).replica->set_reader_hold(Position{UINT64_MAX});
   }
-  expect_sound(archived.conclude(), 1);
+  expect_sound(conclude_archived(archived), 1);
   EXPECT_EQ(archived.trimmed(), Position{30});
 }
 
@@ -164,7 +188,7 @@ TEST(Archive_R53, NoEntryLeavesTheRingsWhileAVoterHasNoArchive) {
   World& world = archived.world();
   ASSERT_TRUE(Script(world).make_leader(1));
   add_writers(world);
-  EXPECT_FALSE(archived.await_laps(1));
+  EXPECT_FALSE(await_laps(archived, 1));
   for (const uint8_t id : world.ids())
     EXPECT_EQ(world.machine(id).replica->log().trimmed(), Position{});
 
@@ -178,7 +202,7 @@ TEST(Archive_R53, VoterThatDoesNotAnswerHoldsTheTrimOfTheUser) {
   ArchivedWorld archived(quiet_world(1), {});
   World& world = archived.world();
   add_writers(world);
-  ASSERT_TRUE(archived.await_laps(2));
+  ASSERT_TRUE(await_laps(archived, 2));
   const uint8_t leader = world.leader();
   const auto silent = static_cast<uint8_t>(leader % 3 + 1);
   world.cut(silent, leader, false, true);
@@ -196,13 +220,13 @@ TEST(Archive_R53, FullDiskStopsTheTrimsUntilTheUserTrims) {
   add_writers(world);
   ASSERT_TRUE(world.run_until([&] { return !archived.status(2).warning.empty(); }, 200 * kMs));
   EXPECT_THAT(archived.status(2).fault, testing::IsEmpty()) << "the warning comes first";
-  EXPECT_FALSE(archived.await_laps(3));
+  EXPECT_FALSE(await_laps(archived, 3));
   EXPECT_THAT(archived.status(2).fault, testing::HasSubstr("is full"));
 
   archived.trim(Position{archived.committed().value * 3 / 4});
-  EXPECT_TRUE(archived.await_laps(1));
+  EXPECT_TRUE(await_laps(archived, 1));
   EXPECT_THAT(archived.status(2).fault, testing::IsEmpty());
-  expect_sound(archived.conclude(), 1);
+  expect_sound(conclude_archived(archived), 1);
 }
 
 enum class Jumps : uint8_t { wall, monotonic };
@@ -247,14 +271,14 @@ TEST(Archive_R70, VoterWithAFullDiskStopsNothingAndVotesAgain) {
     ArchivedWorld archived(options, {});
     World& world = archived.world();
     add_writers(world);
-    ASSERT_TRUE(archived.await_laps(1));
+    ASSERT_TRUE(await_laps(archived, 1));
     const auto full = static_cast<uint8_t>(leads ? world.leader() : world.leader() % 3 + 1);
     archived.disk(full).capacity_bytes = 2 * world.options().ring_bytes;
-    EXPECT_TRUE(archived.await_laps(6));
+    EXPECT_TRUE(await_laps(archived, 6));
     EXPECT_EQ(world.view().away, just(ReplicaId{full}));
     archived.disk(full).capacity_bytes = UINT64_MAX;
     EXPECT_TRUE(world.run_until([&] { return world.view().voters.count() == 3; }, 200 * kMs));
-    expect_sound(archived.conclude(), 1);
+    expect_sound(conclude_archived(archived), 1);
   }
 }
 

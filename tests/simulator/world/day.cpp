@@ -5,6 +5,8 @@
 #include <memory>
 #include <numeric>
 
+#include "tests/simulator/world/archived_world.hpp"
+
 namespace caisson::simtest {
 
 namespace {
@@ -152,14 +154,18 @@ bool Verdict::only_stuck() const {
 }
 
 Verdict run_day(const Schedule& day, const DayOptions& options) {
-  World world(day.world);
+  const ArchivedOptions archives{.retention = {day.retention_bytes, day.retention_age_ns}};
+  const auto archived =
+      day.archives ? std::make_unique<ArchivedWorld>(day.world, archives) : nullptr;
+  std::optional<World> plain;
+  World& world = archived ? archived->world() : plain.emplace(day.world);
   world.set_witness(options.witness);
   for (const ClientOptions& client : day.clients) {
     world.add_client(std::make_unique<Client>(world, client));
   }
   std::unique_ptr<Reader> reader;
   if (day.reader) reader = std::make_unique<Reader>(world, ReaderOptions{});
-  Performer performer(world);
+  Performer performer(world, archived.get());
   performer.begin(day.actions);
   world.run_for(day.run_ns);
   for (int round = 1; round < kRoundsMax && too_quiet(world, performer, day); ++round) {
@@ -175,6 +181,7 @@ Verdict run_day(const Schedule& day, const DayOptions& options) {
   if (reader) reader->stop();
   const uint64_t ended_ns = world.now();
   Verdict verdict;
+  if (archived) archived->heal_disks();
   verdict.violations = world.finish();
   verdict.trace = world.trace();
   verdict.totals = count(world, performer, ended_ns);
@@ -185,6 +192,11 @@ Verdict run_day(const Schedule& day, const DayOptions& options) {
     if (options.history != nullptr) *options.history = std::move(spoilt);
   } else if (options.history != nullptr) {
     *options.history = world.history();
+  }
+  if (archived && verdict.sound() && !world.quorum_damaged()) {
+    world.power_cut_all();  // the kernel's cache hides what is not durable
+    world.heal();
+    verdict.violations = archived->lacks();
   }
   return verdict;
 }

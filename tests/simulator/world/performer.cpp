@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "tests/simulator/world/archived_world.hpp"
+
 namespace caisson::simtest {
 
 namespace {
@@ -95,7 +97,7 @@ bool Performer::strike(const Action& action, uint8_t id) {
     case Fault::standby: return standby(action);
     case Fault::hand_over: return world_.hand_over(id_of(action.other)) == Code::ok;
     case Fault::hold: return hold(action, id);
-    case Fault::trim: world_.trim(); return world_.leader() != 0;
+    case Fault::trim: return trim(action);
     case Fault::discard: return discard(id);
     case Fault::take_over: return take_over(action);
     case Fault::put_back: return put_back(action, id);
@@ -104,6 +106,9 @@ bool Performer::strike(const Action& action, uint8_t id) {
     case Fault::stall: return stall(action, id);
     case Fault::disk_hang: return disk_hang(action, id);
     case Fault::disk_failure: return disk_failure(action, id);
+    case Fault::archive_full:
+    case Fault::archive_failure:
+    case Fault::archive_rot: return harm_archive(action, id);
   }
   return false;
 }
@@ -378,6 +383,15 @@ bool Performer::standby(const Action& action) {
 
 // ---- Space
 // ---------------------------------------------------------------------------------------
+
+bool Performer::trim(const Action& action) {
+  if (archived_ != nullptr) {
+    archived_->trim(Position{action.amount % (archived_->committed().value / 2 + 1)});
+  } else {
+    world_.trim();
+  }
+  return world_.leader() != 0;
+}
 
 bool Performer::hold(const Action& action, uint8_t id) {
   Machine& m = world_.machine(id);

@@ -11,11 +11,14 @@
 
 namespace caisson::simtest {
 
+class ArchivedWorld;
+
 using FaultCounts = std::array<uint64_t, kFaults>;
 
 class Performer {
  public:
-  explicit Performer(World& world) : world_(world) {}
+  explicit Performer(World& world, ArchivedWorld* archived = nullptr)
+      : world_(world), archived_(archived) {}
   // All of it, from this moment on; again and again, if asked to. `actions` outlives the run.
   void begin(const std::vector<Action>& actions);
   void stop() { stopped_ = true; }
@@ -43,6 +46,7 @@ class Performer {
   bool ask_for(const MemberChange& change);
   bool standby(const Action& action);
   bool hold(const Action& action, uint8_t id);
+  bool trim(const Action& action);
   bool discard(uint8_t id);
   bool may_make_anew(uint8_t id) const;
   bool made_anew(const Action& action, uint8_t id);
@@ -54,6 +58,7 @@ class Performer {
   bool stall(const Action& action, uint8_t id);
   bool disk_hang(const Action& action, uint8_t id);
   bool disk_failure(const Action& action, uint8_t id);
+  bool harm_archive(const Action& action, uint8_t id);
   void restart_after_failure(uint8_t id, uint64_t after_ns);
 
   uint8_t id_of(uint8_t drawn) const;
@@ -63,6 +68,7 @@ class Performer {
   void restart_later(uint8_t id, uint64_t within_ns, Random random);
 
   World& world_;
+  ArchivedWorld* const archived_;  // null: the world has no archives
   FaultCounts struck_{};
   uint8_t rotten_ = 0;
   bool first_members_ = true;  // nobody has come or gone

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The faults of ordered connections and of disks.
 #include "tests/simulator/fabric/sim_frames.hpp"
+#include "tests/simulator/world/archived_world.hpp"
 #include "tests/simulator/world/performer.hpp"
 
 namespace caisson::simtest {
@@ -50,6 +51,19 @@ void Performer::restart_after_failure(uint8_t id, uint64_t after_ns) {
   world_.after(after_ns, [this, id] {
     if (!stopped_) world_.restart_if_disk_failed(id);
   });
+}
+
+bool Performer::harm_archive(const Action& action, uint8_t id) {
+  if (archived_ == nullptr) return false;
+  if (action.what == Fault::archive_rot) return archived_->spoil(id, Random(action.salt));
+  ArchiveDisk& disk = archived_->disk(id);
+  if (action.what == Fault::archive_failure) {
+    disk.failing_flushes = 1;
+  } else {
+    disk.capacity_bytes = 0;
+    world_.after(action.for_ns, [&disk] { disk.capacity_bytes = UINT64_MAX; });
+  }
+  return true;
 }
 
 }  // namespace caisson::simtest

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "core/replication/recovery.hpp"
+#include "tests/simulator/world/archived_world.hpp"
 #include "tests/simulator/world/performer.hpp"
 
 namespace caisson::simtest {
@@ -97,6 +98,7 @@ bool Performer::take_over(const Action& action) {
   // Its clients were told of entries that are gone: they begin anew, under other names.
   for (const auto& client : world_.clients()) client->retire();
   world_.take_over(m.id.value, taken->last.position, replication::entries_at_most(taken->bounds));
+  if (archived_ != nullptr) archived_->set_back(taken->last.position);
   m.birth = birth;
   for (const uint8_t id : world_.ids()) {
     if (id != m.id.value) leave_behind(id, *taken, random);

@@ -15,18 +15,42 @@ struct FaultKind {
   uint32_t common;  // weights are drawn up to this one
 };
 
-constexpr std::array<FaultKind, kFaults> kFaultKinds = {
-    {{"crash", 5},         {"crash-inside", 5}, {"power", 3},
-     {"power-inside", 5},  {"power-all", 1},    {"power-all-inside", 1},
-     {"pause", 5},         {"slow", 3},         {"cut-one-way", 4},
-     {"cut-both-ways", 3}, {"isolate", 3},      {"clog", 4},
-     {"clock-jump", 2},    {"clock-drift", 2},  {"evict", 3},
-     {"slot-loss", 3},     {"bit-rot", 2},      {"stale-sector", 2},
-     {"misdirected", 2},   {"memory-lost", 3},  {"member", 4},
-     {"standby", 2},       {"hand-over", 3},    {"hold", 2},
-     {"trim", 2},          {"discard", 2},      {"take-over", 1},
-     {"put-back", 0},      {"made-anew", 0},    {"reset", 0},
-     {"stall", 0},         {"disk-hang", 0},    {"disk-failure", 0}}};
+constexpr std::array<FaultKind, kFaults> kFaultKinds = {{{"crash", 5},
+                                                         {"crash-inside", 5},
+                                                         {"power", 3},
+                                                         {"power-inside", 5},
+                                                         {"power-all", 1},
+                                                         {"power-all-inside", 1},
+                                                         {"pause", 5},
+                                                         {"slow", 3},
+                                                         {"cut-one-way", 4},
+                                                         {"cut-both-ways", 3},
+                                                         {"isolate", 3},
+                                                         {"clog", 4},
+                                                         {"clock-jump", 2},
+                                                         {"clock-drift", 2},
+                                                         {"evict", 3},
+                                                         {"slot-loss", 3},
+                                                         {"bit-rot", 2},
+                                                         {"stale-sector", 2},
+                                                         {"misdirected", 2},
+                                                         {"memory-lost", 3},
+                                                         {"member", 4},
+                                                         {"standby", 2},
+                                                         {"hand-over", 3},
+                                                         {"hold", 2},
+                                                         {"trim", 2},
+                                                         {"discard", 2},
+                                                         {"take-over", 1},
+                                                         {"put-back", 0},
+                                                         {"made-anew", 0},
+                                                         {"reset", 0},
+                                                         {"stall", 0},
+                                                         {"disk-hang", 0},
+                                                         {"disk-failure", 0},
+                                                         {"archive-full", 0},
+                                                         {"archive-failure", 0},
+                                                         {"archive-rot", 0}}};
 
 // Those that are drawn with each other; each later one is drawn for itself.
 constexpr size_t kMixed = static_cast<size_t>(Fault::put_back);
@@ -165,6 +189,16 @@ void draw_machines(Schedule& day, Random random) {
   if (world.demotes_absent) world.ring_bytes = 128 * 1024;
 }
 
+void draw_archives(Schedule& day, Random random) {
+  day.archives = true;
+  day.world.disk.fails_after_ns = 60 * kMs;  // a flush that hangs ends well
+  if (random.permille(300)) day.retention_bytes = random.between(64, 512) * 1024;
+  if (random.permille(200)) day.retention_age_ns = random.between(8, 30) * kMs;
+  draw_some(day, Fault::archive_full, 2, random);
+  draw_some(day, Fault::archive_failure, 3, random);
+  draw_some(day, Fault::archive_rot, 4, random);
+}
+
 ClientOptions draw_client(uint64_t id, const WorldOptions& world, Random& random) {
   ClientOptions o;
   o.client = id;
@@ -229,6 +263,7 @@ Schedule draw_schedule(uint64_t seed) {
   draw_made_anew(day, Random(seed * 19 + 7));
   if (seed >= kMachinesSeedFirst) {
     draw_machines(day, Random(seed * 23 + 11));
+    if (seed >= kArchivesSeedFirst) draw_archives(day, Random(seed * 29 + 13));
   } else if (seed >= kFramesSeedFirst) {
     day.world.fabric.frames = true;
     day.world.fabric.frame_loss_permille = static_cast<uint32_t>(random.below(100));

@@ -51,8 +51,12 @@ enum class Fault : uint8_t {
   stall,         // entries from `target` to `other` wait, and heartbeats pass; `other` 0: to all
   disk_hang,     // no flush ends
   disk_failure,  // the next flush fails, and the process is restarted after `for_ns`
+  // These need archives.
+  archive_full,
+  archive_failure,  // its next flush fails
+  archive_rot,      // a segment is corrupt, or gone
 };
-inline constexpr size_t kFaults = static_cast<size_t>(Fault::disk_failure) + 1;
+inline constexpr size_t kFaults = static_cast<size_t>(Fault::archive_rot) + 1;
 std::string_view name(Fault fault);
 std::optional<Fault> fault_of(std::string_view name);
 
@@ -71,6 +75,9 @@ struct Schedule {
   WorldOptions world;
   std::vector<ClientOptions> clients;
   bool reader = true;
+  bool archives = false;
+  uint64_t retention_bytes = 0;  // 0: no limit
+  uint64_t retention_age_ns = 0;
   uint64_t run_ns = 0;
   // One that had less than this has all its actions again.
   uint64_t events_min = 0;
@@ -82,6 +89,8 @@ struct Schedule {
 inline constexpr uint64_t kFramesSeedFirst = 1'000'000'000'000;
 // From this seed on, its frames travel in ordered connections, and most days have disks.
 inline constexpr uint64_t kMachinesSeedFirst = 2 * kFramesSeedFirst;
+// From this seed on, such days have archives, too.
+inline constexpr uint64_t kArchivesSeedFirst = 3 * kFramesSeedFirst;
 
 // Draws the day of `seed`: its classes of faults, how likely each one is, and when it strikes.
 Schedule draw_schedule(uint64_t seed);

@@ -205,6 +205,11 @@ Json to_json(const Schedule& day) {
   json["events_min"] = day.events_min;
   json["faults_min"] = day.faults_min;
   json["reader"] = day.reader;
+  if (day.archives) {
+    json["archives"] = true;
+    json["retention_bytes"] = day.retention_bytes;
+    json["retention_age_ns"] = day.retention_age_ns;
+  }
   json["world"] = written(day.world, kWorld);
   json["fabric"] = written(day.world.fabric, kFabric);
   json["clients"] = Json::array();
@@ -229,6 +234,9 @@ Schedule schedule_of(const Json& json) {
   take(left, json, "events_min", day.events_min);
   take(left, json, "faults_min", day.faults_min);
   take(left, json, "reader", day.reader);
+  take(left, json, "archives", day.archives);
+  take(left, json, "retention_bytes", day.retention_bytes);
+  take(left, json, "retention_age_ns", day.retention_age_ns);
   for (const char* part : {"world", "fabric", "clients", "actions"}) left.erase(part);
   if (!left.empty()) refuse("a schedule has no field \"" + *left.begin() + "\"");
   if (json.contains("world")) read(day.world, json["world"], "\"world\"", kWorld);

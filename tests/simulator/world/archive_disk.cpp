@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/simulator/archive_disk.hpp"
+#include "tests/simulator/world/archive_disk.hpp"
 
 #include <algorithm>
 

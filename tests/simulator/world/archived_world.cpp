@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tests/simulator/archived_world.hpp"
+#include "tests/simulator/world/archived_world.hpp"
+
+#include <algorithm>
 
 #include "base/text.hpp"
 #include "core/archive/reader.hpp"
@@ -89,6 +91,14 @@ void ArchivedWorld::note_entries(const log::LogState& log, Node& node) {
   trimmed_ = std::max(trimmed_, marked);
 }
 
+void ArchivedWorld::retain(Position expired) {
+  const auto last = entries_.find(expired.value);
+  if (expired > wanted_trim_ && last != entries_.end() && options_.retention.age_ns == 0 &&
+      committed_end() - last->second.cursor.end < options_.retention.bytes)
+    world_.breach("R53", formatted("the retention drops entry {} too early", expired));
+  trim(expired);
+}
+
 void ArchivedWorld::turn(Machine& m, Node& node) {
   const bool cut = std::exchange(node.power_cuts, m.power_cuts) != m.power_cuts;
   if (!m.up() || node.life != m.life) node.archive.reset();
@@ -103,7 +113,7 @@ void ArchivedWorld::turn(Machine& m, Node& node) {
       replica.set_archive(node.archive->hold(), Position{UINT64_MAX},
                           node.archive->missing_entries() != 0 ? replication::Past::lacking
                                                                : replication::Past::whole);
-      trim(node.archive->expiry().through);
+      retain(node.archive->expiry().through);
     }
     if (wanted_trim_ > trimmed_) (void)replica.trim(wanted_trim_, nullptr);
   });
@@ -118,20 +128,41 @@ monitoring::ArchiveStatus ArchivedWorld::status(uint8_t id) const {
   return nodes_[id].archive->status(world_.options().ring_bytes);
 }
 
-testing::AssertionResult ArchivedWorld::await_laps(uint64_t laps) {
-  const auto end = [&] {
-    return entries_.empty() ? Offset{} : entries_.rbegin()->second.cursor.end;
-  };
-  const Offset goal = end() + laps * world_.options().ring_bytes;
-  if (world_.run_until([&] { return end() >= goal; }, laps * 40 * kMs))
-    return testing::AssertionSuccess();
-  std::string text = formatted("seed {}: {} bytes are missing {}", world_.options().seed,
-                               goal - end(), world_.describe());
+Offset ArchivedWorld::committed_end() const {
+  return entries_.empty() ? Offset{} : entries_.rbegin()->second.cursor.end;
+}
+
+std::string ArchivedWorld::describe() const {
+  std::string text = world_.describe();
   for (const uint8_t id : world_.ids()) {
     if (nodes_[id].archive != nullptr)
       text += formatted("\n  archive {}: through {}. {}", id, status(id).through, status(id).fault);
   }
-  return testing::AssertionFailure() << text;
+  return text;
+}
+
+bool ArchivedWorld::spoil(uint8_t id, Random random) {
+  if (spoilt_ != 0) id = spoilt_;
+  const std::vector<std::string> names = disk(id).segments();
+  if (names.size() < 2) return false;
+  const size_t index = random.below(names.size() - 1);
+  const auto has_it = [&](uint8_t other) {
+    return other != id && nodes_[other].archive != nullptr && status(other).missing_entries == 0 &&
+           archive::segment_name(status(other).through) >= names[index + 1];
+  };
+  const uint64_t bytes = disk(id).bytes_of(names[index]);
+  if (bytes == 0 || std::ranges::none_of(world_.ids(), has_it)) return false;
+  spoilt_ = id;
+  if (random.permille(300)) return disk(id).remove(names[index]).has_value();
+  disk(id).flip_bit(names[index], random.below(bytes));
+  return true;
+}
+
+void ArchivedWorld::set_back(Position last) {
+  entries_.erase(entries_.upper_bound(last.value), entries_.end());
+  for (Node& node : nodes_) node.noted = std::min(node.noted, last);
+  wanted_trim_ = std::min(wanted_trim_, last);
+  trimmed_ = std::min(trimmed_, last);
 }
 
 // Empty: the replica has every entry that the user has not trimmed.
@@ -149,25 +180,25 @@ std::string ArchivedWorld::first_fault(uint8_t id) {
   return "";
 }
 
-Outcome ArchivedWorld::conclude() {
-  world_.heal();
-  for (const auto& client : world_.clients()) client->finish();
+void ArchivedWorld::heal_disks() {
   for (const uint8_t id : world_.ids()) {
     disk(id).failing_flushes = 0;
     disk(id).capacity_bytes = UINT64_MAX;
   }
-  world_.run_for(2 * kMs);
-  world_.power_cut_all();  // the kernel's cache hides what is not durable
-  world_.heal();
+}
+
+std::vector<Violation> ArchivedWorld::lacks() {
+  std::vector<Violation> found;
   for (const uint8_t id : world_.ids()) {
     std::string fault = "it was not read";
     for (int look = 0; look < 40 && !fault.empty(); ++look) {
       world_.run_for(look == 0 && id != 1 ? 0 : 5 * kMs);
       fault = world_.leader() != 0 ? first_fault(id) : "no replica leads";
     }
-    if (!fault.empty()) world_.breach("R53", formatted("replica {}: {}", id, fault));
+    if (!fault.empty())
+      found.push_back({"R53", formatted("replica {}: {} {}", id, fault, describe())});
   }
-  return simtest::conclude(world_, true);
+  return found;
 }
 
 }  // namespace caisson::simtest

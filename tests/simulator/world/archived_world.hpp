@@ -3,11 +3,9 @@
 // every committed entry, and in the end reads all of them back on every replica.
 #pragma once
 
-#include <gtest/gtest.h>
-
 #include "core/archive/archive.hpp"
-#include "tests/simulator/archive_disk.hpp"
-#include "tests/simulator/script.hpp"
+#include "tests/simulator/world/archive_disk.hpp"
+#include "tests/simulator/world/world.hpp"
 
 namespace caisson::simtest {
 
@@ -30,8 +28,15 @@ class ArchivedWorld {
   Position trimmed() const { return trimmed_; }  // by any committed mark
   Position committed() const { return Position{entries_.empty() ? 0 : entries_.rbegin()->first}; }
   uint64_t committed_at_ns(Position p) const { return entries_.at(p.value).at_ns; }
-  testing::AssertionResult await_laps(uint64_t laps);  // of the ring, from now on
-  Outcome conclude();
+  Offset committed_end() const;
+  std::string describe() const;
+  // Flips a bit of a segment, or deletes it. Only one machine ever suffers that, and only while
+  // another one has all its entries. False: nothing was done.
+  bool spoil(uint8_t id, Random random);
+  void set_back(Position last);  // a takeover has given up all later entries
+  void heal_disks();
+  // One for each member that does not get every untrimmed entry in time.
+  std::vector<Violation> lacks();
 
   std::array<int64_t, kReplicaIdMax + 1> wall_offset_ns{};
   ReplicaSet late;  // their archives do not open yet
@@ -53,6 +58,7 @@ class ArchivedWorld {
   void open(Machine& m, Node& node);
   bool send(ReplicaId from, ReplicaId to, std::string frame);
   void note_entries(const log::LogState& log, Node& node);
+  void retain(Position expired);
   void turn(Machine& m, Node& node);
   void turn_all();
   std::string first_fault(uint8_t id);
@@ -63,6 +69,7 @@ class ArchivedWorld {
   std::map<uint64_t, Committed> entries_;
   Position wanted_trim_;
   Position trimmed_;
+  uint8_t spoilt_ = 0;
 };
 
 }  // namespace caisson::simtest
