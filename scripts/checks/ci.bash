@@ -92,7 +92,8 @@ check 'RDMA on three virtual machines' small_quickstart
 # The release build runs the other kinds of the conformance suite on the mock adapter.
 check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' \
   '*Failover*:Mirrors_R57.WithAdapters*'
-check 'campaign' campaign 1 250 100
+check 'campaign' campaign 1 250 100 100
+check "the operator's campaign" operations --minutes 3 --steps 3
 # The packages configure the release build, so nothing else may build there meanwhile.
 start packages scripts/package/test
 check 'models' finish models

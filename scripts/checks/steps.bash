@@ -28,16 +28,19 @@ with_adapter() {
     CAISSON_TEST_VERBS=10.77.0.1 CAISSON_SOURCE_DIR=/source /build/tests/test_engine --gtest_brief=1 "--gtest_filter=$1"' "$@"
 }
 
-# MINUTES DAYS DAYS: random days of the simulator; then so many on the message fabric, whose seeds begin at 10^12, and
-# so many with ordered connections and disks, whose seeds begin at 2 * 10^12.
+# MINUTES DAYS DAYS DAYS: random days of the simulator; then so many on the message fabric, whose seeds begin at 10^12,
+# so many with ordered connections and disks, whose seeds begin at 2 * 10^12, and so many with archives, too.
 campaign() {
   local first=$((commits * 1000000 + 1)) days
   scripts/campaign --seeds "$first..$((first + 999999))" --minutes "$1" -- --checker build/bin/caisson-check
-  for days in "$2" "$3"; do
+  for days in "${@:2}"; do
     first=$((first + 10 ** 12))
     build/bin/caisson-sim --seeds "$first..$((first + days))" --jobs "$(nproc)"
   done
 }
+
+# OPTION…: the operator's campaign, with the seeds of this commit.
+operations() { tests/operations/campaign --seeds "$((commits * 1001))..$((commits * 1001 + 1000))" "$@"; }
 
 over_dpdk() {
   scripts/build release
@@ -63,7 +66,7 @@ step format 'the formatter changes nothing' 'scripts/setup; scripts/format --che
 step separate 'each source compiles by itself' 'scripts/build separate'
 step tidy 'clang-tidy on all sources that have to be clean' 'scripts/setup; scripts/tidy --clean'
 step models 'the models of the protocol' 'scripts/setup; tests/model/run'
-step campaign 'random days of the simulator, and rounds with processes' 'campaign 20 20000 10000'
+step campaign 'random days of the simulator, and rounds with processes' 'campaign 20 20000 10000 10000'
 step asan 'tests under ASan and UBSan' \
   'sanitized asan-ubsan "${areas_without_threads[@]}" "${areas_with_threads[@]}" recipes rocksdb simulator'
 step fuzzers 'every fuzzer for a minute' 'scripts/fuzz "${CAISSON_FUZZ_SECONDS:-60}"'
@@ -82,7 +85,7 @@ step dpdk 'the engine over DPDK' over_dpdk
 step restart 'a cluster on one machine that loses its power' 'scripts/build release caisson_cli; scripts/guest/restart'
 step health 'the health under faults, on TCP and DPDK' \
   'scripts/build release caisson_cli caisson_dpdk; tests/health/faults tcp; tests/health/faults dpdk'
-step operations "the operator's campaign works" tests/operations/check
+step operations "the operator's campaign, for two hours" 'tests/operations/check; operations --minutes 120'
 
 step first-release 'a node of the first release' tests/released/mixed
 step last-release 'nodes of the last release, and a rolling upgrade' 'tests/released/neighbours; tests/released/rolling'

@@ -12,8 +12,8 @@ from typing import Callable, Iterator
 
 from clients import Appender
 from cures import insist, mend, start_empty
-from judge import (PAUSE_S, expect, expect_appends, expect_durable, expect_entries, expect_log,
-                   expect_service)
+from judge import (PAUSE_S, expect, expect_appends, expect_durable, expect_entries, expect_green,
+                   expect_log, expect_service, expect_store)
 from machine import Machine, cut_power
 from promises import Breach, Promise
 from record import Record
@@ -67,10 +67,13 @@ def replace_machines(world: World) -> Work:
             expect_appends(world, Promise.GREEN, 20)
             start_empty(world, node)
             insist(world, "member", "replace", "--replica", node, "--by", node)
+            if world.store and not world.struck:
+                world.store.tend()
             within(5, world.survives)
 
     replace(world.at_hand()[:1])
     yield Promise.GREEN
+    expect_store(world, Promise.GREEN)
     within(PAUSE_S, world.survives)
     replace(world.at_hand())
 
@@ -82,6 +85,27 @@ def remove_a_voter(world: World) -> Work:
     world.tell("member", "remove", "--replica", node, timeout_s=5)
     yield Promise.SLIP
     insist(world, "member", "add", "--replica", node)
+
+
+@chore
+def make_a_learner(world: World) -> Work:
+    node = world.at_hand()[0]
+    if world.may_stop(node) and world.tell("member", "remove", "--replica", node):
+        world.tell("member", "add", "--replica", node, "--learner")
+        expect_appends(world, Promise.MINORITY, LINES_OF_A_RING)
+    yield None
+    insist(world, "member", "add", "--replica", node)
+
+
+@chore
+def replace_an_archive(world: World) -> Work:
+    if node := stop_one(world):
+        shutil.rmtree(node.vault.path / "archive")
+        for note in node.disk.path.glob("data/logs/*/has-archive"):
+            note.unlink()
+        node.start()
+        world.everywhere = 0
+        yield Promise.GREEN
 
 
 @chore
@@ -127,6 +151,19 @@ def back_up(world: World) -> Work:
 
 
 @chore
+def back_up_an_archive(world: World) -> Work:
+    if node := stop_one(world):
+        backup = world.desk.path / "backup"
+        made = world.tell("backup", "make", "--from-archive", "--to", backup, "--json", at=node)
+        node.start()
+        if made:
+            expect_durable(world, "backup make")
+            expect_restore(world, backup, made.json()["logs"][0]["through"])
+            shutil.rmtree(backup)
+        yield Promise.ONE_COPY
+
+
+@chore
 def renew_certificates(world: World) -> Work:
     renewed = {node: world.files / f"node-{node}/node.crt" for node in world.at_hand()}
     must("caisson", "cert", "renew", "--authority", world.files / "authority", *renewed.values())
@@ -148,6 +185,47 @@ def decide_on_orphans(world: World) -> Work:
             world.tell("salvage", verb, "--replica", node, "--record", record["record"], at=node)
 
 
+def go_on_with(world: World, survivor: Machine, lost: dict[str, range]) -> None:
+    """Starts it, and the clients. `lost` has the positions that the product has given up."""
+    for record in world.records:
+        record.give_up(lost[record.log])
+    world.keys = {key: at for key, at in world.keys.items() if at not in lost["map"]}
+    survivor.start()
+    world.start_clients()
+    if world.mirror:
+        world.mirror.destroy()
+        world.mirror.start()
+    expect_service(world, Promise.SUCCESS)
+
+
+def readmit(world: World, node: Machine, *part: str) -> None:
+    if world.tell("member", "readmit", at=node):
+        node.start()
+    else:
+        start_empty(world, node)
+    insist(world, "member", "add", "--replica", node, *part)
+
+
+@chore
+def go_on_alone(world: World) -> Work:
+    """All machines but one voter are given up, and return later."""
+    yield Promise.SUCCESS
+    expect_green(world, Promise.MINORITY)
+    survivor, *others = world.at_hand()
+    away = [node for node in world.nodes if node != survivor]
+    cut_power(away, 0.5)
+    world.stop_clients()
+    survivor.stop()
+    done = world.tell("member", "recover", "--i-accept-loss", "--json", at=survivor)
+    expect(done, Promise.SLIP, f"the survivor cannot go on ({done})")
+    go_on_with(world, survivor, {log["log"]: range(log["adopted_through"] + 1, 1 << 63)
+                                 for log in done.json()["logs"]})
+    for node in others:
+        readmit(world, node)
+    if world.standby:
+        readmit(world, world.standby, "--standby")
+
+
 @chore
 def take_over(world: World) -> Work:
     """The voters' site is lost as soon as the fault has passed, and returns later."""
@@ -159,22 +237,10 @@ def take_over(world: World) -> Work:
     standby.stop()
     promoted = world.tell("standby", "promote", "--i-accept-loss", "--json", at=standby)
     expect(promoted, Promise.SLIP, f"the standby cannot take over ({promoted})")
-    loss = {log["log"]: log["loss"] for log in promoted.json()["logs"]}
-    for record in world.records:
-        record.give_up(loss[record.log]["from"], loss[record.log]["through"])
-    world.keys = {key: at for key, at in world.keys.items() if at < loss["map"]["from"]}
-    standby.start()
-    world.start_clients()
-    if world.mirror:
-        world.mirror.destroy()
-        world.mirror.start()
-    expect_service(world, Promise.SUCCESS)
+    go_on_with(world, standby, {log["log"]: range(log["loss"]["from"], log["loss"]["through"] + 1)
+                                for log in promoted.json()["logs"]})
     for node in world.voters:
-        if world.tell("member", "readmit", at=node):
-            node.start()
-        else:
-            start_empty(world, node)
-        insist(world, "member", "add", "--replica", node)
+        readmit(world, node)
     insist(world, "leader", "transfer", "--to", world.voters[0])
     insist(world, "member", "remove", "--replica", standby)
     insist(world, "member", "add", "--replica", standby, "--standby")
@@ -209,6 +275,7 @@ def retain_on_one_node(world: World) -> Work:
 @chore
 def forget_a_mount(world: World) -> Work:
     if node := stop_one(world):
+        node.kill()  # its store uses that disk, too
         node.vault.unmount()
         node.start()
         if within(10, lambda: node and node.segments() and world.health()["level"] == "green"):

@@ -5,6 +5,7 @@ Each leaves a sound majority at its `yield`, and names the promise that is at st
 """
 import contextlib
 import os
+import shutil
 import signal
 import time
 from pathlib import Path
@@ -15,6 +16,7 @@ from disk import FROZEN_S, USUAL_FLUSH_S, Disk
 from judge import expect_service
 from machine import Machine, cut_power, publish_names
 from promises import Promise
+from system import must
 from world import LINES_OF_A_RING, World
 
 Lasting = Iterator[Promise]
@@ -118,7 +120,7 @@ def names_vanish(world: World, victim: Machine) -> Lasting:
 
 @fault
 def clock_jump(world: World, victim: Machine) -> Lasting:
-    victim.set_clock(world.chance.choice((3600, 30 * 86400)))
+    victim.set_clock(world.chance.choice((-600, 3600, 30 * 86400)))
     yield Promise.MINORITY
     victim.set_clock(0)
     time.sleep(2)  # libfaketime reads the offset once in a second
@@ -163,6 +165,57 @@ def full_disk(world: World, victim: Machine) -> Lasting:
 
 
 @fault
+def failed_disk(world: World, victim: Machine) -> Lasting:
+    """Each read, write and flush fails, until the machine is restarted."""
+    disk = world.chance.choice(victim.disks)
+    world.say(f"{disk.path} fails")
+    disk.cut_power(0.5)
+    yield Promise.MINORITY
+    victim.kill()
+    disk.restore_power()
+    victim.start()
+
+
+@fault
+def hung_log_file(world: World, victim: Machine) -> Lasting:
+    pipe = victim.home / "pipe"
+    os.mkfifo(pipe)
+    unread = os.open(pipe, os.O_RDWR | os.O_NONBLOCK)
+    os.write(unread, bytes(1 << 20))
+    victim.stop()
+    victim.start(log=pipe)
+    world.tell("leader", "transfer", "--to", victim)
+    yield Promise.MINORITY
+    victim.stop()
+    os.close(unread)
+    pipe.unlink()
+    victim.start()
+
+
+@fault
+def deleted_region(world: World, victim: Machine) -> Lasting:
+    victim.region().unlink()
+    yield Promise.MINORITY
+    mend(world)
+
+
+@fault
+def older_copy(world: World, victim: Machine) -> Lasting:
+    data, copy = victim.disk.path / "data", victim.home / "copy"
+    victim.stop()
+    must("cp", "-a", data, copy)
+    victim.start()
+    expect_service(world, Promise.MINORITY)
+    victim.stop()
+    shutil.rmtree(data)
+    must("mv", copy, data)
+    victim.disk.flush()
+    victim.start()
+    yield Promise.SLIP
+    mend(world)
+
+
+@fault
 def wipe(world: World, victim: Machine) -> Lasting:
     victim.destroy()
     yield Promise.GREEN
@@ -204,7 +257,12 @@ def corrupt_regions(world: World, victim: Machine) -> Lasting:
 @fault
 def corrupt_archives(world: World, victim: Machine) -> Lasting:
     hit = [victim, *world.at_hand()][:world.chance.randint(1, 3)]
-    flip_bits(world, [file for node in hit for file in node.segments()[1:2]],
+    stopped = hit if world.chance.random() < 0.5 else []
+    for node in stopped:
+        node.stop()
+    flip_bits(world, [file for node in hit for file in node.segments()[:2][-1:]],
               list(world.main.owed().values())[::-20])
+    for node in stopped:
+        node.start()
     world.struck = []
     yield Promise.ONE_COPY

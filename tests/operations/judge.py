@@ -109,6 +109,23 @@ def expect_lock(world: World, promise: Promise) -> None:
     world.token = held.output
 
 
+def expect_store(world: World, promise: Promise) -> None:
+    """All its replicas are in step, and it counts on. A number that comes again was lost."""
+    def counts() -> bool:
+        assert store
+        store.tend()
+        return store.health()["level"] == "green" and len(store.counted()) > before
+
+    if not (store := world.store):
+        return
+    store.tend()
+    before = len(store.counted())
+    if not within(RETURN_S, counts):
+        raise Breach(promise, f"the store does not recover. Its health: {store.health()}")
+    counted = store.counted()
+    expect(len(counted) == len(set(counted)), promise, "the store has lost a write")
+
+
 def expect_service(world: World, promise: Promise) -> None:
     """Appends go on, and everything that was acknowledged can be read."""
     expect_appends(world, promise, 20)

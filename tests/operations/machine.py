@@ -45,6 +45,7 @@ class Machine:
         self.disk, self.vault = Disk(self.home / "disk", seed), Disk(self.home / "vault", seed)
         self.disks = (self.disk, self.vault)
         self.service: subprocess.Popen[bytes] | None = None
+        self.program: subprocess.Popen[bytes] | None = None  # of the store
         self.set_clock(0)
         network = self.home.absolute() / "network"
         network.touch()
@@ -85,14 +86,15 @@ class Machine:
     def caisson(self, *words: object) -> Outcome:
         return attempt(*self.inside, "caisson", *words, "--config", self.config)
 
-    def start(self, *flags: str) -> None:
+    def start(self, *flags: str, log: Path | None = None) -> None:
         assert not self.runs()
         command = ("node",) if self.config.stem == "node" else ("mirror", "run")
         self.service = spawn(
             *self.inside, "env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_CACHE_DURATION=1",
             f"FAKETIME_TIMESTAMP_FILE={self.home.absolute()}/clock", "NO_FAKE_STAT=1",
             "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0",
-            "caisson", *command, "--config", self.config, *flags, log=self.log)
+            "caisson", *command, "--config", self.config, *flags, log=log or self.log,
+            output=self.log)
 
     def runs(self) -> bool:
         return self.service is not None and self.service.poll() is None
@@ -104,6 +106,8 @@ class Machine:
     def send(self, number: signal.Signals) -> None:
         if self.service:
             self.service.send_signal(number)
+        if self.program and number in (signal.SIGSTOP, signal.SIGCONT):
+            self.program.send_signal(number)
 
     def stop(self) -> None:
         if self.service:
@@ -112,9 +116,9 @@ class Machine:
         self.service = None
 
     def kill(self) -> None:
-        if self.service:
-            end(self.service)
-        self.service = None
+        for process in filter(None, (self.service, self.program)):
+            end(process)
+        self.service = self.program = None
 
     def destroy(self) -> None:
         self.kill()

@@ -42,8 +42,8 @@ class Record:
             newer_bytes += len(owed[position])
         return owed
 
-    def give_up(self, first: int, last: int) -> None:
-        self.entries = {at: entry for at, entry in self.entries.items() if not first <= at <= last}
+    def give_up(self, lost: range) -> None:
+        self.entries = {at: entry for at, entry in self.entries.items() if at not in lost}
 
 
 def difference(owed: dict[int, str], output: str) -> str:

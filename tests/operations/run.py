@@ -2,6 +2,7 @@
 """One run: a new cluster, and steps that each pair a fault with a chore."""
 import os
 import random
+import resource
 import time
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -13,6 +14,7 @@ from chores import CHORES
 from cures import insist
 from faults import FAULTS
 from promises import Breach, Promise
+from store import Store
 from system import isolate
 from world import LINES_OF_A_RING, World
 
@@ -65,6 +67,7 @@ def conclude(world: World, promise: Promise) -> None:
     judge.expect_times(world)
     judge.expect_green(world, promise)
     judge.expect_copies(world, promise)
+    judge.expect_store(world, promise)
 
 
 def take(world: World, step: Step, result: Result) -> None:
@@ -91,7 +94,7 @@ def take(world: World, step: Step, result: Result) -> None:
     conclude(world, promise)
 
 
-def run(result: Result, steps: list[Step], directory: Path) -> None:
+def run(result: Result, steps: list[Step], directory: Path, counter: Path) -> None:
     """Needs a process of its own, because it changes the namespaces."""
     def note_breaches() -> None:
         for breach in world.breaches:
@@ -102,9 +105,12 @@ def run(result: Result, steps: list[Step], directory: Path) -> None:
 
     isolate()
     os.chdir(directory)
+    resource.setrlimit(resource.RLIMIT_CORE, (resource.getrlimit(resource.RLIMIT_CORE)[1],) * 2)
     with_standby = result.seed % 3 == 0 or any(step.chore == "take_over" for step in steps)
     with ExitStack() as stack:
         world = World(result.seed, with_standby, result.seed % 2 == 0, stack)
+        if result.seed % 3 == 1:
+            world.store = Store(counter, world.voters)
         try:
             found(world)
             for number, step in enumerate(steps):
@@ -116,5 +122,7 @@ def run(result: Result, steps: list[Step], directory: Path) -> None:
             world.breaches.append(breach)
             Path("logs/status").write_text(world.ask("status").output)
         finally:
+            for core in Path().glob("core*"):
+                core.rename(f"logs/{core}")
             note_breaches()
             result.acknowledged = sum(len(record.entries) for record in world.records)

@@ -13,6 +13,7 @@ from disk import Disk
 from machine import Machine, make_switch
 from promises import Breach
 from record import Record
+from store import Store
 from system import SLOWNESS, Outcome, attempt, must
 
 LOGS = ("main", "recent", "map", "locks")
@@ -34,6 +35,7 @@ class World:
         self.breaches: list[Breach] = []  # after which the run can go on
         self.appenders: list[Appender] = []
         self.readers: list[Reader] = []
+        self.store: Store | None = None
 
         def machine(number: int, files: Path) -> Machine:
             return stack.enter_context(closing(Machine(number, files, seed)))
@@ -54,7 +56,8 @@ class World:
                  "--out", "mirrors", "m5", "--logs", "main", "--archive", "vault/archive")
             self.mirror = machine(5, Path("mirrors/mirror-m5"))
         for node in self.nodes:
-            node.set_key("main", "archive_segment_bytes", "256 KiB")
+            if seed % 5 != 0:  # else the whole past lies in segments that no size has finished
+                node.set_key("main", "archive_segment_bytes", "256 KiB")
             node.set_key("main", "catch_up_bytes_per_s", "1 MiB")  # stands for a large archive
             node.set_key("recent", "retention_bytes", f"{RETENTION_BYTES >> 10} KiB")
         stack.callback(self.stop_clients)
@@ -78,7 +81,8 @@ class World:
         return self.ask("status", "--json", timeout_s=2).json().get("health", unknown)
 
     def survives(self) -> int:
-        return min((log["survives"] for log in self.health()["logs"]), default=0)
+        parts = [self.health()["logs"], *([self.store.health()["logs"]] if self.store else [])]
+        return min(min((log["survives"] for log in logs), default=0) for logs in parts)
 
     def troubles(self) -> str:
         return "; ".join(dict.fromkeys(
