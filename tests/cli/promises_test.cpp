@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "pmem/region_format.hpp"
 #include "tests/cli/advice.hpp"
 #include "tools/shared/exit_codes.hpp"
 
@@ -39,6 +40,20 @@ class Promises : public testing::Test {
             .seekp(static_cast<std::streamoff>(at))
         << 'N';
   }
+  // Stops the cluster. Only the archives of `keeping` have the first entries afterwards.
+  void lose_the_past_but_for(std::initializer_list<int> keeping) const {
+    ASSERT_EQ(replicas_.append(some_lines(20'000, 2)).exit, 0);
+    replicas_.stop();
+    for (int id = 1; id <= 3; ++id) {
+      if (std::ranges::count(keeping, id) != 0) continue;
+      fs::remove_all(home(id) / "archive/main");
+      fs::remove(home(id) / "data/logs/main/has-archive");
+    }
+  }
+  void start(int id) const {
+    (void)replicas_({"cluster", "start", "--replica", std::to_string(id), "--timeout",
+                     "1"});  // may find no leader
+  }
   void expect_all_after_a_start() const {
     const Outcome started = replicas_({"cluster", "start"});
     EXPECT_EQ(started.exit, 0) << started.errors;
@@ -66,6 +81,14 @@ TEST_F(Promises, RegionFileIsScrubbed) {
   ASSERT_TRUE(eventually([&] { return read_file(file).find("later") != std::string::npos; }));
   spoil_needle(file);
   EXPECT_TRUE(eventually([&] { return read_file(file).find("needle") != std::string::npos; }));
+}
+
+TEST_F(Promises, ManifestIsScrubbed) {
+  const auto manifest = [&] { return read_file(region(2)).substr(pmem::kManifestAt, 64); };
+  const std::string sound = manifest();
+  std::fstream(region(2), std::ios::in | std::ios::out | std::ios::binary).seekp(pmem::kManifestAt)
+      << "spoilt";
+  EXPECT_TRUE(eventually([&] { return manifest() == sound; }));
 }
 
 TEST_F(Promises, EntryThatIsCorruptInAllRingsComesFromTheArchives) {
@@ -109,6 +132,10 @@ TEST_F(Promises, NoSlipLosesTheQuorum) {
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
   EXPECT_THAT(replicas_({"member", "recover", "--replica", "3", "--i-accept-loss"}).errors,
               HasSubstr("no quorum is lost"));
+  EXPECT_THAT(
+      replicas_({"member", "recover", "--replica", "3", "--i-accept-loss", "--accept-damage"})
+          .errors,
+      HasSubstr("no quorum is lost"));
   ASSERT_TRUE(eventually([&] {
     return replicas_({"member", "list", "--json"}).output.find(R"("suspected":true)") !=
            std::string::npos;
@@ -158,6 +185,132 @@ TEST_F(Promises, MapTrimsNoForeignEntryAndItsCureWorks) {
     return replicas_({"trim", "--log", "map", "--through", stray}).exit == 0;
   }));
   EXPECT_TRUE(eventually([&] { return put().exit == 0; }));
+}
+
+TEST_F(Promises, BackupIsFlushedOnceItIsFilled) {
+  const fs::path backup = replicas_.scratch() / "backup";
+  const Outcome traced =
+      run_other({"/usr/bin/strace", "-y", "-e", "trace=fsync,mmap", program(), "backup", "make",
+                 "--dir", replicas_.directory(), "--to", backup});
+  ASSERT_EQ(traced.exit, 0) << traced.errors;
+  const std::string& calls = traced.errors;
+  const size_t mapped = calls.rfind("PROT_WRITE, MAP_SHARED");
+  ASSERT_NE(mapped, std::string::npos);
+  EXPECT_THAT(calls.substr(mapped), HasSubstr("/main/backup>)"));
+}
+
+TEST_F(Promises, DamagedReplicaGivesNoBackupAndGoesOnAloneOnlyOnRequest) {
+  for (const char* const key : {"early", "needle", "late"})
+    ASSERT_EQ(replicas_({"map", "put", "--log", "map", key, "1"}).exit, 0);
+  await_archives(1);
+  replicas_.stop();
+  for (int id = 2; id <= 3; ++id) fs::remove_all(home(id) / "data/logs");
+  spoil_needle(home(1) / "data/logs/map/region");
+  fs::remove_all(home(1) / "archive/map");
+  fs::remove(home(1) / "data/logs/map/has-archive");
+  start(1);
+  ASSERT_TRUE(eventually(
+      [&] { return replicas_({"status"}).output.find("[damaged]") != std::string::npos; }));
+  replicas_.stop();
+  EXPECT_THAT(
+      replicas_({"backup", "make", "--replica", "1", "--to", replicas_.scratch() / "b"}).errors,
+      HasSubstr("is damaged"));
+  Arguments recover{"member", "recover", "--replica", "1", "--i-accept-loss"};
+  EXPECT_THAT(replicas_(recover).errors, HasSubstr("--accept-damage"));
+  recover.emplace_back("--accept-damage");
+  ASSERT_EQ(replicas_(recover).errors, "");
+  start(1);
+  EXPECT_EQ(replicas_({"map", "list", "--log", "map"}).output, "early\t1\n");
+  EXPECT_TRUE(replicas_({"read"}).output == lines_);
+}
+
+TEST_F(Promises, RecoveryNamesThePastThatTheSurvivorLacks) {
+  lose_the_past_but_for({2, 3});
+  for (int id = 2; id <= 3; ++id) fs::remove_all(home(id) / "data/logs");
+  const Outcome done =
+      replicas_({"member", "recover", "--replica", "1", "--i-accept-loss", "--json"});
+  EXPECT_EQ(done.json()["logs"][0]["lacks"]["from"], 1) << done.output;
+  EXPECT_TRUE(done.json()["logs"][1]["lacks"].is_null());
+}
+
+TEST_F(Promises, LastCopyOfThePastIsRemovedOnlyOnRequest) {
+  lose_the_past_but_for({3});
+  start(1);
+  start(2);
+  replicas_.await_leader();
+  EXPECT_EQ(replicas_({"member", "remove", "--replica", "3"}).exit, code(Exit::held));
+  EXPECT_EQ(replicas_({"member", "remove", "--replica", "3", "--i-accept-loss"}).exit, 0);
+}
+
+TEST(Promises_R68, ArchiveInMemoryIsRefusedForDisks) {
+  const Scratch disk(true), memory;
+  const fs::path files = disk.path() / "cluster";
+  ASSERT_EQ(run({"cluster", "init", "--dir", files, "localhost", "--ring-bytes", "1MiB", "--data",
+                 disk.path() / "data", "--archive", memory.path()})
+                .exit,
+            0);
+  const Outcome made =
+      run({"node", "--config", files / "node-1/node.toml", "--create", "--no-start"});
+  EXPECT_NE(made.exit, 0);
+  EXPECT_THAT(made.errors, HasSubstr("tmpfs"));
+}
+
+TEST_F(Promises, CorruptEntryIsNotTakenForTheEndOfAnArchive) {
+  for (const char* const key : {"needle", "late"})
+    ASSERT_EQ(replicas_({"map", "put", "--log", "map", key, "1"}).exit, 0);
+  await_archives(1);
+  replicas_.stop();
+  spoil_needle(home(1) / "archive/map/00000000000000000001.segment");
+  EXPECT_EQ(run({"log", "verify", home(1) / "archive/map"}).exit, code(Exit::damaged));
+  const Arguments backup{"backup", "make", "--from-archive",         "--replica",
+                         "1",      "--to", replicas_.scratch() / "b"};
+  const std::string refusal = replicas_(backup).errors;
+  ASSERT_THAT(refusal, HasSubstr("truncate"));
+  EXPECT_EQ(follow(refusal.substr(refusal.find("truncate"))).exit, 0);
+  EXPECT_EQ(replicas_(backup).exit, 0);
+}
+
+TEST_F(Promises, DamagedSurvivorKeepsWhatItsArchiveHas) {
+  ASSERT_EQ(replicas_({"map", "put", "--log", "map", "needle", "1"}).exit, 0);
+  await_archives(1);
+  replicas_.stop();
+  for (int id = 2; id <= 3; ++id) fs::remove_all(home(id) / "data/logs");
+  spoil_needle(home(1) / "data/logs/map/region");
+  ASSERT_EQ(replicas_({"member", "recover", "--replica", "1", "--i-accept-loss", "--accept-damage"})
+                .errors,
+            "");
+  start(1);
+  EXPECT_EQ(replicas_({"map", "list", "--log", "map"}).output, "needle\t1\n");
+}
+
+TEST_F(Promises, BackupOfAStaleReplicaSaysSo) {
+  ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
+  ASSERT_EQ(replicas_.append("more\n").exit, 0);
+  EXPECT_THAT(
+      replicas_({"backup", "make", "--replica", "3", "--to", replicas_.scratch() / "b"}).errors,
+      HasSubstr("is behind"));
+}
+
+TEST_F(Promises, ReaderOutlastsTheRegionOfItsLeader) {
+  const fs::path seen = replicas_.scratch() / "seen";
+  const Background reader({"read", "--follow", "--dir", replicas_.directory()}, "", seen);
+  ASSERT_TRUE(eventually([&] { return read_file(seen) == lines_; }));
+  const int leader = replicas_.await_leader();
+  fs::remove(region(leader));
+  ASSERT_TRUE(eventually([&] { return replicas_.leader() != leader; }));
+  ASSERT_EQ(replicas_.append("more\n").exit, 0);
+  EXPECT_TRUE(eventually([&] { return read_file(seen) == lines_ + "more\n"; }));
+  EXPECT_EQ(replicas_({"cluster", "kill", "--replica", std::to_string(leader)}).exit, 0);
+}
+
+TEST_F(Promises, StaleSurvivorGivesWayToOneThatAnswers) {
+  ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
+  ASSERT_EQ(replicas_.append(some_lines(20'000, 2)).exit, 0);  // it loses its vote
+  ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "2"}).exit, 0);
+  EXPECT_TRUE(eventually([&] {
+    return replicas_({"member", "recover", "--replica", "3", "--i-accept-loss"})
+               .errors.find("replica 1 has committed") != std::string::npos;
+  }));
 }
 
 }  // namespace

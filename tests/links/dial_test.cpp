@@ -140,5 +140,17 @@ TEST_F(DialToAName, SystemFindsLocalhost) {
   EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
 }
 
+TEST_F(DialToAName, LastAddressServesWhileTheNameServerIsSilent) {
+  auto options = to({serving(node_options(one_))});
+  options.host = "known";
+  ASSERT_TRUE(dial(options));
+  std::promise<void> test_ends;
+  options.find = [ended = test_ends.get_future().share()](const std::string&, uint16_t) {
+    ended.wait();
+    return Result<engine::Endpoints>(fail(Code::not_found, "no answer"));
+  };
+  EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
+}
+
 }  // namespace
 }  // namespace caisson::tests

@@ -22,9 +22,11 @@ constexpr uint64_t kDiskSector = 512;
 // A flush ends when the test says so, or when the region waits for it.
 class ForgetfulDisk final : public Disk, public SlotMedium {
  public:
-  explicit ForgetfulDisk(std::vector<std::byte> kept) : kept_(std::move(kept)) {}
+  explicit ForgetfulDisk(std::vector<std::byte> kept, uint64_t bad_at)
+      : kept_(std::move(kept)), bad_at_(bad_at) {}
 
   int read(uint64_t at, std::span<std::byte> out) override {
+    if (at <= bad_at_ && bad_at_ < at + out.size()) return EIO;
     std::ranges::copy(bytes(at, out.size()), out.begin());
     return 0;
   }
@@ -67,6 +69,7 @@ class ForgetfulDisk final : public Disk, public SlotMedium {
 
  private:
   std::vector<std::byte> kept_;
+  uint64_t bad_at_;  // no read gets this byte
   std::span<const Write> writes_;
   bool flushing_ = false;
   int error_ = 0;
@@ -82,10 +85,10 @@ std::vector<std::byte> naming(uint64_t end) {
 std::byte ring_byte(uint64_t at) { return static_cast<std::byte>(at % 251 + 1); }
 
 struct OnDisk {
-  explicit OnDisk(std::vector<std::byte> image = {}) {
+  explicit OnDisk(std::vector<std::byte> image = {}, uint64_t bad_at = UINT64_MAX) {
     const bool fresh = image.empty();
     image.resize(kDiskRingAt + kDiskRing);
-    auto owned = std::make_unique<ForgetfulDisk>(std::move(image));
+    auto owned = std::make_unique<ForgetfulDisk>(std::move(image), bad_at);
     disk = owned.get();
     if (fresh) (void)kSuperblock.write(*disk, naming(0), Region::Slots::both);
     DiskLayout layout{{kDiskRing, kDiskSegment, kBlockBytes}, 0, 2 * kBlockBytes, {}};
@@ -177,6 +180,18 @@ TEST(DiskRegion_R61, PowerCutKeepsWhatWasPersistedAndWhatTheSuperblockNames) {
       ASSERT_GE(after.named_end(), named);
     }
   }
+}
+
+TEST(DiskRegion_R71, BadSectorCostsOnlyItsBlock) {
+  OnDisk before;
+  before.append(3 * kBlockBytes);
+  ASSERT_EQ(before.region->persist_stores(), Code::ok);
+  const OnDisk after(before.disk->after_cut([] { return true; }), kDiskRingAt + kBlockBytes);
+  ASSERT_NE(after.region, nullptr);
+  EXPECT_EQ(after.whole_bytes(), kBlockBytes);
+  EXPECT_EQ(after.region->ring_data()[2 * kBlockBytes], ring_byte(2 * kBlockBytes));
+  EXPECT_FALSE(after.region->unreadable(Offset{}, kBlockBytes));
+  EXPECT_TRUE(after.region->unreadable(Offset{}, kBlockBytes + 1));
 }
 
 }  // namespace
