@@ -175,8 +175,11 @@ class LogJudge {
     for_each(log_.new_regions, [&](ReplicaId id) {
       add(kNotAdmitted, id,
           "runs with a new, empty region, and takes no entries until that is admitted",
-          log_.voters.has(id) ? formatted("caisson member replace --replica {} --by {}", id, id)
-                              : formatted("caisson member add --replica {} --learner", id));
+          (log_.voters | log_.away).has(id)
+              ? formatted("caisson member replace --replica {} --by {}", id, id)
+              : formatted("caisson member add --replica {} --learner; for a standby, then the same "
+                          "with --standby",
+                          id));
     });
     for_each(log_.diverged, [&](ReplicaId id) {
       add(kDiverged, id,

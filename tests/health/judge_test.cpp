@@ -205,5 +205,14 @@ TEST(Health_R68, LeaderFromBeforeATakeoverIsRed) {
   EXPECT_EQ(four.verdict(), "red 0 two_leaders:1");
 }
 
+TEST(Health_R72, CureForAVoterThatIsAwayAndEmptyGivesItsVoteBack) {
+  Reports three;
+  three.log(1).voters.remove(node(3));
+  three.log(1).away = three.log(1).new_regions = just(node(3));
+  EXPECT_THAT(judge(three.evidence).troubles,
+              testing::Contains(
+                  testing::Field(&Trouble::cure, "caisson member replace --replica 3 --by 3")));
+}
+
 }  // namespace
 }  // namespace caisson::health

@@ -34,10 +34,11 @@ def supervise(world: World) -> None:
 def expect_green(world: World, promise: Promise) -> None:
     def green() -> bool:
         supervise(world)
-        return bool(world.health()["level"] == "green")
+        health = world.health()
+        return health["level"] == "green" and all(log["survives"] for log in health["logs"])
 
     if not within(RETURN_S, green):
-        raise Breach(promise, f"the health does not turn green. Troubles: {world.troubles()}")
+        raise Breach(promise, f"the health is not fully green. Troubles: {world.troubles()}")
 
 
 def expect_clients(world: World) -> None:

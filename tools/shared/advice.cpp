@@ -64,7 +64,7 @@ std::vector<std::string> admit_commands(const Cluster& cluster,
     const auto members = newest_view(reports, each.name).members;
     std::string part = members.empty() ? "voter" : "";
     for (const MemberStatus& member : members) {
-      if (member.replica == id) part = member.part;
+      if (member.replica == id) part = member.away ? "voter" : member.part;
     }
     parts.emplace_back(each.name, part);
   }
