@@ -26,6 +26,11 @@ std::string why_damaged(const LogImpl& log, Position p) {
       log.parts().archivist->catalog().first_after(p).value_or(ring_trimmed + 1));
 }
 
+// A term tells the client to look for another node (core/client/refusals.hpp).
+client::LeaderHint hint_if_withdrawn(const LogImpl& log) {
+  return {{}, log.poisoned() ? log.published().promised : Term{}, {}, 0};
+}
+
 }  // namespace
 
 void ServerSession::make_sure(uint64_t id, const client::Tail& request, LogImpl& log) {
@@ -52,7 +57,8 @@ bool ServerSession::check_tails() {
                                                          tail.log->leadership().term, true});
            } else {
              caller_->fail(tail.request, point.code, tail.log->why_unread(point.code),
-                           caller_->hint_of(*tail.log));
+                           point.code == Code::damaged ? hint_if_withdrawn(*tail.log)
+                                                       : caller_->hint_of(*tail.log));
            }
            return true;
          }) != 0;
@@ -110,8 +116,7 @@ bool ServerSession::advance(Reading& reading) {
     if (code == Code::damaged) message += "; " + why_damaged(*reading.log, reading.next());
     if (code == Code::trimmed) message += ": begin there, or later";
     if (code == Code::closed) message += "; this node is ending: read from another one";
-    caller_->fail(reading.request, code, std::move(message),
-                  reading.log->poisoned() ? caller_->hint_of(*reading.log) : client::LeaderHint{});
+    caller_->fail(reading.request, code, std::move(message), hint_if_withdrawn(*reading.log));
     reading.done = true;
     return true;
   }
