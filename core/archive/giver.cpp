@@ -24,7 +24,7 @@ bool place(const log::Cursor& before, Offset end, Piece& give, std::vector<std::
 bool from_segment(Folder& folder, const Segment& segment, Piece& give,
                   std::vector<std::byte>& bytes) {
   if (!place(segment.summary.before, segment.end.end, give, bytes)) return false;
-  bytes.resize(read_bytes(folder, {&segment, 1}, give.at, bytes));
+  bytes.resize(read_bytes(folder, {segment}, give.at, bytes));
   return !bytes.empty();
 }
 

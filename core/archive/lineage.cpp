@@ -74,7 +74,7 @@ Result<Inventory> take_inventory(Folder& folder, std::optional<LogIdentity> log)
   return found;
 }
 
-Result<log::Cursor> cursor_at(Folder& folder, std::span<const Segment> segments, Position p) {
+Result<log::Cursor> cursor_at(Folder& folder, const Segments& segments, Position p) {
   const auto holder = std::find_if(segments.rbegin(), segments.rend(), [&](const Segment& each) {
     return each.before() <= p && p <= each.end.position;
   });
@@ -89,8 +89,7 @@ Result<log::Cursor> cursor_at(Folder& folder, std::span<const Segment> segments,
   return fail(Code::damaged, folder.path() + "/" + holder->name() + " is corrupt");
 }
 
-size_t read_bytes(Folder& folder, std::span<const Segment> segments, Offset at,
-                  std::span<std::byte> out) {
+size_t read_bytes(Folder& folder, const Segments& segments, Offset at, std::span<std::byte> out) {
   const auto holder = std::find_if(segments.rbegin(), segments.rend(), [&](const Segment& each) {
     return each.summary.before.end <= at && at < each.end.end;
   });
@@ -101,7 +100,7 @@ size_t read_bytes(Folder& folder, std::span<const Segment> segments, Offset at,
   return bytes;
 }
 
-Lineage trace(Folder& folder, std::span<const Segment> segments, log::Cursor anchor) {
+Lineage trace(Folder& folder, const Segments& segments, log::Cursor anchor) {
   Lineage lineage;
   for (size_t i = segments.size(); i-- > 0;) {
     Segment segment = segments[i];
@@ -110,7 +109,7 @@ Lineage trace(Folder& folder, std::span<const Segment> segments, log::Cursor anc
       // It may be proven once the gap after it is filled.
       if (!no_set_back_between(segment.end, anchor)) break;
     } else {
-      const auto there = cursor_at(folder, segments.subspan(i, 1), anchor.position);
+      const auto there = cursor_at(folder, {segment}, anchor.position);
       if (there && *there != anchor) lineage.diverged.push_back(segment.serial);
       if (there != anchor) continue;
       segment.end = anchor;
@@ -122,8 +121,7 @@ Lineage trace(Folder& folder, std::span<const Segment> segments, log::Cursor anc
   return lineage;
 }
 
-std::vector<Gap> gaps_of(std::span<const Segment> proven, const log::Cursor& anchor,
-                         Position floor) {
+std::vector<Gap> gaps_of(const Segments& proven, const log::Cursor& anchor, Position floor) {
   std::vector<Gap> gaps;
   log::Cursor next = anchor;
   const auto add = [&](const log::Cursor& after, const log::Cursor& last) {

@@ -8,8 +8,6 @@
 
 namespace caisson::archive {
 
-using Segments = std::vector<Segment>;  // ascending by their first entries
-
 struct Inventory {
   std::optional<LogIdentity> log;
   Segments segments;
@@ -21,19 +19,18 @@ struct Inventory {
 Result<Inventory> take_inventory(Folder& folder, std::optional<LogIdentity> log);
 
 // The place after the entry at p. not_found: no segment has it · damaged.
-Result<log::Cursor> cursor_at(Folder& folder, std::span<const Segment> segments, Position p);
+Result<log::Cursor> cursor_at(Folder& folder, const Segments& segments, Position p);
 
 // Reads bytes of the log, unverified, up to the end of their segment or to a bad sector. Returns
 // their number.
-size_t read_bytes(Folder& folder, std::span<const Segment> segments, Offset at,
-                  std::span<std::byte> out);
+size_t read_bytes(Folder& folder, const Segments& segments, Offset at, std::span<std::byte> out);
 
 struct Lineage {
   Segments proven;                 // they do not overlap, but may have gaps between them
   std::vector<uint64_t> diverged;  // the serials of segments that are of another history
 };
 // Follows the chain backwards from `anchor`, a committed entry of the log.
-Lineage trace(Folder& folder, std::span<const Segment> segments, log::Cursor anchor);
+Lineage trace(Folder& folder, const Segments& segments, log::Cursor anchor);
 
 // Entries that are missing or damaged.
 struct Gap {
@@ -41,7 +38,6 @@ struct Gap {
   log::Cursor last;
 };
 // Those above `floor` and through `anchor`, the latest first.
-std::vector<Gap> gaps_of(std::span<const Segment> proven, const log::Cursor& anchor,
-                         Position floor);
+std::vector<Gap> gaps_of(const Segments& proven, const log::Cursor& anchor, Position floor);
 
 }  // namespace caisson::archive

@@ -3,6 +3,7 @@
 // where the segment ends.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <vector>
 
@@ -35,6 +36,9 @@ struct Segment {
   Position before() const { return summary.before.position; }
   std::string name() const { return segment_name(before()); }
 };
+
+// Ascending by their first entries. A new member adds thousands at the front, one by one.
+using Segments = std::deque<Segment>;
 
 class Outline {
  public:

@@ -18,7 +18,7 @@ bool too_old(const log::TimeMark& mark, const log::TimeMark& latest, uint64_t ag
 
 }  // namespace
 
-bool holds_state(std::span<const Segment> segments) {
+bool holds_state(const Segments& segments) {
   uint64_t data_entries = 0;
   uint64_t state_entries = 0;
   for (const Segment& segment : segments) {
@@ -28,8 +28,8 @@ bool holds_state(std::span<const Segment> segments) {
   return state_entries > data_entries / 2;
 }
 
-Expiry expired(std::span<const Segment> segments, const Retention& retention,
-               const log::TimeMark& latest, Offset end) {
+Expiry expired(const Segments& segments, const Retention& retention, const log::TimeMark& latest,
+               Offset end) {
   if (holds_state(segments)) return {.through = Position{}, .refused = true};
   Expiry expiry;
   for (const Segment& segment : segments) {

@@ -25,8 +25,8 @@ struct Expiry {
 };
 
 // `segments` ascend. `latest` and `end` are the last committed mark and byte of the log.
-Expiry expired(std::span<const Segment> segments, const Retention& retention,
-               const log::TimeMark& latest, Offset end);
+Expiry expired(const Segments& segments, const Retention& retention, const log::TimeMark& latest,
+               Offset end);
 
 // As in recipes/rules/record_format.hpp and recipes/rocksdb/rocksdb_format.hpp.
 inline constexpr uint64_t kRocksDbClient = 0x726f636b'73646201;
@@ -36,6 +36,6 @@ inline bool looks_like_state(const log::EntryHeader& header, std::span<const std
 }
 
 // Single entries of other programs may look like state by chance.
-bool holds_state(std::span<const Segment> segments);
+bool holds_state(const Segments& segments);
 
 }  // namespace caisson::archive

@@ -179,16 +179,19 @@ void Archivist::run(const log::LogState& state, const std::function<void()>& on_
     const uint64_t hold = archive_->hold().value;
     const uint64_t expired = archive_->expiry().through.value;
     using replication::Past;
-    past_.store(archive_->awaited()                ? Past::awaited
-                : archive_->missing_entries() != 0 ? Past::lacking
-                                                   : Past::whole);
+    const Past past_before = past_.exchange(archive_->awaited()                ? Past::awaited
+                                            : archive_->missing_entries() != 0 ? Past::lacking
+                                                                               : Past::whole);
     const bool held = hold_.exchange(hold) != hold;
     if (expired_.exchange(expired) != expired || held) on_news();
     limits_taken_.store(limits);
 
     const uint64_t now_ns = clock.now_ns();
     const bool rests = !appends && turn.copied_bytes == 0;
-    if ((rests && turn.due_ns > now_ns + kGatherNs) || now_ns - reported_ns >= kReportEveryNs) {
+    const bool fetches =
+        past_before != Past::whole && past() != Past::whole;  // a turn for each piece
+    if ((rests && !fetches && turn.due_ns > now_ns + kGatherNs) ||
+        now_ns - reported_ns >= kReportEveryNs) {
       reported_ns = now_ns;
       report();
     }

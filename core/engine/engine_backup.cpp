@@ -204,8 +204,7 @@ bool CopiedLog::for_each(const Visit& visit) const {
 
 std::optional<log::TimeMark> CopiedLog::archive_mark() const {
   log::TimeMark last;
-  for (const archive::Segment& segment :
-       archive ? std::span(archive->segments()) : std::span<const archive::Segment>()) {
+  for (const archive::Segment& segment : archive ? archive->segments() : archive::Segments()) {
     if (segment.summary.mark.position != Position{}) last = segment.summary.mark.mark;
   }
   for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
