@@ -235,5 +235,34 @@ TEST(Disks_R70, TwoOfThreeElectAlthoughOneHasATornFlush) {
   EXPECT_GE(over_seeds(1, 60, two_return).constructed, 3U);
 }
 
+Outcome disk_hangs_before_a_trim(uint64_t seed) {
+  WorldOptions o = quiet_machines(seed);
+  o.trims = false;
+  o.demotes_absent = true;
+  o.disk.fails_after_ns = 1'000 * kMs;
+  World world(o);
+  Script script(world);
+  const uint8_t first = script.await_rest();
+  if (first == 0) return conclude(world);
+  ClientOptions load;
+  load.all_permille = 0;
+  add_clients(world, 1, load);
+  world.run_for(60 * kMs);  // fills the rings
+  Machine& leader = world.machine(first);
+  world.machine(script.others(first)[0]).disk->hang_until(world.now() + 500 * kMs);
+  const Position through = leader.replica->log().committed();
+  const auto goes_on = [&] {
+    world.inside(leader, [&] { (void)leader.replica->trim(through, nullptr); });
+    return script.tail(first).value > o.ring_bytes;
+  };
+  if (!world.run_until(goes_on, 100 * kMs))
+    world.breach("LIVE", "a hung disk stops the log: " + world.describe());
+  return conclude(world);
+}
+
+TEST(Disks_R70, FollowerThatCannotSaveATrimStopsNothing) {
+  over_seeds(1, 3, disk_hangs_before_a_trim);
+}
+
 }  // namespace
 }  // namespace caisson::simtest

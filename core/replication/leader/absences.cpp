@@ -21,7 +21,10 @@ Absences::Absences(const Context& context, const Followers& followers, const Com
 // trim. Recipes wait from half of the ring on, because they keep the rest for their snapshots.
 bool Absences::in_the_way(ReplicaId id) const {
   const uint64_t ring_bytes = c_.state.ring().bytes();
-  const uint64_t free_bytes = c_.state.window_end() - c_.state.tail().end;
+  // A follower whose disk hangs cannot save the last trim, so its ring is full before this one.
+  Offset end = c_.state.window_end();
+  if (followers_.in_step().has(id)) end = std::min(end, followers_[id].head + ring_bytes);
+  const uint64_t free_bytes = end - std::min(end, c_.state.tail().end);
   return free_bytes <= ring_bytes / 4 + room_.headroom_bytes() ||
          (trimmer_.limited_by() == id && free_bytes <= ring_bytes / 3 * 2);
 }
