@@ -3,6 +3,7 @@
 // bounds as entries that follow each other.
 #include <algorithm>
 
+#include "core/archive/holes.hpp"
 #include "core/archive/piece_format.hpp"
 #include "core/archive/segment_reader.hpp"
 #include "tests/fuzz/file_in_memory.hpp"
@@ -25,6 +26,10 @@ void judge_segment(std::vector<std::byte>& bytes) {
   if (!found) return;
   const archive::Segment& segment = found->segment;
   require(segment.summary.place_of(segment.end.end) <= bytes.size(), "its entries lie in the file");
+  const auto all = archive::read_past_holes(fuzz::FileInMemory(bytes), segment);
+  require(all && all->summary.place_of(all->end.end) <= bytes.size() &&
+              (all->damaged || all->end == segment.end),
+          "entries after a hole lie in the file, and make it damaged");
   archive::SegmentReader reader(std::make_unique<fuzz::FileInMemory>(bytes), segment);
   log::EntryView entry;
   for (Position last = segment.before(); reader.next(entry) == Code::ok; last = last + 1)
