@@ -16,6 +16,7 @@
 #include "base/clock.hpp"
 #include "base/own_thread.hpp"
 #include "base/unheld_read.hpp"
+#include "pmem/front_scrubber.hpp"
 
 namespace caisson::pmem {
 
@@ -24,7 +25,7 @@ namespace {
 constexpr uint64_t kWaitStepNs = 1'000'000;
 // A longer time between two looks was a pause of the owner, and says nothing about the disk.
 constexpr uint64_t kLookGapMaxNs = 1'000'000'000;
-// Superblock and manifest are scrubbed along with the entries, but no more often than this.
+// The blocks before the ring are scrubbed along with the entries, but no more often than this.
 constexpr uint64_t kFrontEveryNs = 5'000'000'000;
 
 // Writes all of `parts` from `at` on. Returns 0 or an errno.
@@ -43,25 +44,6 @@ int write_whole(int fd, uint64_t at, std::span<iovec> parts) {
   }
   return 0;
 }
-
-// Has a write only for each block that differs, so that a power cut tears no sound one.
-struct FrontRepair {
-  struct alignas(kBlockBytes) Block : std::array<std::byte, kBlockBytes> {};
-
-  FrontRepair(Disk& disk, std::span<const std::byte> front) : blocks(front.size() / kBlockBytes) {
-    const bool readable = disk.read(0, std::as_writable_bytes(std::span(blocks))) == 0;
-    for (size_t at = 0; at < front.size(); at += kBlockBytes) {
-      Block& block = blocks[at / kBlockBytes];
-      const auto wanted = front.subspan(at, kBlockBytes);
-      if ((readable || disk.read(at, block) == 0) && std::ranges::equal(block, wanted)) continue;
-      std::ranges::copy(wanted, block.begin());
-      writes.push_back({at, block});
-    }
-  }
-
-  std::vector<Block> blocks;
-  std::vector<Disk::Write> writes;
-};
 
 }  // namespace
 
@@ -194,6 +176,15 @@ void DiskFile::fail_with(int error) {
 
 void DiskFile::run() {
   const auto read_due = [this] { return reading_ && reading_->result == EINPROGRESS; };
+  FrontScrubber scrubber(*this);
+  // Each block has a flush of its own, because both slots of the superblock could tear in one.
+  const auto scrub_front = [&] {
+    const auto salvage = std::ranges::find(memory_, front_.size(), &Write::at);
+    for (const auto& repair : scrubber.look(front_, salvage->bytes)) {
+      const Write write{repair.at, repair.block};
+      if (error() == 0) fail_with(flush_whole_file({&write, 1}));
+    }
+  };
   for (uint64_t front_due_ns = 0;;) {
     std::unique_lock lock(mutex_);
     begun_.wait(lock, [&] { return stop_ || busy() || rewrite_due_ || read_due(); });
@@ -204,8 +195,7 @@ void DiskFile::run() {
       const int result = read(reading_->at, reading_->out);
       if (error() == 0 && monotonic_ns() >= front_due_ns) {
         front_due_ns = monotonic_ns() + kFrontEveryNs;
-        const FrontRepair repair(*this, front_);
-        if (!repair.writes.empty()) fail_with(flush_whole_file(repair.writes));
+        scrub_front();
       }
       lock.lock();
       reading_->result = result;

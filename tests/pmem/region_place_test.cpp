@@ -55,5 +55,22 @@ TEST(RegionPlace, HugetlbfsIsNamed) {
   EXPECT_THAT(found.error().message, HasSubstr("hugetlbfs"));
 }
 
+TEST(RegionPlace_R68, VolatileOverlayIsRefusedAndAnyOtherIsNamed) {
+  for (const std::string option : {"", ",volatile"}) {
+    const ScratchDirectory directory;
+    for (const char* const part : {"lower", "upper", "work", "all"})
+      std::filesystem::create_directory(directory / part);
+    const std::string all = directory / "all";
+    const std::string options = "lowerdir=" + directory / "lower" +
+                                ",upperdir=" + directory / "upper" +
+                                ",workdir=" + directory / "work" + option;
+    if (::mount("none", all.c_str(), "overlay", 0, options.c_str()) != 0)
+      GTEST_SKIP() << "needs the right to mount an overlay";
+    EXPECT_EQ(expect_lasting_place(all + "/data").has_value(), option.empty());
+    EXPECT_THAT(overlay_warning(all + "/data"), HasSubstr("use a volume"));
+    ::umount2(all.c_str(), MNT_DETACH);
+  }
+}
+
 }  // namespace
 }  // namespace caisson::pmem

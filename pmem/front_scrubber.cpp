@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "pmem/front_scrubber.hpp"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/unheld_read.hpp"
+
+namespace caisson::pmem {
+
+namespace {
+
+// A flush may have to wait for one look.
+constexpr size_t kSalvagePieceBytes = size_t{256} << 10;
+constexpr size_t kBlankPiecesMax = 16;
+
+bool is_blank(std::span<const std::byte> bytes) {
+  return bytes[0] == std::byte{0} && std::memcmp(&bytes[0], &bytes[1], bytes.size() - 1) == 0;
+}
+
+}  // namespace
+
+void FrontScrubber::compare(uint64_t at, std::span<const std::byte> memory,
+                            std::vector<Repair>& repairs) {
+  std::vector<Block> stored(memory.size() / kBlockBytes);
+  const bool readable = disk_.read(at, std::as_writable_bytes(std::span(stored))) == 0;
+  for (size_t i = 0; i < stored.size(); ++i) {
+    Repair wanted{{}, at + i * kBlockBytes};
+    std::memcpy(wanted.block.data(), &memory[i * kBlockBytes], kBlockBytes);
+    const bool read = readable || disk_.read(wanted.at, stored[i]) == 0;
+    if (!read || stored[i] != wanted.block) repairs.push_back(wanted);
+  }
+}
+
+std::vector<FrontScrubber::Repair> FrontScrubber::look(std::span<const std::byte> front,
+                                                       std::span<const std::byte> salvage) {
+  std::vector<Repair> repairs;
+  compare(0, front, repairs);
+  // The owner may store meanwhile. As in persistent memory, a store may last before it is
+  // persisted.
+  [[maybe_unused]] const UnheldRead unheld;
+  for (size_t blank = 0; blank < kBlankPiecesMax && !salvage.empty(); ++blank) {
+    const size_t at = salvage_next_;
+    const auto piece = salvage.subspan(at, std::min(kSalvagePieceBytes, salvage.size() - at));
+    salvage_next_ = (at + piece.size()) % salvage.size();
+    if (is_blank(piece)) continue;
+    compare(front.size() + at, piece, repairs);
+    break;
+  }
+  return repairs;
+}
+
+}  // namespace caisson::pmem

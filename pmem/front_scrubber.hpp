@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the blocks before the ring that a region file has lost (R71): those of the superblock, the
+// manifest and the salvage area. It runs on the disk's thread, between flushes.
+#pragma once
+
+#include <array>
+#include <vector>
+
+#include "pmem/disk.hpp"
+
+namespace caisson::pmem {
+
+class FrontScrubber {
+ public:
+  struct alignas(kBlockBytes) Block : std::array<std::byte, kBlockBytes> {};
+  struct Repair {
+    Block block;
+    uint64_t at;
+  };
+
+  explicit FrontScrubber(Disk& disk) : disk_(disk) {}
+
+  // Compares all of `front`, and the next piece of `salvage`, which follows it on the disk.
+  std::vector<Repair> look(std::span<const std::byte> front, std::span<const std::byte> salvage);
+
+ private:
+  void compare(uint64_t at, std::span<const std::byte> memory, std::vector<Repair>& repairs);
+
+  Disk& disk_;
+  size_t salvage_next_ = 0;
+};
+
+}  // namespace caisson::pmem
