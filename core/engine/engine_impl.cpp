@@ -188,7 +188,7 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
 Result<void> EngineImpl::start_links() {
   LinksOptions options = links_options(options_);
   options.settings = [this](ReplicaId peer) { return settings_of(options_, logs_, peer); };
-  feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_);
+  feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_);
   options.on_mirror = [this](std::unique_ptr<transport::OpenSocket> socket) {
     if (const auto taken = feeds_->feeder().take(std::move(socket)); !taken) report(taken.error());
   };

@@ -41,6 +41,11 @@ void HealthKeeper::describe(monitoring::NodeStatus& status) const {
   status.ready = ready_ && !status.closed;
 }
 
+bool HealthKeeper::stands_still(const std::string& log) const {
+  const std::lock_guard lock(mutex_);
+  return standing_.contains(log);
+}
+
 void HealthKeeper::on_frame(ReplicaId from, const std::string& frame) {
   auto report = health::decode_report(from, frame);
   if (!report) return housekeeper_.problem(report.error());
@@ -86,9 +91,16 @@ health::Report HealthKeeper::look() {
     }
   }
   const bool ready = health::is_ready(evidence, health, status.replica);
+  std::set<std::string> standing;
+  for (const monitoring::LogStatus& log : status.logs) {
+    if (standstills_[log.name].look(evidence, status.replica, log.name, log.marks.committed,
+                                    monotonic_ms()))
+      standing.insert(log.name);
+  }
   const std::lock_guard lock(mutex_);
   health_ = std::move(health);
   ready_ = ready;
+  standing_ = std::move(standing);
   return own;
 }
 

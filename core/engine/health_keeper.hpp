@@ -8,10 +8,12 @@
 #include <atomic>
 #include <functional>
 #include <mutex>
+#include <set>
 
 #include "core/engine/engine_housekeeper.hpp"
 #include "core/health/journal.hpp"
 #include "core/health/judge.hpp"
+#include "core/health/standstill.hpp"
 #include "core/links/links.hpp"
 
 namespace caisson::engine {
@@ -25,6 +27,7 @@ class HealthKeeper {
   void start(Links& links);
   // Adds the judgement, and when each peer was last heard.
   void describe(monitoring::NodeStatus& status) const;
+  bool stands_still(const std::string& log) const;  // see health::Standstill
 
   // ---- The thread of the links ----
   void on_frame(ReplicaId from, const std::string& frame);
@@ -45,11 +48,13 @@ class HealthKeeper {
   // For the thread of the links only.
   std::map<ReplicaId, health::Report> reports_;
   health::Journal journal_;
+  std::map<std::string, health::Standstill> standstills_;
 
   mutable std::mutex mutex_;
   // Guarded by mutex_, and written only by the thread of the links.
   health::Health health_{std::string(health::kRed), {}, {}};
   bool ready_ = false;
+  std::set<std::string> standing_;
 };
 
 }  // namespace caisson::engine

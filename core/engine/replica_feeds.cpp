@@ -10,7 +10,8 @@ namespace {
 
 class ReplicaSource final : public feed::Source {
  public:
-  ReplicaSource(const LogImpl& log, FeedAdapter& adapter) : log_(log), adapter_(adapter) {}
+  ReplicaSource(const LogImpl& log, const HealthKeeper& health, FeedAdapter& adapter)
+      : log_(log), health_(health), adapter_(adapter) {}
 
   const std::string& name() const override { return log_.name(); }
   const log::LogState& state() const override { return log_.state(); }
@@ -26,7 +27,8 @@ class ReplicaSource final : public feed::Source {
     return {};
   }
   feed::News news() const override {
-    const ReplicaId leader = log_.conditions().present().leader;
+    const ReplicaId leader =
+        health_.stands_still(name()) ? ReplicaId{} : log_.conditions().present().leader;
     const LogRights& rights = log_.options().rights;
     std::vector<std::string> readers = rights.readers;
     readers.insert(readers.end(), rights.operators.begin(), rights.operators.end());
@@ -44,13 +46,18 @@ class ReplicaSource final : public feed::Source {
 
  private:
   const LogImpl& log_;
+  const HealthKeeper& health_;
   FeedAdapter& adapter_;
 };
 
 }  // namespace
 
-ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs)
-    : logs_(logs), adapter_(options.verbs), feeder_([this](uint64_t log) { return find(log); }) {}
+ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
+                           const HealthKeeper& health)
+    : logs_(logs),
+      health_(health),
+      adapter_(options.verbs),
+      feeder_([this](uint64_t log) { return find(log); }) {}
 
 Result<const feed::Source*> ReplicaFeeds::find(uint64_t log) {
   const HostedLog* const hosted = logs_.find(log);
@@ -60,7 +67,7 @@ Result<const feed::Source*> ReplicaFeeds::find(uint64_t log) {
         formatted("it has no log with the id {}, only: {}; correct [[log]]", log, logs_.listed()));
   }
   auto& source = sources_[&hosted->log];
-  if (source == nullptr) source = std::make_unique<ReplicaSource>(hosted->log, adapter_);
+  if (source == nullptr) source = std::make_unique<ReplicaSource>(hosted->log, health_, adapter_);
   return source.get();
 }
 

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <signal.h>
 
+#include <regex>
+
 #include "bench/http_get.hpp"
 #include "tests/support/must.hpp"
 #include "tests/support/program.hpp"
@@ -82,6 +84,33 @@ TEST_F(MirrorCommands_R57, AReaderFollowsThroughTheDeathOfMirrors) {
   EXPECT_EQ(some_dead.json()["mirrors"][2]["logs"][0]["depth"], 1);
   running[2]->signal(SIGTERM);
   EXPECT_EQ(running[2]->wait(), 0);
+}
+
+TEST_F(MirrorCommands_R57, ReaderPassesOverAMirrorThatHasReachedNoSource) {
+  ASSERT_EQ(replicas.append("one\n").exit, 0);
+  start(1);
+  ASSERT_TRUE(eventually([&] { return run({"read", "--config", file(1)}).output == "one\n"; }));
+  const std::string nowhere = "127.0.0.1:" + std::to_string(first_port + 2);
+  write_file(file(0), std::regex_replace(read_file(file(0)), std::regex(R"(sources = \[[^\]]*\])"),
+                                         "sources = [\"" + nowhere + "\"]"));
+  start(0);
+  ASSERT_TRUE(
+      eventually([&] { return status_of(client).output.find("no source") != std::string::npos; }));
+  for (int attempt = 0; attempt < 5; ++attempt)
+    EXPECT_EQ(run({"read", "--config", client}).output, "one\n");
+}
+
+TEST_F(MirrorCommands_R57, MirrorLeavesASourceThatWasRemoved) {
+  ASSERT_NO_FATAL_FAILURE(start_all());
+  const int leader = replicas.await_leader();
+  for (const int follower : {leader % 3 + 1, (leader + 1) % 3 + 1})
+    ASSERT_EQ(replicas({"member", "remove", "--replica", std::to_string(follower)}).exit, 0);
+  pause_ms(1000);  // the leader still sends to a replica that has just left
+  ASSERT_EQ(replicas.append("one\n").exit, 0);
+  for (size_t i = 0; i < kMirrors; ++i)
+    EXPECT_TRUE(eventually([&] {
+      return run({"read", "--config", file(i)}).output == "one\n";
+    })) << i;
 }
 
 TEST_F(MirrorCommands_R57, StatusAndMetricsShowEachLag) {

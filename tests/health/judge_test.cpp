@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The judgement names the node at fault and the cause, and counts what is left.
+#include "core/health/standstill.hpp"
 #include "tests/health/reports.hpp"
 
 namespace caisson::health {
@@ -212,6 +213,25 @@ TEST(Health_R72, CureForAVoterThatIsAwayAndEmptyGivesItsVoteBack) {
   EXPECT_THAT(judge(three.evidence).troubles,
               testing::Contains(
                   testing::Field(&Trouble::cure, "caisson member replace --replica 3 --by 3")));
+}
+
+TEST(Health_R70, ReplicaStandsStillOnlyWithoutItsLeadersWordAndWithoutNewEntries) {
+  Reports three;
+  Standstill standstill;
+  uint64_t now_ms = 0;
+  const auto look = [&](uint64_t committed) {
+    return standstill.look(three.evidence, node(3), three.log(3).name, Position{committed},
+                           now_ms += kLatelyMs);
+  };
+  EXPECT_FALSE(look(5));
+  EXPECT_FALSE(look(5));
+  three.log(1).in_step.remove(node(3));
+  EXPECT_TRUE(look(5));
+  EXPECT_FALSE(look(6));
+  three.kill(1);
+  EXPECT_TRUE(look(6));
+  three.evidence.mute = just(node(1));
+  EXPECT_FALSE(look(6));
 }
 
 }  // namespace
