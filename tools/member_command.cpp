@@ -336,9 +336,10 @@ Exit run_remove(const ChangeOptions& options, bool json) {
 Error made_as_founder(const std::string& log, ReplicaId id) {
   return {Code::exists,
           formatted("log '{}': replica {} has a region that was recreated without --join, and "
-                    "nothing was changed. Stop the node, move its data directory away, start it "
-                    "empty (caisson node --create --join), and repeat this command",
-                    log, id)};
+                    "nothing was changed. Stop the node, move only logs/{} out of its data "
+                    "directory, start it empty (caisson node --create --join), and repeat this "
+                    "command",
+                    log, id, log)};
 }
 
 // The logs whose region `id` has lost: the node itself reports that its present region was never a
@@ -370,7 +371,7 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
   if (!lost.empty() || replaced) return lost;
   return fail(Code::exists,
               formatted("replica {} has not lost its region, and nothing was changed. If the "
-                        "region is damaged for good, stop the replica, move its data directory "
+                        "region is damaged for good, stop the replica, move that log's directory "
                         "away, and start it with --join first",
                         id));
 }

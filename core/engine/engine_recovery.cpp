@@ -151,12 +151,18 @@ Done forgiven(const EngineOptions& options, const LogOptions& log, Trial trial, 
 
 // Puts the entries that a damaged ring has lost back from the archive. The hole may reach further,
 // so only a replica that goes on alone may vote afterwards (P16).
-Result<void> refill_from_archive(pmem::Region& region, const LogOptions& log) {
+Result<void> refill_from_archive(pmem::Region& region, const LogOptions& log, Trial trial) {
   const auto superblock = region.read_superblock().and_then(log::decode_superblock);
   if (!superblock || log.archive.empty()) return {};
   const auto folder = archive::folder_at(log.archive);
   const auto inventory = archive::take_inventory(*folder, superblock->identity);
-  if (!inventory) return tl::unexpected(inventory.error());
+  if (!inventory) {
+    return fail(inventory.error().code,
+                formatted("{}. The archive may have entries that the ring has lost: mend {}, or "
+                          "move it away to give them up",
+                          inventory.error().message, log.archive));
+  }
+  if (trial == Trial::yes) return {};
   const log::Ring ring(region.ring_data(), region.geometry().ring_bytes);
   const Offset window_end = superblock->trim.end + ring.bytes();
   const Position held = std::max(superblock->validated.position, superblock->damaged_through);
@@ -199,8 +205,8 @@ Result<log::Recovered> recover_stopped(const EngineOptions& wanted, const LogOpt
     return replication::recover_alone(region, {stopped->options.cluster, stopped->log.id},
                                       wanted.replica, *birth, *nonce, form, known, damage);
   };
-  if (damage == Damage::accepted && trial == Trial::no && recover(Trial::yes)) {
-    if (auto filled = refill_from_archive(region, log); !filled)
+  if (damage == Damage::accepted && recover(Trial::yes)) {
+    if (auto filled = refill_from_archive(region, log, trial); !filled)
       return tl::unexpected(filled.error());
   }
   auto recovered = recover(trial);
@@ -340,7 +346,8 @@ Result<void> expect_first_region(const EngineOptions& options, const LogOptions&
         formatted(
             "log '{}': {} knows another region of replica {}. The one in {} was made anew, and "
             "would vote without knowing what the first one acknowledged. Move {} away, {}",
-            log.name, peer.path, options.replica, options.directory, options.directory,
+            log.name, peer.path, options.replica, options.directory,
+            fs::path(region_path(options.directory, log.name)).parent_path().string(),
             kComeBackEmpty));
   }
   return {};

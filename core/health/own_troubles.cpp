@@ -68,8 +68,9 @@ void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
     return troubles.add(
         kNotAdmitted, log.name,
         " has a recreated region, which has no vote, because it knows no earlier acknowledgements",
-        "stop the node, move its data directory away, start it empty (caisson node --create "
-        "--join), and admit it (caisson member replace)");
+        "stop the node, move only logs/" + log.name +
+            " out of its data directory, start it empty "
+            "(caisson node --create --join), and admit it (caisson member replace)");
   }
   if (log.role == "damaged") {
     troubles.add(

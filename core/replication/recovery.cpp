@@ -207,8 +207,8 @@ Result<log::Recovered> recover_alone(pmem::Region& region, const LogIdentity& id
         Code::damaged,
         sound.error().message +
             ". If all are damaged, start them together, so that peers and archives repair them. If "
-            "that "
-            "fails, keep a copy of the region, and give up its later entries with --accept-damage");
+            "that fails, keep a copy of the region, and give up its later entries with "
+            "--accept-damage");
   }
   const log::Membership& last = held->view.membership;
   // An interrupted recovery may have appended its view, and not yet saved the region id that this

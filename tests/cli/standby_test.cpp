@@ -71,6 +71,32 @@ class Standby : public testing::Test {
   const Replicas replicas{{"--spares", "1"}};
 };
 
+TEST_F(Standby, VoterThatHasMissedTwoTakeoversKeepsItsLostEntries) {
+  admit();
+  wait_for_standby();
+  kill_standby();
+  ASSERT_EQ(replicas.append(some_lines(30)).exit, 0);
+  ASSERT_TRUE(eventually([&] { return replicas.read(3) == some_lines(30); }));
+  replicas.stop();
+  ASSERT_EQ(promote().exit, 0);
+  ASSERT_EQ(start(kStandby).exit, 0);
+  ASSERT_EQ(replicas.append(some_lines(100, 2)).exit, 0);
+  for (const Arguments& step : std::vector<Arguments>{{"member", "readmit", "--replica", "1"},
+                                                      {"cluster", "start", "--replica", "1"},
+                                                      {"member", "add", "--replica", "1"},
+                                                      {"leader", "transfer", "--to", "1"},
+                                                      {"member", "remove", "--replica", "4"}}) {
+    ASSERT_TRUE(eventually([&] { return replicas(step).exit == 0; })) << replicas(step).errors;
+  }
+  admit();
+  wait_for_standby();
+  replicas.stop();
+  ASSERT_EQ(promote().exit, 0);
+  ASSERT_EQ(start(kStandby).exit, 0);
+  ASSERT_EQ(replicas({"member", "readmit", "--replica", "3"}).errors, "");
+  EXPECT_EQ(run({"salvage", "export", "--file", replicas.data(3)}).output, some_lines(30));
+}
+
 TEST_F(Standby, TakesOverAndTheOldPrimaryComesBack) {
   admit();
   EXPECT_EQ(member()["part"], "standby");
