@@ -44,20 +44,20 @@ std::vector<ReplicaReport> ask_nodes(const LogChoice& choice) {
   return cluster ? ask_cluster_once(*cluster, kAnswerWithinMs) : std::vector<ReplicaReport>();
 }
 
-// `before` has the answers of the nodes from before the copy.
-void say_if_stale(const BackedUpLog& log, const std::vector<ReplicaReport>& before) {
+// `before` has the answers of the nodes from before the copy. Empty: no leader had more.
+std::string why_stale(const BackedUpLog& log, const std::vector<ReplicaReport>& before) {
   for (const ReplicaReport& report : before) {
     const LogStatus* const status = report.log(log.name);
     if (status == nullptr || !status->leads || log.from_archive) continue;
     const bool given_up = status->promised.value >= log.term.value + replication::kTermJump / 2;
     if (!given_up && status->marks.committed <= log.report.through) continue;
-    const std::string text = formatted(
-        "caisson: log '{}': the copied replica {}. The backup ends at position {}, and the leader "
-        "had committed {} before: back up replica {} instead\n",
+    return formatted(
+        "log '{}': the copied replica {}. The backup ends at position {}, and the leader "
+        "had committed {} before: back up replica {} instead",
         log.name, given_up ? "was given up" : "is behind", log.report.through,
         status->marks.committed, report.id);
-    std::fputs(text.c_str(), stderr);
   }
+  return "";
 }
 
 Exit run_backup_make(const BackupMakeOptions& options, bool json) {
@@ -67,8 +67,14 @@ Exit run_backup_make(const BackupMakeOptions& options, bool json) {
     return read_backup(options.to);
   });
   if (!backup) return report(backup.error(), json);
-  print_backup(*backup, "copied", json);
-  for (const BackedUpLog& log : backup->logs) say_if_stale(log, before);
+  Json stale = Json::array();
+  for (const BackedUpLog& log : backup->logs) {
+    const std::string why = why_stale(log, before);
+    if (why.empty()) continue;
+    std::fprintf(stderr, "caisson: %s\n", why.c_str());
+    stale.push_back(log.name);
+  }
+  print_backup(*backup, "copied", json, {{"stale", stale}});
   if (!json && !lost.empty()) print_way_on(options, lost);
   return Exit::ok;
 }

@@ -158,7 +158,7 @@ void Replay::seek() {
 }
 
 Error Replay::nothing_found() const {
-  if (!saw_record_ && !declared()) return holds_other_data().value();
+  if (!saw_record_ && !declared() && !strays_.empty()) return holds_other_data().value();
   return {Code::trimmed,
           "it was trimmed beyond its last snapshot, so new handles cannot build the state: call "
           "snapshot() on a handle that is still open, or restore a backup"};

@@ -167,6 +167,7 @@ TEST_F(Promises, TrimDestroysAMapOnlyByForce) {
   EXPECT_TRUE(eventually([&] {
     return replicas_({"trim", "--log", "map", "--through", version, "--force"}).exit == 0;
   }));
+  EXPECT_THAT(replicas_({"map", "list", "--log", "map"}).errors, HasSubstr("restore a backup"));
 }
 
 TEST_F(Promises, MapTrimsNoForeignEntryAndItsCureWorks) {
@@ -286,9 +287,10 @@ TEST_F(Promises, DamagedSurvivorKeepsWhatItsArchiveHas) {
 TEST_F(Promises, BackupOfAStaleReplicaSaysSo) {
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
   ASSERT_EQ(replicas_.append("more\n").exit, 0);
-  EXPECT_THAT(
-      replicas_({"backup", "make", "--replica", "3", "--to", replicas_.scratch() / "b"}).errors,
-      HasSubstr("is behind"));
+  const Outcome made =
+      replicas_({"backup", "make", "--replica", "3", "--to", replicas_.scratch() / "b", "--json"});
+  EXPECT_THAT(made.errors, HasSubstr("is behind"));
+  EXPECT_EQ(made.json()["stale"][0], "main");
 }
 
 TEST_F(Promises, ReaderOutlastsTheRegionOfItsLeader) {
