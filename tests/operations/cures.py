@@ -13,10 +13,10 @@ from world import World
 DAMAGED, AMNESIA = 3, 15
 
 
-def start_empty(world: World, node: Machine) -> None:
-    world.say(f"replica {node} starts with empty regions")
+def start_empty(world: World, node: Machine, log: str = "") -> None:
+    world.say(f"replica {node} starts with empty regions of {log or 'all logs'}")
     node.stop()
-    shutil.rmtree(node.disk.path / "data", ignore_errors=True)
+    shutil.rmtree(node.disk.path / (f"data/logs/{log}" if log else "data"), ignore_errors=True)
     node.start("--create", "--join")
     world.everywhere = 0
 
@@ -28,7 +28,7 @@ def follow(world: World, trouble: Any) -> None:
     if re.fullmatch(r"caisson( [\w-]+)+", cure):
         world.tell(*cure.split()[1:], *log)
     elif node and "--join" in cure and trouble["cause"] != "diverged":  # that one is a breach
-        start_empty(world, node)
+        start_empty(world, node, trouble["log"])
     elif node and "caisson leader transfer" in cure:
         unfit = (node, world.leader())
         world.tell("leader", "transfer", *log, "--to",

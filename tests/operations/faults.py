@@ -13,8 +13,8 @@ from typing import Callable, Iterator
 
 from cures import mend
 from disk import FROZEN_S, USUAL_FLUSH_S, Disk
-from judge import expect_service
-from machine import Machine, cut_power, publish_names
+from judge import expect_green, expect_service
+from machine import Machine, cut_power, look_names_up_in, publish_names
 from promises import Promise
 from system import must
 from world import LINES_OF_A_RING, World
@@ -116,6 +116,19 @@ def names_vanish(world: World, victim: Machine) -> Lasting:
     for node in world.nodes:
         node.start()
     yield from calm(world, victim)
+
+
+@fault
+def slow_names(world: World, victim: Machine) -> Lasting:
+    """The victim restarts, and each of its lookups first waits 5 s for a silent name server."""
+    look_names_up_in("dns files")
+    victim.drop_packets(["udp dport 53"])
+    victim.stop()
+    victim.start()
+    expect_green(world, Promise.MINORITY)
+    yield Promise.MINORITY
+    victim.drop_packets([])
+    look_names_up_in("files")
 
 
 @fault
@@ -240,6 +253,16 @@ def cut_regions(world: World, victim: Machine) -> Lasting:
         victim.start()
     mend(world)
     yield from calm(world, victim)
+
+
+@fault
+def cut_segments(world: World, victim: Machine) -> Lasting:
+    """A segment is cut short at each of two running replicas."""
+    for node in world.at_hand():
+        for file in node.segments()[:2][-1:]:
+            world.say(f"{file} is cut short")
+            os.truncate(file, world.chance.randrange(file.stat().st_size))
+    yield Promise.ONE_COPY
 
 
 @fault

@@ -136,17 +136,23 @@ def expect_service(world: World, promise: Promise) -> None:
     expect_lock(world, promise)
 
 
-def expect_copies(world: World, promise: Promise) -> None:
-    """Each replica, the mirror and the following readers have the whole log."""
+def expect_readers(world: World, promise: Promise) -> None:
+    """The mirror and the following readers have the whole log."""
     owed = world.main.owed()
-    for node in world.nodes:
-        expect_entries(owed, promise, f"replica {node}", *CLIENT, "--replica", node)
     if world.mirror:
         expect_entries(owed, promise, "the mirror", "--config", "mirrors/client/client.toml")
     for reader in world.readers:
         since = {at: line for at, line in owed.items() if at >= reader.first}
         if not within(PAUSE_S, lambda: not difference(since, reader.output.read_text())):
             raise Breach(promise, f"a reader {difference(since, reader.output.read_text())}")
+
+
+def expect_copies(world: World, promise: Promise) -> None:
+    """Each replica and each reader has the whole log."""
+    owed = world.main.owed()
+    for node in world.nodes:
+        expect_entries(owed, promise, f"replica {node}", *CLIENT, "--replica", node)
+    expect_readers(world, promise)
     world.everywhere = world.main.last()
 
 

@@ -23,13 +23,22 @@ def publish_names(known: bool) -> None:
     Path("hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
 
 
+def look_names_up_in(sources: str) -> None:
+    """No machine runs a name server, so `dns` fails at once unless its packets are dropped."""
+    file = Path("nsswitch.conf")
+    file.touch()
+    with file.open("r+") as opened:  # a lookup must not find it empty
+        opened.write(f"passwd: files\ngroup: files\nhosts: {sources:20}\n")
+
+
 def make_switch() -> None:
     """The caller's own namespace becomes the machine of the operator and of the clients."""
     must("ip", "link", "add", "switch", "address", "02:78:00:00:00:09", "up", "type", "bridge")
     must("ip", "address", "add", f"{address_of(9)}/24", "dev", "switch")
     publish_names(True)
-    Path("nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files\n")
-    for name in ("hosts", "nsswitch.conf"):
+    look_names_up_in("files")
+    Path("resolv.conf").write_text("nameserver 127.0.0.1\noptions attempts:1\n")
+    for name in ("hosts", "nsswitch.conf", "resolv.conf"):
         must("mount", "--bind", name, f"/etc/{name}")
 
 
@@ -79,7 +88,10 @@ class Machine:
         (self.home / "clock.new").replace(self.home / "clock")
 
     def drop_packets_from(self, others: list["Machine"]) -> None:
-        rules = "".join(f"ip saddr {address_of(other.number)} drop;" for other in others)
+        self.drop_packets([f"ip saddr {address_of(other.number)}" for other in others])
+
+    def drop_packets(self, matches: list[str]) -> None:
+        rules = "".join(f"{match} drop;" for match in matches)
         must(*self.inside, "nft", "flush ruleset; table ip faults {"
              f" chain input {{ type filter hook input priority 0; {rules} }}; }}")
 

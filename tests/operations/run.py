@@ -87,6 +87,7 @@ def take(world: World, step: Step, result: Result) -> None:
     of_chore = next(chore, None)
     promise = of_chore or promise
     judge.expect_appends(world, promise, 20)
+    judge.expect_readers(world, promise)
     world.say("the fault passes")
     world.struck = []
     next(fault, None)
