@@ -108,7 +108,7 @@ TEST_F(MirrorCommands_R57, MirrorLeavesASourceThatWasRemoved) {
   pause_ms(1000);  // the leader still sends to a replica that has just left
   ASSERT_EQ(replicas.append("one\n").exit, 0);
   for (size_t i = 0; i < kMirrors; ++i)
-    EXPECT_TRUE(eventually([&] {
+    ASSERT_TRUE(eventually([&] {
       return run({"read", "--config", file(i)}).output == "one\n";
     })) << i;
 }

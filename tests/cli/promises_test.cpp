@@ -68,7 +68,7 @@ TEST_F(Promises, RegionFilesThatAreCutShortAreWrittenAnew) {
   const auto bytes = fs::file_size(region(1));
   for (int id = 1; id <= 3; ++id) fs::resize_file(region(id), 0);
   for (int id = 1; id <= 3; ++id)
-    EXPECT_TRUE(eventually([&] { return fs::file_size(region(id)) == bytes; }));
+    ASSERT_TRUE(eventually([&] { return fs::file_size(region(id)) == bytes; }));
   replicas_.stop();
   expect_all_after_a_start();
 }
@@ -140,7 +140,7 @@ TEST_F(Promises, NoSlipLosesTheQuorum) {
     return replicas_({"member", "list", "--json"}).output.find(R"("suspected":true)") !=
            std::string::npos;
   }));
-  EXPECT_THAT(replicas_({"member", "remove", "--replica", "2"}).errors,
+  ASSERT_THAT(replicas_({"member", "remove", "--replica", "2", "--timeout", "10"}).errors,
               HasSubstr("would stop the log"));
   EXPECT_EQ(replicas_.append("more\n").exit, 0);
 }
