@@ -58,8 +58,8 @@ Result<std::optional<archive::StoredArchive>> archive_before(const engine::Copie
       return fail(
           Code::damaged,
           formatted("the archive in {} lacks entry {}: wait until the replica has fetched it "
-                    "(caisson status), back up another replica, or copy only its ring, with "
-                    "--without-archive",
+                    "(caisson status), back up another replica, or, if it has a ring, copy only "
+                    "that, with --without-archive",
                     directory, lacks_through));
     }
     std::this_thread::sleep_for(kLookPause);

@@ -64,6 +64,7 @@ class EngineImpl {
   // Its `logs` and `peers` are those of the start.
   const EngineOptions& options() const { return options_; }
   const LogTable& logs() const { return logs_; }
+  const HealthKeeper& health_keeper() const { return *health_; }
   ClientContext& forwarding() const { return *forwarding_; }
   Fabric& fabric() const { return *fabric_; }
   bool closed() const { return closed_.load(std::memory_order_acquire); }

@@ -41,9 +41,10 @@ void HealthKeeper::describe(monitoring::NodeStatus& status) const {
   status.ready = ready_ && !status.closed;
 }
 
-bool HealthKeeper::stands_still(const std::string& log) const {
+HealthKeeper::Standing HealthKeeper::standing(const std::string& log) const {
   const std::lock_guard lock(mutex_);
-  return standing_.contains(log);
+  const auto found = standings_.find(log);
+  return found != standings_.end() ? found->second : Standing{};
 }
 
 void HealthKeeper::on_frame(ReplicaId from, const std::string& frame) {
@@ -91,16 +92,18 @@ health::Report HealthKeeper::look() {
     }
   }
   const bool ready = health::is_ready(evidence, health, status.replica);
-  std::set<std::string> standing;
+  std::map<std::string, Standing> standings;
   for (const monitoring::LogStatus& log : status.logs) {
-    if (standstills_[log.name].look(evidence, status.replica, log.name, log.marks.committed,
-                                    monotonic_ms()))
-      standing.insert(log.name);
+    const bool still = standstills_[log.name].look(evidence, status.replica, log.name,
+                                                   log.marks.committed, monotonic_ms());
+    const health::LogReport* const lead = health::newest_lead(evidence, log.name);
+    standings[log.name] =
+        lead != nullptr ? Standing{still, lead->leader, lead->term} : Standing{still};
   }
   const std::lock_guard lock(mutex_);
   health_ = std::move(health);
   ready_ = ready;
-  standing_ = std::move(standing);
+  standings_ = std::move(standings);
   return own;
 }
 

@@ -8,7 +8,6 @@
 #include <atomic>
 #include <functional>
 #include <mutex>
-#include <set>
 
 #include "core/engine/engine_housekeeper.hpp"
 #include "core/health/journal.hpp"
@@ -20,6 +19,13 @@ namespace caisson::engine {
 
 class HealthKeeper {
  public:
+  // Of this node in one log; see core/health/standstill.hpp.
+  struct Standing {
+    bool still = false;
+    ReplicaId leader{};  // of the highest term in the reports
+    Term term{};
+  };
+
   // `housekeeper` stays until the links have stopped.
   HealthKeeper(std::function<monitoring::NodeStatus()> status, Housekeeper& housekeeper);
 
@@ -27,7 +33,7 @@ class HealthKeeper {
   void start(Links& links);
   // Adds the judgement, and when each peer was last heard.
   void describe(monitoring::NodeStatus& status) const;
-  bool stands_still(const std::string& log) const;  // see health::Standstill
+  Standing standing(const std::string& log) const;
 
   // ---- The thread of the links ----
   void on_frame(ReplicaId from, const std::string& frame);
@@ -54,7 +60,7 @@ class HealthKeeper {
   // Guarded by mutex_, and written only by the thread of the links.
   health::Health health_{std::string(health::kRed), {}, {}};
   bool ready_ = false;
-  std::set<std::string> standing_;
+  std::map<std::string, Standing> standings_;
 };
 
 }  // namespace caisson::engine

@@ -28,7 +28,7 @@ class ReplicaSource final : public feed::Source {
   }
   feed::News news() const override {
     const ReplicaId leader =
-        health_.stands_still(name()) ? ReplicaId{} : log_.conditions().present().leader;
+        health_.standing(name()).still ? ReplicaId{} : log_.conditions().present().leader;
     const LogRights& rights = log_.options().rights;
     std::vector<std::string> readers = rights.readers;
     readers.insert(readers.end(), rights.operators.begin(), rights.operators.end());

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Notices that a replica gets no entries, although it may still name a leader: it was removed, is
-// cut off, or has a disk that hangs. Mirrors must not take its log for a quiet one (R70).
+// What a replica learns about itself only from the reports of others. It may still name a leader,
+// or itself, although it was removed, is cut off, or waits for a disk. Clients and mirrors must not
+// take its log for a quiet one (R70).
 #pragma once
 
 #include "core/health/judge.hpp"
 
 namespace caisson::health {
+
+// The report of the node that leads `log` in the highest term; null: none says that it leads.
+const LogReport* newest_lead(const Evidence& evidence, const std::string& log);
 
 class Standstill {
  public:

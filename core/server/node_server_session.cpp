@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "core/client/advice.hpp"
 #include "core/client/status_json.hpp"
+#include "core/engine/health_keeper.hpp"
 
 namespace caisson::engine {
 
@@ -140,7 +141,12 @@ bool ServerSession::crowded(uint64_t request) {
 }
 
 client::LogOpened ServerSession::describe(const LogImpl& log) const {
-  const Leadership leadership = log.leadership();
+  Leadership leadership = log.leadership();
+  // A poller that waits for a disk does not learn that it was deposed, and would hold its clients.
+  if (const auto newest = engine_.health_keeper().standing(log.name());
+      leadership.is_self && newest.term > leadership.term) {
+    leadership = {newest.leader, newest.term, false};
+  }
   client::LogDetails details{
       true, batch_bytes_max(log),      log.marks(), log.members(), log.standbys(),
       {},   log.conditions().present()};

@@ -305,6 +305,27 @@ TEST_F(Promises, ReaderOutlastsTheRegionOfItsLeader) {
   EXPECT_EQ(replicas_({"cluster", "kill", "--replica", std::to_string(leader)}).exit, 0);
 }
 
+TEST_F(Promises, ClientsLeaveADeposedLeaderWhosePollerWaitsForItsDisk) {
+  const fs::path hold = replicas_.scratch() / "hold";
+  const auto library = fs::read_symlink("/proc/self/exe").replace_filename("libheld_flush.so");
+  ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "1"}).exit, 0);
+  ASSERT_EQ(run_other({"/usr/bin/env", "LD_PRELOAD=" + library.string(),
+                       "CAISSON_TEST_HOLD_FLUSHES=" + hold.string(), program(), "cluster", "start",
+                       "--dir", replicas_.directory()})
+                .exit,
+            0);
+  ASSERT_TRUE(eventually([&] { return replicas_({"leader", "transfer", "--to", "1"}).exit == 0; }));
+  const fs::path seen = replicas_.scratch() / "seen";
+  const Background reader({"read", "--follow", "--dir", replicas_.directory()}, "", seen);
+  ASSERT_TRUE(eventually([&] { return read_file(seen) == lines_; }));
+  write_file(hold, "");
+  // The promise for the other log holds up the poller of both.
+  (void)replicas_({"leader", "transfer", "--log", "map", "--to", "2", "--timeout", "2"});
+  EXPECT_EQ(replicas_({"append", "--timeout", std::to_string(patient(15U))}, "more\n").exit, 0);
+  EXPECT_TRUE(eventually([&] { return read_file(seen) == lines_ + "more\n"; }, 10'000));
+  fs::remove(hold);
+}
+
 TEST_F(Promises, StaleSurvivorGivesWayToOneThatAnswers) {
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
   ASSERT_EQ(replicas_.append(some_lines(20'000, 2)).exit, 0);  // it loses its vote

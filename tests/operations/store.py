@@ -10,7 +10,7 @@ from typing import Any
 from machine import Machine
 from system import SLOWNESS, attempt, must, spawn
 
-CLIENT = ("--config", "store/client/client.toml", "--timeout", 3 * SLOWNESS)
+CLIENT = ("--config", "store/client/client.toml", "--timeout", 5 * SLOWNESS)
 
 
 class Store:

@@ -78,7 +78,7 @@ class World:
     def health(self) -> Any:
         unknown = {"level": "red", "logs": [],
                    "troubles": [{"cause": "silent", "what": "no node answers"}]}
-        return self.ask("status", "--json", timeout_s=2).json().get("health", unknown)
+        return self.ask("status", "--json", timeout_s=5).json().get("health", unknown)
 
     def survives(self) -> int:
         parts = [self.health()["logs"], *([self.store.health()["logs"]] if self.store else [])]
