@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <system_error>
 
 #include "base/own_thread.hpp"
@@ -33,15 +34,28 @@ struct LookupAnswer {
     found = std::move(result);
     (void)::eventfd_write(event, 1);  // it fails only if the counter overflows
   }
-  Result<Endpoints> take() {
+  std::optional<Result<Endpoints>> take() {
     const std::lock_guard lock(mutex);
     return std::move(found);
   }
 
   const int event = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   std::mutex mutex;
-  Result<Endpoints> found;  // guarded by mutex
+  std::optional<Result<Endpoints>> found;  // guarded by mutex
 };
+
+// asio may end a wait for the event of a closed descriptor, whose state it has reused.
+void await_answer(asio::posix::stream_descriptor& event, std::shared_ptr<LookupAnswer> answer,
+                  NameLookup::Done done) {
+  event.async_wait(asio::posix::stream_descriptor::wait_read,
+                   [&event, answer = std::move(answer),
+                    done = std::move(done)](const asio::error_code& cancelled) {
+                     if (cancelled) return;
+                     auto found = answer->take();
+                     if (!found.has_value()) return await_answer(event, answer, done);
+                     done(std::move(*found));
+                   });
+}
 
 struct LastAnswers {
   // It is only tried, because a fork may have copied it in the locked state.
@@ -103,10 +117,7 @@ Result<void> NameLookup::start(FindAddresses find, const std::string& host, uint
   } catch (const std::system_error& refused) {
     return lookup_failed(host, refused.what());
   }
-  finished_.async_wait(asio::posix::stream_descriptor::wait_read,
-                       [answer, done = std::move(done)](const asio::error_code& cancelled) {
-                         if (!cancelled) done(answer->take());
-                       });
+  await_answer(finished_, answer, std::move(done));
   return {};
 }
 

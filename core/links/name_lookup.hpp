@@ -32,6 +32,7 @@ class NameLookup {
   explicit NameLookup(asio::io_context& io) : finished_(io) {}
 
   // Calls `done` once, later. After cancel(), it calls it only if the answer was already due.
+  // This object has to stay as long as the io_context holds `done`.
   // io: the process has no thread or no descriptor left.
   Result<void> start(FindAddresses find, const std::string& host, uint16_t port, Done done);
   void cancel();
