@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a replica learns about itself only from the reports of others. It may still name a leader,
+// A replica learns these things only from the reports of others. It may still name a leader,
 // or itself, although it was removed, is cut off, or waits for a disk. Clients and mirrors must not
 // take its log for a quiet one (R70).
 #pragma once

@@ -67,8 +67,12 @@ class Promises : public testing::Test {
 TEST_F(Promises, RegionFilesThatAreCutShortAreWrittenAnew) {
   const auto bytes = fs::file_size(region(1));
   for (int id = 1; id <= 3; ++id) fs::resize_file(region(id), 0);
-  for (int id = 1; id <= 3; ++id)
-    ASSERT_TRUE(eventually([&] { return fs::file_size(region(id)) == bytes; }));
+  // An ordinary flush may give a file its size back, too.
+  for (int id = 1; id <= 3; ++id) {
+    ASSERT_TRUE(eventually(
+        [&] { return read_file(home(id) / "log").find("written anew") != std::string::npos; }));
+    EXPECT_EQ(fs::file_size(region(id)), bytes);
+  }
   replicas_.stop();
   expect_all_after_a_start();
 }
@@ -315,9 +319,11 @@ TEST_F(Promises, ClientsLeaveADeposedLeaderWhosePollerWaitsForItsDisk) {
                 .exit,
             0);
   ASSERT_TRUE(eventually([&] { return replicas_({"leader", "transfer", "--to", "1"}).exit == 0; }));
+  ASSERT_EQ(replicas_({"leader", "transfer", "--log", "map", "--to", "3"}).exit, 0);
   const fs::path seen = replicas_.scratch() / "seen";
   const Background reader({"read", "--follow", "--dir", replicas_.directory()}, "", seen);
   ASSERT_TRUE(eventually([&] { return read_file(seen) == lines_; }));
+  pause_ms(1000);  // a leader with a flush under way would hand over
   write_file(hold, "");
   // The promise for the other log holds up the poller of both.
   (void)replicas_({"leader", "transfer", "--log", "map", "--to", "2", "--timeout", "2"});
