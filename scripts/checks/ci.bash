@@ -66,6 +66,12 @@ tests_as_init() {
   ((turn != 3)) || CAISSON_TEST_SLOWNESS=2 scripts/test --quiet --setup init -- -R "$crowd"
 }
 
+# Their test runs clusters with the default time limits, which keep no leader in the time that other checks leave.
+installed_packages() {
+  finish packages
+  scripts/package/test "$logs/debs"
+}
+
 small_quickstart() {
   git ls-files -z '*.md' | xargs -0 cat >"$logs/manual"
   scripts/quickstart --rdma "$logs/manual"
@@ -95,11 +101,11 @@ check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush
 check 'campaign' campaign 1 250 100 100
 check "the operator's campaign" operations --minutes 3 --steps 3
 # The packages configure the release build, so nothing else may build there meanwhile.
-start packages scripts/package/test
+DPKG_DEB_COMPRESSOR_LEVEL=0 start packages scripts/package/build "$logs/debs"
 check 'models' finish models
 check "tests under $sanitizer" sanitized_tests
 [[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
-check 'packages' finish packages
+check 'packages' installed_packages
 check 'clang-tidy' finish tidy
 check 'tests on TCP, TLS, disks and archives' tests_as_init
 check 'mutants' mutants
