@@ -11,6 +11,7 @@
 
 #include "base/text.hpp"
 #include "pmem/disk_region.hpp"
+#include "pmem/front_scrubber.hpp"
 #include "pmem/region_format.hpp"
 
 namespace caisson::pmem {
@@ -120,9 +121,7 @@ int DiskRegion::read_salvage() {
     const std::span piece(salvage_ + at, std::min(kReadBytes, bytes - at));
     if (const int error = read_around_faults(layout_.salvage_at + at, piece); error != 0)
       return error;
-    const bool blank =
-        piece[0] == std::byte{0} && std::memcmp(&piece[0], &piece[1], piece.size() - 1) == 0;
-    if (blank) ::madvise(piece.data(), piece.size(), MADV_DONTNEED);
+    if (is_blank(piece)) ::madvise(piece.data(), piece.size(), MADV_DONTNEED);
   }
   return 0;
 }

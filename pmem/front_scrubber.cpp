@@ -14,11 +14,11 @@ namespace {
 constexpr size_t kSalvagePieceBytes = size_t{256} << 10;
 constexpr size_t kBlankPiecesMax = 16;
 
+}  // namespace
+
 bool is_blank(std::span<const std::byte> bytes) {
   return bytes[0] == std::byte{0} && std::memcmp(&bytes[0], &bytes[1], bytes.size() - 1) == 0;
 }
-
-}  // namespace
 
 void FrontScrubber::compare(uint64_t at, std::span<const std::byte> memory,
                             std::vector<Repair>& repairs) {
@@ -27,6 +27,8 @@ void FrontScrubber::compare(uint64_t at, std::span<const std::byte> memory,
   for (size_t i = 0; i < stored.size(); ++i) {
     Repair wanted{{}, at + i * kBlockBytes};
     std::memcpy(wanted.block.data(), &memory[i * kBlockBytes], kBlockBytes);
+    // A block that was unreadable at the start is blank in memory, and the disk has its only copy.
+    if (is_blank(wanted.block)) continue;
     const bool read = readable || disk_.read(wanted.at, stored[i]) == 0;
     if (!read || stored[i] != wanted.block) repairs.push_back(wanted);
   }
@@ -39,13 +41,14 @@ std::vector<FrontScrubber::Repair> FrontScrubber::look(std::span<const std::byte
   // The owner may store meanwhile. As in persistent memory, a store may last before it is
   // persisted.
   [[maybe_unused]] const UnheldRead unheld;
+  const size_t first = salvage_next_;
   for (size_t blank = 0; blank < kBlankPiecesMax && !salvage.empty(); ++blank) {
     const size_t at = salvage_next_;
     const auto piece = salvage.subspan(at, std::min(kSalvagePieceBytes, salvage.size() - at));
     salvage_next_ = (at + piece.size()) % salvage.size();
-    if (is_blank(piece)) continue;
-    compare(front.size() + at, piece, repairs);
-    break;
+    const bool used = !is_blank(piece);
+    if (used) compare(front.size() + at, piece, repairs);
+    if (used || salvage_next_ == first) break;
   }
   return repairs;
 }

@@ -10,6 +10,9 @@
 
 namespace caisson::pmem {
 
+// `bytes` is not empty.
+bool is_blank(std::span<const std::byte> bytes);
+
 class FrontScrubber {
  public:
   struct alignas(kBlockBytes) Block : std::array<std::byte, kBlockBytes> {};

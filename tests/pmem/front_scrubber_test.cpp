@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "pmem/front_scrubber.hpp"
+
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -38,6 +40,25 @@ TEST(FrontScrubber_R71, SuperblockAndOrphansAreWrittenAgain) {
   region = open();
   EXPECT_TRUE(std::ranges::equal(must(region->read_superblock()), superblock));
   EXPECT_TRUE(std::ranges::equal(region->salvage().subspan(kOrphanAt, orphan.size()), orphan));
+}
+
+TEST(FrontScrubber_R71, BlockThatTheStartCouldNotReadIsLeftAlone) {
+  struct FullDisk final : Disk {
+    int read(uint64_t /*at*/, std::span<std::byte> out) override {
+      std::ranges::fill(out, std::byte{1});
+      return 0;
+    }
+    void begin_flush(std::span<const Write> /*writes*/) override {}
+    bool flush_ended() override { return true; }
+    void await_flush() override {}
+    bool hangs() const override { return false; }
+    int error() const override { return 0; }
+  } disk;
+  std::vector<std::byte> front(kBlockBytes), salvage(2 * kBlockBytes);
+  salvage.back() = std::byte{2};
+  const auto repairs = FrontScrubber(disk).look(front, salvage);
+  ASSERT_EQ(repairs.size(), 1U);
+  EXPECT_EQ(repairs[0].at, 2 * kBlockBytes);
 }
 
 }  // namespace
