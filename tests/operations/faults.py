@@ -261,7 +261,8 @@ def cut_segments(world: World, victim: Machine) -> Lasting:
     for node in world.at_hand():
         for file in node.segments()[:2][-1:]:
             world.say(f"{file} is cut short")
-            os.truncate(file, world.chance.randrange(file.stat().st_size))
+            with contextlib.suppress(FileNotFoundError):  # the node may just have renamed it
+                os.truncate(file, world.chance.randrange(max(1, file.stat().st_size)))
     yield Promise.ONE_COPY
 
 
