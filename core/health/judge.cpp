@@ -2,6 +2,7 @@
 #include "core/health/judge.hpp"
 
 #include "base/text.hpp"
+#include "core/health/standstill.hpp"
 #include "core/health/ways.hpp"
 #include "core/replication/recovery.hpp"
 
@@ -19,16 +20,14 @@ struct Account {
 // highest term that a replica follows, unless that replica has denied it.
 Account account_of(const Evidence& evidence, const std::string& name) {
   Account account{.log = {name, {}, {}, {}}};
-  const LogReport* led = nullptr;
+  const LogReport* const led = newest_lead(evidence, name);
   const LogReport* followed = nullptr;
   for (const Report& report : evidence.reports) {
     const LogReport* const log = report.log(name);
     if (log == nullptr) continue;
     if (log->view >= account.log.view) account.log = *log;
-    const bool leads = log->leader == report.replica;
-    if (!leads && (log->leader == ReplicaId{} || evidence.of(log->leader) != nullptr)) continue;
-    const LogReport*& best = leads ? led : followed;
-    if (best == nullptr || log->term > best->term) best = log;
+    if (log->leader == ReplicaId{} || evidence.of(log->leader) != nullptr) continue;
+    if (followed == nullptr || log->term > followed->term) followed = log;
   }
   if (led != nullptr && (followed == nullptr || led->term >= followed->term)) return {*led, true};
   account.log.leader = followed != nullptr ? followed->leader : ReplicaId{};
