@@ -1,22 +1,41 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/doctor_verbs.hpp"
 
+#include <linux/capability.h>
 #include <linux/magic.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <array>
+
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/sites.hpp"
 #include "core/engine/fabrics/verbs_fabric.hpp"
+#include "core/engine/log_backend.hpp"
 #include "transport/verbs/device.hpp"
+#include "transport/verbs/queue_pair.hpp"
 
 namespace caisson::tools {
+
+namespace {
+
+// Root in a container may lack this capability.
+bool may_lock_without_limit() {
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> own{};
+  return ::syscall(SYS_capget, &header, own.data()) == 0 &&
+         (own[0].effective & CAP_TO_MASK(CAP_IPC_LOCK)) != 0;
+}
+
+}  // namespace
 
 Pinning pinning_here(const std::filesystem::path& directory) {
   Pinning pinning;
   rlimit limit{};
-  if (geteuid() != 0 && getrlimit(RLIMIT_MEMLOCK, &limit) == 0)
+  if (!may_lock_without_limit() && getrlimit(RLIMIT_MEMLOCK, &limit) == 0)
     pinning.limit_bytes = limit.rlim_cur;
   struct statfs system {};
   if (statfs(directory.c_str(), &system) == 0)
@@ -26,9 +45,13 @@ Pinning pinning_here(const std::filesystem::path& directory) {
 
 Finding rings_finding(const EngineOptions& node, const Pinning& pinning) {
   const std::string subject = "rings of this node";
+  // The kernel counts each registration: the node's own, and one or two for each peer of its site.
+  const auto peers =
+      static_cast<uint64_t>((engine::others_of(node) - engine::far_peers_of(node)).count());
+  const uint64_t times = 1 + peers * (node.verbs.relaxed_ordering ? 2 : 1);
   uint64_t bytes = 0;
   for (const LogOptions& log : node.logs) {
-    bytes += log.ring_bytes;
+    bytes += times * log.ring_bytes;
     if (node.persistence == PersistenceMode::disk || !log.device.empty() || pinning.files_in_memory)
       continue;
     return {subject, Finding::Level::warn,
@@ -38,8 +61,9 @@ Finding rings_finding(const EngineOptions& node, const Pinning& pinning) {
   if (bytes < pinning.limit_bytes)
     return {subject, Finding::Level::ok, engine::bytes_text(bytes) + " may be pinned", ""};
   return {subject, Finding::Level::warn,
-          formatted("they take {}, and only {} may be pinned, so the node will not start",
-                    engine::bytes_text(bytes), engine::bytes_text(pinning.limit_bytes)),
+          formatted("they take {}, and only {} may be pinned, so the node will not start (each "
+                    "ring counts {} times)",
+                    engine::bytes_text(bytes), engine::bytes_text(pinning.limit_bytes), times),
           "ulimit -l unlimited, or LimitMEMLOCK=infinity of the systemd unit"};
 }
 
@@ -51,8 +75,9 @@ Finding own_adapter_finding(const VerbsOptions& verbs) {
             device.error().message};
   const transport::verbs::Device& found = **device;
   return {subject, Finding::Level::ok,
-          formatted("{}, port {}, GID {} ({})", found.name(), found.port(), found.gid_index(),
-                    transport::verbs::gid_text(found.address())),
+          formatted("{}, port {}, GID {} ({}), firmware {}; {} bytes travel inline", found.name(),
+                    found.port(), found.gid_index(), transport::verbs::gid_text(found.address()),
+                    found.firmware(), transport::verbs::inline_bytes_of(found)),
           ""};
 }
 

@@ -25,6 +25,9 @@ struct FabricTraits {
   bool events = false;
   // Regions may lie on disks.
   bool disks = false;
+  // An adapter carries the bytes while the poller goes on, and answers within microseconds. Any
+  // thread may post to it. Its commands, which a seal needs, are slow.
+  bool adapter = false;
 };
 
 // In the order of FabricKind.
@@ -34,7 +37,8 @@ inline constexpr std::array kFabrics{
                  .name = "verbs",
                  .one_node_per_machine = true,
                  .events = true,
-                 .disks = true},
+                 .disks = true,
+                 .adapter = true},
     FabricTraits{.kind = FabricKind::dpdk, .name = "dpdk", .needs_peers_poller = true},
     FabricTraits{.kind = FabricKind::tcp,
                  .name = "tcp",

@@ -190,6 +190,10 @@ void read_verbs(Table& table, VerbsOptions& verbs) {
     verbs.gid_index = static_cast<int>(std::min(gid_index, kGidIndexMax + 1));
   }
   table.number("traffic_class", verbs.traffic_class, 0, kTrafficClassMax);
+  table.number("service_level", verbs.service_level, 0, kServiceLevelMax);
+  table.number("pkey", verbs.pkey, 0, kPartitionKeyMax);
+  table.flag("post_singly", verbs.post_singly);
+  table.flag("relaxed_ordering", verbs.relaxed_ordering);
   table.flag("past_caches", verbs.past_caches);
   table.choice("persists_by", verbs.persists_by,
                {RemotePersistence::automatic, RemotePersistence::flush,

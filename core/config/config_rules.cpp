@@ -235,6 +235,15 @@ Found check_verbs(const EngineOptions& options) {
         formatted("{} is no GID's index: use 0 to {}, or leave it out (show_gids lists them)",
                   verbs.gid_index, kGidIndexMax));
   }
+  if (verbs.service_level > kServiceLevelMax) {
+    return violation("verbs.service_level",
+                     formatted("{} is none: use 0 to {}", verbs.service_level, kServiceLevelMax));
+  }
+  if (verbs.pkey > kPartitionKeyMax) {
+    return violation(
+        "verbs.pkey",
+        formatted("{} is no key of a partition: use 0x1 to 0xffff, or leave it out", verbs.pkey));
+  }
   if (verbs.traffic_class > kTrafficClassMax) {
     return violation("verbs.traffic_class",
                      formatted("{} is none: use 0 to {}, four times the DSCP", verbs.traffic_class,

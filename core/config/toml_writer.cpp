@@ -50,6 +50,10 @@ void write_verbs(std::ostream& out, const VerbsOptions& verbs) {
   if (verbs.traffic_class != 0) {
     out << "traffic_class = " << verbs.traffic_class << "\n";
   }
+  if (verbs.service_level != 0) out << "service_level = " << verbs.service_level << "\n";
+  if (verbs.pkey != 0) out << "pkey = 0x" << std::hex << verbs.pkey << std::dec << "\n";
+  if (verbs.post_singly) out << "post_singly = true\n";
+  if (verbs.relaxed_ordering) out << "relaxed_ordering = true\n";
   if (verbs.past_caches) out << "past_caches = true\n";
   if (verbs.persists_by != RemotePersistence::automatic) {
     out << "persists_by = " << toml_string(name(verbs.persists_by)) << "\n";

@@ -205,9 +205,11 @@ bool AppenderImpl::submit_in_borrowed_turn(replication::Payload payload, uint64_
                                            const How& how, Completion* now) {
   bool taken = false;
   poller_.borrow_turn(log_, [&] {
+    if (!lane_->clear()) log_.turn(poller_.now_ns());  // or all later appends would queue up, too
     taken = lane_->clear() && !log_.holds_appends_back() &&
             submit_here(payload, tag, how, now) == Code::ok;
-    return now != nullptr && now->code == Code::ok;
+    // A poller that stands by goes on with an append for which the caller does not wait.
+    return now != nullptr ? now->code == Code::ok : taken && !poller_.thrifty();
   });
   return taken;
 }
@@ -224,7 +226,8 @@ inline Code AppenderImpl::take(replication::Payload payload, uint64_t tag, const
   if (log_.leading() == Term{}) return Code::not_leader;
   // A turn costs more than the copy of a short payload, unless the caller needs one anyway.
   const bool worth_a_turn = how.waits || payload.size() >= kWorthATurnBytes;
-  if (worth_a_turn && submit_in_borrowed_turn(payload, tag, how, now)) return Code::ok;
+  past_the_lane_ = worth_a_turn && submit_in_borrowed_turn(payload, tag, how, now);
+  if (past_the_lane_) return Code::ok;
   const size_t bytes = payload.size() + how.name.size();
   if (!lane_->fits(1, Lane::ring_bytes_of(bytes))) return Code::again;
   LaneRecord one = record(tag, how, next_sequence_, bytes);
@@ -304,6 +307,7 @@ Code AppenderImpl::append_batch_async(std::span<const std::span<const std::byte>
   }
   lane_->publish();
   poller_.wake_sleeper();
+  past_the_lane_ = false;
   took(payloads.size());
   return Code::ok;
 }
@@ -335,13 +339,17 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
   };
   while (count < out.size() && lane_->pop_some(out.size() - count, take) != 0) {
   }
+  // A poller with its own core empties the lane while this thread fills it, which is faster.
+  if (count == 0 && past_the_lane_ && !poller_.thrifty() && lane_->unfinished() != 0 &&
+      poller_.borrow_turn(log_))
+    lane_->pop_some(out.size(), take);
   return count;
 }
 
 size_t AppenderImpl::completions_wait(std::span<Completion> out, uint64_t timeout_ns) {
   size_t count = 0;
   const auto taken = [&] {
-    if (!inline_ && lane_->waits_for_a_turn()) poller_.borrow_turn(log_);
+    if (poller_.thrifty() && lane_->waits_for_a_turn()) poller_.borrow_turn(log_);
     return out.empty() || (count = completions(out)) != 0;
   };
   (void)log_.await(taken, clock_.deadline_ns(timeout_ns));
@@ -398,7 +406,7 @@ Completion AppenderImpl::await(uint32_t ticket) {
   const auto resolved = [&] {
     if (turn_for(ticket, result)) return true;
     // A poller that was awake may have begun its nap without this append.
-    borrowed = borrowed || poller_.borrow_turn(log_);
+    borrowed = (borrowed && poller_.thrifty()) || poller_.borrow_turn(log_);
     return false;
   };
   // The lane ends the append at its deadline, so the wait needs no deadline.

@@ -137,9 +137,10 @@ class AppenderImpl final : public AnyAppender {
   const uint32_t outstanding_max_;
   const std::shared_ptr<Lane> lane_;
   uint64_t next_sequence_ = 1;
-  bool doubtful_ = false;  // a completion was not ok, so the numbering may have to go back
-  bool fresh_ = false;     // the numbering went back, and the next entry tells the poller
-  bool lost_ = false;      // acknowledged entries are not in the log, so the stream has ended
+  bool doubtful_ = false;       // a completion was not ok, so the numbering may have to go back
+  bool past_the_lane_ = false;  // the last append has entered the log in a borrowed turn
+  bool fresh_ = false;          // the numbering went back, and the next entry tells the poller
+  bool lost_ = false;           // acknowledged entries are not in the log, so the stream has ended
   std::vector<Apology> apologies_;
   uint32_t appends_ = 0;  // synchronous appends with an inline poller
   // Completions of other appends that a synchronous append received while it waited. A ring.

@@ -111,6 +111,7 @@ Result<void> EngineImpl::make_pollers() {
   auto placement = topology_->place(near_part_of(options_), adapter_site_);
   if (!placement) return tl::unexpected(placement.error());
   placement_ = std::move(*placement);
+  fault_hooks().place(placement_);
   if (!placement_.warning.empty()) housekeeper_->say(true, placement_.warning);
   // The node's heartbeat waits for every poller, so a poller without a log would only delay it.
   placement_.seats.resize(std::clamp<size_t>(options_.logs.size(), 1, placement_.seats.size()));
@@ -138,6 +139,8 @@ Result<void> EngineImpl::make_pollers() {
     poller.alone = count == 1;
     poller.runs_inline = options_.inline_poller;
     poller.core = placement_.seats[i].core;
+    poller.keeps_turn = (poller.core >= 0 && !options_.poller_cores.empty()) ||
+                        options_.persistence == PersistenceMode::disk;
     poller.idle = options_.idle;
     poller.spin_ns = options_.spin_us * 1000;
     poller.priority = options_.poller_priority;

@@ -65,6 +65,14 @@ void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOp
     replica.reseal_ns = replica.retry_ns;
     replica.commit_idle_ns = 0;  // the fabric holds a commit cell back itself
   }
+  if (transport::traits_of(options.fabric).adapter) {
+    replica.seal_doublings = 4;
+    // On a disk, an early batch would take a flush for itself, and no commit comes so soon.
+    if (options.persistence != PersistenceMode::disk) {
+      replica.stream_bytes = uint64_t{64} << 10;
+      replica.commit_looks = 256;  // about 10 µs
+    }
+  }
   if (options.persistence == PersistenceMode::disk) {
     replica.cursor_persist_idle_ns = kDiskCursorNs;  // a cursor takes two flushes there
     replica.proves_reads = false;  // a poller that reads its peers' rings flushes nothing meanwhile

@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "core/control/messages.hpp"
+#include "pmem/disk.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
 
@@ -21,6 +22,7 @@ namespace caisson::engine {
 
 class DirectMessageHandler;
 class LinksHandler;
+struct Placement;
 
 enum class RegionUse : uint8_t {
   replica,   // the region of a replica that is about to run
@@ -35,6 +37,7 @@ class FaultHooks {
   virtual std::unique_ptr<pmem::Region> region(std::unique_ptr<pmem::Region> made, RegionUse) {
     return made;
   }
+  virtual std::unique_ptr<pmem::Disk> disk(std::unique_ptr<pmem::Disk> made) { return made; }
   // `region` is the one that region() returned for the same log. It outlives the endpoint.
   virtual std::unique_ptr<transport::Endpoint> endpoint(std::unique_ptr<transport::Endpoint> made,
                                                         const pmem::Region&) {
@@ -50,6 +53,8 @@ class FaultHooks {
   virtual std::unique_ptr<control::Outbox> outbox(std::unique_ptr<control::Outbox> made) {
     return made;
   }
+  // May seat the pollers as another machine would.
+  virtual void place(Placement& /*chosen*/) {}
   // The carrier of one poller. The returned one exists as long as the hooks.
   virtual transport::message::Carrier& carrier(transport::message::Carrier& made) { return made; }
   // `to` is the engine, which takes direct messages and those of links. The returned handler exists

@@ -26,7 +26,7 @@ uint32_t Intake::serve(uint64_t now_ns) {
 
 uint32_t Intake::drain(Lane& lane) {
   uint32_t handled = 0;
-  while (handled < kDrainedPerTurn) {
+  for (uint64_t bytes = 0; handled < kDrainedPerTurn && bytes < kDrainedBytesPerTurn;) {
     const LaneRecord* const record = lane.front();
     if (record == nullptr) break;
     const uint32_t count = submit_front(lane, *record);
@@ -36,6 +36,7 @@ uint32_t Intake::drain(Lane& lane) {
       break;
     }
     handled += count;
+    for (const auto payload : std::span(payloads_).first(count)) bytes += payload.size();
   }
   if (handled != 0) lane.release();
   return handled;

@@ -19,6 +19,7 @@ class Intake {
  public:
   // The most entries taken from one lane in a turn, so that all lanes are served.
   static constexpr uint32_t kDrainedPerTurn = 256;
+  static constexpr uint64_t kDrainedBytesPerTurn = uint64_t{1} << 20;
 
   Intake(replication::Replica& replica, Openings& openings)
       : replica_(replica), openings_(openings) {}
@@ -28,6 +29,7 @@ class Intake {
   // Each returns the number of appends that it has handled.
   uint32_t serve(uint64_t now_ns);
   uint32_t resolve();
+  size_t lanes() const { return active_.size(); }
   // No append waits in a lane.
   bool calm();
   // An append has found no room in the last turn.

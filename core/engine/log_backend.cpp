@@ -235,7 +235,7 @@ Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOpti
   pmem::DiskFile& disk = **opened;
   if (const auto alike = expect_geometry_as_created(log, disk.file().geometry()); !alike)
     return tl::unexpected(alike.error());
-  auto region = pmem::DiskRegion::open(std::move(*opened), disk.layout(), path);
+  auto region = pmem::DiskRegion::open(fault_hooks().disk(std::move(*opened)), disk.layout(), path);
   if (!region) return tl::unexpected(region.error());
   if (const size_t blocks = (*region)->unreadable_blocks(); blocks != 0)
     warn(formatted("{} blocks of {} cannot be read, and count as corrupt: look after the disk",

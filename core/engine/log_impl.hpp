@@ -20,6 +20,7 @@
 #include "core/engine/memory_mark.hpp"
 #include "core/engine/reader_holds.hpp"
 #include "core/engine/reporter.hpp"
+#include "core/engine/seal_echoes.hpp"
 #include "core/engine/stage_watch.hpp"
 #include "core/feed/roster.hpp"
 #include "core/log/superblock_format.hpp"
@@ -193,6 +194,8 @@ class LogImpl {
   bool can_pause(uint64_t now_ns, uint64_t span_ns);
   // An append has found no room in the last turn, and no other one may overtake it.
   bool holds_appends_back() const { return intake_.held_back(); }
+  bool has_one_appender() const { return intake_.lanes() == 1; }
+  SealEchoes& seal_echoes() { return seal_echoes_; }
   void note_condition() { reporter_.note_condition(); }
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns);
   void close(uint64_t now_ns);
@@ -256,6 +259,7 @@ class LogImpl {
   Openings openings_;
   Intake intake_{*replica_, openings_};
   StageWatch stages_;  // but for its times, which all read
+  SealEchoes seal_echoes_;
   std::vector<ReadingPoint> reading_;
   uint64_t read_tag_ = 0;
   uint64_t holds_ns_ = 0;

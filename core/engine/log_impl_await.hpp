@@ -17,7 +17,7 @@ Code LogImpl::await(Done&& done, uint64_t deadline_ns, Wait wait) const {
     if (poller_.runs_inline()) {
       const bool worked = poller_.turn() != 0;
       if (worked || worked_ns == 0) worked_ns = poller_.now_ns();
-      if (!worked && !poller_.spins_for_frames(poller_.now_ns() - worked_ns)) give_way();
+      if (!worked && !poller_.spins_for_peers(poller_.now_ns() - worked_ns)) give_way();
       if (poller_.now_ns() >= deadline_ns) return done() ? Code::ok : Code::timed_out;
     } else {
       expect_entries();

@@ -35,6 +35,13 @@ uint64_t detection_interval_ns(const control::FailureDetectorOptions& options) {
       {kDetectionIntervalMaxNs, options.suspect_after_ns / 8, options.link_hint_ns / 8});
 }
 
+// A commit over an adapter needs a later turn, which only a poller with its own core takes in time.
+bool lends_turns(const Fabric& fabric, const PollerOptions& options) {
+  return (fabric.traits().shared_memory || (fabric.traits().adapter && options.core >= 0)) &&
+         !options.runs_inline && !options.keeps_turn && options.idle == Idle::adaptive &&
+         options.priority == 0;
+}
+
 bool needs_bell(const Fabric& fabric, const PollerOptions& options) {
   return (fabric.traits().sockets || fabric.traits().events) && !options.runs_inline;
 }
@@ -58,8 +65,8 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric,
                std::unique_ptr<transport::Heartbeats> heartbeats)
     : options_(options),
       fabric_(fabric),
-      thrifty_(fabric.traits().shared_memory && !options.runs_inline && options.core < 0 &&
-               options.idle == Idle::adaptive && options.priority == 0),
+      lender_(lends_turns(fabric, options)),
+      thrifty_(lender_ && options.core < 0),
       sockets_(fabric.traits().sockets),
       bell_(needs_bell(fabric, options) ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1),
       clock_(Clock::instance()),
@@ -143,6 +150,7 @@ uint32_t Poller::turn() {
   if (mail) work += mailbox_.run(now_ns);
   for (LogImpl* const log : logs_) work += log->turn(now_ns);
   if (gather) outgoing_.end();
+  if (mail) mail_round_.store(mail_round() + 1, std::memory_order_relaxed);
   unannounced_writes_ |= work != 0;
   alerted_ |= mail || direct;
   if (waiting_room_.calls()) {

@@ -67,6 +67,7 @@ struct PollerOptions {
   ReplicaId self;
   transport::ReplicaSet peers;  // without self
   transport::ReplicaSet far{};  // those at other sites
+  bool keeps_turn = false;      // the user has pinned it, or its appends wait for disks anyway
 };
 
 // The one peer of `live` whose death ends a sleep of node `self`: the one with the next lower id,
@@ -120,6 +121,8 @@ class Poller {
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
   uint64_t borrowed_turns() const { return borrowed_turns_.load(std::memory_order_relaxed); }
+  // Grows after each turn with mail, once the replies have left.
+  uint64_t mail_round() const { return mail_round_.load(std::memory_order_relaxed); }
   // The time since its last turn began, or since the moment that note_alive() has named.
   uint64_t still_ns() const {
     const uint64_t alive_ns =
@@ -147,11 +150,11 @@ class Poller {
   // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
   bool thrifty() const { return thrifty_; }
   // For a thread that appends: runs `first`, and then turns of `log`, on that thread, if the poller
-  // is thrifty and sleeps. False: the caller has to wake the poller instead.
+  // lends its turn. False: the caller has to wake the poller instead.
   // `first` returns true if it has left nothing to do.
   template <class First>
   bool borrow_turn(LogImpl& log, First&& first) {
-    if (!thrifty_) return false;
+    if (!may_lend_.load(std::memory_order_relaxed)) return false;
     const auto work = [&] {
       look_at_clock();
       run_borrowed(log, first());
@@ -206,11 +209,15 @@ class Poller {
   void add(EndpointExchange& exchange) { exchanges_.push_back(&exchange); }
   void remove(LogImpl& log) { std::erase(logs_, &log); }
   void remove(EndpointExchange& exchange) { std::erase(exchanges_, &exchange); }
-  // True if a call that has waited so long keeps its core. With frames every append waits, and
+  // True if a call that has waited so long keeps its core. On a network every append waits, and
   // would otherwise make a system call.
-  bool spins_for_frames(uint64_t idle_ns) const {
-    return fabric_.traits().needs_peers_poller &&
+  bool spins_for_peers(uint64_t idle_ns) const {
+    return !fabric_.traits().shared_memory &&
            (options_.idle == Idle::busy || idle_ns < options_.spin_ns);
+  }
+  // The seals of many logs may keep an adapter busy for longer than a suspicious silence.
+  void beat_between_commands() {
+    if (fabric_.traits().adapter) heartbeats_->beat();
   }
   // For a thread whose appends need no turn: true if the rest of the work has waited long enough.
   bool turn_due() const {
@@ -245,6 +252,7 @@ class Poller {
 
   const PollerOptions options_;
   Fabric& fabric_;
+  const bool lender_;  // it lends its turn, at least at times
   const bool thrifty_;
   const bool sockets_;
   const int bell_;  // an eventfd that ends a wait for the fabric's news; else -1
@@ -254,6 +262,7 @@ class Poller {
   const uint64_t detection_interval_ns_;
   uint64_t now_ns_ = 0;
   std::atomic<uint64_t> turned_ns_{0};
+  std::atomic<uint64_t> borrowed_turns_{0};
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
   std::function<void(ReplicaId)> tell_silence_ = [](ReplicaId) {};
@@ -268,6 +277,8 @@ class Poller {
   bool alerted_ = false;  // by mail or by a suspicion, since the Idler has last looked
   alignas(kCacheLineBytes) std::atomic<bool> awaited_{false};  // see await_entries()
   std::atomic<uint64_t> lends_until_ns_{0};
+  std::atomic<bool> may_lend_{thrifty_};
+  std::atomic<uint64_t> unheard_in_turn_{0};  // turned_ns_, when a borrower last waited in vain
   TurnLoan loan_;
   Mailbox mailbox_;
   WaitingRoom waiting_room_;
@@ -283,7 +294,7 @@ class Poller {
   std::atomic<int> running_on_{-1};
   std::atomic<uint64_t> turns_{0};
   std::atomic<uint64_t> naps_{0};
-  std::atomic<uint64_t> borrowed_turns_{0};
+  std::atomic<uint64_t> mail_round_{1};
   bool has_thread_ = false;  // constant after start()
   std::thread thread_;
 };

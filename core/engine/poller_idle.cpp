@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The thread of a poller. It takes turns, and makes the pauses that the idle policy asks for.
 //
-// On a shared core, each wait and each wake-up costs other threads many times as much as an append.
-// A thrifty poller therefore lends its turn to threads that wait for their appends, and looks often
-// only while a thread or a peer waits for it.
+// A thread that waits for its appends runs the turn itself, unless the poller has to keep it. On a
+// shared core, each wake-up costs other threads many times as much as an append. The poller is then
+// thrifty: it sleeps meanwhile, and looks often only while a thread or a peer waits for it. On a
+// core of its own it stands by, and takes over as soon as the borrower stays away.
 #include <sched.h>
 #include <sys/eventfd.h>
 
@@ -29,6 +30,11 @@ constexpr uint64_t kNoLoansNs = 1'000'000'000;
 constexpr int kBorrowedTurnsMax = 16;  // in a row
 // A borrower waits so long for a poller that only takes a look between two sleeps.
 constexpr uint64_t kLookBetweenSleepsNs = 20'000;
+
+// A poller that stands by looks so often for the borrower, to which each look costs a cache miss.
+constexpr uint64_t kStandByLookNs = 4'000;
+// It takes a turn of its own after this time, which moves the log's state between two cores.
+constexpr uint64_t kStandByMaxNs = 250'000;
 
 // After a sleep, the scrubber makes up for so many turns at most, because news may be waiting.
 constexpr uint32_t kScrubTurnsMax = 5;
@@ -59,6 +65,7 @@ class Poller::Idler {
   void after_with_sockets(uint32_t work, uint64_t now_ns);
   void await_news(uint64_t ns);
   void note(bool worked, uint64_t now_ns);
+  bool stand_by(uint64_t now_ns);
   bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
   IdleState state(uint64_t now_ns);
   // True from the announcement of a sleep until news ends it.
@@ -72,6 +79,7 @@ class Poller::Idler {
   void note_depth(bool deep);
   template <class Block>
   void lend_turn_during(Block block);
+  void reclaim_turn();
 
   Poller& poller_;
   RealTimeShare& share_;
@@ -100,6 +108,7 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
     poller_.events_.wake_consumer();
   }
   note(work != 0, now_ns);
+  if (poller_.lender_ && rules_.pinned && stand_by(now_ns)) return;
   // A thread that asks for the turn would do the same work without moving each entry between two
   // cores. It serves only its own log.
   if (work != 0 && !(lent_ && poller_.logs_.size() == 1 && poller_.leads())) return;
@@ -167,6 +176,37 @@ void Poller::Idler::note(bool worked, uint64_t now_ns) {
   if (announced_ && (awaited(now_ns) || announced_->woken_by == WokenBy::any_news)) end_sleep();
 }
 
+// False: no thread has asked for the turn. Other logs would have to wait for a borrower, and
+// several appenders are faster in the poller's batches than in a race for its turn.
+bool Poller::Idler::stand_by(uint64_t now_ns) {
+  const bool may_lend = poller_.logs_.size() == 1 && poller_.leads() &&
+                        poller_.logs_.front()->has_one_appender() && now_ns >= lend_from_ns_;
+  if (poller_.may_lend_.load(std::memory_order_relaxed) != may_lend)
+    poller_.may_lend_.store(may_lend, std::memory_order_relaxed);
+  TurnLoan& loan = poller_.loan_;
+  if (!may_lend || !loan.take_demand()) return false;
+  end_sleep();
+  poller_.lends_until_ns_.store(now_ns + kSleepAfterNs, std::memory_order_relaxed);
+  // These lie beside data that the borrower writes, so they are read only once.
+  const Clock& clock = poller_.clock_;
+  const DirectMessages* const messages = poller_.direct_messages_;
+  const uint64_t until_ns = now_ns + std::min({kStandByMaxNs, rules_.suspect_after_ns / 8,
+                                               options_.detection.link_hint_ns / 8});
+  const auto called = [&] {
+    return poller_.mailbox_.pending() || (messages != nullptr && messages->pending());
+  };
+  loan.offer();
+  for (uint64_t look_ns = clock.now_ns() + kStandByLookNs; !called(); _mm_pause()) {
+    now_ns = clock.now_ns();
+    if (now_ns < look_ns) continue;
+    if (now_ns >= until_ns || !(loan.borrowed() || loan.take_demand())) break;
+    look_ns = now_ns + kStandByLookNs;
+  }
+  reclaim_turn();
+  worked_ns_ = poller_.now_ns_;
+  return true;
+}
+
 IdleState Poller::Idler::state(uint64_t now_ns) {
   IdleState state;
   state.idle_ns = now_ns - worked_ns_;
@@ -185,6 +225,10 @@ IdleState Poller::Idler::state(uint64_t now_ns) {
   state.lent = lent_;
   state.expects_message = now_ns < poller_.expects_until_ns_;
   state.suspects = poller_.suspected_bits_ != 0;
+  state.answers_marks =
+      rules_.events && std::ranges::any_of(poller_.logs_, [](LogImpl* log) {
+        return log->leading() == Term{} && log->endpoint().persists_by() == "target_flush";
+      });
   return state;
 }
 
@@ -261,6 +305,10 @@ void Poller::Idler::lend_turn_during(Block block) {
   if (!poller_.thrifty_ || poller_.now_ns_ < lend_from_ns_) return block();
   poller_.loan_.offer();
   block();
+  reclaim_turn();
+}
+
+void Poller::Idler::reclaim_turn() {
   const uint64_t woken_ns = poller_.clock_.now_ns();
   poller_.loan_.reclaim();
   if (poller_.look_at_clock() > woken_ns + options_.detection.suspect_after_ns / 10)
@@ -282,9 +330,13 @@ void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
 
 // One step of a borrower's wait. `until_ns` is 0 at first.
 bool Poller::may_lend_soon(uint64_t& until_ns) {
-  if (!mailbox_.parking_place().sleep_announced()) return false;
+  const ParkingPlace& place = mailbox_.parking_place();
+  if (thrifty_ ? !place.sleep_announced() : !place.empty()) return false;
+  // A poller that has lost its core, perhaps to this very thread, is awaited only once.
+  if (!thrifty_ && until_ns == 0 && unheard_in_turn_.load() == turned_ns_.load()) return false;
   const uint64_t now_ns = clock_.now_ns();
   if (until_ns == 0) until_ns = now_ns + kLookBetweenSleepsNs;
+  if (now_ns >= until_ns) unheard_in_turn_.store(turned_ns_.load());
   _mm_pause();
   return now_ns < until_ns;
 }

@@ -50,10 +50,10 @@ constexpr uint64_t kPlain = uint64_t{static_cast<uint8_t>(Kind::data)} | uint64_
 }  // namespace
 
 // Adds a run of entries of one term. Stops before the first entry that does not belong to it.
-uint32_t LogState::take_on_run(uint32_t entries_max, Position& hinted) {
+uint32_t LogState::take_on_run(uint32_t entries_max, Offset enough, Position& hinted) {
   if (terms_.empty()) return 0;
   const Ring ring = ring_;
-  const uint64_t window_end = this->window_end().value;
+  const uint64_t window_end = std::min(this->window_end(), enough).value;
   const uint64_t term = tail_.term.value;
   const uint64_t first = tail_.position.value + 1;
   uint64_t position = first;
@@ -114,11 +114,11 @@ uint32_t LogState::take_on_run(uint32_t entries_max, Position& hinted) {
   return static_cast<uint32_t>(position - first);
 }
 
-Scan LogState::take_on(uint32_t entries_max, Term term_max) {
+Scan LogState::take_on(uint32_t entries_max, Term term_max, Offset enough) {
   Scan result;
   while (result.entries < entries_max) {
-    result.entries += take_on_run(entries_max - result.entries, result.hinted);
-    if (result.entries == entries_max) break;
+    result.entries += take_on_run(entries_max - result.entries, enough, result.hinted);
+    if (result.entries == entries_max || tail_.end >= enough) break;
     const Step next = step(ring_, tail_, window_end());
     result.reason = next.reason;
     if (next.reason != Break::none || Term{next.header.term} > term_max) break;

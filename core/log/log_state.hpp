@@ -66,8 +66,10 @@ class LogState {
   void extend_copy(const EntryHeader& header, const Cursor& next);
 
   // Adds the entries after the tail that continue the chain: at most `entries_max`, and none of a
-  // later term than `term_max`. Only reads the ring.
-  Scan take_on(uint32_t entries_max = UINT32_MAX, Term term_max = Term{UINT64_MAX});
+  // later term than `term_max`. It stops after the entry that reaches `enough`. Only reads the
+  // ring.
+  Scan take_on(uint32_t entries_max = UINT32_MAX, Term term_max = Term{UINT64_MAX},
+               Offset enough = Offset{UINT64_MAX});
 
   // Removes all entries after `keep` from the log. keep.position >= committed().
   void truncate(const Cursor& keep);
@@ -153,7 +155,7 @@ class LogState {
     to.term = from.term;
     to.chain = from.chain;
   }
-  uint32_t take_on_run(uint32_t entries_max, Position& hinted);
+  uint32_t take_on_run(uint32_t entries_max, Offset enough, Position& hinted);
   void take_own(const EntryHeader& header);
   void open_session(const EntryHeader& header);
   void open_receipt(const EntryHeader& header);

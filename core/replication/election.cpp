@@ -127,6 +127,7 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   send_seals(known() - answered_);
   if (const Code code = follower_.seal_ring(Follower::Extent::tail); code != Code::ok) return code;
   stage_ = Stage::sealing;
+  doublings_ = 0;
   deadline_ns_ = now_ns + kRetriesMax * c_.among_voters(c_.options.retry_ns);
   retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   const Code own = follower_.damaged() ? Code::damaged : Code::ok;
@@ -313,6 +314,12 @@ void Election::poll(uint64_t now_ns) {
   }
   if (now_ns < retry_ns_) return;
   retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
+  if (stage_ != Stage::asking) {
+    doublings_ = std::min(doublings_ + 1, c_.options.seal_doublings);
+    const uint64_t longer_ns = (retry_ns_ - now_ns) * ((uint64_t{1} << doublings_) - 1);
+    retry_ns_ += longer_ns;
+    deadline_ns_ += longer_ns;
+  }
   switch (stage_) {
     case Stage::asking:
       send_to_silent(control::PreSeal{suspect_, owner(suspect_), nonce_, c_.membership().view});

@@ -88,6 +88,7 @@ class Election {
   uint64_t begun_ = 0;
   uint64_t deadline_ns_ = 0;
   uint64_t retry_ns_ = 0;
+  uint32_t doublings_ = 0;  // of the pause between repetitions
   ReplicaSet answered_;
   ReplicaSet agreed_;  // asking: consider the leader dead, too; sealing: sealed and undamaged
   std::array<std::optional<control::SealReply>, kReplicaIdMax + 1> replies_{};

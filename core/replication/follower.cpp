@@ -324,7 +324,8 @@ Code Follower::rebase(const control::Rebase& request) {
 }
 
 uint32_t Follower::validate() {
-  const log::Scan found = c_.state.take_on(kEntriesPerPoll, c_.durable.superblock().promised);
+  const log::Scan found = c_.state.take_on(kEntriesPerPoll, c_.durable.superblock().promised,
+                                           c_.state.tail().end + kBytesPerPoll);
   if (found.entries == 0) return 0;
   chained_end_ = c_.state.tail().end;
   commit_hinted(found.hinted);

@@ -136,6 +136,7 @@ class Follower {
   void repaired();
 
   static constexpr uint32_t kEntriesPerPoll = 512;  // for 64 B entries, a turn takes ~20 us at most
+  static constexpr uint64_t kBytesPerPoll = uint64_t{1} << 20;
   static constexpr uint64_t kLookAgainNs = 1'000'000;
 
   Context& c_;

@@ -63,6 +63,13 @@ struct ReplicaOptions {
   // The wait before a follower whose grant has ended is sealed again. Its reply to an earlier seal
   // may be on its way, and another seal would end the grant in that reply, too.
   uint64_t reseal_ns = 0;
+  // A candidate doubles the pause between its seals so often, and waits as much longer. For a
+  // fabric on which the seals of many logs take their time.
+  uint32_t seal_doublings = 0;
+  // So many written bytes leave before the next turn, and travel while further ones are copied.
+  uint64_t stream_bytes = UINT64_MAX;
+  // An append whose caller waits looks so often for its commit before it enters the queue.
+  uint32_t commit_looks = 0;
   // A follower proves a read from its peers' rings (ReadPath::proof). False: it asks the leader.
   bool proves_reads = true;
   uint64_t scrub_bytes_per_s = 0;  // committed entries read again and verified (R44); 0: never

@@ -290,7 +290,7 @@ void AppendService::turn() {
   for (Feed& feed : feeds_) {
     Poller& poller = feed.log->poller();
     if (std::exchange(feed.unserved, false) &&
-        !(poller.borrow_turn(*feed.log) && feed.lane->idle()))
+        !(poller.thrifty() && poller.borrow_turn(*feed.log) && feed.lane->idle()))
       poller.hint();
     worked |= collect(feed);
   }

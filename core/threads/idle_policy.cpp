@@ -66,8 +66,9 @@ Pause pause_for(const IdleRules& rules, const IdleState& state) {
       (rules.pinned && state.idle_ns < kYieldNs)) {
     return {Pause::Kind::yield};
   }
-  const Pause wait{Pause::Kind::wait, kNapNs};
-  if (!may_sleep(rules)) return wait;
+  if (!may_sleep(rules)) return {Pause::Kind::wait, kNapNs};
+  const Pause wait =
+      state.answers_marks ? sleep(kNapNs, WokenBy::any_news) : Pause{Pause::Kind::wait, kNapNs};
   if (state.idle_ns < kSleepAfterNs) {
     if (state.awaited) return wait;
     return sleep(std::min(kUnawaitedSleepNs, sleep_ns(rules)), WokenBy::urgent_news);

@@ -37,6 +37,7 @@ struct IdleState {
   bool expects_message = false;  // of an election
   bool calm = false;             // nothing is under way in its logs
   bool suspects = false;         // a peer
+  bool answers_marks = false;    // the appends of a peer wait until this poller has flushed them
 };
 
 struct Pause {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Lets other threads do a poller's work while the poller sleeps. On a shared core, waking the
-// poller and waiting for it takes many times as long as the work itself.
+// Lets other threads do a poller's work while the poller pauses. To hand the work to the poller,
+// and to wait for it, takes many times as long as the work itself.
 #pragma once
 
 #include <atomic>
@@ -41,6 +41,8 @@ class alignas(kCacheLineBytes) TurnLoan {
     return demand_.load(std::memory_order_relaxed) &&
            demand_.exchange(false, std::memory_order_relaxed);
   }
+  // Between offer() and reclaim(): true while a borrower has the turn.
+  bool borrowed() const { return !free_.load(std::memory_order_relaxed); }
 
   // ---- [any thread] ----
   // Runs `work` if the poller has offered its turn, and no other thread has borrowed it. Never

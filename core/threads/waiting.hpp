@@ -74,6 +74,7 @@ class ParkingPlace {
   void wake_sleeper() {
     if (occupied_.load(std::memory_order_seq_cst) >= kForUrgentNews) rouse();
   }
+  bool empty() const { return occupied_.load(std::memory_order_relaxed) == kEmpty; }
   bool holds(transport::WokenBy woken_by) const { return occupied_.load() == state_of(woken_by); }
   // Ends a longer sleep of this kind only.
   void end(transport::WokenBy woken_by) {

@@ -57,6 +57,11 @@ struct VerbsOptions {
   // this.
   bool past_caches = false;
   RemotePersistence persists_by = RemotePersistence::automatic;
+  uint32_t service_level = 0;  // 0 … 15; with RoCE, mlx5 takes the priority of the VLAN from it
+  uint32_t pkey = 0;           // of the InfiniBand partition; 0: the port's first full membership
+  // `caisson bench cluster` shows whether the next two help.
+  bool post_singly = false;       // on an idle connection, each request has a doorbell of its own
+  bool relaxed_ordering = false;  // PCIe may reorder the adapter's reads of the ring that it sends
 };
 
 // The Ethernet ports that a node drives through DPDK. Frames are authenticated, but not encrypted.

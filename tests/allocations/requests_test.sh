@@ -17,4 +17,5 @@ expect() {
 
 expect 64 1 2000 '.doorbells <= 2.1 and .requests <= 4.1 and .completions <= 2.1 and .inline_requests >= 2'
 expect 64 64 200 '.doorbells * 64 <= 2.1 and .requests * 64 <= 4.1 and .completions * 64 <= 2.1'
-expect 65536 16 20 '.doorbells <= 0.5 and .requests <= 1 and .bytes_out <= 2 * 65536 * 1.02'
+# Each 64 KiB leave at once as a batch, and every fourth one announces a window.
+expect 65536 16 20 '.doorbells <= 2.3 and .requests <= 4.8 and .bytes_out <= 2 * 65536 * 1.02'

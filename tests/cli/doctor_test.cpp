@@ -50,6 +50,10 @@ TEST(Doctor, RingsThatNoAdapterCanPinAreNamed) {
   EXPECT_EQ(tools::rings_finding(node, {}).level, Finding::Level::ok);
   EXPECT_THAT(tools::rings_finding(node, {.limit_bytes = 100 << 20}).found,
               HasSubstr("take 128 MiB, and only 100 MiB"));
+  node.replica = ReplicaId{1};
+  for (uint8_t id = 1; id <= 3; ++id) node.peers.emplace_back().id = ReplicaId{id};
+  EXPECT_THAT(tools::rings_finding(node, {.limit_bytes = 200 << 20}).found,
+              HasSubstr("take 384 MiB, and only 200 MiB"));
   EXPECT_THAT(tools::rings_finding(node, {.files_in_memory = false}).cure, HasSubstr("\"disk\""));
   node.persistence = PersistenceMode::disk;
   EXPECT_EQ(tools::rings_finding(node, {.files_in_memory = false}).level, Finding::Level::ok);

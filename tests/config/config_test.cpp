@@ -341,7 +341,8 @@ TEST(Config, AnAdapterIsChosenAndADeviceForALog) {
       file_with({{"persistence", "fabric = \"verbs\"\npersistence"},
                  {"[[peer]]\n",
                   "[verbs]\naddress = \"10.0.0.2\"\ngid_index = 3\ntraffic_class = "
-                  "104\npast_caches = true\npersists_by = \"target_flush\"\n[[peer]]\n"},
+                  "104\nservice_level = 3\npkey = 0x8005\npost_singly = true\nrelaxed_ordering = "
+                  "true\npast_caches = true\npersists_by = \"target_flush\"\n[[peer]]\n"},
                  {"directory = \"/data/1\"\n", ""},
                  {"ring_bytes = \"1 MiB\"", "device = \"/dev/dax0.0\"\nring_bytes = \"8 MiB\""}}));
   EXPECT_EQ(options.fabric, FabricKind::verbs);
@@ -355,6 +356,9 @@ TEST(Config, AnAdapterIsChosenAndADeviceForALog) {
   EXPECT_EQ(again.verbs.address, options.verbs.address);
   EXPECT_EQ(again.verbs.gid_index, 3);
   EXPECT_EQ(again.verbs.traffic_class, 104u);
+  EXPECT_EQ(std::tie(again.verbs.service_level, again.verbs.pkey, again.verbs.post_singly,
+                     again.verbs.relaxed_ordering),
+            std::tuple(3U, 0x8005U, true, true));
   EXPECT_TRUE(again.verbs.past_caches);
   EXPECT_EQ(again.verbs.persists_by, RemotePersistence::target_flush);
   EXPECT_EQ(again.logs[0].device, "/dev/dax0.0");

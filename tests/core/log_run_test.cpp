@@ -89,7 +89,9 @@ TEST(LogRun, EntriesTakenOnAtOnceEqualThoseTakenOnOneByOne) {
     EmptyLog state(ring);
     Scan sum;
     do {
-      const Scan some = state.take_on(static_cast<uint32_t>(1 + dice.below(100)));
+      const Offset enough = state.tail().end + (seed % 3 == 0 ? 1 + dice.below(1000) : kBytes * 2);
+      const Scan some =
+          state.take_on(static_cast<uint32_t>(1 + dice.below(100)), Term{UINT64_MAX}, enough);
       sum = {some.reason, std::max(sum.hinted, some.hinted), sum.entries + some.entries};
     } while (sum.reason == Break::none);
     EXPECT_EQ(sum.reason, slow.reason);
@@ -109,6 +111,7 @@ TEST(LogRun, NoEntryOfALaterTermIsTakenOnThanAskedFor) {
     tail = ring.append(tail, {.term = term, .payload = test_payload(term, 64)});
   }
   EmptyLog state(ring);
+  EXPECT_EQ(EmptyLog(ring).take_on(UINT32_MAX, Term{3}, Offset{129}).entries, 2u);
   const Scan found = state.take_on(UINT32_MAX, Term{2});
   EXPECT_EQ(found.entries, 4u);
   EXPECT_EQ(found.reason, Break::none);

@@ -276,6 +276,9 @@ TEST(VerbsDevice, AFullMemberOfAPartitionIsPreferred) {
   EXPECT_EQ(verbs::partition_of(Keys{0x7fff, 0x8005}), 1);
   EXPECT_EQ(verbs::partition_of(Keys{0x7fff, 0x0005}), 0);
   EXPECT_EQ(verbs::partition_of(Keys{}), 0);
+  EXPECT_EQ(verbs::partition_of(Keys{0xffff, 0x0005, 0x8005}, 0x0005), 2);
+  EXPECT_EQ(verbs::partition_of(Keys{0xffff, 0x0005}, 0x8005), 1);
+  EXPECT_FALSE(verbs::partition_of(Keys{0xffff, 0}, 0x8000));
 }
 
 // A mark says the lower bits of where a batch ends.

@@ -33,7 +33,8 @@ TEST(VerbsReading_R57, EachOfManyReadsEndsWithItsBytesAndTheCell) {
   const auto cell = std::as_bytes(std::span(&step, 1));
   const auto device = must(verbs::Device::open({}));
   auto reading = must(verbs::RingReading::open(device, cell.size(), kBytes));
-  auto exposed = must(verbs::ExposedRing::open(device, ring, cell, reading.words()));
+  auto exposed = must(verbs::ExposedRing::open(must(verbs::ReadableRing::open(device, ring, cell)),
+                                               reading.words()));
   const std::string owner = must(connected([&] { return exposed.connect(); }));
   ASSERT_TRUE(connected([&] { return reading.connect(owner); }));
 

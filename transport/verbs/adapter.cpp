@@ -19,8 +19,12 @@ constexpr uint64_t kResumePauseNs = 1'000'000'000;
 Adapter::Adapter(DeviceOptions options, const std::shared_ptr<Device>& device, size_t pollers)
     : options_(std::move(options)), name_(device->name()), seats_(pollers), device_(device) {
   if (options_.address.empty()) options_.name = name_;
-  // After a reset the interface gets its addresses one by one, and peers reach only this one.
-  if (device->ethernet()) options_.gid = device->address().gid;
+  if (!device->ethernet()) return;
+  // After a reset the interface gets its addresses one by one, and peers reach only this one. It
+  // may return at another index, because a deleted GID keeps its place while queue pairs use it.
+  options_.gid = device->address().gid;
+  options_.roce_v2 = device->routable();
+  options_.gid_index = -1;
 }
 
 // ---- Pollers ----

@@ -50,6 +50,9 @@ constexpr uint32_t kGidIndexMax = 255;  // queue pairs store the index in one by
 constexpr size_t kGidsMin = 256;
 constexpr size_t kGidsMax = size_t{1} << 16;
 constexpr uint16_t kFullMember = 0x8000;  // of a partition key
+constexpr uint32_t kSoftRoceVendor = 0xffffff;
+// The provider bnxt_re keeps its index for retransmissions through a reset.
+constexpr uint32_t kBroadcom = 0x14e4;
 
 bool same_gid(const ibv_gid& one, const ibv_gid& other) {
   return std::memcmp(one.raw, other.raw, sizeof one.raw) == 0;
@@ -175,10 +178,13 @@ Result<std::shared_ptr<Device>> Device::open(const DeviceOptions& options) {
   std::shared_ptr<Device> device(new Device);
   if (auto there = device->look_at(options); !there) return tl::unexpected(there.error());
   device->paths_ = std::make_unique<Paths>(*device);
-  device->connects_once_ =
-      options.connects_once ? *options.connects_once : tried_to_connect_once(*device);
+  device->connects_once_ = options.connects_once
+                               ? *options.connects_once
+                               : device->vendor_ == kBroadcom || tried_to_connect_once(*device);
   return device;
 }
+
+bool Device::software() const { return vendor_ == 0 || vendor_ == kSoftRoceVendor; }
 
 Result<void> Device::look_at(const DeviceOptions& options) {
   std::optional<Found> found;
@@ -194,6 +200,7 @@ Result<void> Device::look_at(const DeviceOptions& options) {
   if (::access(context_->device->dev_path, F_OK) == 0) sysfs_path_ = context_->device->dev_path;
   port_ = found ? found->port : options.port;
   traffic_class_ = options.traffic_class;
+  service_level_ = options.service_level;
 
   if (context_->device->transport_type != IBV_TRANSPORT_IB) {
     return fail(Code::unsupported,
@@ -225,7 +232,9 @@ Result<void> Device::look_at(const DeviceOptions& options) {
   }
   ethernet_ = port.link_layer == IBV_LINK_LAYER_ETHERNET;
   always_global_ = ethernet_ || (port.flags & IBV_QPF_GRH_REQUIRED) != 0 || options.gid_index >= 0;
-  if (!ethernet_) choose_partition(port);
+  if (auto member = choose_partition(port, options.partition_key); !member) return member;
+  vendor_ = device.orig_attr.vendor_id;
+  firmware_ = device.orig_attr.fw_ver;
   address_.lid = port.lid;
   address_.mtu = port.active_mtu;
   limits_.queue_depth = static_cast<uint32_t>(device.orig_attr.max_qp_wr);
@@ -245,14 +254,19 @@ Result<void> Device::choose_gid(const DeviceOptions& options, const ibv_gid* of_
   if (!entries) return tl::unexpected(entries.error());
   const ibv_gid_entry* best = nullptr;
   int best_score = -1;
+  std::string known;
   for (const ibv_gid_entry& entry : *entries) {
     if (entry.port_num != port_ || entry.gid_index > kGidIndexMax) continue;
+    const bool v2 = entry.gid_type == IBV_GID_TYPE_ROCE_V2;
+    known += formatted("{}{} ({}{})", known.empty() ? "" : ", ", entry.gid_index,
+                       gid_text({entry.gid}), v2 ? ", RoCE v2" : "");
+    if (options.roce_v2.value_or(v2) != v2) continue;
     if (wanted >= 0 && entry.gid_index != static_cast<uint32_t>(wanted)) continue;
     if (options.gid && !same_gid(entry.gid, *options.gid)) continue;
     const bool same = of_address != nullptr && same_gid(entry.gid, *of_address);
     // An address that is valid on its own link only is the last resort.
     const bool link_local = entry.gid.raw[0] == 0xfe && entry.gid.raw[1] == 0x80;
-    const int score = 4 * same + 2 * (entry.gid_type == IBV_GID_TYPE_ROCE_V2) + !link_local;
+    const int score = 4 * same + 2 * v2 + !link_local;
     if (score > best_score) {
       best_score = score;
       best = &entry;
@@ -265,11 +279,16 @@ Result<void> Device::choose_gid(const DeviceOptions& options, const ibv_gid* of_
                           name_, port_, gid_text({*options.gid})));
   }
   if (best == nullptr) {
-    return fail(Code::unsupported,
-                formatted("{} port {}{}", name_, port_,
-                          wanted >= 0 ? formatted(" has no GID with the index {}", wanted)
-                                      : std::string(" has no GID: give its network interface an IP "
-                                                    "address, or start a subnet manager")));
+    return fail(
+        Code::unsupported,
+        formatted(
+            "{} port {}{}", name_, port_,
+            !known.empty()
+                ? formatted(
+                      " has no GID with the index {}: leave verbs.gid_index out, or name one of {}",
+                      wanted, known)
+                : std::string(" has no GID: give its network interface an IP "
+                              "address, or start a subnet manager")));
   }
   gid_index_ = static_cast<uint8_t>(best->gid_index);
   address_.gid = best->gid;
@@ -283,14 +302,38 @@ uint16_t partition_of(std::span<const uint16_t> keys) {
   return full == keys.end() ? uint16_t{0} : static_cast<uint16_t>(full - keys.begin());
 }
 
-void Device::choose_partition(const ibv_port_attr& port) {
-  std::vector<uint16_t> keys;
-  for (int i = 0; i < port.pkey_tbl_len; ++i) {
-    __be16 key = 0;
-    if (::ibv_query_pkey(context_.get(), port_, i, &key) != 0) break;
-    keys.push_back(be16toh(key));
+std::optional<uint16_t> partition_of(std::span<const uint16_t> keys, uint16_t wanted) {
+  for (const int key : {wanted | kFullMember, wanted & ~kFullMember}) {
+    const auto found = std::ranges::find(keys, key);
+    if (key != 0 && found != keys.end()) return static_cast<uint16_t>(found - keys.begin());
   }
-  partition_index_ = partition_of(keys);
+  return std::nullopt;
+}
+
+uint16_t Device::partition_key_at(int index) const {
+  __be16 key = 0;
+  return ::ibv_query_pkey(context_.get(), port_, index, &key) == 0 ? be16toh(key) : uint16_t{0};
+}
+
+Result<void> Device::choose_partition(const ibv_port_attr& port, uint16_t wanted) {
+  if (ethernet_) {
+    if (wanted == 0 || (wanted | kFullMember) == UINT16_MAX) return {};
+    return fail(Code::invalid,
+                name_ + " speaks RoCE, which has no partitions: leave verbs.pkey out");
+  }
+  std::vector<uint16_t> keys(port.pkey_tbl_len);
+  for (int i = 0; uint16_t & key : keys) key = partition_key_at(i++);
+  const auto index = wanted == 0 ? partition_of(keys) : partition_of(keys, wanted);
+  if (!index) {
+    return fail(
+        Code::unsupported,
+        formatted("{} port {} is no member of the partition of verbs.pkey: have the subnet manager "
+                  "add it, or name a key in /sys/class/infiniband/{}/ports/{}/pkeys",
+                  name_, port_, name_, port_));
+  }
+  partition_index_ = *index;
+  partition_key_ = partition_key_at(*index);
+  return {};
 }
 
 Report report_of(ibv_event_type event) {
@@ -309,7 +352,8 @@ bool Device::address_gone() const {
   ibv_gid gid{};
   if (::ibv_query_port(context_.get(), port_, &port) != 0) return false;  // a report will follow
   if (port.state != IBV_PORT_ACTIVE) return false;  // it may come back as it was
-  const bool moved = !ethernet_ && port.lid != address_.lid;
+  const bool moved = !ethernet_ && (port.lid != address_.lid ||
+                                    partition_key_at(partition_index_) != partition_key_);
   return moved ||
          (always_global_ && (::ibv_query_gid(context_.get(), port_, gid_index_, &gid) != 0 ||
                              !same_gid(gid, address_.gid)));
@@ -336,7 +380,8 @@ std::vector<Report> Device::take_reports() {
   if (removed()) {
     reports.push_back({"it was removed", true});
   } else if (any && address_gone()) {
-    reports.push_back({"its address (GID or LID) has changed, so peers cannot reach it", true});
+    reports.push_back(
+        {"its address (GID, LID or partition) has changed, so peers cannot reach it", true});
   }
   return reports;
 }

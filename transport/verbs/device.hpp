@@ -26,6 +26,9 @@ struct DeviceOptions {
   std::optional<ibv_gid> gid;  // if set, no other one is chosen
   // True if a queue pair can be connected only once, as with irdma. If empty, this is tried out.
   std::optional<bool> connects_once;
+  std::optional<bool> roce_v2;  // if set, only a GID of that version is chosen
+  uint8_t service_level = 0;
+  uint16_t partition_key = 0;  // 0: see partition_of()
 };
 
 // How a peer's adapter reaches this port.
@@ -54,6 +57,8 @@ inline constexpr ibv_event_type kConnectionMade = IBV_EVENT_COMM_EST;
 // Returns the index of the first key in a port's table of partition keys (InfiniBand) that makes it
 // a full member: two limited members cannot reach each other. 0 if there is none.
 uint16_t partition_of(std::span<const uint16_t> keys);
+// The same among the keys of the partition `wanted`. Empty: the port is no member of it.
+std::optional<uint16_t> partition_of(std::span<const uint16_t> keys, uint16_t wanted);
 
 struct Limits {
   uint32_t queue_depth = 0;       // work requests of one queue pair
@@ -76,6 +81,7 @@ class Device {
   // True if packets can leave their own network. Those of RoCE v1 cannot.
   bool routable() const { return !ethernet_ || roce_v2_; }
   uint8_t traffic_class() const { return traffic_class_; }
+  uint8_t service_level() const { return service_level_; }
   const Limits& limits() const { return limits_; }
   bool ethernet() const { return ethernet_; }
   // True if packets must carry GIDs: on Ethernet, where functions share a LID, and where
@@ -84,6 +90,9 @@ class Device {
   uint16_t partition_index() const { return partition_index_; }
   // True if a queue pair can be connected only once, and only destroying it stops it for sure.
   bool connects_once() const { return connects_once_; }
+  // True for SoftRoCE, and for any adapter that names no vendor.
+  bool software() const;
+  const std::string& firmware() const { return firmware_; }
   Paths& paths() const { return *paths_; }
 
   // `what` names the memory in an error. no_space: it cannot be pinned · unsupported: its file
@@ -99,7 +108,8 @@ class Device {
   Device() = default;
   Result<void> look_at(const DeviceOptions& options);
   Result<void> choose_gid(const DeviceOptions& options, const ibv_gid* of_address);
-  void choose_partition(const ibv_port_attr& port);
+  Result<void> choose_partition(const ibv_port_attr& port, uint16_t wanted);
+  uint16_t partition_key_at(int index) const;
   bool address_gone() const;
   bool removed() const;
 
@@ -108,11 +118,15 @@ class Device {
   uint8_t port_ = 0;
   uint8_t gid_index_ = 0;
   uint8_t traffic_class_ = 0;
+  uint8_t service_level_ = 0;
+  uint32_t vendor_ = 0;
+  std::string firmware_;
   bool ethernet_ = false;
   bool roce_v2_ = false;
   bool always_global_ = false;
   bool connects_once_ = false;
   uint16_t partition_index_ = 0;
+  uint16_t partition_key_ = 0;
   Address address_;
   Limits limits_;
   std::unique_ptr<Paths> paths_;

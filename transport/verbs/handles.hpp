@@ -3,6 +3,7 @@
 #pragma once
 
 #include <infiniband/verbs.h>
+#include <unistd.h>
 
 #include <memory>
 
@@ -11,7 +12,10 @@ namespace caisson::transport::verbs {
 struct GiveBack {
   void operator()(ibv_context* context) const { (void)::ibv_close_device(context); }
   void operator()(ibv_pd* domain) const { (void)::ibv_dealloc_pd(domain); }
-  void operator()(ibv_comp_channel* channel) const { (void)::ibv_destroy_comp_channel(channel); }
+  // The queues of a removed adapter cannot be destroyed, and keep their channel busy.
+  void operator()(ibv_comp_channel* channel) const {
+    if (::ibv_destroy_comp_channel(channel) != 0) ::close(channel->fd);
+  }
   void operator()(ibv_cq* queue) const { (void)::ibv_destroy_cq(queue); }
   void operator()(ibv_mr* memory) const { (void)::ibv_dereg_mr(memory); }
   void operator()(ibv_ah* handle) const { (void)::ibv_destroy_ah(handle); }

@@ -81,6 +81,7 @@ bool Paths::look_for(const Gid& gid) {
   attributes.grh.sgid_index = device_.gid_index();
   attributes.grh.hop_limit = 64;
   attributes.grh.traffic_class = device_.traffic_class();
+  attributes.sl = device_.service_level();
   attributes.is_global = 1;
   attributes.port_num = device_.port();
   const Owned<ibv_ah> handle(::ibv_create_ah(domain_.get(), &attributes));

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstring>
 #include <string>
+#include <utility>
 
 #include "base/text.hpp"
 
@@ -63,6 +64,8 @@ Result<QueuePair> QueuePair::create(const Device& device, ibv_pd* domain, ibv_cq
   made.port_ = device.port();
   made.gid_index_ = device.gid_index();
   made.traffic_class_ = device.traffic_class();
+  made.service_level_ = device.service_level();
+  made.software_ = device.software();
   made.always_global_ = device.always_global();
   made.partition_index_ = device.partition_index();
   made.own_ = device.address();
@@ -91,6 +94,11 @@ Code QueuePair::begin(unsigned access) {
   return modify(attributes, IBV_QP_STATE | IBV_QP_PKEY_INDEX | IBV_QP_PORT | IBV_QP_ACCESS_FLAGS);
 }
 
+Code QueuePair::prepare(unsigned access) {
+  prepared_ = begin(access) == Code::ok;
+  return prepared_ ? Code::ok : Code::io;
+}
+
 Code QueuePair::listen(const Remote& remote, uint32_t psn, unsigned access) {
   if (spent()) return Code::io;
   // A new half is already in RESET, and irdma moves it to the error state if that is requested
@@ -98,8 +106,9 @@ Code QueuePair::listen(const Remote& remote, uint32_t psn, unsigned access) {
   if (used_) {
     if (const Code code = reset(); code != Code::ok) return code;
   }
-  used_ = true;
-  if (const Code code = begin(access); code != Code::ok) return code;
+  if (std::exchange(used_, true) || !prepared_) {
+    if (const Code code = begin(access); code != Code::ok) return code;
+  }
 
   ibv_qp_attr attributes{};
   attributes.qp_state = IBV_QPS_RTR;
@@ -110,6 +119,7 @@ Code QueuePair::listen(const Remote& remote, uint32_t psn, unsigned access) {
   attributes.max_dest_rd_atomic = reads_;
   attributes.min_rnr_timer = 12;  // hardly matters: every message finds a buffer
   attributes.ah_attr.port_num = port_;
+  attributes.ah_attr.sl = service_level_;
   attributes.ah_attr.dlid = remote.address.lid;
   // On one subnet of InfiniBand, the LID is enough, unless several functions share it.
   const bool shared = remote.address.lid == own_.lid &&
@@ -143,6 +153,16 @@ Code QueuePair::allow(unsigned access) {
 
 Code QueuePair::refuse() { return allow(0); }
 
+Code QueuePair::destroy() {
+  if (::ibv_destroy_qp(pair_.get()) != 0) return Code::io;
+  (void)pair_.release();
+  return Code::ok;
+}
+
+// A physical adapter has finished with a queue pair when its destruction returns, because the
+// memory of the queues is freed next.
+Code QueuePair::discard() { return software_ ? close() : destroy(); }
+
 Code QueuePair::close() {
   // An adapter checks the access flags once for each packet, and a packet that has passed may still
   // be on its way to memory. Adapters finish such work before they move to RESET (and rxe waits for
@@ -152,9 +172,7 @@ Code QueuePair::close() {
     // With a driver that connects a half only once, a reset proves nothing. Destroying the queue
     // pair does.
     for (int i = 0; i < kResets; ++i) (void)reset();
-    if (::ibv_destroy_qp(pair_.get()) != 0) return Code::io;
-    (void)pair_.release();
-    return Code::ok;
+    return destroy();
   }
   ibv_qp_attr now{};
   ibv_qp_init_attr ignored{};
@@ -184,6 +202,15 @@ void QueuePair::stop() {
   ibv_qp_attr attributes{};
   attributes.qp_state = IBV_QPS_ERR;
   (void)modify(attributes, IBV_QP_STATE);
+}
+
+uint32_t inline_bytes_of(const Device& device) {
+  const Owned<ibv_pd> domain(::ibv_alloc_pd(device.context()));
+  const Owned<ibv_cq> completions(::ibv_create_cq(device.context(), 1, nullptr, nullptr, 0));
+  if (!domain || !completions) return 0;
+  const auto half = QueuePair::create(device, domain.get(), completions.get(),
+                                      {kWriteDepth, kInlineBytes, false, {}, 1, kInlineMost});
+  return half ? half->inline_bytes() : 0;
 }
 
 bool tried_to_connect_once(const Device& device) {

@@ -47,6 +47,9 @@ class QueuePair {
 
   // True if it was connected, and cannot be connected again.
   bool spent() const { return once_ && used_; }
+  // For a new half: takes the first step of listen() with the same `access` ahead of time. The
+  // half still receives nothing.
+  [[nodiscard]] Code prepare(unsigned access);
   // In any state: receives from `remote`, whose packets begin at `psn`, and allows it the
   // operations of `access`. Forgets everything of an earlier connection. io: failed, or the half is
   // spent.
@@ -62,6 +65,8 @@ class QueuePair {
   // Stops receiving and sending. After the return, this connection writes nothing to our memory any
   // more. This is verified; if a reset does not prove it, the half is destroyed.
   [[nodiscard]] Code close();
+  // The same for a half that is needed no more, with the fewest commands to the adapter.
+  [[nodiscard]] Code discard();
   // Posts a buffer for a message of the other half. Call it after listen(), which drops earlier
   // buffers.
   [[nodiscard]] Code receive(uint64_t id, void* to, uint32_t bytes, uint32_t key);
@@ -71,6 +76,7 @@ class QueuePair {
  private:
   friend bool tried_to_connect_once(const Device& device);
   [[nodiscard]] Code reset();
+  [[nodiscard]] Code destroy();
   [[nodiscard]] Code begin(unsigned access);
   [[nodiscard]] Code modify(ibv_qp_attr& attributes, int mask);
 
@@ -78,15 +84,26 @@ class QueuePair {
   uint8_t port_ = 0;
   uint8_t gid_index_ = 0;
   uint8_t traffic_class_ = 0;
+  uint8_t service_level_ = 0;
   bool always_global_ = false;
   uint16_t partition_index_ = 0;
   bool once_ = false;
+  bool software_ = false;
+  bool prepared_ = false;
   bool used_ = false;
   Address own_;
   uint8_t reads_ = 0;  // at once in each direction, as both ends allow
   uint32_t inline_bytes_ = 0;
   Patience patience_;
 };
+
+// Of a half that writes entries.
+inline constexpr uint32_t kWriteDepth = 256;
+inline constexpr uint32_t kInlineBytes = 64;  // room for one cell
+inline constexpr uint32_t kInlineMost =
+    256;  // a small entry alone; more costs room in the send queue
+// Tries how many bytes such a half takes inline. 0: there is none.
+uint32_t inline_bytes_of(const Device& device);
 
 inline constexpr uint32_t kPsnMask = (1u << 24) - 1;
 

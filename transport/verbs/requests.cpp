@@ -13,6 +13,17 @@ Requests::Requests() {
   }
 }
 
+bool Requests::post_singly(ibv_qp& pair) {
+  bool posted = true;
+  for (ibv_send_wr& request : std::span(each_).first(count_)) {
+    ibv_send_wr* bad = nullptr;
+    request.next = nullptr;
+    posted = posted && ::ibv_post_send(&pair, &request, &bad) == 0;
+    request.next = &request + 1;
+  }
+  return posted;
+}
+
 bool Requests::post_flushing([[maybe_unused]] ibv_qp& pair) {
 #ifdef CAISSON_HAVE_RDMA_FLUSH
   ibv_qp_ex* const list = ::ibv_qp_to_qp_ex(&pair);

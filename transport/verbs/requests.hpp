@@ -58,6 +58,9 @@ class Requests {
     last.next = &last + 1;
     return posted;
   }
+  // The same with a doorbell for each request. mlx5 pushes only a single request to the adapter,
+  // which has to fetch a list over PCIe.
+  [[nodiscard]] bool post_singly(ibv_qp& pair);
   // The same by the interface that has RDMA FLUSH.
   [[nodiscard]] bool post_flushing(ibv_qp& pair);
 

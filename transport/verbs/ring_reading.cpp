@@ -71,21 +71,18 @@ Result<ReadingWords> connect_half(ReadingHalf& half, const std::string& text, un
                               half.device->name(), gid_text(remote.address)));
 }
 
-Result<void> add_memory(ReadingHalf& half, std::span<const std::byte> bytes, unsigned access,
-                        const std::string& what) {
-  return half.device
-      ->register_memory(half.domain.get(), const_cast<std::byte*>(bytes.data()), bytes.size(),
-                        access, what)
-      .map([&](Owned<ibv_mr> memory) { half.memory.push_back(std::move(memory)); });
+std::shared_ptr<ibv_pd> domain_of(const Device& device) {
+  return Owned<ibv_pd>(::ibv_alloc_pd(device.context()));
 }
 
 }  // namespace
 
-Result<ReadingHalf> ReadingHalf::make(std::shared_ptr<Device> device, bool with_events) {
+Result<ReadingHalf> ReadingHalf::make(std::shared_ptr<Device> device,
+                                      std::shared_ptr<ibv_pd> domain, bool with_events) {
   ReadingHalf half;
   half.device = std::move(device);
   ibv_context* const context = half.device->context();
-  half.domain.reset(::ibv_alloc_pd(context));
+  half.domain = std::move(domain);
   if (with_events) half.events.reset(::ibv_create_comp_channel(context));
   const bool hears = half.events && ::fcntl(half.events->fd, F_SETFL, O_NONBLOCK) == 0;
   half.completions.reset(::ibv_create_cq(context, kReadsOfAStep, nullptr, half.events.get(), 0));
@@ -104,20 +101,36 @@ Result<ReadingHalf> ReadingHalf::make(std::shared_ptr<Device> device, bool with_
 
 // ---- The owner ----
 
-Result<ExposedRing> ExposedRing::open(std::shared_ptr<Device> device,
-                                      std::span<const std::byte> ring,
-                                      std::span<const std::byte> cell, const std::string& reader) {
-  auto half = ReadingHalf::make(std::move(device), false);
+Result<std::shared_ptr<ReadableRing>> ReadableRing::open(std::shared_ptr<Device> device,
+                                                         std::span<const std::byte> ring,
+                                                         std::span<const std::byte> cell) {
+  auto made = std::make_shared<ReadableRing>();
+  made->device = std::move(device);
+  made->domain = domain_of(*made->device);
+  if (!made->domain)
+    return fail(Code::no_space, made->device->name() + " gives no protection domain");
+  const auto pin = [&](std::span<const std::byte> bytes, Owned<ibv_mr>& as, const char* what) {
+    return made->device
+        ->register_memory(made->domain.get(), const_cast<std::byte*>(bytes.data()), bytes.size(),
+                          IBV_ACCESS_REMOTE_READ, what)
+        .map([&](Owned<ibv_mr> memory) { as = std::move(memory); });
+  };
+  return pin(ring, made->ring, "a ring, for mirrors")
+      .and_then([&] { return pin(cell, made->cell, "a commit mark"); })
+      .map([&] { return made; });
+}
+
+Result<ExposedRing> ExposedRing::open(std::shared_ptr<ReadableRing> ring,
+                                      const std::string& reader) {
+  auto half = ReadingHalf::make(ring->device, ring->domain, false);
   if (!half) return tl::unexpected(half.error());
-  return add_memory(*half, ring, IBV_ACCESS_REMOTE_READ, "a ring, for a mirror")
-      .and_then([&] { return add_memory(*half, cell, IBV_ACCESS_REMOTE_READ, "a commit mark"); })
-      .map([&] { return ExposedRing(std::move(*half), reader); });
+  return ExposedRing(std::move(ring), std::move(*half), reader);
 }
 
 Result<std::string> ExposedRing::connect() {
   return connect_half(half_, reader_, IBV_ACCESS_REMOTE_READ).map([&](const ReadingWords&) {
-    const ibv_mr& ring = *half_.memory.front();
-    const ibv_mr& cell = *half_.memory.back();
+    const ibv_mr& ring = *ring_->ring;
+    const ibv_mr& cell = *ring_->cell;
     ReadingWords words = words_of(half_);
     words.ring_key = ring.rkey;
     words.ring_at = reinterpret_cast<uint64_t>(ring.addr);
@@ -133,11 +146,16 @@ Result<std::string> ExposedRing::connect() {
 Result<RingReading> RingReading::open(std::shared_ptr<Device> device, size_t cell_bytes,
                                       size_t bytes_max) {
   std::vector<std::byte> buffer(cell_bytes + bytes_max);
-  auto half = ReadingHalf::make(std::move(device), true);
+  auto domain = domain_of(*device);
+  auto half = ReadingHalf::make(std::move(device), std::move(domain), true);
   if (!half) return tl::unexpected(half.error());
-  return add_memory(*half, buffer, IBV_ACCESS_LOCAL_WRITE, "a mirror's buffer").map([&] {
-    return RingReading(std::move(buffer), std::move(*half), cell_bytes);
-  });
+  return half->device
+      ->register_memory(half->domain.get(), buffer.data(), buffer.size(), IBV_ACCESS_LOCAL_WRITE,
+                        "a mirror's buffer")
+      .map([&](Owned<ibv_mr> memory) {
+        half->buffer = std::move(memory);
+        return RingReading(std::move(buffer), std::move(*half), cell_bytes);
+      });
 }
 
 std::string RingReading::words() const { return text_of(words_of(half_)); }
@@ -157,7 +175,7 @@ Result<void> RingReading::connect(const std::string& owner) {
 
 Result<void> RingReading::post(size_t to, size_t bytes, uint64_t from, uint32_t key, bool last) {
   ibv_sge piece{reinterpret_cast<uint64_t>(&buffer_[to]), static_cast<uint32_t>(bytes),
-                half_.memory.front()->lkey};
+                half_.buffer->lkey};
   ibv_send_wr request{};
   request.sg_list = &piece;
   request.num_sge = 1;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One-sided reads of a ring by a process that is no peer. The reader gets the right to read the
-// ring and one cell, in a protection domain of its own, and never the right to write (R41).
+// ring and one cell, in a protection domain that has nothing else, and never the right to write
+// (R41).
 #pragma once
 
 #include <memory>
@@ -14,30 +15,44 @@ namespace caisson::transport::verbs {
 
 // The parts that both ends have.
 struct ReadingHalf {
-  static Result<ReadingHalf> make(std::shared_ptr<Device> device, bool with_events);
+  static Result<ReadingHalf> make(std::shared_ptr<Device> device, std::shared_ptr<ibv_pd> domain,
+                                  bool with_events);
 
   std::shared_ptr<Device> device;
-  Owned<ibv_pd> domain;
+  std::shared_ptr<ibv_pd> domain;
   Owned<ibv_comp_channel> events;
   Owned<ibv_cq> completions;
-  std::vector<Owned<ibv_mr>> memory;
+  Owned<ibv_mr> buffer;  // of the reader
   QueuePair pair;
   uint32_t psn = 0;
+};
+
+// A ring, pinned once for all its readers.
+struct ReadableRing {
+  // `cell` is made of aligned words.
+  static Result<std::shared_ptr<ReadableRing>> open(std::shared_ptr<Device> device,
+                                                    std::span<const std::byte> ring,
+                                                    std::span<const std::byte> cell);
+
+  std::shared_ptr<Device> device;
+  std::shared_ptr<ibv_pd> domain;
+  Owned<ibv_mr> ring;
+  Owned<ibv_mr> cell;
 };
 
 // The owner's end. The reader's right ends with this object.
 class ExposedRing {
  public:
-  // `reader` comes from RingReading::words(). `cell` is made of aligned words.
-  static Result<ExposedRing> open(std::shared_ptr<Device> device, std::span<const std::byte> ring,
-                                  std::span<const std::byte> cell, const std::string& reader);
+  // `reader` comes from RingReading::words().
+  static Result<ExposedRing> open(std::shared_ptr<ReadableRing> ring, const std::string& reader);
   // The words for RingReading::connect(). again: the reader is being looked up; call again.
   Result<std::string> connect();
 
  private:
-  ExposedRing(ReadingHalf half, std::string reader)
-      : half_(std::move(half)), reader_(std::move(reader)) {}
+  ExposedRing(std::shared_ptr<ReadableRing> ring, ReadingHalf half, std::string reader)
+      : ring_(std::move(ring)), half_(std::move(half)), reader_(std::move(reader)) {}
 
+  std::shared_ptr<ReadableRing> ring_;
   ReadingHalf half_;
   std::string reader_;
 };

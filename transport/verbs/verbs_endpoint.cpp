@@ -2,6 +2,7 @@
 // Creates an endpoint, connects it to its peers, and serves as target.
 #include "transport/verbs/verbs_endpoint.hpp"
 
+#include <bit>
 #include <cassert>
 #include <cerrno>
 #include <cstring>
@@ -17,11 +18,14 @@ namespace caisson::transport::verbs {
 
 namespace {
 
-constexpr uint32_t kInlineBytes = 64;  // room for one cell
-constexpr uint32_t kInlineMost = 256;  // a small entry alone; more costs room in the send queue
 constexpr uint64_t kLoopPatience_ns = 1'000'000'000;
 
-VerbsOptions without_device(VerbsOptions options) {
+VerbsOptions fitted_to_device(VerbsOptions options) {
+  const Limits& limits = options.device->limits();
+  options.queue_depth = std::min(options.queue_depth, std::max(limits.queue_depth, kBatchesMax));
+  options.batch_bytes_max =
+      std::min<uint64_t>(options.batch_bytes_max,
+                         std::max<uint64_t>(std::bit_floor(limits.message_bytes), kStagingBytes));
   options.device.reset();
   return options;
 }
@@ -45,7 +49,7 @@ VerbsEndpoint::VerbsEndpoint(pmem::MappableRegion& region, std::string path,
                              const VerbsOptions& options)
     : region_(region),
       path_(std::move(path)),
-      options_(without_device(options)),
+      options_(fitted_to_device(options)),
       device_(options.device),
       persistence_(region.persistence()),
       own_ring_(region.ring_data()),
@@ -79,7 +83,9 @@ void VerbsEndpoint::leave_device() {
       if (half->get() != nullptr && half->close() != Code::ok) left_open_ = true;
       *half = QueuePair{};
     }
-    for (Owned<ibv_mr>* const memory : {&peer->own, &peer->slot, &peer->told, &peer->ring})
+    peer->spare = QueuePair{};
+    for (Owned<ibv_mr>* const memory :
+         {&peer->own, &peer->slot, &peer->told, &peer->relaxed, &peer->ring})
       memory->reset();
     peer->domain.reset();
     peer->handshake = Handshake(random_word());
@@ -111,9 +117,10 @@ Result<void> VerbsEndpoint::check_limits() const {
       limits.message_bytes < options_.batch_bytes_max) {
     return fail(
         Code::invalid,
-        formatted(
-            "{} takes {} work requests of {} bytes: lower verbs.queue_depth or verbs.batch_bytes",
-            device_->name(), limits.queue_depth, limits.message_bytes));
+        formatted("{} takes only {} work requests of {} bytes, and this node needs {} of {}: "
+                  "restart the node if the adapter has changed, or else use another adapter",
+                  device_->name(), limits.queue_depth, limits.message_bytes, options_.queue_depth,
+                  options_.batch_bytes_max));
   }
   return {};
 }
@@ -222,6 +229,14 @@ Result<void> VerbsEndpoint::open_peer(Peer& peer) {
   auto ring = device_->register_memory(domain, own_ring_, ring_bytes_, ring_access_, path_);
   if (!ring) return tl::unexpected(ring.error());
   peer.ring = std::move(*ring);
+  if (options_.relaxed_ordering) {
+    ring = device_->register_memory(domain, own_ring_, ring_bytes_,
+                                    unsigned{IBV_ACCESS_LOCAL_WRITE} | IBV_ACCESS_RELAXED_ORDERING,
+                                    path_);
+    if (!ring) return tl::unexpected(ring.error());
+    peer.relaxed = std::move(*ring);
+  }
+  peer.sending_key = (peer.relaxed ? peer.relaxed : peer.ring)->lkey;
   auto told = device_->register_memory(domain, &memory_->told, sizeof(Told), IBV_ACCESS_REMOTE_READ,
                                        "memory");
   if (!told) return tl::unexpected(told.error());
@@ -372,7 +387,7 @@ Code VerbsEndpoint::close_grant() {
   // Takes the rights away first, so that the writer is told at once. If this fails, it does no
   // harm: the half itself is closed next.
   (void)in.refuse();
-  if (const Code code = in.close(); code != Code::ok) return code;
+  if (const Code code = in.discard(); code != Code::ok) return code;
   in = QueuePair{};
   end_service();
   return Code::ok;
@@ -409,6 +424,20 @@ Code VerbsEndpoint::revoke_all() {
   return persisted;
 }
 
+Result<QueuePair> VerbsEndpoint::half_for_grant(Peer& peer) {
+  if (peer.spare.get() != nullptr) return std::exchange(peer.spare, {});
+  return QueuePair::create(*device_, peer.domain.get(), served_.get(),
+                           {kBatchesMax, sizeof(Flushed), false, options_.patience, kBatchesMax});
+}
+
+void VerbsEndpoint::prepare_grants() {
+  for (const auto& peer : peers_) {
+    if (device_ == nullptr || peer == nullptr || peer->spare.get() != nullptr) continue;
+    auto half = half_for_grant(*peer);
+    if (half && half->prepare(writer_access_) == Code::ok) peer->spare = std::move(*half);
+  }
+}
+
 Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   Peer* const peer = peer_of(writer);
   if (peer == nullptr) return fail(Code::invalid, "a grant needs another replica to write");
@@ -427,9 +456,7 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   ++generation_;
   // Each grant has a half of its own, so packets that are still on the wire for an earlier grant
   // reach nothing.
-  auto in =
-      QueuePair::create(*device_, peer->domain.get(), served_.get(),
-                        {kBatchesMax, sizeof(Flushed), false, options_.patience, kBatchesMax});
+  auto in = half_for_grant(*peer);
   if (!in) return tl::unexpected(in.error());
   const Method method = method_toward(method_, peer->theirs.flushes, options_.past_caches);
   const auto psn = static_cast<uint32_t>(random_word()) & kPsnMask;

@@ -14,8 +14,8 @@
 //
 // Thread: the poller's, for everything. Allocation, system calls and waiting happen only in
 // create(), introduction(), meet(), attach(), detach(), revoke_all(), grant(), revoke_claims(), the
-// first claim() after that, read(), standing_of(), leave_device() and resume_on(); if the provider
-// enters the kernel to post, also in every post.
+// first claim() after that, read(), standing_of(), prepare_grants(), leave_device() and
+// resume_on(); if the provider enters the kernel to post, also in every post.
 #pragma once
 
 #include <array>
@@ -42,7 +42,8 @@ struct VerbsOptions {
   ReplicaSet peers;
   std::shared_ptr<Device> device;
   std::shared_ptr<WakeChannel> wake_channel;  // of the poller; null: it never sleeps
-  uint32_t queue_depth = 256;                 // work requests toward one target
+  // These two are lowered to the limits of the adapter.
+  uint32_t queue_depth = kWriteDepth;  // work requests toward one target
   uint64_t batch_bytes_max = uint64_t{1} << 20;
   Patience patience;
   // How long a one-sided read may keep the poller waiting. While a read has not come back, no other
@@ -54,6 +55,8 @@ struct VerbsOptions {
   bool past_caches = false;
   // The method that makes bytes persistent here. If empty, the first possible one.
   std::optional<Method> method;
+  bool post_singly = false;       // on an idle connection; see Requests
+  bool relaxed_ordering = false;  // for a further registration of the ring, from which it is sent
 };
 
 // Counts of events. The poller counts, and any thread may read.
@@ -120,6 +123,10 @@ class VerbsEndpoint final : public Endpoint, public DeviceUser {
   }
   void revoke_claims() override { claims_.revoke(); }
 
+  // Makes the halves for the next grants, so that an election needs fewer commands to the adapter.
+  // grant() makes up for a failure.
+  void prepare_grants();
+
   Method method() const { return method_; }
   std::string_view persists_by() const override { return verbs::name(method_); }
   std::vector<std::pair<std::string_view, uint64_t>> counters() const override;
@@ -154,6 +161,7 @@ class VerbsEndpoint final : public Endpoint, public DeviceUser {
   Result<void> open_loop();
   Result<void> open_peer(Peer& peer);
   Result<void> open_halves(Peer& peer);
+  Result<QueuePair> half_for_grant(Peer& peer);
   void renew(Peer& peer);
   Peer* peer_of(ReplicaId id) const {
     return id.value <= kReplicaIdMax ? peers_[id.value].get() : nullptr;

@@ -91,11 +91,14 @@ struct VerbsEndpoint::Peer {
 
   Owned<ibv_pd> domain;
   Owned<ibv_mr> ring;
+  Owned<ibv_mr> relaxed;  // the ring again, only to send from; may be null
+  uint32_t sending_key = 0;
   Owned<ibv_mr> told;
   Owned<ibv_mr> slot;
   Owned<ibv_mr> own;  // of `fetched`
   Outgoing out;
-  QueuePair in;  // while our grant to it is open
+  QueuePair in;     // while our grant to it is open
+  QueuePair spare;  // becomes `in` with the next grant
   QueuePair read;
 
   // Reads have numbers. Those of earlier sessions are ignored.
@@ -129,7 +132,10 @@ inline bool VerbsEndpoint::submit(Peer& peer) {
   Outgoing& out = peer.out;
   ibv_qp& pair = *out.pair.get();
   out.loose += out.requests.count();
+  // The slower follower may still have the batch before under way.
+  const bool singly = options_.post_singly && out.count <= 1;
   if (out.grant.method == Method::flush ? out.requests.post_flushing(pair)
+      : singly                          ? out.requests.post_singly(pair)
                                         : out.requests.post(pair))
     return true;
   lose(out, IBV_WC_GENERAL_ERR);

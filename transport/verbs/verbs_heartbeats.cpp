@@ -16,6 +16,9 @@ namespace {
 constexpr size_t kProbeWords = 4096 / sizeof(uint64_t);  // the largest MTU of RDMA
 constexpr uint64_t kProbePauseNs = 1'000'000'000;
 constexpr uint64_t kProbesLostNs = 5 * kProbePauseNs / 2;
+// Some adapters repeat a lost packet only after hundreds of milliseconds, unless a later packet
+// shows the gap. So further reads follow an overdue one, with growing pauses.
+constexpr uint32_t kBeatReadsMax = 4;
 // Ends the introduction of a connection for probes. Release 0.1.1 would refuse that, so a node says
 // that it takes them by the flag `flushes` of its heartbeats.
 constexpr std::byte kProbeMark{'P'};
@@ -42,7 +45,7 @@ struct VerbsHeartbeats::Peer {
   Owned<ibv_mr> told;
   Owned<ibv_mr> own;  // of `fetched`
   QueuePair half;
-  bool under_way = false;
+  uint32_t under_way = 0;  // reads
   uint64_t looked_ns = 0;
   uint64_t answered_ns = 0;  // when the last read that has succeeded was posted
 
@@ -94,7 +97,7 @@ void VerbsHeartbeats::leave_device() {
     peer->told.reset();
     peer->domain.reset();
     peer->handshake = Handshake(random_word());
-    peer->under_way = false;
+    peer->under_way = 0;
   }
   fetched_.reset();
   options_.device.reset();
@@ -173,7 +176,7 @@ Code VerbsHeartbeats::meet(ReplicaId id, std::span<const std::byte> introduction
   if (options_.device == nullptr) return Code::ok;  // like a lost introduction
   switch (peer.handshake.hear(theirs->acquaintance)) {
     case Handshake::Step::nothing: return Code::ok;
-    case Handshake::Step::connect: peer.under_way = false; return connect(peer);
+    case Handshake::Step::connect: peer.under_way = 0; return connect(peer);
     case Handshake::Step::forget: break;
   }
   if (peer.half.spent()) {
@@ -181,7 +184,7 @@ Code VerbsHeartbeats::meet(ReplicaId id, std::span<const std::byte> introduction
     (void)peer.handshake.hear(theirs->acquaintance);
   }
   peer.theirs = *theirs;
-  peer.under_way = false;
+  peer.under_way = 0;
   peer.known.store(false, std::memory_order_relaxed);
   return Code::ok;
 }
@@ -205,7 +208,7 @@ void VerbsHeartbeats::reap() const {
     Peer& peer = *peers_.at(wc.wr_id >> 32);
     // This completion belongs to a connection that was replaced since.
     if (wc.wr_id != work_id(peer.slot, peer.handshake.session())) continue;
-    peer.under_way = false;
+    peer.under_way -= peer.under_way != 0 ? 1 : 0;
     if (wc.status != IBV_WC_SUCCESS) {
       options_.device->paths().forget(peer.theirs.address);
       peer.handshake.failed();
@@ -230,9 +233,10 @@ void VerbsHeartbeats::note_answer(Peer& peer) const {
 
 // With mutex_ held.
 void VerbsHeartbeats::look_at(Peer& peer) const {
-  if (!peer.handshake.is_open() || peer.under_way) return;
+  if (!peer.handshake.is_open() || peer.under_way >= (peer.probes() ? 1 : kBeatReadsMax)) return;
   const uint64_t now = monotonic_ns();
-  if (now - peer.looked_ns < (peer.probes() ? kProbePauseNs : options_.pause_ns)) return;
+  if (now - peer.looked_ns < (peer.probes() ? kProbePauseNs : options_.pause_ns << peer.under_way))
+    return;
   peer.looked_ns = now;
   const uint32_t bytes = peer.probes() ? sizeof peer.fetched : sizeof peer.fetched.front();
   ibv_sge piece{reinterpret_cast<uint64_t>(&peer.fetched), bytes, peer.own->lkey};
@@ -249,7 +253,7 @@ void VerbsHeartbeats::look_at(Peer& peer) const {
     peer.handshake.failed();
     return;
   }
-  peer.under_way = true;
+  ++peer.under_way;
 }
 
 Beat VerbsHeartbeats::read(ReplicaId id) const {

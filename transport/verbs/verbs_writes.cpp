@@ -136,7 +136,7 @@ void VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
   for (uint64_t at = out.posted; at < end;) {
     const uint64_t ring_at = at & (ring_bytes_ - 1);
     const auto bytes = static_cast<uint32_t>(std::min(end - at, ring_bytes_ - ring_at));
-    requests.write(own_ring_ + ring_at, bytes, peer.ring->lkey, peer.theirs.ring + ring_at,
+    requests.write(own_ring_ + ring_at, bytes, peer.sending_key, peer.theirs.ring + ring_at,
                    bytes <= out.pair.inline_bytes());
     at += bytes;
   }

@@ -14,6 +14,7 @@ namespace caisson::engine {
 namespace {
 
 using transport::verbs::ExposedRing;
+using transport::verbs::ReadableRing;
 using transport::verbs::RingReading;
 
 // The words of log::LogState::Bounds. An adapter reads an aligned word in one piece.
@@ -125,7 +126,11 @@ class OneSidedReader final : public AwaitedRingReader {
 }  // namespace
 
 Result<std::shared_ptr<transport::verbs::Device>> FeedAdapter::device() {
-  if (auto open = device_.lock()) return open;
+  auto open = device_.lock();
+  if (open && std::ranges::none_of(open->take_reports(), &transport::verbs::Report::fatal))
+    return open;
+  device_.reset();
+  rings_.clear();
   auto opened = transport::verbs::Device::open(device_options(options_));
   if (opened) device_ = *opened;
   return opened;
@@ -135,9 +140,15 @@ Result<std::unique_ptr<feed::Exposure>> FeedAdapter::expose(const log::LogState&
                                                             const std::string& reader) {
   if (!configured()) return fail(Code::unsupported, "it has no RDMA adapter");
   return device()
-      .and_then([&](auto open) {
-        return ExposedRing::open(std::move(open), {state.ring().at(Offset{}), state.ring().bytes()},
-                                 std::as_bytes(std::span(&state.bounds(), 1)), reader);
+      .and_then([&](auto open) -> Result<std::shared_ptr<ReadableRing>> {
+        if (auto pinned = rings_[&state].lock()) return pinned;
+        return ReadableRing::open(std::move(open),
+                                  {state.ring().at(Offset{}), state.ring().bytes()},
+                                  std::as_bytes(std::span(&state.bounds(), 1)));
+      })
+      .and_then([&](auto ring) {
+        rings_[&state] = ring;
+        return ExposedRing::open(std::move(ring), reader);
       })
       .map([](ExposedRing ring) -> std::unique_ptr<feed::Exposure> {
         return std::make_unique<RingExposure>(std::move(ring));

@@ -2,6 +2,7 @@
 // Both ends of a mirror's one-sided reads, on one RDMA adapter. One thread.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "caisson/options.hpp"
@@ -10,6 +11,7 @@
 
 namespace caisson::transport::verbs {
 class Device;
+struct ReadableRing;
 }  // namespace caisson::transport::verbs
 
 namespace caisson::engine {
@@ -19,7 +21,7 @@ class AwaitedRingReader : public feed::RingReader {
   virtual int descriptor() const = 0;  // readable when a read has ended; -1: none is under way
 };
 
-// The device is open only while a connection uses it, so a reset needs no care of its own.
+// The device is open only while a connection uses it. After a reset, new connections get a new one.
 class FeedAdapter {
  public:
   explicit FeedAdapter(VerbsOptions options) : options_(std::move(options)) {}
@@ -35,6 +37,7 @@ class FeedAdapter {
  private:
   const VerbsOptions options_;
   std::weak_ptr<transport::verbs::Device> device_;
+  std::map<const log::LogState*, std::weak_ptr<transport::verbs::ReadableRing>> rings_;
 };
 
 }  // namespace caisson::engine

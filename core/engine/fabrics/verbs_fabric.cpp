@@ -33,6 +33,10 @@ class VerbsUpkeep final : public Upkeep {
   ~VerbsUpkeep() override { adapter_->remove(poller_, endpoint_); }
   VerbsUpkeep(const VerbsUpkeep&) = delete;
   VerbsUpkeep& operator=(const VerbsUpkeep&) = delete;
+  bool run() override {
+    endpoint_.prepare_grants();
+    return true;
+  }
 
  private:
   bool disconnect() override {
@@ -132,6 +136,8 @@ Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
   verbs.device = std::move(*device);
   verbs.wake_channel = channels_.at(poller);
   verbs.past_caches = options.verbs.past_caches;
+  verbs.post_singly = options.verbs.post_singly;
+  verbs.relaxed_ordering = options.verbs.relaxed_ordering;
   verbs.method = method_of(options.verbs.persists_by);
   verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
   verbs.read_patience_ns = kRoundTripsOfARead * options.round_trip_us * 1000;
@@ -186,6 +192,8 @@ transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs) {
   device.port = static_cast<uint8_t>(verbs.port);
   device.gid_index = verbs.gid_index;
   device.traffic_class = static_cast<uint8_t>(verbs.traffic_class);
+  device.service_level = static_cast<uint8_t>(verbs.service_level);
+  device.partition_key = static_cast<uint16_t>(verbs.pkey);
   return device;
 }
 

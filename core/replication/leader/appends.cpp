@@ -135,6 +135,7 @@ Code Appends::submit_one(const SingleAppend& s) {
     writer_.write(log::Kind::data, s.identity, s.payload, s.batch_end);
   }
   if (s.resolves) enqueue(s);
+  writer_.stream();
   return Code::ok;
 }
 
@@ -160,6 +161,7 @@ uint32_t Appends::submit_run(const Submission& s, uint32_t from) {
   const Position position = c_.state.tail().position + 1;
   writer_.write_run(rest.first(count), true, true);
   queue_.push_run(first.tag, position, count);
+  writer_.stream();
   return count;
 }
 
@@ -197,6 +199,7 @@ Taken Appends::submit_batch(const Submission& batch) {
     writer_.begin_run(batch.identity, count);
     writer_.write_run(batch.payloads, false, true);
     enqueue(SingleAppend::of(batch, 0));
+    writer_.stream();
     return {count};
   }
   uint64_t following_bytes = 0;
@@ -230,6 +233,10 @@ Taken Appends::submit_now(const Submission& submission, uint64_t now_ns) {
   if (sound) [[likely]] {
     writer_.flush();
     counter_.take_completions(now_ns);
+    for (uint32_t looks = s.level == Durability::persisted ? c_.options.commit_looks : 0;
+         looks != 0 && counter_.marks().committed != c_.state.tail().position; --looks) {
+      counter_.take_completions(now_ns);
+    }
   }
   Position done;
   if (!usual) {
@@ -329,6 +336,7 @@ Code Appends::submit_claim(const Claim& claim, const Submission& submission) {
   }
   writer_.write_claimed(s.identity, s.payload.size());
   enqueue(s);
+  writer_.stream();
   return Code::ok;
 }
 

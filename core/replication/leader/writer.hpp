@@ -84,6 +84,9 @@ class Writer {
     for_each(in_step, [&](ReplicaId id) { followers_[id].posted = fanned_end_; });
     counter_.note_handed();
   }
+  void stream() {
+    if (fanned_end_ - counter_.handed_end() >= c_.options.stream_bytes) flush();
+  }
   // All bytes below are in the rings, or on their way. Staged entries follow them.
   Offset fanned_end() const { return fanned_end_; }
   bool has_staged() const { return staged_ != 0; }
