@@ -110,6 +110,8 @@ Json inline_object(const AppendRunResult& result) {
 std::vector<std::pair<std::string, PollerRun>> AppendRunResult::runs() const {
   std::vector<std::pair<std::string, PollerRun>> all;
   if (default_poller) all.emplace_back("default options", *default_poller);
+  if (own_core_poller) all.emplace_back("pinned by default", *own_core_poller);
+  if (named_core_poller) all.emplace_back("pinned by poller.cores", *named_core_poller);
   if (inline_poller) all.emplace_back("inline poller", *inline_poller);
   return all;
 }
@@ -156,6 +158,9 @@ Json to_json(const AppendRunResult& result) {
     json["default_poller"] = run_object(result, *result.default_poller);
     json["default_poller"]["leads_lost"] = result.leads_lost;
   }
+  if (result.own_core_poller) json["own_core_poller"] = run_object(result, *result.own_core_poller);
+  if (result.named_core_poller)
+    json["named_core_poller"] = run_object(result, *result.named_core_poller);
   if (result.inline_poller) {
     json.update(run_object(result, *result.inline_poller));
     json.update(inline_object(result));

@@ -41,6 +41,12 @@ class AppendMeasurement {
   Result<AppendRunResult> operator()() {
     Result<void> done = make_floor();
     if (done && options().default_poller) done = with_default_poller();
+    if (done && options().pinned_pollers) {
+      done = with_pinned_poller(Pollers::own_core, "engine-own-core.u32", result_.own_core_poller);
+      if (done)
+        done = with_pinned_poller(Pollers::named_core, "engine-named-core.u32",
+                                  result_.named_core_poller);
+    }
     if (done && options().inline_poller) done = with_inline_poller();
     if (done) done = finish_floor();
     if (!done) return tl::unexpected(done.error());
@@ -101,6 +107,14 @@ class AppendMeasurement {
     }
   }
 
+  Result<void> with_pinned_poller(Pollers pollers, const char* file,
+                                  std::optional<PollerRun>& kept) {
+    Samples samples(kSamplesMax);
+    const auto run = open(pollers).and_then([&] { return measure(samples); });
+    close();
+    return run.and_then([&](const PollerRun& ran) { return keep(ran, samples, file, kept); });
+  }
+
   Result<void> with_inline_poller() {
     measure_floor();
     Samples samples(kSamplesMax);
@@ -155,7 +169,9 @@ class AppendMeasurement {
   }
 
   Result<void> append(Samples& samples, PollerRun& run) {
-    const std::string title = cluster_->inline_engine() != nullptr ? "inline" : "default";
+    const std::string title = cluster_->inline_engine() != nullptr ? "inline"
+                              : cluster_->leader_core() >= 0       ? "pinned"
+                                                                   : "default";
     const uint64_t before = load_->appended();
     const uint64_t start = monotonic_ns();
     const auto more = [&] {

@@ -32,8 +32,9 @@ struct AppendRunOptions {
   uint64_t ring_bytes = 64ull << 20;
   bool default_poller = true;
   bool inline_poller = true;
-  double seconds = 5;      // of each of the two
-  uint64_t laps_min = 10;  // continues after `seconds` until the ring was lapped this often
+  bool pinned_pollers = false;  // by the default, and by the user
+  double seconds = 5;           // of each of the two
+  uint64_t laps_min = 10;       // continues after `seconds` until the ring was lapped this often
   uint64_t counted_appends = 1'000'000;  // of the phase that counts system calls and allocations
 };
 
@@ -60,6 +61,8 @@ struct AppendRunResult {
   std::optional<PollerRun> default_poller;
   uint32_t leads_lost = 0;  // runs with the default poller that were repeated for this reason
   std::optional<PollerRun> inline_poller;
+  std::optional<PollerRun> own_core_poller;
+  std::optional<PollerRun> named_core_poller;
   std::string persistence;
 
   // With the inline poller.

@@ -8,12 +8,15 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <thread>
 
 #include "bench/product_node.hpp"
 #include "bench/ticks.hpp"
 #include "caisson/client.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/fault_hooks.hpp"
+#include "core/threads/placement.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/status.hpp"
 
@@ -27,6 +30,20 @@ constexpr uint64_t kHandOverNs = 200'000'000;
 constexpr int kElectionsMax = 20;
 constexpr uint64_t kSettleNs = 500'000'000;
 constexpr std::chrono::milliseconds kClusterLook{1};
+
+// While it exists, new engines pin their poller as the default does on a machine with many cores.
+class SeatOfItsOwn final : public engine::FaultHooks {
+ public:
+  explicit SeatOfItsOwn(int core) : core_(core), before_(engine::fault_hooks()) {
+    engine::set_fault_hooks(*this);
+  }
+  ~SeatOfItsOwn() override { engine::set_fault_hooks(before_); }
+  void place(engine::Placement& chosen) override { chosen.seats = {{core_}}; }
+
+ private:
+  const int core_;
+  FaultHooks& before_;
+};
 
 }  // namespace
 
@@ -64,9 +81,12 @@ BenchCluster::~BenchCluster() {
 
 Result<void> BenchCluster::build() {
   const std::vector<int> cores = usable_cores();
-  if (is_inline() && cores.size() > 1) {
+  const bool seated = options_.pollers != Pollers::defaults;
+  if (seated && cores.size() > 1) {
     leader_core_ = cores.front();
-    follower_cores_.assign(cores.begin() + 1, cores.end());
+    // The last core is that of a pinned poller. Followers share it only if there is no other.
+    follower_cores_.assign(cores.begin() + 1,
+                           cores.end() - (!is_inline() && cores.size() > 2 ? 1 : 0));
   }
   tools::ClusterShape shape;
   shape.directory = options_.directory;
@@ -79,7 +99,7 @@ Result<void> BenchCluster::build() {
   while (shape.logs.size() < options_.logs)
     shape.logs.push_back("log-" + std::to_string(shape.logs.size() + 1));
   options_.media.choose_for(shape);
-  if (is_inline()) {
+  if (seated) {
     shape.suspect_after_us = options_.suspect_after_us;
     shape.cores.assign(options_.replicas + options_.spares, {-1});
   }
@@ -97,9 +117,16 @@ Result<void> BenchCluster::build() {
     options->idle = Idle::busy;
   }
   options->log_level = "error";
+  std::optional<SeatOfItsOwn> seat;
+  if (options_.pollers == Pollers::named_core) options->poller_cores = {cores.back()};
+  if (options_.pollers == Pollers::own_core) {
+    options->poller_cores.clear();
+    seat.emplace(cores.back());
+  }
   // The engine's own threads (links, housekeeping) inherit these cores, and stay off the leader's.
   if (!follower_cores_.empty()) pin_this_thread(follower_cores_);
   auto engine = Engine::open(*options);
+  seat.reset();
   if (!engine) return tl::unexpected(engine.error());
   engine_ = std::move(*engine);
   if (leader_core_ >= 0) pin_this_thread({leader_core_});
@@ -221,8 +248,9 @@ Result<void> BenchCluster::lead() {
       return fail(Code::no_quorum, "no replica was elected in 10 s");
     if (const auto asked = ask_for_lead(); !asked) return asked;
   }
-  return fail(Code::timed_out,
-              "this process was not elected in " + std::to_string(kElectionsMax) + " elections");
+  return fail(Code::timed_out, "this process was not elected in " + std::to_string(kElectionsMax) +
+                                   " elections: if this machine is too busy for a leader to keep "
+                                   "its term, stop other programs");
 }
 
 void BenchCluster::signal_followers(int signal) {

@@ -20,6 +20,11 @@ enum class Pollers : uint8_t {
   inline_leader,
   // Every replica has the options that `caisson cluster start` gives it.
   defaults,
+  // As inline_leader, but the leader has a poller thread on another core: pinned as the default
+  // does
+  // it on a machine with many cores, or by poller.cores.
+  own_core,
+  named_core,
 };
 
 struct BenchClusterOptions {
@@ -28,7 +33,7 @@ struct BenchClusterOptions {
   uint32_t spares = 0;  // started, but not members of the log
   uint64_t ring_bytes = 64ull << 20;
   Pollers pollers = Pollers::inline_leader;
-  // Only with an inline leader. Long, because this process does not poll the engine between its
+  // Not with Pollers::defaults. Long, because this process does not poll the engine between its
   // measurements, and must not lose its term.
   uint64_t suspect_after_us = 2'000'000;
   Media media{};

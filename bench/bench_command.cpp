@@ -111,7 +111,8 @@ Exit run_bench_append(const BenchAppendOptions& given, bool json) {
   const auto durability = parse_durability(given.durability);
   if (!durability) return report(durability.error(), json);
   options.durability = *durability;
-  options.default_poller = given.poller != "inline";
+  options.default_poller = given.poller == "default" || given.poller == "both";
+  options.pinned_pollers = given.poller == "pinned";
   options.inline_poller = given.poller != "default";
   options.samples = samples_directory(given.samples);
   if (const auto possible = check_append(options); !possible) {
@@ -185,8 +186,10 @@ void add_bench_append(Commands& commands, CLI::App& group) {
       "poller on a core of its own. The followers are processes of their own. A rate counts only\n"
       "entries that they have verified. Between machines, compare only ratios within one run.\n",
       options, run_bench_append);
-  command->add_option("--poller", options->poller, "measure only with this poller")
-      ->check(CLI::IsMember({"default", "inline", "both"}))
+  command
+      ->add_option("--poller", options->poller,
+                   "measure only with this poller; pinned: on a core of its own, beside inline")
+      ->check(CLI::IsMember({"default", "inline", "both", "pinned"}))
       ->capture_default_str();
   add_replicas(command, run.replicas, 1);
   add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <cinttypes>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "bench/bench_command.hpp"
 #include "bench/cluster_leader.hpp"
 #include "bench/cluster_run.hpp"
+#include "bench/hosts_option.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/files.hpp"
@@ -25,7 +27,7 @@ struct ClusterOptions {
 
 Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   bench::ClusterRunOptions run = given.run;
-  auto hosts = load_hosts(given.hosts);
+  auto hosts = bench::hosts_of(given.hosts);
   if (!hosts) return tl::unexpected(hosts.error());
   run.hosts = std::move(*hosts);
   if (run.lose_percent > 0 && run.hosts.fabric != FabricKind::dpdk) {
@@ -51,7 +53,8 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   }
   for (const uint32_t replicas : run.replicas) {
     if (replicas <= run.hosts.hosts.size()) continue;
-    return fail(Code::invalid, "--replicas " + std::to_string(replicas) + ": " + given.hosts +
+    return fail(Code::invalid, "--replicas " + std::to_string(replicas) + ": " +
+                                   (given.hosts.empty() ? "the Slurm job" : given.hosts) +
                                    " names " + std::to_string(run.hosts.hosts.size()) + " hosts");
   }
   for (const std::string& durability : run.durabilities) {
@@ -116,6 +119,13 @@ void print_cluster(const Json& result) {
         leader.value("persists_by", "store").c_str());
   }
   for (const Json& floor : result["perftest"]) {
+    if (floor.contains("strict_bw_bytes_per_s")) {
+      std::printf(
+          "  perftest, %" PRIu64
+          " bytes: %.0f %% of its rate with the strict PCIe order of a ring\n",
+          floor.value("bytes", uint64_t{0}),
+          100 * ratio_of(floor, "strict_bw_bytes_per_s") / ratio_of(floor, "bw_bytes_per_s"));
+    }
     if (!floor.contains("why_not")) continue;
     std::printf("  perftest, %" PRIu64 " bytes: not measured: %s\n",
                 floor.value("bytes", uint64_t{0}), floor.value("why_not", "").c_str());
@@ -156,6 +166,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
   bench::ClusterRunOptions& run = options->run;
   CLI::App* command = commands.add(
       group, "cluster", "appends on several machines, beside the limits of their network",
+      "  caisson bench cluster --hosts node1,node2,node3\n"
       "  caisson bench cluster --hosts hosts.toml --html report.html\n"
       "  caisson bench cluster --hosts hosts.toml --size 64,64KiB --inflight 1,256 --replicas 3,5\n"
       "  caisson bench cluster --hosts hosts.toml --durability replicated,persisted,all --json\n"
@@ -167,7 +178,10 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       "the same followers. ib_write_bw and ib_write_lat (perftest) run between the same machines.\n"
       "docs/benchmarks.md explains the file.\n",
       options, run_bench_cluster);
-  command->add_option("--hosts", options->hosts, "the machines: a TOML file")->required();
+  command
+      ->add_option("--hosts", options->hosts,
+                   "the machines: a TOML file, or names as in a,b,c (those of the Slurm job)")
+      ->required(std::getenv("SLURM_JOB_NODELIST") == nullptr);
   command->add_option("--size", options->sizes, "payloads of entries (64,4KiB,64KiB)")
       ->delimiter(',');
   command->add_option("--replicas", run.replicas, "how many of the machines (all)")

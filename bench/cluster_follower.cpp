@@ -11,12 +11,11 @@
 #include <memory>
 #include <thread>
 
+#include "bench/bare_follower.hpp"
 #include "bench/bench_link.hpp"
 #include "bench/frame_loop.hpp"
-#include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "core/log/superblock_format.hpp"
 #include "pmem/file_region.hpp"
 #include "tools/shared/command.hpp"
@@ -48,8 +47,8 @@ Result<void> pause_for(uint64_t ms) {
 
 class Follower {
  public:
-  Follower(const HostOptions& host, const EngineOptions& options)
-      : host_(host), options_(options) {}
+  Follower(const HostOptions& host, const EngineOptions& options, int core)
+      : host_(host), options_(options), core_(core) {}
 
   json answer(const json& question) {
     const std::string what = question.value("ask", "");
@@ -74,22 +73,13 @@ class Follower {
     if (!bytes) return tl::unexpected(bytes.error());
     const auto theirs = decode_bare_half(*bytes);
     if (!theirs) return theirs;
-    if (target_ == nullptr) {
-      auto device = Device::open(engine::device_options(options_.verbs));
-      if (!device) return tl::unexpected(device.error());
-      // An adapter cannot write to the file of a disk.
-      const bool on_disk = options_.persistence == PersistenceMode::disk;
-      auto target = BareTarget::open(std::move(*device), on_disk ? "" : host_.scratch,
-                                     host_.scratch_device && !on_disk);
-      if (!target) return tl::unexpected(target.error());
-      target_ = std::move(*target);
-    }
-    return target_->connect(*theirs);
+    return bare_.connect(options_, host_.scratch, host_.scratch_device, core_, *theirs);
   }
 
   const HostOptions& host_;
   const EngineOptions& options_;
-  std::unique_ptr<transport::verbs::BareTarget> target_;
+  const int core_;  // of the poller
+  BareFollower bare_;
 };
 
 // Hands the lead over to replica 1 whenever this replica has it, because only the first host
@@ -132,7 +122,7 @@ Result<void> follow(const HostOptions& host, const EngineOptions& options,
   if (!engine) return tl::unexpected(engine.error());
   const auto log = (*engine)->open_log(options.logs.front().name);
   if (!log) return tl::unexpected(log.error());
-  Follower follower(host, options);
+  Follower follower(host, options, (*engine)->status().value().pollers.at(0).core);
   auto listener = BenchListener::start(
       host.port, host.secret, [&](const json& question) { return follower.answer(question); });
   if (!listener) return tl::unexpected(listener.error());

@@ -62,10 +62,15 @@ uint64_t entry_bytes(uint64_t payload) { return (payload + kHeaderBytes + 63) / 
 
 json summary(const Samples& samples) {
   const Percentiles p = samples.percentiles();
-  return {{"p50_ns", p.p50_ns}, {"p90_ns", p.p90_ns},
-          {"p99_ns", p.p99_ns}, {"p999_ns", p.p999_ns},
-          {"max_ns", p.max_ns}, {"min_ns", p.min_ns},
-          {"samples", p.count}, {"quantiles_ns", samples.quantiles_ns(200)}};
+  return {{"p50_ns", p.p50_ns},
+          {"p90_ns", p.p90_ns},
+          {"p99_ns", p.p99_ns},
+          {"p999_ns", p.p999_ns},
+          {"max_ns", p.max_ns},
+          {"min_ns", p.min_ns},
+          {"samples", p.count},
+          {"samples_in_histogram", samples.in_histogram()},
+          {"quantiles_ns", samples.quantiles_ns(200)}};
 }
 
 // The runs of one kind of load, added up.
@@ -210,6 +215,12 @@ class Lead {
       if (!half) return tl::unexpected(half.error());
       if (const auto connected = bare_->connect(*half); !connected) return connected;
     }
+    verbs::BareStyle style{.post_singly = options_.verbs.post_singly};
+    for (const auto method : {verbs::Method::flush, verbs::Method::target_flush}) {
+      if (log_->status().value().persists_by == verbs::name(method)) style.method = method;
+    }
+    if (options_.persistence == PersistenceMode::disk) style.batch_bytes = uint64_t{1} << 20;
+    bare_method_ = bare_->set_style(style);
     return {};
   }
 
@@ -349,7 +360,9 @@ class Lead {
     json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
     line["caisson"] = engine.to_json();
     if (bare.ns > 0) line["bare"] = bare.to_json();
-    if (bare_ != nullptr) line["bare"]["persists_by"] = bare_->flushes() ? "flush" : "read";
+    if (bare_ != nullptr)
+      line["bare"]["persists_by"] =
+          bare_method_ == verbs::Method::read_after_write ? "read" : verbs::name(bare_method_);
     if (bare_file_ != nullptr) line["bare_flush"] = summary(flushes);
     if (loses) {
       line["lossy"] = lossy.to_json();
@@ -414,6 +427,7 @@ class Lead {
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;
   std::unique_ptr<verbs::BareLoop> bare_;
+  verbs::Method bare_method_ = verbs::Method::none;
   std::unique_ptr<BareFile> bare_file_;
   FrameLoop* frames_ = nullptr;
 };

@@ -81,9 +81,10 @@ std::string latencies(const Json& result) {
     add(curves, joined("bare loop p50", name), false, bytes, point["bare"].value("p50_ns", 0.0));
   }
   for (const Json& floor : result["perftest"]) {
-    if (floor.contains("lat")) {
-      add(curves, "ib_write_lat typical", false, floor.value("bytes", 0.0),
-          floor["lat"].value("typical_ns", 0.0));
+    for (const auto& [key, name] :
+         {std::pair{"lat", "ib_write_lat typical"}, {"read_lat", "ib_read_lat typical"}}) {
+      if (floor.contains(key))
+        add(curves, name, false, floor.value("bytes", 0.0), floor[key].value("typical_ns", 0.0));
     }
   }
   return drawn(curves, "bytes of an entry", "nanoseconds", false);
@@ -234,8 +235,8 @@ std::string cluster_page(const ClusterRunResult& result) {
        << (result["fabric"] == "dpdk"
                ? "The bare loop sends frames of the same size to every follower, which answers "
                  "without checking or storing them."
-               : "The bare loop posts a write of as many bytes as the entry takes, and the request "
-                 "that makes them persistent, to every follower.")
+               : "The bare loop writes as many bytes as the entries take to every follower, in the "
+                 "engine's batches, and makes them persistent by the engine's method.")
        << " The same process runs it in turns with the engine. Raw samples: "
        << html_escaped(text_of(result["samples_path"])) << "</p></html>\n";
   return html.str();

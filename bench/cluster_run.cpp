@@ -95,6 +95,23 @@ class Cluster {
     return {};
   }
 
+  // The findings of `caisson doctor`, under the limits that the launcher gives its commands.
+  Result<Json> examine(uint32_t i) {
+    const auto said = tools::run_on(hosts_, host(i),
+                                    "cd " + home(i) + " && " + tools::shell_word(hosts_.program) +
+                                        " doctor --config node.toml --json",
+                                    kReady, errors(i));
+    if (!said) return tl::unexpected(said.error());
+    Json findings = Json::parse(*said).at("findings");
+    for (const Json& one : findings) {
+      if (one.at("level") != "warn" || !one.value("subject", "").ends_with(" of this node"))
+        continue;
+      return fail(Code::unsupported, host(i).name + ": " + one.value("subject", "") + ": " +
+                                         one.value("found", "") + ": " + one.value("cure", ""));
+    }
+    return findings;
+  }
+
   Result<void> start_followers() {
     for (uint32_t i = 1; i < replicas_; ++i) {
       std::string command = in_home(i) + program(tools::kBenchFollowCommand) + " --port " +
@@ -219,8 +236,7 @@ class Cluster {
     node.listen_port = link_port(i);
     node.fabric = hosts_.fabric;
     node.persistence = hosts_.persistence;
-    node.verbs = hosts_.verbs;
-    if (node.fabric == FabricKind::verbs) node.verbs.address = host(i).address;
+    if (node.fabric == FabricKind::verbs) node.verbs = host(i).verbs;
     node.dpdk = host(i).dpdk;
     node.poller_cores = host(i).cores;
     node.round_trip_us = hosts_.round_trip_us;
@@ -340,8 +356,6 @@ class ClusterMeasurement {
     std::vector<uint32_t> counts = options_.replicas;
     if (counts.empty()) counts = {static_cast<uint32_t>(options_.hosts.hosts.size())};
     for (const uint32_t replicas : counts) {
-      if (options_.perftest && replicas > 1 && options_.hosts.fabric != FabricKind::dpdk)
-        measure_floor(replicas);
       for (const std::string& numa : options_.numa) {
         if (const auto measured = measure(replicas, numa); !measured) {
           return tl::unexpected(measured.error());
@@ -392,6 +406,14 @@ class ClusterMeasurement {
     Cluster cluster(options_, replicas, numa,
                     options_.out / ("replicas-" + std::to_string(replicas) + "-" + numa));
     if (const auto prepared = cluster.prepare(); !prepared) return prepared;
+    for (uint32_t i = 0; i < replicas && options_.hosts.fabric == FabricKind::verbs; ++i) {
+      const auto findings = cluster.examine(i);
+      if (!findings) return tl::unexpected(findings.error());
+      result_["hosts"][i]["findings"] = *findings;
+    }
+    if (options_.perftest && replicas > 1 && options_.hosts.fabric != FabricKind::dpdk &&
+        numa == options_.numa.front())
+      measure_floor(replicas);
     if (const auto started = cluster.start_followers(); !started) return started;
     progress_(what + ": " + std::to_string(points.size()) + " points of " +
               std::to_string(static_cast<int>(options_.seconds)) + " s");
@@ -434,10 +456,8 @@ class ClusterMeasurement {
     entry["goodput_bytes_per_s"] = per_s * bytes;
     entry["wire_bytes_per_s"] = per_s * bytes * followers;
     if (entry.contains("bare")) {
-      const Json flush = entry.value("bare_flush", Json::object());
       const auto ratio = [&](const char* key) {
-        return entry["caisson"].value(key, 0.0) /
-               (entry["bare"].value(key, 1.0) + flush.value(key, 0.0));
+        return entry["caisson"].value(key, 0.0) / entry["bare"].value(key, 1.0);
       };
       entry["ratio_p50"] = ratio("p50_ns");
       entry["ratio_p99"] = ratio("p99_ns");

@@ -28,6 +28,7 @@ constexpr double kRoundsMin = 100;
 constexpr double kRoundsMax = 2000;
 constexpr int kAttempts = 4;
 constexpr int kPerftestPatience = 14;  // the default of perftest
+constexpr uint64_t kOrderShowsBytes = 65'536;
 constexpr int kPort = 18'600;
 constexpr double kBytesOfGbit = 1e9 / 8;
 
@@ -44,6 +45,10 @@ std::optional<long> number_after(const std::vector<std::string>& words, std::str
   return number;
 }
 
+bool by_addresses(const BenchHost& one, const BenchHost& other) {
+  return one.verbs.device.empty() && other.verbs.device.empty();
+}
+
 class Pair {
  public:
   Pair(const HostsFile& hosts, size_t to, std::string words, const std::filesystem::path& kept)
@@ -52,14 +57,18 @@ class Pair {
   Result<void> start() {
     const std::string port = " -p " + std::to_string(kPort + static_cast<int>(to_));
     const std::string limit = "timeout " + std::to_string(kClientPatience.count()) + " ";
-    auto server =
-        RemoteCommand::start(hosts_, host(to_), limit + words_ + port + " >/dev/null", errors_);
+    auto server = RemoteCommand::start(
+        hosts_, host(to_),
+        limit + words_ + perftest_path(host(to_), host(0)) + port + " >/dev/null", errors_);
     if (!server) return tl::unexpected(server.error());
     server_ = std::make_unique<RemoteCommand>(std::move(*server));
     // The server may not listen yet, so the client tries repeatedly.
     const std::string report = hosts_.directory + "/caisson-perftest-" + std::to_string(to_);
     const std::string client =
-        limit + words_ + port + " --out_json --out_json_file=" + report + " " + host(to_).address;
+        limit + words_ + perftest_path(host(0), host(to_)) + port +
+        " --out_json --out_json_file=" + report + " " +
+        tools::shell_word(by_addresses(host(0), host(to_)) ? host(to_).verbs.address
+                                                           : host(to_).address);
     auto started = RemoteCommand::start(
         hosts_, host(0),
         "rm -f " + report + "; for i in $(seq 20); do sleep 2; if " + client + " >&2; then cat " +
@@ -96,7 +105,7 @@ std::string patience_of(const HostsFile& hosts) {
 // Measures all pairs at the same time. 0: one of them measured nothing.
 Result<double> bandwidth_once(const HostsFile& hosts, uint32_t replicas, const std::string& size,
                               const std::filesystem::path& kept) {
-  std::string words = "ib_write_bw -R -F --report_gbits" + patience_of(hosts) + size;
+  std::string words = "ib_write_bw -F --report_gbits" + patience_of(hosts) + size;
   for (const std::string& word : hosts.bandwidth) words += ' ' + tools::shell_word(word);
   std::vector<std::unique_ptr<Pair>> pairs;
   for (uint32_t i = 1; i < replicas; ++i) {
@@ -131,9 +140,9 @@ Result<double> bandwidth(const HostsFile& hosts, uint32_t replicas, const std::s
 }
 
 // Null: it measured nothing.
-Result<Json> latency_once(const HostsFile& hosts, const std::string& words,
+Result<Json> latency_once(const HostsFile& hosts, const std::string& tool, const std::string& words,
                           const std::filesystem::path& kept) {
-  Pair pair(hosts, 1, "ib_write_lat -R -F" + patience_of(hosts) + words, kept);
+  Pair pair(hosts, 1, tool + " -F" + patience_of(hosts) + words, kept);
   if (const auto started = pair.start(); !started) return tl::unexpected(started.error());
   const auto report = pair.report();
   if (!report) return tl::unexpected(report.error());
@@ -143,24 +152,37 @@ Result<Json> latency_once(const HostsFile& hosts, const std::string& words,
                                   {"p99_ns", "percentile_99"},
                                   {"p999_ns", "percentile_99.9"}}) {
     const auto us = perftest_figure(*report, key);
-    if (!us) return fail(Code::io, std::string("ib_write_lat reports no ") + key + ": " + *report);
+    if (!us) return fail(Code::io, tool + " reports no " + key + ": " + *report);
     if (!measured(*us)) return Json();
     found[name] = *us * 1000;
   }
   return found;
 }
 
-Result<Json> latency(const HostsFile& hosts, const std::string& words,
+Result<Json> latency(const HostsFile& hosts, const std::string& tool, const std::string& words,
                      const std::filesystem::path& kept) {
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const auto found = latency_once(hosts, words, kept);
+    const auto found = latency_once(hosts, tool, words, kept);
     if (!found || !found->is_null()) return found;
   }
   return fail(Code::io,
-              "ib_write_lat reported no latency in " + std::to_string(kAttempts) + " attempts");
+              tool + " reported no latency in " + std::to_string(kAttempts) + " attempts");
 }
 
 }  // namespace
+
+std::string perftest_path(const BenchHost& host, const BenchHost& other) {
+  const VerbsOptions& verbs = host.verbs;
+  const bool managed = by_addresses(host, other);
+  std::string words = managed ? " -R" : "";
+  if (verbs.traffic_class != 0)
+    words += (managed ? " --tos=" : " --tclass=") + std::to_string(verbs.traffic_class);
+  if (verbs.service_level != 0) words += " -S " + std::to_string(verbs.service_level);
+  if (!verbs.device.empty())
+    words += " -d " + tools::shell_word(verbs.device) + " -i " + std::to_string(verbs.port);
+  if (!managed && verbs.gid_index >= 0) words += " -x " + std::to_string(verbs.gid_index);
+  return words;
+}
 
 std::optional<double> perftest_figure(const std::string& report, const std::string& name) {
   for (size_t at = report.rfind(name); at != std::string::npos;) {
@@ -211,11 +233,19 @@ Json run_perftest(const HostsFile& hosts, uint32_t replicas, uint64_t bytes,
   const double rounds_per_s = *bw / (replicas - 1) / static_cast<double>(2 * bytes);
   const auto rounds =
       std::lround(std::clamp(kLatencySeconds * rounds_per_s, kRoundsMin, kRoundsMax));
-  const auto lat = latency(hosts, " -n " + std::to_string(rounds) + size, kept);
-  if (lat) {
-    result["lat"] = *lat;
-  } else {
-    result["why_not"] = lat.error().message;
+  for (const auto& [key, tool] : {std::pair{"lat", "ib_write_lat"}, {"read_lat", "ib_read_lat"}}) {
+    const auto lat = latency(hosts, tool, " -n " + std::to_string(rounds) + size, kept);
+    if (!lat) {
+      result["why_not"] = lat.error().message;
+      return result;
+    }
+    result[key] = *lat;
+  }
+  // perftest relaxes the order of PCIe, which the rings do not. Only large writes show that.
+  if (bytes >= kOrderShowsBytes) {
+    const auto strict = bandwidth(hosts, replicas, size + " --disable_pcie_relaxed", kept);
+    result[strict ? "strict_bw_bytes_per_s" : "why_not"] =
+        strict ? Json(*strict) : Json(strict.error().message);
   }
   return result;
 }

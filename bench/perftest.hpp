@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ib_write_bw and ib_write_lat (perftest) between hosts, as a floor.
+// ib_write_bw, ib_write_lat and ib_read_lat (perftest) between hosts, as a floor.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,9 @@ namespace caisson::bench {
 // output in `kept`.
 nlohmann::ordered_json run_perftest(const tools::HostsFile& hosts, uint32_t replicas,
                                     uint64_t bytes, const std::filesystem::path& kept);
+
+// The options with which perftest on `host` sends to `other` as the node does.
+std::string perftest_path(const tools::BenchHost& host, const tools::BenchHost& other);
 
 // Returns the last figure with this name in a report. Reports are almost JSON: some versions leave
 // out commas, or write too many, and those of Debian 12 write names without quotes.

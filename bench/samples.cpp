@@ -2,6 +2,7 @@
 #include "bench/samples.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <cmath>
@@ -41,41 +42,58 @@ nlohmann::ordered_json latency_json(const Percentiles& times) {
   return {{"p50_ns", times.p50_ns}, {"p99_ns", times.p99_ns}, {"max_ns", times.max_ns}};
 }
 
-Samples::Samples(size_t capacity) : kept_(capacity, 0) {}
-
-void Samples::add(const Samples& other) {
-  for (size_t i = 0; i < other.used_; ++i) add(other.kept_[i]);
-  dropped_ += other.dropped_;
-}
-
-std::vector<uint32_t> Samples::sorted() const {
-  std::vector<uint32_t> copy(kept_.begin(), kept_.begin() + static_cast<ptrdiff_t>(used_));
-  std::sort(copy.begin(), copy.end());
-  return copy;
-}
-
 namespace {
 
-double at(const std::vector<uint32_t>& sorted, double quantile) {
-  if (sorted.empty()) return 0;
-  const auto last = static_cast<double>(sorted.size() - 1);
-  const auto rank = static_cast<size_t>(std::ceil(quantile * last));
-  return static_cast<double>(sorted[rank]) / ticks_per_ns();
-}
+constexpr unsigned kBucketBits = 7;  // of a sample, after its highest one
 
 }  // namespace
 
-std::vector<double> Samples::quantiles_ns(int steps) const {
-  const std::vector<uint32_t> all = sorted();
+Samples::Samples(size_t capacity) : kept_(capacity, 0), histogram_(size_t{64} << kBucketBits) {}
+
+void Samples::add_to_histogram(uint64_t ticks, uint64_t count) {
+  const auto shift = static_cast<size_t>(std::bit_width(ticks >> (kBucketBits + 1)));
+  Bucket& bucket = histogram_[(shift << kBucketBits) + (ticks >> shift)];
+  bucket = {bucket.count + count, std::max(bucket.longest_ticks, ticks)};
+  in_histogram_ += count;
+}
+
+void Samples::add(const Samples& other) {
+  for (size_t i = 0; i < other.used_; ++i) add(other.kept_[i]);
+  for (const Bucket& bucket : other.histogram_)
+    add_to_histogram(bucket.longest_ticks, bucket.count);
+}
+
+std::vector<double> Samples::ns_at(const std::vector<double>& ascending_quantiles) const {
+  std::vector<uint32_t> raw(kept_.begin(), kept_.begin() + static_cast<ptrdiff_t>(used_));
+  std::ranges::sort(raw);
+  const auto last = static_cast<double>(used_ + in_histogram_) - 1;
   std::vector<double> found;
-  for (int step = 0; step <= steps; ++step)
-    found.push_back(at(all, static_cast<double>(step) / steps));
+  uint64_t passed = 0;
+  const auto pass = [&](uint64_t ticks, uint64_t count) {
+    passed += count;
+    while (found.size() < ascending_quantiles.size() &&
+           ascending_quantiles[found.size()] * last <= static_cast<double>(passed - 1))
+      found.push_back(static_cast<double>(ticks) / ticks_per_ns());
+  };
+  auto next = raw.begin();
+  for (const Bucket& bucket : histogram_) {
+    while (next != raw.end() && *next < bucket.longest_ticks) pass(*next++, 1);
+    if (bucket.count != 0) pass(bucket.longest_ticks, bucket.count);
+  }
+  while (next != raw.end()) pass(*next++, 1);
+  found.resize(ascending_quantiles.size());
   return found;
 }
 
+std::vector<double> Samples::quantiles_ns(int steps) const {
+  std::vector<double> quantiles;
+  for (int step = 0; step <= steps; ++step) quantiles.push_back(static_cast<double>(step) / steps);
+  return ns_at(quantiles);
+}
+
 Percentiles Samples::percentiles() const {
-  const std::vector<uint32_t> all = sorted();
-  return {at(all, 0), at(all, 0.5), at(all, 0.9), at(all, 0.99), at(all, 0.999), at(all, 1), used_};
+  const std::vector<double> ns = ns_at({0, 0.5, 0.9, 0.99, 0.999, 1});
+  return {ns[0], ns[1], ns[2], ns[3], ns[4], ns[5], used_};
 }
 
 Result<void> Samples::save(const std::filesystem::path& path) const {

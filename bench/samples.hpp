@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Raw latency samples. All are kept, so every percentile is exact, and others can evaluate the
-// file.
+// Latency samples. The first ones are kept raw, so that others can evaluate the file. Later ones go
+// into a histogram, and count for the percentiles with an error below 1 %. The maximum is exact.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ struct Percentiles {
   double p99_ns = 0;
   double p999_ns = 0;
   double max_ns = 0;
-  uint64_t count = 0;
+  uint64_t count = 0;  // of raw samples
 };
 
 // Percentiles of a few times in nanoseconds; all zero if there are none.
@@ -34,18 +34,18 @@ class Samples {
   // later.
   explicit Samples(size_t capacity);
 
-  // In clock ticks. Samples beyond the capacity are counted, but not kept.
+  // In clock ticks.
   void add(uint64_t ticks) {
     if (used_ < kept_.size()) {
       kept_[used_++] = ticks < UINT32_MAX ? static_cast<uint32_t>(ticks) : UINT32_MAX;
     } else {
-      ++dropped_;
+      add_to_histogram(ticks, 1);
     }
   }
   // Adds the samples of another thread.
   void add(const Samples& other);
   size_t size() const { return used_; }
-  uint64_t dropped() const { return dropped_; }
+  uint64_t in_histogram() const { return in_histogram_; }
   // The samples at the quantiles 0, 1 / steps, … 1, in nanoseconds.
   std::vector<double> quantiles_ns(int steps) const;
   Percentiles percentiles() const;
@@ -53,11 +53,17 @@ class Samples {
   Result<void> save(const std::filesystem::path& path) const;
 
  private:
-  std::vector<uint32_t> sorted() const;
+  struct Bucket {
+    uint64_t count = 0;
+    uint64_t longest_ticks = 0;
+  };
+  void add_to_histogram(uint64_t ticks, uint64_t count);
+  std::vector<double> ns_at(const std::vector<double>& ascending_quantiles) const;
 
   std::vector<uint32_t> kept_;
   size_t used_ = 0;
-  uint64_t dropped_ = 0;
+  std::vector<Bucket> histogram_;
+  uint64_t in_histogram_ = 0;
 };
 
 }  // namespace caisson::bench

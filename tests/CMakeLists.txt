@@ -26,6 +26,7 @@ add_subdirectory(fault_points)
 
 # The libraries that an area's tests link. Areas not named here link everything.
 set(layers_base caisson_base)
+set(layers_modelled caisson_base nlohmann_json::nlohmann_json)
 set(layers_pmem caisson_shadow_region)
 set(layers_transport caisson_transport caisson_sim caisson_verbs OpenSSL::Crypto)
 set(layers_dpdk caisson_message_fabric caisson_mock_dpdk)
@@ -96,6 +97,9 @@ foreach(area IN LISTS areas)
       add_dependencies(test_${area} caisson_mock_verbs)
     elseif(area STREQUAL "allocations" AND TARGET append_counts)
       add_dependencies(test_${area} append_counts)
+    endif()
+    if(area STREQUAL "modelled" AND TARGET timed_link)
+      add_dependencies(test_${area} timed_link)
     endif()
     # Optimising a test takes longer than running it, unless the test itself has long loops.
     if(area IN_LIST areas_with_loops)

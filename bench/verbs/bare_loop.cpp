@@ -14,14 +14,18 @@
 #include <utility>
 
 #include "base/clock.hpp"
+#include "core/log/crc32c.hpp"
+#include "transport/verbs/requests.hpp"
 
 namespace caisson::transport::verbs {
 
 namespace {
 
-constexpr uint32_t kRequestsMax = 4096;  // work requests toward one target
-constexpr uint32_t kWorks = 2;           // of one operation
-constexpr uint32_t kTargetsMax = 6;      // of the largest cluster
+constexpr uint32_t kBareBatchesMax = 64;  // under way to one target
+// The first word of a batch has its number above its length in bytes.
+constexpr unsigned kLengthBits = 25;
+constexpr uint64_t kAnswered = 0x80;  // in the id of a completion, beside the index of its target
+constexpr uint32_t kTargetsMax = 6;   // of the largest cluster
 constexpr uint64_t kStuckNs = 10'000'000'000;
 constexpr uint64_t kLookEvery = 64;
 constexpr uint64_t kMagic = 0x3165726162736961;
@@ -72,10 +76,10 @@ class Memory {
     if (memory->at_ == MAP_FAILED) {
       return tl::unexpected(system_error("'" + path + "' cannot be mapped", error));
     }
-    std::memset(memory->at_, 1, kBareBytes);
+    std::memset(memory->at_, 0, kBareBytes);
     return memory;
   }
-  void* at() const { return at_; }
+  std::byte* at() const { return static_cast<std::byte*>(at_); }
 
  private:
   void* at_ = MAP_FAILED;
@@ -102,8 +106,29 @@ Result<Registered> prepare(const Device& device, void* at, unsigned access, uint
   return made;
 }
 
+bool await_marks(QueuePair& half, uint64_t id, uint32_t count) {
+  while (count != 0 && half.receive(id, nullptr, 0, 0) == Code::ok) --count;
+  return count == 0;
+}
+
+// Calls `take` with each new completion.
+template <class Take>
+Result<void> reap_each(ibv_cq& queue, const Take& take) {
+  std::array<ibv_wc, 32> done;
+  const int n = ::ibv_poll_cq(&queue, static_cast<int>(done.size()), done.data());
+  if (n < 0) return fail(Code::io, "the adapter's completions cannot be read");
+  for (const ibv_wc& wc : std::span(done).first(static_cast<size_t>(n))) {
+    if (wc.status != IBV_WC_SUCCESS)
+      return fail(Code::io,
+                  std::string("a bare write ended in error: ") + ::ibv_wc_status_str(wc.status));
+    if (!take(wc)) return fail(Code::io, "a bare connection takes no further request");
+  }
+  return {};
+}
+
 class Target final : public BareTarget {
  public:
+  explicit Target(const Patience& patience) : patience_(patience) {}
   Result<void> open(std::shared_ptr<Device> device, const std::string& path, bool on_device) {
     device_ = std::move(device);
     auto memory = Memory::map(path, on_device);
@@ -116,8 +141,8 @@ class Target final : public BareTarget {
       access_ |= IBV_ACCESS_FLUSH_PERSISTENT | IBV_ACCESS_FLUSH_GLOBAL;
     }
 #endif
-    auto made =
-        prepare(*device_, memory_->at(), access_ | unsigned{IBV_ACCESS_LOCAL_WRITE}, 16, path);
+    auto made = prepare(*device_, memory_->at(), access_ | unsigned{IBV_ACCESS_LOCAL_WRITE},
+                        2 * kWriteDepth, path);
     if (!made) return tl::unexpected(made.error());
     registered_ = std::move(*made);
     return {};
@@ -125,10 +150,12 @@ class Target final : public BareTarget {
 
   Result<BareHalf> connect(const BareHalf& theirs) override {
     auto half = QueuePair::create(*device_, registered_.domain.get(), registered_.completions.get(),
-                                  {1, 0, false, {}});
+                                  {kWriteDepth, kInlineBytes, false, patience_, kBareBatchesMax});
     if (!half) return tl::unexpected(half.error());
     half_ = std::move(*half);
-    if (half_.listen(theirs.remote, 0, access_) != Code::ok || half_.speak(0) != Code::ok) {
+    writer_ = {theirs.at, theirs.key};
+    if (half_.listen(theirs.remote, 0, access_) != Code::ok || half_.speak(0) != Code::ok ||
+        !await_marks(half_, 0, kBareBatchesMax)) {
       return fail(Code::io, device_->name() + " cannot be connected to the leader's adapter");
     }
     return BareHalf{{device_->address(), half_.number()},
@@ -137,13 +164,58 @@ class Target final : public BareTarget {
                     flushes_};
   }
 
+  Result<bool> serve(const Persist& persist) override {
+    uint32_t mark = 0;
+    uint64_t bytes = 0;
+    Result<void> done = reap_each(*registered_.completions, [&](const ibv_wc& wc) {
+      if (wc.wr_id == kAnswered) return true;
+      mark = be32toh(wc.imm_data);
+      bytes += wc.byte_len;
+      return await_marks(half_, 0, 1);
+    });
+    if (done && bytes != 0) {
+      bytes = std::min(bytes, kBareBytes);
+      done = persist({memory_->at() + (cursor_ + bytes <= kBareBytes ? cursor_ : 0), bytes})
+                 .and_then([&] { return answer(mark); });
+    }
+    uint32_t batches = 0;
+    while (batches < kBareBatchesMax && (verify_at(cursor_) || verify_at(0))) ++batches;
+    return done.map([&] { return bytes != 0 || batches != 0; });
+  }
+
  private:
+  Result<void> answer(uint32_t mark) {
+    requests_.begin(kAnswered);
+    requests_.write(&mark, sizeof mark, 0, writer_, true);
+    requests_.mark_last(mark);
+    requests_.signal_last();
+    if (requests_.post(*half_.get())) return {};
+    return fail(Code::io, "a bare answer could not be posted");
+  }
+
+  // False: no newer batch begins there.
+  bool verify_at(uint64_t at) {
+    const uint64_t stamp = load_word(*reinterpret_cast<const uint64_t*>(memory_->at() + at));
+    const uint64_t bytes = stamp % (uint64_t{1} << kLengthBits);
+    if (stamp <= verified_ || at + bytes > kBareBytes) return false;
+    verified_ = stamp;
+    checksum_ = log::crc32c(checksum_, memory_->at() + at, bytes);
+    cursor_ = (at + bytes) % kBareBytes;
+    return true;
+  }
+
+  const Patience patience_;
   std::shared_ptr<Device> device_;
   std::unique_ptr<Memory> memory_;
   Registered registered_;
   unsigned access_ = 0;
   bool flushes_ = false;
   QueuePair half_;
+  RemoteMemory writer_;
+  Requests requests_;
+  uint64_t cursor_ = 0;
+  uint64_t verified_ = 0;
+  uint32_t checksum_ = 0;
 };
 
 class Loop final : public BareLoop {
@@ -154,8 +226,8 @@ class Loop final : public BareLoop {
     auto memory = Memory::map("", false);
     if (!memory) return tl::unexpected(memory.error());
     memory_ = std::move(*memory);
-    auto made = prepare(*device_, memory_->at(), IBV_ACCESS_LOCAL_WRITE, kRequestsMax * kTargetsMax,
-                        "memory");
+    auto made = prepare(*device_, memory_->at(), IBV_ACCESS_LOCAL_WRITE | IBV_ACCESS_REMOTE_WRITE,
+                        2 * kWriteDepth * kTargetsMax, "memory");
     if (!made) return tl::unexpected(made.error());
     registered_ = std::move(*made);
     return {};
@@ -163,52 +235,61 @@ class Loop final : public BareLoop {
 
   Result<BareHalf> offer() override {
     auto half = QueuePair::create(*device_, registered_.domain.get(), registered_.completions.get(),
-                                  {kRequestsMax, 0, device_->limits().flush, patience_});
+                                  {kWriteDepth, kInlineBytes, device_->limits().flush, patience_,
+                                   kBareBatchesMax, kInlineMost});
     if (!half) return tl::unexpected(half.error());
-    peers_.push_back({std::move(*half), 0, 0, 0});
+    peers_.push_back({std::move(*half), {}, 0});
     BareHalf ours;
     ours.remote = {device_->address(), peers_.back().half.number()};
+    ours.at = reinterpret_cast<uint64_t>(spare_word());
+    ours.key = registered_.memory->rkey;
     return ours;
   }
 
   Result<void> connect(const BareHalf& theirs) override {
     Peer& peer = peers_.back();
-    peer.at = theirs.at;
-    peer.key = theirs.key;
+    peer.memory = {theirs.at, theirs.key};
     flushes_ = device_->limits().flush && theirs.flushes && (peers_.size() == 1 || flushes_);
-    if (peer.half.listen(theirs.remote, 0, 0) != Code::ok || peer.half.speak(0) != Code::ok) {
+    if (peer.half.listen(theirs.remote, 0, IBV_ACCESS_REMOTE_WRITE) != Code::ok ||
+        peer.half.speak(0) != Code::ok ||
+        !await_marks(peer.half, kAnswered | (peers_.size() - 1), kBareBatchesMax)) {
       return fail(Code::io, device_->name() + " cannot be connected to a follower's adapter");
     }
     return {};
   }
 
-  bool flushes() const override { return flushes_; }
+  Method set_style(const BareStyle& style) override {
+    style_ = style;
+    if (style_.method == Method::flush && !flushes_) style_.method = Method::read_after_write;
+    return style_.method;
+  }
 
   Result<uint64_t> run(uint64_t bytes, uint32_t inflight, uint32_t needed, uint64_t slice_ns,
                        const std::function<void(uint64_t)>& took) override {
     const uint64_t until = monotonic_ns() + slice_ns;
-    const uint32_t room = std::min(inflight, kRequestsMax / kWorks / 2);
-    uint64_t done = 0;
-    uint64_t turns = 0;
+    const uint64_t of_a_batch = (style_.batch_bytes + bytes - 1) / bytes;
+    uint64_t begun = 0, done = 0, moved = 0;
     bool more = true;
-    uint64_t moved = monotonic_ns();
-    while (more || !operations_.empty()) {
-      while (more && operations_.size() < room && may_post()) {
-        if (!post(bytes)) return fail(Code::io, "a bare write could not be posted");
+    for (uint64_t turns = 1; more || done != begun; ++turns) {
+      while (more && begun - done < inflight && may_post()) {
+        const uint64_t operations = std::min(of_a_batch, inflight - (begun - done));
+        batches_[++posted_ % kBareBatchesMax] = {now(), operations};
+        if (!post(operations * bytes)) return fail(Code::io, "a bare write could not be posted");
+        begun += operations;
       }
       if (const auto reaped = reap(); !reaped) return tl::unexpected(reaped.error());
-      while (!operations_.empty() && operations_.front().completed >= needed) {
-        took(__rdtsc() - operations_.front().since);
-        operations_.pop_front();
-        ++first_;
-        ++done;
+      while (std::ranges::count_if(
+                 peers_, [&](const Peer& peer) { return peer.done > counted_; }) >= needed) {
+        const Posted& batch = batches_[++counted_ % kBareBatchesMax];
+        took(now() - batch.since);
+        done += batch.operations;
         moved = 0;
       }
-      if (++turns % kLookEvery != 0) continue;
-      const uint64_t now = monotonic_ns();
-      if (moved == 0) moved = now;
-      if (now - moved > kStuckNs) return fail(Code::timed_out, "a bare write is not completed");
-      more = now < until;
+      if (turns % kLookEvery != 0) continue;
+      const uint64_t now_ns = monotonic_ns();
+      if (moved == 0) moved = now_ns;
+      if (now_ns - moved > kStuckNs) return fail(Code::timed_out, "a bare write is not completed");
+      more = now_ns < until;
     }
     return done;
   }
@@ -216,92 +297,58 @@ class Loop final : public BareLoop {
  private:
   struct Peer {
     QueuePair half;
-    uint64_t at;
-    uint32_t key;
-    uint32_t outstanding;  // operations
+    RemoteMemory memory;
+    uint64_t done;  // batches
   };
-  struct Operation {
+  struct Posted {
     uint64_t since;
-    uint32_t completed = 0;
+    uint64_t operations;
   };
 
+  uint64_t now() const { return style_.clock != nullptr ? style_.clock() : __rdtsc(); }
+  // Takes reads and answers. No batch begins there.
+  std::byte* spare_word() const { return memory_->at() + kBareBytes - sizeof(uint64_t); }
+
   bool may_post() const {
-    return std::all_of(peers_.begin(), peers_.end(),
-                       [](const Peer& peer) { return peer.outstanding < kRequestsMax / kWorks; });
+    return std::ranges::all_of(
+        peers_, [&](const Peer& peer) { return posted_ - peer.done < kBareBatchesMax; });
   }
 
   bool post(uint64_t bytes) {
     if (cursor_ + bytes > kBareBytes) cursor_ = 0;
-    operations_.push_back({__rdtsc()});
-    const uint64_t number = first_ + operations_.size() - 1;
-    for (size_t i = 0; i < peers_.size(); ++i) {
-      if (!(flushes_ ? post_flushing(i, number, bytes) : post_reading(i, number, bytes))) {
-        return false;
+    const uint64_t at = std::exchange(cursor_, cursor_ + bytes);
+    const uint64_t stamp = posted_ << kLengthBits | bytes;
+    std::memcpy(memory_->at() + at, &stamp, sizeof stamp);
+    const uint32_t key = registered_.memory->lkey;
+    bool posted = true;
+    for (size_t i = 0; posted && i < peers_.size(); ++i) {
+      const Peer& peer = peers_[i];
+      requests_.begin(i);
+      requests_.write(memory_->at() + at, static_cast<uint32_t>(bytes), key, peer.memory + at,
+                      bytes <= peer.half.inline_bytes());
+      switch (style_.method) {
+        case Method::flush: requests_.flush(0); break;
+        case Method::target_flush: requests_.mark_last(static_cast<uint32_t>(posted_)); break;
+        default: requests_.read(spare_word(), sizeof(uint64_t), key, peer.memory + at);
       }
-      ++peers_[i].outstanding;
+      requests_.signal_last();
+      const bool singly = style_.post_singly && posted_ - peer.done <= 2;
+      posted = style_.method == Method::flush ? requests_.post_flushing(*peer.half.get())
+               : singly                       ? requests_.post_singly(*peer.half.get())
+                                              : requests_.post(*peer.half.get());
     }
-    cursor_ += (bytes + 63) / 64 * 64;
-    return true;
-  }
-
-  bool post_reading(size_t index, uint64_t number, uint64_t bytes) {
-    const Peer& peer = peers_[index];
-    const auto own = reinterpret_cast<uint64_t>(memory_->at());
-    std::array<ibv_sge, 2> pieces{
-        ibv_sge{own + cursor_, static_cast<uint32_t>(bytes), registered_.memory->lkey},
-        ibv_sge{own, 8, registered_.memory->lkey}};
-    std::array<ibv_send_wr, 2> works{};
-    for (size_t i = 0; i < works.size(); ++i) {
-      works[i].wr_id = number << 8 | index;
-      works[i].sg_list = &pieces[i];
-      works[i].num_sge = 1;
-      works[i].wr.rdma.rkey = peer.key;
-      works[i].wr.rdma.remote_addr = peer.at + cursor_;
-    }
-    works[0].opcode = IBV_WR_RDMA_WRITE;
-    works[0].next = &works[1];
-    works[1].opcode = IBV_WR_RDMA_READ;
-    works[1].send_flags = IBV_SEND_SIGNALED;
-    ibv_send_wr* bad = nullptr;
-    return ::ibv_post_send(peer.half.get(), works.data(), &bad) == 0;
-  }
-
-  bool post_flushing([[maybe_unused]] size_t index, [[maybe_unused]] uint64_t number,
-                     [[maybe_unused]] uint64_t bytes) {
-#ifdef CAISSON_HAVE_RDMA_FLUSH
-    const Peer& peer = peers_[index];
-    ibv_qp_ex* const pair = ::ibv_qp_to_qp_ex(peer.half.get());
-    ::ibv_wr_start(pair);
-    pair->wr_id = number << 8 | index;
-    pair->wr_flags = 0;
-    ::ibv_wr_rdma_write(pair, peer.key, peer.at + cursor_);
-    ::ibv_wr_set_sge(pair, registered_.memory->lkey,
-                     reinterpret_cast<uint64_t>(memory_->at()) + cursor_,
-                     static_cast<uint32_t>(bytes));
-    pair->wr_flags = IBV_SEND_SIGNALED;
-    ::ibv_wr_flush(pair, peer.key, peer.at + cursor_, bytes, IBV_FLUSH_PERSISTENT, IBV_FLUSH_RANGE);
-    return ::ibv_wr_complete(pair) == 0;
-#else
-    return false;
-#endif
+    __builtin_prefetch(memory_->at() + cursor_, 1);
+    return posted;
   }
 
   Result<void> reap() {
-    std::array<ibv_wc, 32> done;
-    const int n =
-        ::ibv_poll_cq(registered_.completions.get(), static_cast<int>(done.size()), done.data());
-    for (int i = 0; i < n; ++i) {
-      const ibv_wc& wc = done[static_cast<size_t>(i)];
-      if (wc.status != IBV_WC_SUCCESS) {
-        return fail(Code::io,
-                    std::string("a bare write ended in error: ") + ::ibv_wc_status_str(wc.status));
-      }
-      --peers_[wc.wr_id & 0xff].outstanding;
-      const uint64_t number = wc.wr_id >> 8;
-      if (number >= first_) ++operations_[number - first_].completed;
-    }
-    return n < 0 ? Result<void>(fail(Code::io, "the adapter's completions cannot be read"))
-                 : Result<void>{};
+    return reap_each(*registered_.completions, [&](const ibv_wc& wc) {
+      Peer& peer = peers_[wc.wr_id & ~kAnswered];
+      if (style_.method != Method::target_flush) ++peer.done;
+      if ((wc.wr_id & kAnswered) == 0) return true;
+      peer.done += be32toh(wc.imm_data) - static_cast<uint32_t>(peer.done);
+      return await_marks(peer.half, wc.wr_id, 1);
+    });
   }
 
   std::shared_ptr<Device> device_;
@@ -310,9 +357,12 @@ class Loop final : public BareLoop {
   Registered registered_;
   std::vector<Peer> peers_;
   bool flushes_ = false;
+  BareStyle style_;
+  Requests requests_;
   uint64_t cursor_ = 0;
-  std::deque<Operation> operations_;
-  uint64_t first_ = 0;  // number of the oldest operation
+  std::array<Posted, kBareBatchesMax> batches_{};  // by their numbers, which begin at 1
+  uint64_t posted_ = 0;
+  uint64_t counted_ = 0;
 };
 
 }  // namespace
@@ -354,8 +404,9 @@ Result<BareHalf> decode_bare_half(std::span<const std::byte> bytes) {
 }
 
 Result<std::unique_ptr<BareTarget>> BareTarget::open(std::shared_ptr<Device> device,
-                                                     const std::string& path, bool on_device) {
-  auto target = std::make_unique<Target>();
+                                                     const std::string& path, bool on_device,
+                                                     const Patience& patience) {
+  auto target = std::make_unique<Target>(patience);
   if (const auto opened = target->open(std::move(device), path, on_device); !opened) {
     return tl::unexpected(opened.error());
   }

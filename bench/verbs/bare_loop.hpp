@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Measures the least time that replication over RDMA can take. For each operation, a loop posts a
-// write of the same number of bytes to every follower, and the request that makes it persistent.
-// The operation counts once a quorum of followers has completed both. There is no log, no header
-// and no check. Followers lend memory for it.
+// Measures the least time that replication over RDMA can take. A loop writes its operations to
+// every follower, in batches like the engine's, and makes them persistent by the engine's method.
+// An operation counts once a quorum of followers has it. There is no log, no copy and no check.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "caisson/types.hpp"
+#include "transport/verbs/method.hpp"
 #include "transport/verbs/queue_pair.hpp"
 
 namespace caisson::transport::verbs {
@@ -22,7 +22,7 @@ inline constexpr uint64_t kBareBytes = 16ull << 20;  // of each memory; writes g
 // Half of a connection, as described to the process that has the other half.
 struct BareHalf {
   Remote remote;
-  // Of a target: its memory, and whether RDMA FLUSH makes it persistent.
+  // The memory for writes or for answers, and whether RDMA FLUSH makes it persistent.
   uint64_t at = 0;
   uint32_t key = 0;
   bool flushes = false;
@@ -36,10 +36,23 @@ class BareTarget {
   // `path` is a devdax device, or a file that is created if it is missing. Its content is
   // overwritten. Empty: plain memory.
   static Result<std::unique_ptr<BareTarget>> open(std::shared_ptr<Device> device,
-                                                  const std::string& path, bool on_device);
+                                                  const std::string& path, bool on_device,
+                                                  const Patience& patience);
   virtual ~BareTarget() = default;
   // Connects to the other half, and returns its own.
   virtual Result<BareHalf> connect(const BareHalf& theirs) = 0;
+  // After connect(), does a follower's work: computes the checksum of new bytes, and answers marks
+  // once `persist` has returned for the bytes before them. False: there was none.
+  using Persist = std::function<Result<void>(std::span<const std::byte>)>;
+  virtual Result<bool> serve(const Persist& persist) = 0;
+};
+
+struct BareStyle {
+  Method method = Method::read_after_write;
+  bool post_singly = false;
+  // A batch ends after so many bytes, as those of the engine do.
+  uint64_t batch_bytes = uint64_t{64} << 10;
+  uint64_t (*clock)() = nullptr;  // of the operations; null: the processor's counter
 };
 
 class BareLoop {
@@ -53,11 +66,12 @@ class BareLoop {
   // Connects that half to the one with which the target has answered.
   virtual Result<void> connect(const BareHalf& theirs) = 0;
 
-  // True if a FLUSH follows each write, because all targets support it; otherwise a read does.
-  virtual bool flushes() const = 0;
+  // Call it before run(). Returns the method, which is a read in place of a FLUSH that a target
+  // lacks.
+  virtual Method set_style(const BareStyle& style) = 0;
   // Runs operations of `bytes` for about `slice_ns`, `inflight` at a time. An operation is done
-  // when `needed` targets have completed it. `took` gets the time of each, in ticks of the
-  // processor's clock. Returns how many were done.
+  // when `needed` targets have completed it. `took` gets the time of each batch, by the style's
+  // clock. Returns how many were done.
   virtual Result<uint64_t> run(uint64_t bytes, uint32_t inflight, uint32_t needed,
                                uint64_t slice_ns, const std::function<void(uint64_t)>& took) = 0;
 };

@@ -2,11 +2,15 @@
 // A node uses its RDMA adapter again after a reset, and loses no acknowledged entry. Each node has
 // a device of the mock adapter. tests/vm does the same with SoftRoCE.
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <gmock/gmock.h>
 
 #include "bench/verbs/mock/plugs.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/fabrics/one_sided_feed.hpp"
+#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "tests/engine/engine_cluster.hpp"
+#include "transport/verbs/ring_reading.hpp"
 
 namespace caisson::engine_test {
 namespace {
@@ -20,11 +24,17 @@ class AdapterReset_R64 : public testing::Test {
  protected:
   void SetUp() override {
     if (plug_ == nullptr) GTEST_SKIP() << "needs the mock adapter: mock_adapter_engine_test.sh";
+    for (int id = 1; id <= 3; ++id) plug_(device_of(id).c_str());
   }
   void start(PersistenceMode mode) {
-    for (int id = 1; id <= 3; ++id) plug_(device_of(id).c_str());
     const auto own_device = [](EngineOptions& options) {
       options.verbs.device = device_of(options.replica.value);
+      // The GID returns at another index. The nodes also differ in their ways to send.
+      options.verbs.gid_index =
+          transport::verbs::Device::open(engine::device_options(options.verbs))
+              .value()
+              ->gid_index();
+      options.verbs.post_singly = options.verbs.relaxed_ordering = options.replica.value != 2;
     };
     cluster_.emplace(Shape{.suspect_after_us = 100'000,
                            .adjust = own_device,
@@ -165,6 +175,28 @@ TEST_F(AdapterReset_R64, LogIsOpenedOnlyOnceTheAdapterIsBack) {
   ASSERT_TRUE(added) << added.error().message;
   append_some();
   expect_acknowledged_everywhere();
+}
+
+TEST_F(AdapterReset_R64, RemovedAdapterLeavesNoDescriptorBehind) {
+  VerbsOptions options;
+  options.device = device_of(1);
+  const auto device = transport::verbs::Device::open(engine::device_options(options)).value();
+  std::optional reading(transport::verbs::RingReading::open(device, 8, 8).value());
+  const int descriptor = reading->descriptor();
+  unplug_(device_of(1).c_str());
+  reading.reset();
+  EXPECT_EQ(fcntl(descriptor, F_GETFD), -1);
+}
+
+TEST_F(AdapterReset_R64, MirrorGetsANewDeviceWhileAnOldConnectionLasts) {
+  VerbsOptions options;
+  options.device = device_of(1);
+  engine::FeedAdapter adapter(options);
+  const auto old = adapter.device().value();
+  EXPECT_EQ(adapter.device().value(), old);
+  unplug_(device_of(1).c_str());
+  plug_(device_of(1).c_str());
+  EXPECT_NE(adapter.device().value(), old);
 }
 
 }  // namespace

@@ -82,6 +82,12 @@ void read_host_dpdk(Table& table, FabricKind fabric, BenchHost& host) {
     table.findings().refuse(table.key(wrong->key), wrong->sentence);
 }
 
+void read_host_verbs(Table& table, const VerbsOptions& of_all, BenchHost& host) {
+  host.verbs = of_all;
+  engine::with_table(table, "verbs", [&](Table& verbs) { engine::read_verbs(verbs, host.verbs); });
+  if (host.verbs.address.empty() && host.verbs.device.empty()) host.verbs.address = host.address;
+}
+
 void read_hosts(Table& root, HostsFile& hosts) {
   const auto refuse = [&](std::string_view name, const std::string& sentence) {
     root.findings().refuse(root.key(name), sentence);
@@ -93,10 +99,6 @@ void read_hosts(Table& root, HostsFile& hosts) {
     refuse("launcher", "has no word {command}: say where the command goes");
   }
   read_text_of_some(root, "program", hosts.program);
-  read_plain(root, "directory", hosts.directory);
-  if (hosts.directory.front() != '/') {
-    refuse("directory", "does not begin with /: write the whole path");
-  }
   root.number_within("port", hosts.port, 1024, 65'000);
   root.choice("fabric", hosts.fabric, {FabricKind::shm, FabricKind::verbs, FabricKind::dpdk});
   root.choice("persistence", hosts.persistence,
@@ -105,11 +107,22 @@ void read_hosts(Table& root, HostsFile& hosts) {
     refuse("persistence",
            "\"disk\" needs fabric = \"verbs\" here; 'caisson bench tcp' measures TCP");
   }
+  // No adapter can pin a file on a disk.
+  if (hosts.fabric == FabricKind::verbs && hosts.persistence != PersistenceMode::disk)
+    hosts.directory = "/dev/shm";
+  read_plain(root, "directory", hosts.directory);
+  if (hosts.directory.front() != '/') {
+    refuse("directory", "does not begin with /: write the whole path");
+  }
   root.choice("persists_by", hosts.verbs.persists_by,
               {RemotePersistence::automatic, RemotePersistence::flush,
                RemotePersistence::read_after_write, RemotePersistence::target_flush});
   root.flag("past_caches", hosts.verbs.past_caches);
   root.number_within("traffic_class", hosts.verbs.traffic_class, 0, engine::kTrafficClassMax);
+  root.number_within("service_level", hosts.verbs.service_level, 0, engine::kServiceLevelMax);
+  root.number_within("pkey", hosts.verbs.pkey, 0, engine::kPartitionKeyMax);
+  root.flag("post_singly", hosts.verbs.post_singly);
+  root.flag("relaxed_ordering", hosts.verbs.relaxed_ordering);
   root.number_within("round_trip_us", hosts.round_trip_us, engine::kRoundTripUsMin,
                      engine::kRoundTripUsMax);
   root.words("ib_write_bw", hosts.bandwidth, R"(["-D", "8"])");
@@ -117,6 +130,7 @@ void read_hosts(Table& root, HostsFile& hosts) {
     BenchHost host;
     read_host(table, host);
     read_host_dpdk(table, hosts.fabric, host);
+    read_host_verbs(table, hosts.verbs, host);
     hosts.hosts.push_back(std::move(host));
   });
   if (hosts.hosts.empty()) {

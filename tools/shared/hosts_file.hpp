@@ -22,6 +22,7 @@ struct BenchHost {
   std::string scratch_device;  // for writes without a log, which overwrite it; empty: a file
   DpdkOptions dpdk{};
   std::vector<int> cores{};  // none, or the one of its poller
+  VerbsOptions verbs{};      // those of all hosts, and its own table
 };
 
 struct HostsFile {
@@ -33,7 +34,7 @@ struct HostsFile {
   uint16_t port = 7711;                   // the first port that hosts listen on
   FabricKind fabric = FabricKind::verbs;  // shm: all hosts are one machine
   PersistenceMode persistence = PersistenceMode::emulated;
-  VerbsOptions verbs;  // the same for all hosts
+  VerbsOptions verbs;  // the defaults of all hosts
   uint64_t round_trip_us = 1000;
   std::vector<std::string> bandwidth{"-D",
                                      "8"};  // how long ib_write_bw runs, and its other options

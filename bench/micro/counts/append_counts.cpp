@@ -2,8 +2,6 @@
 // append_counts BYTES OUTSTANDING ROUNDS: counts what a leader asks of its RDMA adapter for each
 // append, and prints that as JSON. Three inline engines run on this thread, over the mock adapter.
 // The program uses only the released interface, so that it can be built against every release.
-#include <netinet/in.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "bench/micro/counts/mock_nodes.hpp"
 #include "bench/micro/counts/stepped_clock.hpp"
 #include "bench/verbs/mock/counts.hpp"
 #include "caisson/caisson.hpp"
@@ -23,8 +22,6 @@
 namespace caisson::bench {
 namespace {
 
-constexpr uint8_t kReplicas = 3;
-constexpr uint64_t kRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kElectionTurnNs = 200'000;
 constexpr int kElectionTurnsMax = 50'000;
 constexpr int kSettlingTurns = 1'000;  // heartbeats may connect after the election
@@ -35,32 +32,6 @@ constexpr uint64_t kWarmUpRounds = 8;
 constexpr uint64_t kRoundTripNs = 2'000;
 constexpr uint64_t kLinkBitsPerNs = 100;
 constexpr uint64_t kHeaderBytes = 64;
-
-template <class T>
-T must(Result<T> result) {
-  if (!result) throw std::runtime_error(result.error().message);
-  if constexpr (!std::is_void_v<T>) return std::move(*result);
-}
-
-void must(Code code) {
-  if (code != Code::ok) throw std::runtime_error("an append ended with " + std::string(name(code)));
-}
-
-std::array<uint16_t, kReplicas> free_ports() {
-  std::array<uint16_t, kReplicas> ports{};
-  std::vector<int> sockets;
-  for (uint16_t& port : ports) {
-    const int fd = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
-    socklen_t bytes = sizeof address;
-    auto* const general = reinterpret_cast<sockaddr*>(&address);
-    if (::bind(fd, general, bytes) != 0 || ::getsockname(fd, general, &bytes) != 0)
-      throw std::runtime_error("no port on loopback");
-    port = ntohs(address.sin_port);
-  }
-  for (const int fd : sockets) ::close(fd);
-  return ports;
-}
 
 class Cluster {
  public:
@@ -118,29 +89,10 @@ class Cluster {
     return true;
   }
 
-  EngineOptions options(uint8_t id) const {
-    EngineOptions node;
-    node.cluster = {0xc0, 0x07};
-    node.replica = ReplicaId{id};
-    node.directory = directory_ / std::to_string(id);
-    node.listen_port = ports_.at(id - 1U);
-    for (uint8_t peer = 1; peer <= kReplicas; ++peer)
-      node.peers.push_back({ReplicaId{peer}, "127.0.0.1", ports_.at(peer - 1U), ""});
-    node.tls.enabled = false;
-    node.persistence = PersistenceMode::emulated;
-    node.fabric = FabricKind::verbs;
-    node.verbs.device = "mock0";
-    node.inline_poller = true;
-    node.log_level = "error";
-    LogOptions& log = node.logs.emplace_back();
-    log.name = "main";
-    log.id = 1;
-    log.ring_bytes = kRingBytes;
-    return node;
-  }
+  EngineOptions options(uint8_t id) const { return mock_node(id, directory_, ports_); }
 
   const std::filesystem::path directory_ = "/dev/shm/caisson-counts-" + std::to_string(::getpid());
-  const std::array<uint16_t, kReplicas> ports_ = free_ports();
+  const Ports ports_ = free_ports();
   std::vector<std::unique_ptr<Engine>> engines_;
   size_t leader_ = 0;
 };

@@ -21,6 +21,7 @@ constexpr uint64_t kReadingsPerJump = 64;
 
 thread_local uint64_t stepped_ns = 0;  // 0: the real time counts
 thread_local uint64_t readings = 0;    // during the calibration; 0: it is over
+thread_local uint64_t (*driver)() = nullptr;
 
 }  // namespace
 
@@ -42,6 +43,8 @@ void step_clock(uint64_t ns) {
   stepped_ns += ns;
 }
 
+void drive_clock(uint64_t (*ahead_ns)()) { driver = ahead_ns; }
+
 void release_clock() { stepped_ns = 0; }
 
 }  // namespace caisson::bench
@@ -51,8 +54,8 @@ int clock_gettime(clockid_t clock, timespec* now) noexcept {
   using namespace caisson::bench;  // NOLINT(google-build-using-namespace)
   if (stepped_ns == 0 || clock != CLOCK_MONOTONIC)
     return static_cast<int>(::syscall(SYS_clock_gettime, clock, now));
-  const uint64_t ns =
-      stepped_ns + (readings != 0 && ++readings % kReadingsPerJump == 0 ? kSecondNs : 0);
+  const uint64_t ns = stepped_ns + (driver != nullptr ? driver() : 0) +
+                      (readings != 0 && ++readings % kReadingsPerJump == 0 ? kSecondNs : 0);
   *now = {static_cast<time_t>(ns / kSecondNs), static_cast<long>(ns % kSecondNs)};
   return 0;
 }

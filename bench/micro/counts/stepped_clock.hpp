@@ -11,6 +11,8 @@ namespace caisson::bench {
 [[nodiscard]] bool take_over_clock();
 // From the first call on, this thread's monotonic time moves only by these steps.
 void step_clock(uint64_t ns);
+// Until it is called with null, each reading adds the result of `ahead_ns` to these steps.
+void drive_clock(uint64_t (*ahead_ns)());
 void release_clock();
 
 }  // namespace caisson::bench

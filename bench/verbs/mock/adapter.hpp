@@ -2,8 +2,8 @@
 // An RDMA adapter in software, "mock0", for reliable connections within one process. It takes the
 // place of libibverbs by LD_PRELOAD, or by the order of linking. A work request is carried out
 // while it is posted. States, packet numbers, keys, rights and the depths of queues are checked as
-// an adapter checks them. It has no RDMA FLUSH, and loses and delays nothing. A test may add
-// more devices on the same network, and remove them (plugs.hpp).
+// an adapter checks them. It has no RDMA FLUSH. It loses and delays nothing, unless it is timed
+// (timing.hpp). A test may add more devices on the same network, and remove them (plugs.hpp).
 #pragma once
 
 #include <infiniband/verbs.h>
@@ -17,7 +17,14 @@
 
 namespace caisson::mock {
 
+inline constexpr uint32_t kInlineBytesMax = 256;
+inline constexpr uint32_t kMtuBytes = 4096;
+// Ethernet 18, IPv4 20, UDP 8, transport header 12, CRC 4.
+inline constexpr uint32_t kFrameBytes = 62;
+inline constexpr uint32_t kPlaceBytes = 16, kMarkBytes = 4, kAckBytes = 4;  // further headers
+
 struct Device : ibv_device {
+  uint32_t gid_index;  // changes with each removal
   bool plugged;
   uint32_t bytes_max;  // larger requests from or to it are lost; 0: none
 };
@@ -40,6 +47,7 @@ struct Queue : ibv_cq {
   struct Entry {
     ibv_wc completion;
     uint32_t frees;  // places in the send queue
+    double due_ns;   // on a timed link
   };
   std::deque<Entry> entries;
   bool armed;
@@ -71,6 +79,13 @@ Adapter& adapter();
 
 // The calls of the data path.
 ibv_context_ops operations();
+// When the completions of a request can be seen.
+struct Due {
+  double at_target_ns = 0;
+  double at_sender_ns = 0;
+};
+// With the mutex held: carries a posted request out, and completes it.
+void execute(Pair& pair, const ibv_send_wr& request, const Due& due);
 // With the mutex held: moves `pair` to the error state, in which its buffers complete.
 void break_pair(Pair& pair);
 

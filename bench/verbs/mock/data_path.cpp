@@ -8,18 +8,17 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <limits>
 #include <utility>
 
 #include "bench/verbs/mock/adapter.hpp"
 #include "bench/verbs/mock/counts.hpp"
+#include "bench/verbs/mock/timed_link.hpp"
 
 namespace caisson::mock {
 
 namespace {
 
-constexpr uint32_t kMtuBytes = 4096;
-constexpr uint32_t kFrameBytes = 62;  // Ethernet 18, IPv4 20, UDP 8, transport header 12, CRC 4
-constexpr uint32_t kPlaceBytes = 16, kMarkBytes = 4, kAckBytes = 4;  // further headers
 constexpr uint32_t kPacketNumbers = 1U << 24;
 
 [[gnu::tls_model("initial-exec")]] thread_local Counts* counted = nullptr;
@@ -29,13 +28,13 @@ uint32_t bytes_of(const ibv_send_wr& request) {
 }
 uint32_t packets_of(uint32_t bytes) { return std::max(1U, (bytes + kMtuBytes - 1) / kMtuBytes); }
 
-void complete(ibv_cq& of, const ibv_wc& completion, uint32_t frees) {
+void complete(ibv_cq& of, const ibv_wc& completion, uint32_t frees, double due_ns = 0) {
   auto& queue = static_cast<Queue&>(of);
   if (std::ssize(queue.entries) == queue.cqe) {
     std::fputs("mock0: a completion queue has overflowed\n", stderr);
     std::abort();
   }
-  queue.entries.push_back({completion, frees});
+  queue.entries.push_back({completion, frees, due_ns});
   if (!std::exchange(queue.armed, false)) return;
   static_cast<Channel*>(queue.channel)->events.push_back(&queue);
   (void)::eventfd_write(queue.channel->fd, 1);
@@ -75,7 +74,7 @@ bool too_large(const Pair& pair, uint32_t bytes) {
   return bytes_max != 0 && bytes > bytes_max;
 }
 
-ibv_wc_status receive(Pair& to, const ibv_send_wr& request, const void* local) {
+ibv_wc_status receive(Pair& to, const ibv_send_wr& request, const void* local, const Due& due) {
   if (to.buffers.empty()) return IBV_WC_RNR_RETRY_EXC_ERR;
   const Pair::Buffer buffer = to.buffers.front();
   if (request.opcode == IBV_WR_SEND) {
@@ -87,11 +86,11 @@ ibv_wc_status receive(Pair& to, const ibv_send_wr& request, const void* local) {
   ibv_wc done = completion_of(to, buffer.id, IBV_WC_SUCCESS);
   done.byte_len = bytes_of(request);
   done.imm_data = request.imm_data;
-  complete(*to.recv_cq, done, 0);
+  complete(*to.recv_cq, done, 0, due.at_target_ns);
   return IBV_WC_SUCCESS;
 }
 
-ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request) {
+ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due) {
   if (from.state == IBV_QPS_ERR) return IBV_WC_WR_FLUSH_ERR;
   const bool reads = request.opcode == IBV_WR_RDMA_READ;
   // NOLINTNEXTLINE(performance-no-int-to-ptr): the interface passes addresses as numbers
@@ -104,7 +103,7 @@ ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request) {
   const uint32_t bytes = bytes_of(request);
   if (too_large(from, bytes) || too_large(*to, bytes)) return IBV_WC_RETRY_EXC_ERR;
   to->set.rq_psn = from.set.sq_psn = (from.set.sq_psn + packets_of(bytes)) % kPacketNumbers;
-  if (request.opcode == IBV_WR_SEND) return receive(*to, request, local);
+  if (request.opcode == IBV_WR_SEND) return receive(*to, request, local, due);
   const unsigned right = reads ? IBV_ACCESS_REMOTE_READ : IBV_ACCESS_REMOTE_WRITE;
   void* const remote =
       reach(*to, {request.wr.rdma.remote_addr, bytes, request.wr.rdma.rkey}, right);
@@ -114,14 +113,16 @@ ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request) {
   }
   std::atomic_thread_fence(std::memory_order_seq_cst);  // a read comes after the earlier writes
   std::memcpy(reads ? local : remote, reads ? remote : local, bytes);
-  return request.opcode == IBV_WR_RDMA_WRITE_WITH_IMM ? receive(*to, request, local)
+  return request.opcode == IBV_WR_RDMA_WRITE_WITH_IMM ? receive(*to, request, local, due)
                                                       : IBV_WC_SUCCESS;
 }
 
-int post_send(ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) {
+int post_at(double now_ns, ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) {
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
   if (gone(pair.context)) return 0;  // the doorbell is plain memory now
+  const bool alone = request->next == nullptr;
+  if (timed_link != nullptr) timed_link->advance(now_ns);
   for (; request != nullptr; request = request->next) {
     *bad = request;
     const bool inlined = (request->send_flags & IBV_SEND_INLINE) != 0;
@@ -131,15 +132,21 @@ int post_send(ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) {
     }
     if (pair.taken == pair.limits.max_send_wr) return ENOMEM;
     ++pair.taken;
-    ++pair.unsignalled;
-    const ibv_wc_status status = carry_out(pair, *request);
-    if (status != IBV_WC_SUCCESS || (request->send_flags & IBV_SEND_SIGNALED) != 0) {
-      complete(*pair.send_cq, completion_of(pair, request->wr_id, status),
-               std::exchange(pair.unsignalled, 0));
+    if (timed_link != nullptr) {
+      timed_link->post(pair, *request, alone, now_ns);
+    } else {
+      execute(pair, *request, {});
     }
-    if (status != IBV_WC_SUCCESS) break_pair(pair);
   }
   return 0;
+}
+
+int post_send(ibv_qp* pair, ibv_send_wr* first, ibv_send_wr** bad) {
+  if (timed_link == nullptr) return post_at(0, pair, first, bad);
+  const double cost_ns = timed_link->profile.post_ns;
+  const int error = post_at(timed_link->clocks.enter() + cost_ns, pair, first, bad);
+  timed_link->clocks.leave(cost_ns);
+  return error;
 }
 
 int post_receive(ibv_qp* of, ibv_recv_wr* request, ibv_recv_wr** bad) {
@@ -155,14 +162,23 @@ int post_receive(ibv_qp* of, ibv_recv_wr* request, ibv_recv_wr** bad) {
   return 0;
 }
 
-int poll_queue(ibv_cq* queue, int room, ibv_wc* out) {
+int poll_at(double now_ns, ibv_cq* queue, int room, ibv_wc* out) {
   const std::lock_guard lock(adapter().mutex);
+  if (timed_link != nullptr) timed_link->advance(now_ns);
   auto& entries = static_cast<Queue*>(queue)->entries;
   int count = 0;
-  for (; count < room && !entries.empty(); entries.pop_front()) {
+  for (; count < room && !entries.empty() && entries.front().due_ns <= now_ns;
+       entries.pop_front()) {
     out[count++] = entries.front().completion;
     adapter().pairs.at(entries.front().completion.qp_num)->taken -= entries.front().frees;
   }
+  return count;
+}
+
+int poll_queue(ibv_cq* queue, int room, ibv_wc* out) {
+  if (timed_link == nullptr) return poll_at(std::numeric_limits<double>::max(), queue, room, out);
+  const int count = poll_at(timed_link->clocks.enter(), queue, room, out);
+  timed_link->clocks.leave(timed_link->profile.poll_ns);
   return count;
 }
 
@@ -210,6 +226,16 @@ void count_frames(const ibv_send_wr& request, Counts& counts) {
 }  // namespace
 
 void count_into(Counts* counts) { counted = counts; }
+
+void execute(Pair& pair, const ibv_send_wr& request, const Due& due) {
+  ++pair.unsignalled;
+  const ibv_wc_status status = carry_out(pair, request, due);
+  if (status != IBV_WC_SUCCESS || (request.send_flags & IBV_SEND_SIGNALED) != 0) {
+    complete(*pair.send_cq, completion_of(pair, request.wr_id, status),
+             std::exchange(pair.unsignalled, 0), due.at_sender_ns);
+  }
+  if (status != IBV_WC_SUCCESS) break_pair(pair);
+}
 
 void break_pair(Pair& pair) {
   pair.state = IBV_QPS_ERR;

@@ -10,6 +10,7 @@
 
 #include "bench/verbs/mock/adapter.hpp"
 #include "bench/verbs/mock/plugs.hpp"
+#include "bench/verbs/mock/timed_link.hpp"
 
 // The header turns these names into calls of inline functions, which end here.
 #undef ibv_query_port
@@ -19,7 +20,7 @@ namespace caisson::mock {
 
 namespace {
 
-constexpr uint32_t kInlineBytesMax = 256;
+constexpr uint32_t kVendor = 1;  // any but SoftRoCE's, so that it is treated as hardware
 constexpr ibv_gid kGid{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}};
 
 void plug(Adapter& into, const std::string& name) {
@@ -43,6 +44,7 @@ bool may_move(ibv_qp_state from, ibv_qp_state to) {
 }
 
 void drop_completions(const Pair& pair) {
+  if (timed_link != nullptr) timed_link->forget(pair);
   for (ibv_cq* const queue : {pair.send_cq, pair.recv_cq}) {
     std::erase_if(static_cast<Queue*>(queue)->entries,
                   [&](const Queue::Entry& one) { return one.completion.qp_num == pair.qp_num; });
@@ -80,6 +82,7 @@ void caisson_mock_unplug(const char* name) {
   const std::lock_guard lock(adapter().mutex);
   Device& device = adapter().devices.at(name);
   device.plugged = false;
+  device.gid_index ^= 1;
   for (Context* const context : adapter().contexts) context->gone |= context->device == &device;
 }
 size_t caisson_mock_leftovers() {
@@ -126,6 +129,7 @@ int ibv_close_device(ibv_context* context) {
 }
 
 int ibv_query_device(ibv_context* /*context*/, ibv_device_attr* attributes) {
+  attributes->vendor_id = kVendor;
   attributes->max_qp_wr = 16'384;
   attributes->max_qp_rd_atom = attributes->max_qp_init_rd_atom = 16;
   return 0;
@@ -140,9 +144,10 @@ int ibv_query_port(ibv_context* /*context*/, uint8_t port, _compat_ibv_port_attr
   return 0;
 }
 // NOLINTNEXTLINE(bugprone-reserved-identifier)
-ssize_t _ibv_query_gid_table(ibv_context* /*context*/, ibv_gid_entry* entries, size_t /*room*/,
+ssize_t _ibv_query_gid_table(ibv_context* context, ibv_gid_entry* entries, size_t /*room*/,
                              uint32_t /*flags*/, size_t /*entry_bytes*/) {
-  entries[0] = {kGid, 0, 1, IBV_GID_TYPE_ROCE_V2, 0};
+  const std::lock_guard lock(adapter().mutex);
+  entries[0] = {kGid, static_cast<Device*>(context->device)->gid_index, 1, IBV_GID_TYPE_ROCE_V2, 0};
   return 1;
 }
 int ibv_get_async_event(ibv_context* of, ibv_async_event* event) {
@@ -186,6 +191,8 @@ ibv_comp_channel* ibv_create_comp_channel(ibv_context* context) {
   return new Channel{{context, ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), 0}, {}};
 }
 int ibv_destroy_comp_channel(ibv_comp_channel* channel) {
+  const std::lock_guard lock(adapter().mutex);
+  if (channel->refcnt != 0) return EBUSY;
   ::close(channel->fd);
   delete static_cast<Channel*>(channel);
   return 0;
@@ -197,11 +204,15 @@ ibv_cq* ibv_create_cq(ibv_context* context, int entries, void* /*own*/, ibv_comp
   queue->context = context;
   queue->channel = channel;
   queue->cqe = entries;
+  const std::lock_guard lock(adapter().mutex);
+  if (channel != nullptr) ++channel->refcnt;
   return queue;
 }
 int ibv_destroy_cq(ibv_cq* queue) {
   const std::lock_guard lock(adapter().mutex);
   if (queue->channel != nullptr) std::erase(static_cast<Channel*>(queue->channel)->events, queue);
+  if (refuses(queue->context)) return EIO;
+  if (queue->channel != nullptr) --queue->channel->refcnt;
   delete static_cast<Queue*>(queue);
   return 0;
 }
@@ -225,6 +236,7 @@ void ibv_ack_cq_events(ibv_cq* /*queue*/, unsigned /*count*/) {}
 // ---- Queue pairs ----
 
 ibv_qp* ibv_create_qp(ibv_pd* domain, ibv_qp_init_attr* wanted) {
+  await_command(*domain->context);
   if (wanted->qp_type != IBV_QPT_RC || wanted->cap.max_inline_data > kInlineBytesMax) {
     errno = EINVAL;
     return nullptr;
@@ -241,14 +253,17 @@ ibv_qp* ibv_create_qp(ibv_pd* domain, ibv_qp_init_attr* wanted) {
   return adapter().pairs[pair->qp_num] = pair;
 }
 int ibv_destroy_qp(ibv_qp* pair) {
+  await_command(*pair->context);
   const std::lock_guard lock(adapter().mutex);
   drop_completions(*static_cast<Pair*>(pair));
   adapter().pairs.erase(pair->qp_num);
+  if (refuses(pair->context)) return EIO;
   delete static_cast<Pair*>(pair);
   return 0;
 }
 
 int ibv_modify_qp(ibv_qp* of, ibv_qp_attr* attributes, int mask) {
+  await_command(*of->context);
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
   if (refuses(pair.context)) return EIO;
@@ -269,6 +284,7 @@ int ibv_modify_qp(ibv_qp* of, ibv_qp_attr* attributes, int mask) {
   return 0;
 }
 int ibv_query_qp(ibv_qp* pair, ibv_qp_attr* attributes, int /*mask*/, ibv_qp_init_attr* /*made*/) {
+  await_command(*pair->context);
   const std::lock_guard lock(adapter().mutex);
   if (refuses(pair->context)) return EIO;
   attributes->qp_state = pair->state;

@@ -9,7 +9,8 @@ extern "C" {
 
 void caisson_mock_plug(const char* name);
 // As Linux removes a device whose driver can take it from its users (ib_uverbs_remove_one). Each
-// open context gets IBV_EVENT_DEVICE_FATAL. Its queue pairs fall silent, and cannot be changed.
+// open context gets IBV_EVENT_DEVICE_FATAL. Its queue pairs fall silent, and cannot be changed or
+// destroyed. Its GID returns at another index.
 void caisson_mock_unplug(const char* name);
 // As a switch port with too small an MTU: larger requests from or to the device are lost. 0 ends
 // that.
