@@ -53,8 +53,17 @@ struct RocksDatabaseTest : RocksCluster {
   // Opens the database at another replica, and returns the one of the deposed leader.
   std::unique_ptr<RocksDatabase> fail_over() {
     auto deposed = std::move(database);
-    EXPECT_TRUE(move_lead(follower()));
-    EXPECT_TRUE(is(error_of(open()), Code::ok));
+    const int successor = follower();
+    Result<void> opened;
+    // On a busy machine, another election may follow the hand-over, and end its term.
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      EXPECT_TRUE(move_lead(successor));
+      const Term term = log(successor).leadership().term;
+      opened = open();
+      const Leadership now = log(successor).leadership();
+      if (opened || (now.is_self && now.term == term)) break;
+    }
+    EXPECT_TRUE(is(error_of(opened), Code::ok));
     return deposed;
   }
 
