@@ -184,7 +184,7 @@ Figures pipelined_appends(Costs costs, const Pipeline& load) {
 }
 
 Figures failover(Costs costs, uint32_t logs) {
-  auto sets = elected({.logs = logs, .ring_bytes = uint64_t{8} << 20});
+  auto sets = elected({.logs = logs, .ring_bytes = uint64_t{1} << 20});
   Nodes& nodes = sets[0];
   Cores cores(costs, {}, 10 * kNearNs);
   nodes.follow_on(cores, 0);

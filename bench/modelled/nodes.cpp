@@ -21,6 +21,7 @@ constexpr double kVerifiedBytesPerNs = 5.9;  // with fixed costs; measured on a 
 constexpr uint64_t kStepNs = 200'000;
 constexpr int kStepsMax = 50'000;
 constexpr int kSettlingSteps = 500;
+constexpr int kStepsPerLook = 20;
 // After such a step every timer of a poller is due, however long the election took.
 constexpr uint64_t kAligningStepNs = 2'000'000'000;
 
@@ -151,7 +152,8 @@ void Nodes::elect(std::deque<Nodes>& sets) {
         for (Node& node : set.nodes_) set.turn(node);
         set.deliver(0);
       }
-      since = std::ranges::all_of(sets, state) ? since + 1 : 0;
+      if (steps % kStepsPerLook == 0)
+        since = std::ranges::all_of(sets, state) ? since + kStepsPerLook : 0;
       step_clock(kStepNs);
       ::usleep(kStepNs / 1000);
     }
