@@ -70,6 +70,7 @@ tests_as_init() {
 installed_packages() {
   finish packages
   scripts/package/test "$logs/debs"
+  sync  # or the disk would still be busy with its tree during the tests on disks
 }
 
 small_quickstart() {
