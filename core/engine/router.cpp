@@ -125,7 +125,9 @@ void Router::mail(LogImpl& log, ReplicaId from, control::Message message) {
   log.poller().mailbox().post_function([&log, from, message = std::move(message),
                                         arrived_in = log.poller().mail_round()](uint64_t now_ns) {
     log.messages_waiting.fetch_sub(1, std::memory_order_relaxed);
-    if (log.seal_echoes().is_echo(message, arrived_in, log.poller().mail_round())) return;
+    const bool seals_slowly = transport::traits_of(log.parts().fabric).adapter;
+    if (seals_slowly && log.seal_echoes().is_echo(message, arrived_in, log.poller().mail_round()))
+      return;
     log.on_message(from, message, now_ns);
     log.poller().beat_between_commands();
   });
