@@ -193,7 +193,8 @@ Figures failover(Costs costs, uint32_t logs) {
   cores.add([&] {
     for (size_t i = 0; i < logs;) {
       ns = cores.now_ns();
-      if (ns > kPatienceNs) throw std::runtime_error("the failover has not ended after 1.5 s");
+      if (ns > 100e6 + logs * 8e6)
+        throw std::runtime_error("the failover takes more than 100 ms, and 8 for each log");
       const bool led =
           std::min(nodes.log(1, i).tail(), nodes.log(2, i).tail()) > nodes.log(0, i).tail();
       if (led) {

@@ -199,5 +199,12 @@ TEST_F(AdapterReset_R64, MirrorGetsANewDeviceWhileAnOldConnectionLasts) {
   EXPECT_NE(adapter.device().value(), old);
 }
 
+TEST_F(AdapterReset_R64, NamedGidIsFoundAtAnotherIndex) {
+  ASSERT_NO_FATAL_FAILURE(start(PersistenceMode::emulated));
+  take_away(1);
+  plug_(device_of(1).c_str());
+  EXPECT_TRUE(cluster_->until([&] { return fault_of(1).empty(); }, 20 * kSecondNs)) << fault_of(1);
+}
+
 }  // namespace
 }  // namespace caisson::engine_test

@@ -89,7 +89,7 @@ void VerbsEndpoint::leave_device() {
       memory->reset();
     peer->domain.reset();
     peer->handshake = Handshake(random_word());
-    peer->waited_under_way = peer->cell_under_way = false;
+    peer->forget_reads();
   }
   loop_.reset();
   if (served_ && options_.wake_channel) options_.wake_channel->remove(*served_);
@@ -277,7 +277,7 @@ Result<void> VerbsEndpoint::open_halves(Peer& peer) {
 void VerbsEndpoint::renew(Peer& peer) {
   if (!open_halves(peer)) return;  // no room now; introduction() tries again
   peer.handshake = Handshake(random_word());
-  peer.waited_under_way = peer.cell_under_way = false;
+  peer.forget_reads();
 }
 
 // ---- Connecting ---------------------------------------------------------------------------------
@@ -319,7 +319,7 @@ Code VerbsEndpoint::meet(ReplicaId id, std::span<const std::byte> introduction) 
   // here.
   peer->theirs = *theirs;
   peer->cell = {};
-  peer->waited_under_way = peer->cell_under_way = false;
+  peer->forget_reads();
   // The peer's grant has probably ended, and without appends no write would show that.
   if (attached_.has(id)) probe_grant(*peer);
   return Code::ok;
@@ -334,7 +334,7 @@ Code VerbsEndpoint::connect(Peer& peer) {
   if (code == Code::again) return Code::ok;
   if (code != Code::ok) return code;
   // Reads under way are lost with the old connection.
-  peer.waited_under_way = peer.cell_under_way = false;
+  peer.forget_reads();
   ++counts_.sessions;
   return Code::ok;
 }

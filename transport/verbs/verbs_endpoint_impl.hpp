@@ -104,9 +104,14 @@ struct VerbsEndpoint::Peer {
   // Reads have numbers. Those of earlier sessions are ignored.
   uint32_t read_number = 0;
   bool waited_under_way = false;  // also for a read that was given up
-  bool cell_under_way = false;
+  uint32_t cells_under_way = 0;
   uint64_t cell_due_ns = 0;  // of the next read
   TargetCell cell;
+
+  void forget_reads() {
+    waited_under_way = false;
+    cells_under_way = 0;
+  }
 };
 
 // Names the peer, the connection and the request of a completion.

@@ -12,6 +12,10 @@ namespace {
 
 // A promise that is read while its owner writes it is read again. Writing it takes nanoseconds.
 constexpr int kToldTries = 4;
+// As with heartbeats, a further read follows an overdue one, and shows the adapter a lost packet.
+// Appends would otherwise wait for its timer, because the cell tells how much room a follower has.
+constexpr uint32_t kCellReadsMax = 4;
+constexpr uint64_t kOverduePauses = 10;
 
 }  // namespace
 
@@ -38,7 +42,8 @@ bool VerbsEndpoint::start_read(Peer& peer, const RemoteMemory& from, uint64_t at
     peer.handshake.failed();
     return false;
   }
-  (waited ? peer.waited_under_way : peer.cell_under_way) = true;
+  if (waited) peer.waited_under_way = true;
+  if (!waited) ++peer.cells_under_way;
   return true;
 }
 
@@ -59,9 +64,10 @@ void VerbsEndpoint::reap_reads() const {
       }
       if (epoch_of_work(wc.wr_id) != static_cast<uint16_t>(peer->handshake.session())) continue;
       const bool waited = (number_of_work(wc.wr_id) & 1) != 0;
-      (waited ? peer->waited_under_way : peer->cell_under_way) = false;
+      if (waited) peer->waited_under_way = false;
+      if (!waited && peer->cells_under_way != 0) --peer->cells_under_way;
       if (wc.status != IBV_WC_SUCCESS) {
-        peer->waited_under_way = peer->cell_under_way = false;
+        peer->forget_reads();
         device_->paths().forget(peer->theirs.address);
         peer->handshake.failed();
         continue;
@@ -113,10 +119,12 @@ bool VerbsEndpoint::read(ReplicaId target, Offset at, void* destination, size_t 
 TargetCell VerbsEndpoint::target_cell(ReplicaId target) const {
   Peer* const peer = peer_of(target);
   if (peer == nullptr) return {};
-  if (peer->cell_under_way) reap_reads();
-  if (peer->cell_under_way || !peer->handshake.is_open()) return peer->cell;
+  if (peer->cells_under_way != 0) reap_reads();
+  const uint32_t under_way = peer->cells_under_way;
+  if (under_way == kCellReadsMax || !peer->handshake.is_open()) return peer->cell;
   const bool far_behind = peer->out.posted > peer->cell.validated_end.value + ring_bytes_ / 8;
-  if (const uint64_t now_ns = monotonic_ns(); far_behind || now_ns >= peer->cell_due_ns) {
+  const uint64_t due_ns = peer->cell_due_ns + under_way * kOverduePauses * options_.cell_pause_ns;
+  if (const uint64_t now_ns = monotonic_ns(); (far_behind && under_way == 0) || now_ns >= due_ns) {
     peer->cell_due_ns = now_ns + options_.cell_pause_ns;
     (void)start_read(*peer, peer->theirs.told, 0,
                      reinterpret_cast<uint64_t>(&peer->fetched->in_passing), sizeof(Told), false);
