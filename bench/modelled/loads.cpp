@@ -19,7 +19,7 @@ namespace {
 
 namespace verbs = transport::verbs;
 
-// The fixed costs of an append; measured on a Xeon of 2 GHz.
+// The fixed costs of an append. The first is assumed; the second is a copy on a Xeon of 2 GHz.
 constexpr double kEntryNs = 400;
 constexpr double kCopiedBytesPerNs = 4;
 // How far a core may run ahead: far if no other one is on the path of its appends.

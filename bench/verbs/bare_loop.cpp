@@ -10,7 +10,6 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
-#include <deque>
 #include <utility>
 
 #include "base/clock.hpp"
