@@ -72,7 +72,11 @@ void VerbsEndpoint::reap_reads() const {
         peer->handshake.failed();
         continue;
       }
-      if (!waited) (void)published(peer->fetched->in_passing, peer->cell);
+      // A later read may be writing to the same buffer, so only a copy is checked and used.
+      if (waited) continue;
+      const Told told = peer->fetched->in_passing;
+      pmem::light_fence();
+      (void)published(told, peer->cell);
     }
   } while (n == static_cast<int>(done.size()));
 }
