@@ -131,6 +131,7 @@ TEST_F(ArchivedLog_R53, BusyMemberWithTheOnlyCopyIsNotRemoved) {
   relay.delay(1'050);
   described["replicas"][2]["port"] = relay.port();
   write_file(file, described.dump());
+  EXPECT_EQ(replicas_({"cluster", "status", "--json"}).json()["replicas"][2]["state"], "running");
   const Outcome removal = replicas_({"member", "remove", "--replica", "3"});
   EXPECT_EQ(removal.exit, code(Exit::held));
   EXPECT_THAT(removal.errors, HasSubstr("only copy"));
