@@ -105,6 +105,7 @@ bool LogImpl::can_pause(uint64_t now_ns, uint64_t span_ns) {
 void LogImpl::look_after(uint64_t now_ns, uint32_t work) {
   if (work != 0 && now_ns - upkeep_due_ns_ < kUpkeepPatienceNs) return;
   upkeep_due_ns_ = parts_.upkeep->run() ? kNever : now_ns + 2 * kUpkeepDelayNs;
+  poller_.beat_between_commands();
 }
 
 void LogImpl::detach(std::shared_ptr<Lane> lane) {
