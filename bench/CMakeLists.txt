@@ -2,7 +2,7 @@
 # The sources beside this file are the program caisson-bench, which `caisson bench` starts. Only the loops that it times
 # are compiled for speed. The rest is compiled as tools/ is.
 add_subdirectory(verbs)
-file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp agents/*.cpp)
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop history_run load_run paced_load

@@ -154,7 +154,9 @@ Code Load::take_completions(Samples* samples) {
   return Code::ok;
 }
 
-Code Load::submit_batch() {
+inline Code Load::submit() {
+  if (options_.batch == 1)
+    return appender_->append_async(next_payload(), submitted_, append_options_);
   (void)next_payload();
   return appender_->append_batch_async(batch_, submitted_, append_options_);
 }
@@ -166,9 +168,7 @@ Result<void> Load::run_pipelined(More more, Samples* samples) {
   do {
     while (submitted_ - acknowledged_ + options_.batch <= options_.inflight) {
       if (submitted_ % kSampled == 0) submitted_at_[submitted_ % kTagsMax] = __rdtsc();
-      const Code code = options_.batch == 1
-                            ? appender_->append_async(next_payload(), submitted_, append_options_)
-                            : submit_batch();
+      const Code code = submit();
       if (code == Code::again) break;
       if (code != Code::ok) [[unlikely]]
         return tl::unexpected(failure(code));
@@ -221,6 +221,44 @@ Result<VerifiedRate> Load::run_verified(uint64_t run_ns, Samples* samples,
     if (const auto ran = run_for(run_ns, samples); !ran) return tl::unexpected(ran.error());
   } while (more && more());
   return await_verified(log_, inline_engine_, {since, acknowledged_ - before, last_},
+                        options_.verification_patience_ns);
+}
+
+Result<VerifiedRate> Load::run_offered(double entries_per_s, uint64_t run_ns, Samples& samples) {
+  const double ticks_per_entry = ticks_per_ns() * 1e9 / entries_per_s;
+  const uint64_t first = submitted_, since = ticks();
+  const uint64_t end =
+      first + 1 + static_cast<uint64_t>(entries_per_s * static_cast<double>(run_ns) / 1e9);
+  const auto due = [&](uint64_t entry) {
+    return since + static_cast<uint64_t>(static_cast<double>(entry - first) * ticks_per_entry);
+  };
+  const auto stall_ticks = static_cast<uint64_t>(kStallNs * ticks_per_ns());
+  for (uint64_t now = since, moved = since; acknowledged_ < end;) {
+    while (submitted_ < end && due(submitted_) <= now &&
+           submitted_ - acknowledged_ + options_.batch <= options_.inflight) {
+      const Code code = submit();
+      if (code == Code::again) break;
+      if (code != Code::ok) return tl::unexpected(failure(code));
+      submitted_ += options_.batch;
+    }
+    const auto taken = std::span(completions_).first(appender_->completions(completions_));
+    now = __rdtsc();
+    for (const Completion& completion : taken) {
+      if (completion.code != Code::ok) return tl::unexpected(failure(completion.code));
+      samples.add(now - due(completion.tag));
+      acknowledged_ += options_.batch;
+      last_ = completion.position;
+      moved = now;
+    }
+    if (const auto trimmed = trim_if_due(); !trimmed) return tl::unexpected(trimmed.error());
+    if (!taken.empty()) continue;
+    const uint64_t waited = now - std::min(now, std::max(moved, due(acknowledged_)));
+    if (waited > stall_ticks) return tl::unexpected(failure(Code::timed_out));
+    if (waited > stall_ticks / (kStallNs / kCompletionWaitNs))
+      (void)trim_behind(options_.ring_bytes * kKeptEighths / 8);
+    if (inline_engine_ == nullptr) std::this_thread::yield();  // the poller may share this core
+  }
+  return await_verified(log_, inline_engine_, {since, acknowledged_ - first, last_},
                         options_.verification_patience_ns);
 }
 

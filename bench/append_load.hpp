@@ -22,6 +22,9 @@ inline constexpr uint64_t kTrimsPerLap = 32;
 // position only every sixteenth of a ring.
 inline constexpr uint64_t kKeptEighths = 3;
 
+// Each offered load runs for this share of the time of its point.
+inline constexpr double kOfferedShareOfTime = 0.25;
+
 struct LoadOptions {
   uint64_t payload_bytes = 64;
   uint32_t inflight = 1;
@@ -45,6 +48,9 @@ class Load {
   // As run_for(), again and again while `more` says so, and then waits for the followers.
   Result<VerifiedRate> run_verified(uint64_t run_ns, Samples* samples,
                                     const std::function<bool()>& more = {});
+  // Entries are due at even intervals, whatever the log does. Each latency counts from that moment,
+  // and none is left out, so the run takes longer if the log cannot keep up.
+  Result<VerifiedRate> run_offered(double entries_per_s, uint64_t run_ns, Samples& samples);
   // Exactly `count` appends.
   Result<void> run_count(uint64_t count, Samples* samples);
 
@@ -76,7 +82,7 @@ class Load {
   Result<void> await_trim(uint64_t kept_bytes);
   Result<void> trim_if_due();
   std::span<const std::byte> next_payload();
-  Code submit_batch();
+  Code submit();
   Error failure(Code code) const;
 
   const LoadOptions options_;

@@ -276,6 +276,7 @@ void add_bench(Commands& commands) {
   add_bench_archive(commands, *group);
   add_bench_client(commands, *group);
   add_bench_cluster(commands, *group);
+  add_bench_qualify(commands, *group);
   add_bench_failover(commands, *group);
   add_bench_idle(commands, *group);
   add_bench_scan(commands, *group);

@@ -56,6 +56,7 @@ void add_bench_load(Commands& commands, CLI::App& group);
 void add_bench_member(Commands& commands, CLI::App& group);
 void add_bench_metrics(Commands& commands, CLI::App& group);
 void add_bench_mirrors(Commands& commands, CLI::App& group);
+void add_bench_qualify(Commands& commands, CLI::App& group);
 void add_bench_reads(Commands& commands, CLI::App& group);
 void add_bench_recipes(Commands& commands, CLI::App& group);
 void add_bench_revoke(Commands& commands, CLI::App& group);

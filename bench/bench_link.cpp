@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/bench_link.hpp"
 
+#include <poll.h>
+
 #include <asio.hpp>
 #include <atomic>
 #include <chrono>
@@ -40,7 +42,10 @@ class Listener final : public BenchListener {
     asio::error_code error;
     acceptor_.open(tcp::v4(), error);
     if (!error) acceptor_.set_option(tcp::acceptor::reuse_address(true), error);
-    if (!error) acceptor_.bind({tcp::v4(), port}, error);
+    if (!error)
+      acceptor_.bind(
+          {port != 0 ? asio::ip::address_v4::any() : asio::ip::address_v4::loopback(), port},
+          error);
     if (!error) acceptor_.listen(4, error);
     if (!error) acceptor_.non_blocking(true, error);
     if (error) {
@@ -53,27 +58,41 @@ class Listener final : public BenchListener {
     return {};
   }
 
+  uint16_t port() const override { return acceptor_.local_endpoint().port(); }
+
  private:
   void turn() {
     asio::error_code error;
     tcp::socket socket(context_);
     acceptor_.accept(socket, error);
     if (error) return std::this_thread::sleep_for(kLook);
+    socket.set_option(tcp::no_delay(true), error);
+    pollfd next{socket.native_handle(), POLLIN, 0};
     tcp::iostream stream(std::move(socket));
+    while (answer_one(stream)) {
+      while (!stop_.load() && ::poll(&next, 1, kLook.count()) == 0) {
+      }
+      if (stop_.load()) return;
+    }
+  }
+
+  bool answer_one(tcp::iostream& stream) {
     stream.expires_after(kPatience);
     std::string line;
-    if (!read_line(stream, line)) return;
+    if (!read_line(stream, line)) return false;
     const json question = json::parse(line, nullptr, false);
-    if (!question.is_object()) return;
+    if (!question.is_object()) return false;
     const auto secret = question.find("secret");
-    if (secret == question.end() || *secret != secret_) return;
+    if (secret == question.end() || *secret != secret_) return false;
     json answer;
     try {
-      answer = answer_(question);
-    } catch (const json::exception& refused) {
+      answer = question.size() == 1 ? json::object() : answer_(question);
+    } catch (const std::exception& refused) {
       answer = {{"error", refused.what()}};
     }
+    stream.expires_after(kPatience);
     stream << answer.dump(-1, ' ', false, json::error_handler_t::replace) << '\n' << std::flush;
+    return static_cast<bool>(stream);
   }
 
   const std::string secret_;
@@ -84,22 +103,62 @@ class Listener final : public BenchListener {
   std::thread thread_;
 };
 
+class DialledLine final : public BenchLine {
+ public:
+  DialledLine(std::string who, std::string secret)
+      : who_(std::move(who)), secret_(std::move(secret)) {}
+
+  Result<void> connect(const std::string& host, uint16_t port) {
+    stream_.expires_after(kPatience);
+    stream_.connect(host, std::to_string(port));
+    if (!stream_)
+      return fail(Code::again, "no process listens at " + who_ + ": " + stream_.error().message() +
+                                   "; check that host's address and firewall");
+    asio::error_code ignored;
+    stream_.socket().set_option(tcp::no_delay(true), ignored);
+    // A host that dies in a long step ends the wait within half a minute.
+    stream_.socket().set_option(tcp::socket::keep_alive(true), ignored);
+    const int seconds = 3;
+    for (const int option : {TCP_KEEPIDLE, TCP_KEEPINTVL})
+      ::setsockopt(stream_.socket().native_handle(), IPPROTO_TCP, option, &seconds, sizeof seconds);
+    // The listener waits without a limit only once it has seen the secret.
+    return ask(json::object(), kPatience).map([](const json&) {});
+  }
+
+  Result<json> ask(json question, std::chrono::seconds patience) override {
+    question["secret"] = secret_;
+    stream_.expires_after(patience);
+    stream_ << question.dump() << '\n' << std::flush;
+    std::string line;
+    if (!read_line(stream_, line)) return fail(Code::io, who_ + " does not answer");
+    json answer = json::parse(line, nullptr, false);
+    if (!answer.is_object())
+      return fail(Code::io, who_ + " sent something other than a JSON object");
+    if (!answer.contains("error")) return answer;
+    return fail(Code::io, answer["error"].is_string() ? answer.value("error", "") : line);
+  }
+
+ private:
+  const std::string who_;
+  const std::string secret_;
+  tcp::iostream stream_;
+};
+
 }  // namespace
 
+Result<std::unique_ptr<BenchLine>> BenchLine::dial(const std::string& host, uint16_t port,
+                                                   std::string secret) {
+  auto line = std::make_unique<DialledLine>(host + ":" + std::to_string(port), std::move(secret));
+  if (const auto connected = line->connect(host, port); !connected)
+    return tl::unexpected(connected.error());
+  return line;
+}
+
 Result<json> ask(const std::string& host, uint16_t port, json question, const std::string& secret) {
-  question["secret"] = secret;
-  const std::string who = host + ":" + std::to_string(port);
-  tcp::iostream stream;
-  stream.expires_after(kPatience);
-  stream.connect(host, std::to_string(port));
-  if (!stream)
-    return fail(Code::again, "no process listens at " + who + ": " + stream.error().message());
-  stream << question.dump() << '\n' << std::flush;
-  std::string line;
-  if (!read_line(stream, line)) return fail(Code::io, who + " does not answer");
-  json answer = json::parse(line, nullptr, false);
-  if (!answer.is_object()) return fail(Code::io, who + " sent something other than a JSON object");
-  if (answer.contains("error")) return fail(Code::io, who + ": " + answer["error"].dump());
+  const auto line = BenchLine::dial(host, port, secret);
+  if (!line) return tl::unexpected(line.error());
+  auto answer = (*line)->ask(std::move(question), kPatience);
+  if (!answer) answer.error().message.insert(0, host + ": ");
   return answer;
 }
 

@@ -18,13 +18,24 @@ namespace caisson::bench {
 Result<nlohmann::json> ask(const std::string& host, uint16_t port, nlohmann::json question,
                            const std::string& secret);
 
+// A connection for many questions. The listener serves no other one meanwhile.
+class BenchLine {
+ public:
+  static Result<std::unique_ptr<BenchLine>> dial(const std::string& host, uint16_t port,
+                                                 std::string secret);
+  virtual ~BenchLine() = default;
+  virtual Result<nlohmann::json> ask(nlohmann::json question, std::chrono::seconds patience) = 0;
+};
+
 class BenchListener {
  public:
   using Answer = std::function<nlohmann::json(const nlohmann::json& question)>;
-  // A separate thread answers one question after the other. io: the port is taken.
+  // A separate thread answers one question after the other. Port 0: any one, on loopback. io: the
+  // port is taken.
   static Result<std::unique_ptr<BenchListener>> start(uint16_t port, std::string secret,
                                                       Answer answer);
   virtual ~BenchListener() = default;
+  virtual uint16_t port() const = 0;
 };
 
 }  // namespace caisson::bench

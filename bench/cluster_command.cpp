@@ -4,9 +4,11 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "bench/agents/roles.hpp"
 #include "bench/bench_command.hpp"
 #include "bench/cluster_leader.hpp"
 #include "bench/cluster_run.hpp"
+#include "bench/host_cluster.hpp"
 #include "bench/hosts_option.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "tools/shared/bench_program.hpp"
@@ -19,7 +21,7 @@ namespace {
 
 struct ClusterOptions {
   bench::ClusterRunOptions run;
-  std::string hosts;
+  bench::HostsChoice choice;
   std::vector<std::string> sizes{"64", "4KiB", "64KiB"};
   std::string out;
   std::string html;
@@ -27,13 +29,23 @@ struct ClusterOptions {
 
 Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   bench::ClusterRunOptions run = given.run;
-  auto hosts = bench::hosts_of(given.hosts);
+  auto hosts = bench::chosen_hosts(given.choice);
   if (!hosts) return tl::unexpected(hosts.error());
   run.hosts = std::move(*hosts);
   if (run.lose_percent > 0 && run.hosts.fabric != FabricKind::dpdk) {
     return fail(Code::invalid,
                 "--lose drops frames, which only fabric = \"dpdk\" has: leave it out");
   }
+  if (run.poller != "inline" && run.hosts.fabric == FabricKind::dpdk)
+    return fail(Code::invalid,
+                "--poller: the bare loop of DPDK needs the inline one: leave it out");
+  if (run.failovers != 0 &&
+      (run.replicas.empty() ? run.hosts.hosts.size() : std::ranges::min(run.replicas)) < 3)
+    return fail(Code::invalid,
+                "--failover needs three replicas at least: name more hosts, or raise --replicas");
+  run.logs = given.choice.logs;
+  std::erase(run.offered, 0);
+  std::ranges::sort(run.offered);
   run.sizes.clear();
   for (const std::string& text : given.sizes) {
     const auto bytes = parse_bytes(text);
@@ -53,9 +65,10 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   }
   for (const uint32_t replicas : run.replicas) {
     if (replicas <= run.hosts.hosts.size()) continue;
-    return fail(Code::invalid, "--replicas " + std::to_string(replicas) + ": " +
-                                   (given.hosts.empty() ? "the Slurm job" : given.hosts) +
-                                   " names " + std::to_string(run.hosts.hosts.size()) + " hosts");
+    return fail(Code::invalid,
+                "--replicas " + std::to_string(replicas) + ": " +
+                    (given.choice.hosts.empty() ? "the Slurm job" : given.choice.hosts) +
+                    " names " + std::to_string(run.hosts.hosts.size()) + " hosts");
   }
   for (const std::string& durability : run.durabilities) {
     if (const auto known = parse_durability(durability); !known) {
@@ -85,6 +98,14 @@ void print_doubts(const Json& point) {
   }
 }
 
+void print_offered(const Json& point) {
+  for (const Json& load : point.value("offered", Json::array())) {
+    std::printf("%18s offered %3.0f %% (%s/s): p50 %s, p99 %s\n", "", load.value("percent", 0.0),
+                human_count(load["offered_per_s"]).c_str(), human_ns(load["p50_ns"]).c_str(),
+                human_ns(load["p99_ns"]).c_str());
+  }
+}
+
 void print_cluster(const Json& result) {
   std::printf("%8s %9s %6s %12s %-11s %5s %10s %10s %12s %9s %9s %9s\n", "replicas", "bytes",
               "batch", "outstanding", "level", "numa", "p50", "p99", "entries/s", "p50/bare",
@@ -106,8 +127,16 @@ void print_cluster(const Json& result) {
     point.contains("ratio_line") ? std::printf(" %7.1f %%\n", 100 * ratio_of(point, "ratio_line"))
                                  : std::printf(" %9s\n", "-");
     print_doubts(point);
+    print_offered(point);
     if (point.contains("lossy")) std::printf("%18s %s\n", "", bench::loss_text(point).c_str());
   }
+  for (const Json& point : result["spread"]) {
+    std::printf("  %s\n", bench::spread_text(point).c_str());
+    print_offered(point);
+  }
+  for (const Json& trial : result["failover"])
+    std::printf("  failover, %u replicas: %s\n", trial.value("replicas", 0U),
+                bench::failover_text(trial).c_str());
   for (const Json& leader : result["leaders"]) {
     std::printf(
         "  %u replicas, numa %s: leader on core %d (node %d), adapter %s (node %d); "
@@ -141,7 +170,8 @@ Json to_json(const Measured& measured) { return measured.result; }
 Exit run_bench_cluster(const ClusterOptions& given, bool json) {
   const auto options = complete(given);
   if (!options) return report(options.error(), json);
-  return play_benchmark(
+  bool missed = false;
+  const Exit exit = play_benchmark(
       json,
       [&](const auto& progress) -> Result<Measured> {
         auto result = bench::run_cluster(*options, progress);
@@ -154,9 +184,11 @@ Exit run_bench_cluster(const ClusterOptions& given, bool json) {
             return tl::unexpected(written.error());
           }
         }
+        missed = result->at("ok") == false;
         return Measured{std::move(*result)};
       },
       [](const Measured& measured) { print_cluster(measured.result); });
+  return missed ? Exit::missed : exit;
 }
 
 }  // namespace
@@ -170,6 +202,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       "  caisson bench cluster --hosts hosts.toml --html report.html\n"
       "  caisson bench cluster --hosts hosts.toml --size 64,64KiB --inflight 1,256 --replicas 3,5\n"
       "  caisson bench cluster --hosts hosts.toml --durability replicated,persisted,all --json\n"
+      "  caisson bench cluster --hosts hosts.toml --logs 6 --poller default --failover 10\n"
       "  caisson bench cluster --hosts hosts.toml --numa near,far\n\n"
       "The hosts file names the machines, and the launcher (ssh, srun, mpirun) that runs commands "
       "on\n"
@@ -178,10 +211,8 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       "the same followers. ib_write_bw and ib_write_lat (perftest) run between the same machines.\n"
       "docs/benchmarks.md explains the file.\n",
       options, run_bench_cluster);
-  command
-      ->add_option("--hosts", options->hosts,
-                   "the machines: a TOML file, or names as in a,b,c (those of the Slurm job)")
-      ->required(std::getenv("SLURM_JOB_NODELIST") == nullptr);
+  bench::add_hosts_choice(command, options->choice,
+                          "also measure so many logs at once, led by the machines in turn (1)");
   command->add_option("--size", options->sizes, "payloads of entries (64,4KiB,64KiB)")
       ->delimiter(',');
   command->add_option("--replicas", run.replicas, "how many of the machines (all)")
@@ -197,6 +228,18 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
   command->add_option("--numa", run.numa, "where the leader's thread runs: any, near, far (any)")
       ->delimiter(',')
       ->check(CLI::IsMember({"any", "near", "far"}));
+  command
+      ->add_option("--poller", run.poller,
+                   "of the leader: inline, or a thread as by default (inline)")
+      ->check(CLI::IsMember({"inline", "default"}));
+  command
+      ->add_option("--offered", run.offered,
+                   "percentages of the full rate, for latency against load; 0: none (10,50,75,90)")
+      ->delimiter(',')
+      ->check(CLI::Range(0, 150));
+  command
+      ->add_option("--failover", run.failovers, "also kill and pause the leader so many times (0)")
+      ->check(CLI::Range(0, 1000));
   command->add_option("--seconds", run.seconds, "how long the engine appends at each point")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
@@ -227,11 +270,14 @@ std::optional<int> run_bench_host(int argc, const char* const* argv) {
   app.add_option("--followers", options.followers);
   app.add_option("--samples", options.samples);
   app.add_option("--numa", options.numa);
+  app.add_option("--poller", options.poller);
+  app.add_option("--task", options.task);
   try {
     app.parse(argc - 1, argv + 1);
   } catch (const CLI::ParseError& error) {
     return app.exit(error);
   }
+  if (name == kBenchAgentCommand) return bench::agents::run_role(options);
   return name == kBenchLeadCommand ? bench::run_cluster_leader(options)
                                    : bench::run_cluster_follower(options);
 }

@@ -18,11 +18,13 @@ struct HostOptions {
   std::string secret;
   std::string scratch;          // memory of the bare loop
   bool scratch_device = false;  // … is a devdax device
+  std::string task;             // JSON: see agents/roles.cpp
   // For the leader only.
   std::string points;     // JSON: see cluster_leader.cpp
   std::string followers;  // JSON: a list of [host, port]
   std::string samples;    // directory
   std::string numa = "any";
+  std::string poller = "inline";
 };
 
 // Creates the replica, runs it until SIGTERM, and then removes it. Returns an exit code.

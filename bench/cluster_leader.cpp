@@ -51,6 +51,7 @@ struct LeadPoint {
   std::string durability;
   double seconds = 1;
   double lose_percent = 0;
+  std::vector<double> offered;  // percentages of its full rate
 };
 
 struct RemoteFollower {
@@ -113,7 +114,8 @@ class Lead {
         points_.push_back({each.at("bytes").get<uint64_t>(), each.at("batch").get<uint32_t>(),
                            each.at("inflight").get<uint32_t>(),
                            each.at("durability").get<std::string>(),
-                           each.at("seconds").get<double>(), each.value("lose_percent", 0.0)});
+                           each.at("seconds").get<double>(), each.value("lose_percent", 0.0),
+                           each.value("offered", std::vector<double>{})});
       }
       for (const json& each : json::parse(host_.followers)) {
         followers_.push_back({each.at(0).get<std::string>(), each.at(1).get<uint16_t>()});
@@ -156,14 +158,15 @@ class Lead {
     if (host_.numa == "near" && (site.numa_node < 0 || cores.front().numa_node != site.numa_node)) {
       return fail(Code::unsupported, "no core on the adapter's NUMA node is known: use --numa any");
     }
+    seat_ = cores.front();
     std::vector<int> others;
     for (size_t i = 1; i < cores.size(); ++i) others.push_back(cores[i].core);
     // DPDK's own thread needs a core on a NUMA node with huge pages, which may be only this one.
     if (options_.fabric == FabricKind::dpdk &&
         std::ranges::count(cores, cores.front().numa_node, &engine::PollerSeat::numa_node) == 1)
       others.push_back(cores.front().core);
-    if (!others.empty()) pin_this_thread(others);
-    seat_ = cores.front();
+    if (!others.empty() && options_.inline_poller) pin_this_thread(others);
+    seats_ = cores;
     tools::print_json({{"cores", cores.size()},
                        {"core", seat_.core},
                        {"core_numa_node", seat_.numa_node},
@@ -173,18 +176,28 @@ class Lead {
     return {};
   }
 
+  void leave_core_to_poller() {
+    const int taken = engine_->status().value().pollers.at(0).core;
+    if (taken == seat_.core && seats_.size() > 1) seat_ = seats_[1];
+    tools::print_json(
+        {{"poller_core", taken}, {"core", seat_.core}, {"core_numa_node", seat_.numa_node}});
+  }
+
+  Engine* inline_engine() const { return options_.inline_poller ? engine_.get() : nullptr; }
+
   Result<void> open() {
     auto options = make_replica(host_.configuration);
     if (!options) return tl::unexpected(options.error());
     options_ = std::move(*options);
     made_ = true;
-    options_.inline_poller = true;
-    options_.idle = Idle::busy;
+    options_.inline_poller = host_.poller == "inline";
+    if (options_.inline_poller) options_.idle = Idle::busy;
     if (const auto seated = take_seat(); !seated) return seated;
     if (options_.fabric == FabricKind::dpdk && !followers_.empty()) frames_ = &FrameLoop::install();
     auto engine = Engine::open(options_);
     if (!engine) return tl::unexpected(engine.error());
     engine_ = std::move(*engine);
+    if (!options_.inline_poller) leave_core_to_poller();
     pin_this_thread({seat_.core});
     const auto log = engine_->open_log(options_.logs.front().name);
     if (!log) return tl::unexpected(log.error());
@@ -329,6 +342,22 @@ class Lead {
     return {};
   }
 
+  static Result<json> run_offered(Load& load, const LeadPoint& point, double full_per_s,
+                                  uint64_t run_ns) {
+    json curve = json::array();
+    for (const double percent : point.offered) {
+      Samples samples(kLeadSamplesMax);
+      const double per_s = full_per_s * percent / 100;
+      const auto rate = load.run_offered(
+          per_s, static_cast<uint64_t>(static_cast<double>(run_ns) * kOfferedShareOfTime), samples);
+      if (!rate) return tl::unexpected(rate.error());
+      curve.emplace_back(latency_json(samples.percentiles()));
+      curve.back().update(
+          {{"percent", percent}, {"offered_per_s", per_s}, {"per_s", rate->per_s()}});
+    }
+    return curve;
+  }
+
   Result<void> measure(size_t index) {
     const LeadPoint& point = points_[index];
     const auto durability = tools::parse_durability(point.durability);
@@ -337,7 +366,7 @@ class Lead {
     if (!made) return tl::unexpected(made.error());
     Load load(
         {point.bytes, point.inflight, point.batch, *durability, options_.logs.front().ring_bytes},
-        engine_.get(), *log_, std::move(*made));
+        inline_engine(), *log_, std::move(*made));
     if (const auto warm = load.run_for(kLeadWarmUpNs, nullptr); !warm) return warm;
     const auto slice = slice_for(load, point);
     if (!slice) return tl::unexpected(slice.error());
@@ -356,9 +385,13 @@ class Lead {
     }
     if (ran) ran = run_floor(point, *slice, run_ns / 4, bare);
     if (!ran) return ran;
+    const json full = engine.to_json();
+    const auto curve = run_offered(load, point, full.at("per_s"), run_ns);
+    if (!curve) return tl::unexpected(curve.error());
     if (const auto room = load.make_room(); !room) return room;
     json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
-    line["caisson"] = engine.to_json();
+    line["caisson"] = full;
+    if (!curve->empty()) line["offered"] = *curve;
     if (bare.ns > 0) line["bare"] = bare.to_json();
     if (bare_ != nullptr)
       line["bare"]["persists_by"] =
@@ -388,7 +421,7 @@ class Lead {
     if (options_.fabric != FabricKind::verbs || followers_.empty()) return {};
     auto made = appender();
     if (!made) return tl::unexpected(made.error());
-    Load load({64, 1, 1, Durability::persisted, options_.logs.front().ring_bytes}, engine_.get(),
+    Load load({64, 1, 1, Durability::persisted, options_.logs.front().ring_bytes}, inline_engine(),
               *log_, std::move(*made));
     for (const RemoteFollower& follower : followers_) {
       const auto paused =
@@ -423,6 +456,7 @@ class Lead {
   std::vector<RemoteFollower> followers_;
   EngineOptions options_;
   bool made_ = false;
+  std::vector<engine::PollerSeat> seats_;  // the best one for this thread first
   engine::PollerSeat seat_;
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;

@@ -5,7 +5,10 @@
 #include <set>
 #include <sstream>
 
+#include "base/text.hpp"
+#include "bench/agents/adapter_facts.hpp"
 #include "bench/cluster_run.hpp"
+#include "bench/host_cluster.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/html_page.hpp"
 
@@ -128,6 +131,41 @@ std::string goodputs(const Json& result) {
   return drawn(curves, "bytes of an entry", "payload bytes a second, to all followers", true);
 }
 
+std::string offered_loads(const Json& result) {
+  const Names names(result["points"], {"inflight"});
+  std::map<uint64_t, std::map<std::string, Curve>> by_size;
+  for (const char* list : {"points", "spread"}) {
+    for (Json point : result.value(list, Json::array())) {
+      point.emplace("numa", "any");
+      const std::string logs =
+          point.contains("logs") ? formatted(", {} logs", point["logs"].size()) : "";
+      for (const Json& load : point.value("offered", Json::array())) {
+        for (const std::string rank : {"p50", "p99"})
+          add(by_size[point["bytes"]], joined(rank + logs, names.of(point)), rank == "p50",
+              load["offered_per_s"], load[rank + "_ns"]);
+      }
+    }
+  }
+  std::string html =
+      by_size.empty()
+          ? "<p class='note'>Not measured: it needs --offered, and --inflight above --batch.</p>"
+          : "";
+  for (const auto& [bytes, curves] : by_size)
+    html += drawn(curves, formatted("entries of {} bytes offered in a second", bytes),
+                  "nanoseconds since an entry was due", false);
+  return html;
+}
+
+std::string whole_nodes(const Json& result) {
+  std::string html;
+  for (const Json& point : result.value("spread", Json::array()))
+    html += "<p>" + html_escaped(spread_text(point)) + "</p>";
+  for (const Json& trial : result.value("failover", Json::array()))
+    html += formatted("<p>Failover, {} replicas: {}</p>", trial.value("replicas", 0),
+                      html_escaped(failover_text(trial)));
+  return html.empty() ? html : "<h2>Several logs, and failover</h2>" + html;
+}
+
 std::string durabilities(const Json& result) {
   const Names names(result["points"], {"durability"});
   std::vector<tools::Bar> bars;
@@ -185,6 +223,13 @@ std::string hosts_text(const Json& result) {
     html << "<li>" << html_escaped(text_of(host["name"])) << " at "
          << html_escaped(text_of(host["address"]));
     if (host["device"] != "") html << ", ring on " << html_escaped(text_of(host["device"]));
+    if (host.contains("adapter")) {
+      html << ": " << html_escaped(agents::facts_text(host["adapter"]))
+           << "<br><span class='note'>";
+      for (const auto& [name, count] : host["adapter"]["counters"].items())
+        html << html_escaped(name) << " +" << count << " ";
+      html << "</span>";
+    }
     html << "</li>";
   }
   html << "</ul>";
@@ -220,6 +265,16 @@ std::string loss_text(const ClusterRunResult& point) {
   return text.data();
 }
 
+std::string spread_text(const ClusterRunResult& point) {
+  return formatted(
+      "{} logs on {} replicas, {} bytes, batch {}, {} outstanding, {}: {} entries/s and {}/s in "
+      "all; slowest log: p50 {}, p99 {}",
+      point["logs"].size(), text_of(point["replicas"]), text_of(point["bytes"]),
+      text_of(point["batch"]), text_of(point["inflight"]), text_of(point["durability"]),
+      tools::human_count(point["per_s"]), tools::human_bytes(point["goodput_bytes_per_s"]),
+      tools::human_ns(point["p50_ns"]), tools::human_ns(point["p99_ns"]));
+}
+
 std::string cluster_page(const ClusterRunResult& result) {
   std::ostringstream html;
   html << tools::html_head("caisson bench cluster") << "<p>caisson "
@@ -229,6 +284,7 @@ std::string cluster_page(const ClusterRunResult& result) {
        << tools::human_bytes(result.value("ring_bytes", 0.0)) << "</p>" << hosts_text(result)
        << "<h2>Latency of an append</h2>" << latencies(result)
        << "<h2>Every percentile of the smallest entry</h2>" << distributions(result)
+       << "<h2>Latency against offered load</h2>" << offered_loads(result) << whole_nodes(result)
        << "<h2>Goodput against line rate</h2>" << goodputs(result)
        << "<h2>What durability costs (median)</h2>" << durabilities(result) << "<h2>All points</h2>"
        << table(result) << "<p class='note'>"

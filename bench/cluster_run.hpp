@@ -27,6 +27,10 @@ struct ClusterRunOptions {
   double seconds = 2;                    // of each point
   uint64_t ring_bytes = 64ull << 20;
   double lose_percent = 0;  // above 0: each point is also measured while so many frames are lost
+  std::string poller = "inline";                // of the leader; or "default"
+  std::vector<double> offered{10, 50, 75, 90};  // percentages of a point's full rate
+  uint32_t logs = 1;       // above 1: each point is also measured on so many logs at once
+  uint32_t failovers = 0;  // rounds
   bool perftest = true;
   std::filesystem::path out;  // raw samples, output of the hosts, configurations, result.json
 };
@@ -43,6 +47,8 @@ Result<ClusterRunResult> run_cluster(const ClusterRunOptions& options,
 
 // One sentence about a point that was also measured with lost frames.
 std::string loss_text(const ClusterRunResult& point);
+// The same about a point on several logs.
+std::string spread_text(const ClusterRunResult& point);
 // One page that loads nothing from elsewhere.
 std::string cluster_page(const ClusterRunResult& result);
 

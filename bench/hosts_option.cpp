@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <sstream>
 
+#include "core/config/config.hpp"
 #include "core/config/toml_writer.hpp"
 
 namespace caisson::bench {
@@ -38,6 +39,10 @@ Result<tools::HostsFile> hosts_of_job() {
       });
 }
 
+bool is_loopback(const std::string& address) {
+  return address.starts_with("127.") || address == "::1";
+}
+
 // Prefers an address that other machines can reach, because Debian gives a machine's own name one
 // on loopback. Empty: there is none.
 std::string ip_address_of(const std::string& name) {
@@ -46,7 +51,7 @@ std::string ip_address_of(const std::string& name) {
   std::string address;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
     std::array<char, NI_MAXHOST> text{};
-    if ((address.empty() || address.starts_with("127.") || address == "::1") &&
+    if ((address.empty() || is_loopback(address)) &&
         ::getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0,
                       NI_NUMERICHOST) == 0)
       address = text.data();
@@ -66,7 +71,8 @@ Result<tools::HostsFile> hosts_of(const std::string& given) {
                              : tools::load_hosts(given);
   if (!hosts || hosts->fabric != FabricKind::verbs) return hosts;
   for (tools::BenchHost& host : hosts->hosts) {
-    if (host.verbs.address.empty()) continue;
+    // The scope of an IPv6 address names an interface of that host.
+    if (host.verbs.address.empty() || host.verbs.address.find(':') != std::string::npos) continue;
     const std::string address = ip_address_of(host.verbs.address);
     if (address.empty()) {
       return fail(Code::not_found,
@@ -74,6 +80,42 @@ Result<tools::HostsFile> hosts_of(const std::string& given) {
                       "': correct the name, or write the host's address into a file of hosts");
     }
     host.verbs.address = address;
+  }
+  const auto on_loopback = [](const tools::BenchHost& host) {
+    return is_loopback(host.verbs.address);
+  };
+  const auto here = std::ranges::find_if(hosts->hosts, on_loopback);
+  if (here != hosts->hosts.end() && !std::ranges::all_of(hosts->hosts, on_loopback)) {
+    return fail(
+        Code::invalid,
+        here->name + " has the address " + here->verbs.address +
+            " here, which the other hosts cannot reach: name it by the address of its adapter");
+  }
+  return hosts;
+}
+
+void add_hosts_choice(CLI::App* command, HostsChoice& choice, const std::string& logs_help) {
+  command
+      ->add_option("--hosts", choice.hosts,
+                   "the machines: a TOML file, or names as in a,b,c (those of the Slurm job)")
+      ->required(std::getenv("SLURM_JOB_NODELIST") == nullptr);
+  command
+      ->add_option("--round-trip-us", choice.round_trip_us,
+                   "of the nodes, in place of that in the file of hosts (1000)")
+      ->check(CLI::Range(engine::kRoundTripUsMin, engine::kRoundTripUsMax));
+  command->add_option("--logs", choice.logs, logs_help)
+      ->check(CLI::Range(size_t{1}, engine::kLogsMax));
+}
+
+Result<tools::HostsFile> chosen_hosts(const HostsChoice& choice) {
+  auto hosts = hosts_of(choice.hosts);
+  if (!hosts) return hosts;
+  if (choice.round_trip_us != 0) hosts->round_trip_us = choice.round_trip_us;
+  for (const tools::BenchHost& host : hosts->hosts) {
+    if (choice.logs == 1 || host.device.empty()) continue;
+    return fail(Code::invalid, "--logs: the device of " + host.name +
+                                   " holds one log. Leave out the keys device and persistence, so "
+                                   "that the rings lie in memory");
   }
   return hosts;
 }

@@ -2,6 +2,7 @@
 // The machines that the option --hosts means.
 #pragma once
 
+#include "tools/shared/command.hpp"
 #include "tools/shared/hosts_file.hpp"
 
 namespace caisson::bench {
@@ -9,5 +10,15 @@ namespace caisson::bench {
 // `given` is a file, or names with commas between them. Empty: the hosts of this Slurm job. The
 // address of each adapter is then an IP address, as a node needs it.
 Result<tools::HostsFile> hosts_of(const std::string& given);
+
+struct HostsChoice {
+  std::string hosts;
+  uint64_t round_trip_us = 0;  // 0: that of the file
+  uint32_t logs = 1;
+};
+// --hosts, --round-trip-us and --logs.
+void add_hosts_choice(CLI::App* command, HostsChoice& choice, const std::string& logs_help);
+// invalid: also if a host has one device for several logs.
+Result<tools::HostsFile> chosen_hosts(const HostsChoice& choice);
 
 }  // namespace caisson::bench

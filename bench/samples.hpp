@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Latency samples. The first ones are kept raw, so that others can evaluate the file. Later ones go
-// into a histogram, and count for the percentiles with an error below 1 %. The maximum is exact.
+// Latency samples. The first ones are kept raw, so that others can evaluate the file. Later ones,
+// and those beyond 32 bits, go into a histogram, and count for the percentiles with an error below
+// 1 %. The maximum is exact.
 #pragma once
 
 #include <cstddef>
@@ -36,8 +37,8 @@ class Samples {
 
   // In clock ticks.
   void add(uint64_t ticks) {
-    if (used_ < kept_.size()) {
-      kept_[used_++] = ticks < UINT32_MAX ? static_cast<uint32_t>(ticks) : UINT32_MAX;
+    if (used_ < kept_.size() && ticks <= UINT32_MAX) {
+      kept_[used_++] = static_cast<uint32_t>(ticks);
     } else {
       add_to_histogram(ticks, 1);
     }

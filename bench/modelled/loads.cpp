@@ -51,7 +51,8 @@ std::shared_ptr<verbs::Device> open_device(size_t node) {
   return must(verbs::Device::open(options));
 }
 
-double bare_p50_ns(Costs costs, const NodesShape& shape, uint32_t needed) {
+double bare_p50_ns(Costs costs, const mock::LinkProfile& link, const NodesShape& shape,
+                   uint32_t needed) {
   const auto loop = must(verbs::BareLoop::open(open_device(0), {}));
   std::vector<std::unique_ptr<verbs::BareTarget>> targets;
   for (size_t node = 1; node < kReplicas; ++node) {
@@ -62,7 +63,7 @@ double bare_p50_ns(Costs costs, const NodesShape& shape, uint32_t needed) {
       {.method = shape.disks ? verbs::Method::target_flush : verbs::Method::read_after_write,
        .post_singly = shape.post_singly,
        .clock = [] { return static_cast<uint64_t>(Cores::running()->now_ns()); }});
-  Cores cores(costs, {}, shape.disks ? kNearNs : kFarNs);
+  Cores cores(costs, link, shape.disks ? kNearNs : kFarNs);
   const verbs::BareTarget::Persist flush = [&](std::span<const std::byte>) {
     cores.wait(kFlushNs);
     return Result<void>{};
@@ -123,12 +124,13 @@ void keep_full(Cores& cores, Log& log, const Pipeline& load,
 
 }  // namespace
 
-Figures single_appends(Costs costs, const NodesShape& shape, Durability level) {
+Figures single_appends(Costs costs, const mock::LinkProfile& link, const NodesShape& shape,
+                       Durability level) {
   auto sets = elected(shape);
   std::vector<double> times;
   double yields = 0;
   {
-    Cores cores(costs, {}, shape.disks ? kNearNs : kFarNs);
+    Cores cores(costs, link, shape.disks ? kNearNs : kFarNs);
     sets[0].follow_on(cores, log::entry_bytes(kSingleBytes));
     cores.add([&] {
       const auto appender = must(sets[0].log(0).appender());
@@ -146,7 +148,7 @@ Figures single_appends(Costs costs, const NodesShape& shape, Durability level) {
     cores.run();
   }
   const double p50_ns = quantile(times, 0.5),
-               bare_ns = bare_p50_ns(costs, shape, level == Durability::all ? 2 : 1);
+               bare_ns = bare_p50_ns(costs, link, shape, level == Durability::all ? 2 : 1);
   return {{"p50_ns", p50_ns},
           {"p99_ns", quantile(times, 0.99)},
           {"bare_p50_ns", bare_ns},
@@ -183,10 +185,10 @@ Figures pipelined_appends(Costs costs, const Pipeline& load) {
   return figures;
 }
 
-Figures failover(Costs costs, uint32_t logs) {
+Figures failover(Costs costs, const mock::LinkProfile& link, uint32_t logs) {
   auto sets = elected({.logs = logs, .ring_bytes = uint64_t{1} << 20});
   Nodes& nodes = sets[0];
-  Cores cores(costs, {}, 10 * kNearNs);
+  Cores cores(costs, link, 10 * kNearNs);
   nodes.follow_on(cores, 0);
   nodes.lose_leader(cores);
   double ns = 0;

@@ -15,7 +15,8 @@ struct Figure {
 using Figures = std::vector<Figure>;
 
 // Appends of 64 bytes, one at a time, beside the bare loop.
-Figures single_appends(Costs costs, const NodesShape& shape, Durability level);
+Figures single_appends(Costs costs, const mock::LinkProfile& link, const NodesShape& shape,
+                       Durability level);
 
 struct Pipeline {
   uint64_t payload_bytes = 0;
@@ -27,7 +28,7 @@ struct Pipeline {
 Figures pipelined_appends(Costs costs, const Pipeline& load);
 
 // From the end of the leader's process until each log of one poller has committed in a new term.
-Figures failover(Costs costs, uint32_t logs);
+Figures failover(Costs costs, const mock::LinkProfile& link, uint32_t logs);
 
 // The longest time without news of a peer's heartbeat, on a link that loses packets.
 Figures heartbeats(Costs costs, const mock::LinkProfile& link);

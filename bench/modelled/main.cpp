@@ -2,6 +2,8 @@
 // timed_link: the real engine and fabric on the mock adapter, in modelled time.
 #include <algorithm>
 #include <cstdio>
+#include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "bench/micro/counts/stepped_clock.hpp"
 #include "bench/modelled/loads.hpp"
@@ -14,37 +16,65 @@ struct Row {
   std::function<Figures(Costs)> run;
 };
 
-std::vector<Row> all_rows() {
-  const auto single = [](NodesShape shape, Durability level = Durability::persisted) {
-    return [=](Costs costs) { return single_appends(costs, shape, level); };
+// Takes `--profile FILE` out of the words.
+mock::LinkProfile take_profile(std::vector<std::string>& words) {
+  mock::LinkProfile link;
+  const auto option = std::ranges::find(words, "--profile");
+  if (option == words.end()) return link;
+  const std::string file = option + 1 != words.end() ? option[1] : "";
+  const auto result = nlohmann::json::parse(std::ifstream(file), nullptr, false);
+  if (!result.contains("link_profile"))
+    throw std::runtime_error("--profile: '" + file +
+                             "' has no link_profile; name a result.json of caisson bench qualify");
+  for (const auto& [key, ns] : {std::pair{"command_ns", &link.command_ns},
+                                {"repeat_ns", &link.repeat_ns},
+                                {"fetch_ns", &link.fetch_ns},
+                                {"wire_ns", &link.wire_ns}})
+    *ns = std::max(0.0, result["link_profile"].value(key, *ns));
+  if (link.wire_ns + link.fetch_ns > 25'000)
+    throw std::runtime_error(
+        "--profile: the model takes round trips of up to 50 µs; qualify physical adapters");
+  words.erase(option, option + 2);
+  return link;
+}
+
+std::vector<Row> all_rows(const mock::LinkProfile& link) {
+  const auto at = [=](double gbit, uint32_t loses_one_in = 0) {
+    mock::LinkProfile changed = link;
+    changed.gbit = gbit;
+    changed.loses_one_in = loses_one_in;
+    return changed;
+  };
+  const auto single = [=](NodesShape shape, Durability level = Durability::persisted) {
+    return [=](Costs costs) { return single_appends(costs, link, shape, level); };
   };
   const auto piped = [](Pipeline load) {
     return [=](Costs costs) { return pipelined_appends(costs, load); };
   };
-  return {
-      {"64B", single({})},
-      {"64B-singly", single({.post_singly = true})},
-      {"64B-all", single({}, Durability::all)},
-      {"64B-disk", single({.ring_bytes = uint64_t{8} << 20, .disks = true})},
-      {"4KiB-25G", piped({4096, 64, {.gbit = 25}})},
-      {"64KiB-25G", piped({65'536, 16, {.gbit = 25}})},
-      {"64KiB-25G-lossy", piped({65'536, 16, {.gbit = 25, .loses_one_in = 1000}})},
-      {"64KiB-100G", piped({65'536, 16, {.gbit = 100}})},
-      {"2-logs-100G", piped({65'536, 16, {.gbit = 100}, 2})},
-      {"3-logs-100G", piped({65'536, 16, {.gbit = 100}, 3})},
-      {"8-logs-400G", piped({65'536, 16, {.gbit = 400}, 8})},
-      {"10-logs-400G", piped({65'536, 16, {.gbit = 400}, 10})},
-      {"failover-1", [](Costs costs) { return failover(costs, 1); }},
-      {"failover-16", [](Costs costs) { return failover(costs, 16); }},
-      {"failover-64", [](Costs costs) { return failover(costs, 64); }},
-      {"heartbeats-lossy", [](Costs costs) { return heartbeats(costs, {.loses_one_in = 100}); }}};
+  return {{"64B", single({})},
+          {"64B-singly", single({.post_singly = true})},
+          {"64B-all", single({}, Durability::all)},
+          {"64B-disk", single({.ring_bytes = uint64_t{8} << 20, .disks = true})},
+          {"4KiB-25G", piped({4096, 64, at(25)})},
+          {"64KiB-25G", piped({65'536, 16, at(25)})},
+          {"64KiB-25G-lossy", piped({65'536, 16, at(25, 1000)})},
+          {"64KiB-100G", piped({65'536, 16, at(100)})},
+          {"2-logs-100G", piped({65'536, 16, at(100), 2})},
+          {"3-logs-100G", piped({65'536, 16, at(100), 3})},
+          {"8-logs-400G", piped({65'536, 16, at(400), 8})},
+          {"10-logs-400G", piped({65'536, 16, at(400), 10})},
+          {"failover-1", [=](Costs costs) { return failover(costs, link, 1); }},
+          {"failover-16", [=](Costs costs) { return failover(costs, link, 16); }},
+          {"failover-64", [=](Costs costs) { return failover(costs, link, 64); }},
+          {"heartbeats-lossy", [=](Costs costs) { return heartbeats(costs, at(100, 100)); }}};
 }
 
 void print_help(const std::vector<Row>& rows) {
   std::puts(
-      "timed_link [--fixed] [--json] [ROW…]: appends and failovers over a modelled RDMA link.\n"
+      "timed_link [OPTION…] [ROW…]: appends and failovers over a modelled RDMA link.\n"
       "  --fixed  charges fixed costs in place of this processor's time\n"
       "  --json   prints an object for each row\n"
+      "  --profile FILE  takes the times of the link from a result of caisson bench qualify\n"
       "Example: timed_link --fixed 64KiB-25G\n"
       "docs/benchmarks.md explains the model. The rows:");
   for (const Row& row : rows) std::printf("  %s\n", row.name.c_str());
@@ -60,7 +90,7 @@ void print(const Row& row, const Figures& figures, bool json) {
 }
 
 int run(std::vector<std::string> words) {
-  const std::vector<Row> rows = all_rows();
+  const std::vector<Row> rows = all_rows(take_profile(words));
   if (std::erase(words, "--help") + std::erase(words, "-h") != 0) {
     print_help(rows);
     return 0;

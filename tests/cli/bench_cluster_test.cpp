@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <set>
 
 #include "tests/support/dpdk_ports.hpp"
 #include "tests/support/program.hpp"
@@ -100,6 +101,34 @@ TEST_F(BenchCluster, MeasuresEveryPointAndDrawsThem) {
   EXPECT_THAT(drawn, HasSubstr("<polyline"));
   EXPECT_THAT(drawn, testing::Not(HasSubstr("http")));
   EXPECT_TRUE(std::filesystem::is_empty(there())) << "something was left on the hosts";
+}
+
+TEST_F(BenchCluster, SeveralLogsAreLedByAllHostsAndFailOver) {
+  const Outcome done = bench(
+      hosts(), {"--size", "64", "--inflight", "16", "--seconds", "0.2", "--ring-bytes", "4MiB",
+                "--logs", "4", "--poller", "default", "--failover", "2", "--offered", "50"});
+  ASSERT_EQ(done.exit, 0) << done.output << done.errors;
+  Json result = done.json();
+  std::multiset<std::string> leaders;
+  for (const Json& log : result["spread"][0]["logs"]) leaders.insert(log.value("leader", ""));
+  EXPECT_THAT(leaders, testing::ElementsAre("one", "one", "three", "two"));
+  EXPECT_GT(result["spread"][0]["offered"][0]["p50_ns"], 0);
+  EXPECT_GT(result["points"][0]["offered"][0]["p50_ns"], 0);
+  EXPECT_TRUE(result["leaders"][0].contains("poller_core"));
+  EXPECT_GE(result["failover"][0]["compared_entries"], 16);
+  EXPECT_THAT(read_file(out() / "report.html"), HasSubstr("p99, 4 logs"));
+  EXPECT_TRUE(std::filesystem::is_empty(there()));
+}
+
+TEST_F(BenchCluster, TrialsThatTheHostsCannotRunAreRefused) {
+  EXPECT_THAT(bench(hosts(), {"--failover", "1", "--replicas", "2"}).errors,
+              HasSubstr("needs three"));
+  EXPECT_THAT(
+      bench(hosts("[[host]]\nname = \"a\"\ndevice = \"/dev/dax9.0\"\n"), {"--logs", "2"}).errors,
+      HasSubstr("holds one log"));
+  EXPECT_THAT(run({"bench", "qualify", "--hosts", hosts()}).errors, HasSubstr("checks RDMA"));
+  EXPECT_THAT(run({"bench", "qualify", "--hosts", "127.0.0.1,127.0.0.2"}).errors,
+              HasSubstr("name one of them twice"));
 }
 
 TEST_F(BenchCluster, AHostThatCannotBeUsedIsNamed) {

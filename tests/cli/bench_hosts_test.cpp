@@ -16,6 +16,9 @@ TEST(BenchHosts, ListGetsAddressesAndMemoryThatCanBePinned) {
   ASSERT_EQ(hosts.hosts.size(), 2U);
   EXPECT_THAT(hosts.hosts[0].verbs.address, testing::AnyOf("127.0.0.1", "::1"));
   EXPECT_EQ(hosts.hosts[1].verbs.address, "127.0.0.2");
+  EXPECT_THAT(bench::hosts_of("localhost,10.77.0.2").error().message,
+              testing::HasSubstr("cannot reach"));
+  EXPECT_TRUE(bench::hosts_of("fe80::1%ib7,fe80::2%ib7"));
   EXPECT_THAT(bench::hosts_of("a,,b").error().message, testing::HasSubstr("--hosts"));
 }
 

@@ -13,9 +13,6 @@ namespace {
 
 class TimedLink : public testing::Test {
  protected:
-  void SetUp() override {
-    if (!exists(program_)) GTEST_SKIP() << "only a release build has the mock adapter";
-  }
   // Throws if the program prints no row.
   nlohmann::json row(const std::string& name) const {
     const std::string command = shell_word(program_.string()) + " --fixed --json " + name;
@@ -36,6 +33,13 @@ TEST_F(TimedLink, SingleAppendIsNearTheBareLoop) {
   EXPECT_NEAR(figures.at("bare_p50_ns"), 2100, 50);
   EXPECT_LE(figures.at("ratio_p50"), 1.22);
   EXPECT_EQ(figures.at("yields_per_append"), 0);
+}
+
+TEST_F(TimedLink, ProfileOfQualifiedHostsSetsTheTimes) {
+  const auto figures = row(R"(64B-singly --profile /dev/stdin <<END
+{"link_profile": {"wire_ns": 850}}
+END)");
+  EXPECT_NEAR(figures.at("bare_p50_ns"), 3100, 50);
 }
 
 TEST_F(TimedLink, AppendThatWaitsInTurnsKeepsItsCore) {

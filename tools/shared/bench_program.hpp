@@ -15,12 +15,13 @@ inline constexpr std::string_view kNodeProgram = "caisson";
 inline constexpr std::string_view kBenchProgram = "caisson-bench";
 
 inline constexpr std::string_view kBenchCommand = "bench";
-// Hidden commands, which `bench cluster` gives to the `caisson` of each host.
+// Hidden commands, which `bench cluster` and `bench qualify` give to the `caisson` of each host.
 inline constexpr std::string_view kBenchLeadCommand = "bench-lead";
 inline constexpr std::string_view kBenchFollowCommand = "bench-follow";
+inline constexpr std::string_view kBenchAgentCommand = "bench-agent";
 
 constexpr bool is_bench_host_command(std::string_view word) {
-  return word == kBenchLeadCommand || word == kBenchFollowCommand;
+  return word == kBenchLeadCommand || word == kBenchFollowCommand || word == kBenchAgentCommand;
 }
 
 // Adds `bench` without the commands below it.

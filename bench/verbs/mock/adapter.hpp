@@ -8,12 +8,15 @@
 
 #include <infiniband/verbs.h>
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <mutex>
 #include <set>
 #include <string>
+
+#include "bench/verbs/mock/plugs.hpp"
 
 namespace caisson::mock {
 
@@ -64,12 +67,18 @@ struct Pair : ibv_qp {
   std::deque<Buffer> buffers;
   uint32_t taken;        // places in the send queue
   uint32_t unsignalled;  // of those, the ones after the last completion
+  ibv_sge written;       // by the last write that it took
 };
 
 // All objects of the process. `mutex` guards them, too.
 struct Adapter {
   std::mutex mutex;
   uint32_t numbers = 16;
+  std::atomic<Fault> fault{Fault::none};
+  struct {
+    ibv_sge place;
+    int drains;  // of the adapter, until it arrives
+  } late_write{};
   std::map<std::string, Device> devices;  // by name
   std::set<Context*> contexts;
   std::map<uint32_t, Memory*> memories;  // by key

@@ -35,7 +35,7 @@ void complete(ibv_cq& of, const ibv_wc& completion, uint32_t frees, double due_n
     std::abort();
   }
   queue.entries.push_back({completion, frees, due_ns});
-  if (!std::exchange(queue.armed, false)) return;
+  if (!std::exchange(queue.armed, false) || adapter().fault == Fault::no_events) return;
   static_cast<Channel*>(queue.channel)->events.push_back(&queue);
   (void)::eventfd_write(queue.channel->fd, 1);
 }
@@ -61,6 +61,11 @@ void* reach(const Pair& pair, const ibv_sge& piece, unsigned access) {
 
 // Null: nobody takes the packets of `from`.
 Pair* other_half(const Pair& from) {
+  if (adapter().fault == Fault::reused_numbers) {
+    for (const auto& [number, to] : adapter().pairs) {
+      if (to->state == IBV_QPS_RTS && to->set.dest_qp_num == from.qp_num) return to;
+    }
+  }
   const auto found = adapter().pairs.find(from.set.dest_qp_num);
   if (found == adapter().pairs.end()) return nullptr;
   Pair& to = *found->second;
@@ -90,6 +95,22 @@ ibv_wc_status receive(Pair& to, const ibv_send_wr& request, const void* local, c
   return IBV_WC_SUCCESS;
 }
 
+// After a read or a write has been carried out.
+void commit_fault(const Pair& from, Pair& to, const ibv_send_wr& request, void* remote) {
+  const Fault fault = adapter().fault;
+  if (fault == Fault::none) return;
+  auto& late = adapter().late_write;
+  if (from.pd == to.pd && late.drains != 0 && --late.drains == 0 &&
+      adapter().memories.contains(late.place.lkey))
+    ++*reinterpret_cast<char*>(late.place.addr);
+  const uint32_t bytes = bytes_of(request);
+  if (request.opcode == IBV_WR_RDMA_READ || bytes <= 64) return;
+  to.written = {request.wr.rdma.remote_addr, bytes, request.wr.rdma.rkey};
+  if (fault == Fault::torn_writes ||
+      (fault == Fault::torn_unmarked_writes && request.opcode == IBV_WR_RDMA_WRITE))
+    static_cast<uint64_t*>(remote)[bytes / 16] = 0;
+}
+
 ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due) {
   if (from.state == IBV_QPS_ERR) return IBV_WC_WR_FLUSH_ERR;
   const bool reads = request.opcode == IBV_WR_RDMA_READ;
@@ -113,6 +134,7 @@ ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due) 
   }
   std::atomic_thread_fence(std::memory_order_seq_cst);  // a read comes after the earlier writes
   std::memcpy(reads ? local : remote, reads ? remote : local, bytes);
+  commit_fault(from, *to, request, remote);
   return request.opcode == IBV_WR_RDMA_WRITE_WITH_IMM ? receive(*to, request, local, due)
                                                       : IBV_WC_SUCCESS;
 }

@@ -20,6 +20,7 @@ namespace caisson::mock {
 
 namespace {
 
+constexpr useconds_t kSlowCommandUs = 3'000;
 constexpr uint32_t kVendor = 1;  // any but SoftRoCE's, so that it is treated as hardware
 constexpr ibv_gid kGid{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}};
 
@@ -70,6 +71,7 @@ using namespace caisson::mock;  // NOLINT(google-build-using-namespace)
 
 // ---- The adapter ----
 
+void caisson_mock_break(Fault fault) { adapter().fault = fault; }
 void caisson_mock_plug(const char* name) {
   const std::lock_guard lock(adapter().mutex);
   plug(adapter(), name);
@@ -257,6 +259,8 @@ int ibv_destroy_qp(ibv_qp* pair) {
   const std::lock_guard lock(adapter().mutex);
   drop_completions(*static_cast<Pair*>(pair));
   adapter().pairs.erase(pair->qp_num);
+  if (adapter().fault == Fault::late_writes)
+    adapter().late_write = {static_cast<Pair*>(pair)->written, 2};
   if (refuses(pair->context)) return EIO;
   delete static_cast<Pair*>(pair);
   return 0;
@@ -264,10 +268,13 @@ int ibv_destroy_qp(ibv_qp* pair) {
 
 int ibv_modify_qp(ibv_qp* of, ibv_qp_attr* attributes, int mask) {
   await_command(*of->context);
+  if (adapter().fault == Fault::slow_commands) ::usleep(kSlowCommandUs);
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
   if (refuses(pair.context)) return EIO;
   const bool moves = (mask & IBV_QP_STATE) != 0;
+  if (moves && attributes->qp_state == IBV_QPS_RTR && adapter().fault == Fault::no_connections)
+    return ENOMEM;
   if (moves ? !may_move(pair.state, attributes->qp_state) : pair.state != IBV_QPS_RTS)
     return EINVAL;
   if ((mask & IBV_QP_ACCESS_FLAGS) != 0) pair.set.qp_access_flags = attributes->qp_access_flags;

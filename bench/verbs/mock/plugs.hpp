@@ -1,12 +1,29 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Adds and removes devices of the mock adapter. A test that has it preloaded finds these functions
-// with dlsym().
+// Adds, removes and breaks devices of the mock adapter. A test that has it preloaded finds these
+// functions with dlsym().
 #pragma once
 
 #include <cstddef>
 
+namespace caisson::mock {
+
+// Ways in which all devices break their contract. Only writes of more than a cache line are harmed.
+enum class Fault {
+  none,
+  late_writes,  // a write arrives after its queue pair was destroyed, and the adapter drained once
+  torn_writes,  // the middle of a write is missing when later requests complete
+  torn_unmarked_writes,  // the same, but not for writes with a mark
+  reused_numbers,        // any queue pair that listens to the sender takes its packets
+  no_events,
+  slow_commands,
+  no_connections,  // no further queue pair begins to listen
+};
+
+}  // namespace caisson::mock
+
 extern "C" {
 
+void caisson_mock_break(caisson::mock::Fault fault);
 void caisson_mock_plug(const char* name);
 // As Linux removes a device whose driver can take it from its users (ib_uverbs_remove_one). Each
 // open context gets IBV_EVENT_DEVICE_FATAL. Its queue pairs fall silent, and cannot be changed or

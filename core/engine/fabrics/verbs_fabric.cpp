@@ -127,21 +127,11 @@ class VerbsFabric final : public Fabric {
 Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
                                                 pmem::FileRegion& file, pmem::DiskFile* disk,
                                                 uint32_t poller) {
-  const EngineOptions& options = setup().options;
   auto device = adapter_->device_for(poller);
   if (!device) return tl::unexpected(device.error());
-  transport::verbs::VerbsOptions verbs;
-  verbs.self = options.replica;
-  verbs.peers = others_of(options);
+  transport::verbs::VerbsOptions verbs = endpoint_options(setup().options);
   verbs.device = std::move(*device);
   verbs.wake_channel = channels_.at(poller);
-  verbs.past_caches = options.verbs.past_caches;
-  verbs.post_singly = options.verbs.post_singly;
-  verbs.relaxed_ordering = options.verbs.relaxed_ordering;
-  verbs.method = method_of(options.verbs.persists_by);
-  verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
-  verbs.read_patience_ns = kRoundTripsOfARead * options.round_trip_us * 1000;
-  verbs.cell_pause_ns = options.round_trip_us * 1000 / 10;
   auto endpoint = transport::verbs::VerbsEndpoint::create(region, file.path(), verbs);
   if (!endpoint) return tl::unexpected(endpoint.error());
   if ((*endpoint)->method() == transport::verbs::Method::none) return keeps_nothing(file);
@@ -195,6 +185,20 @@ transport::verbs::DeviceOptions device_options(const VerbsOptions& verbs) {
   device.service_level = static_cast<uint8_t>(verbs.service_level);
   device.partition_key = static_cast<uint16_t>(verbs.pkey);
   return device;
+}
+
+transport::verbs::VerbsOptions endpoint_options(const EngineOptions& options) {
+  transport::verbs::VerbsOptions verbs;
+  verbs.self = options.replica;
+  verbs.peers = others_of(options);
+  verbs.past_caches = options.verbs.past_caches;
+  verbs.post_singly = options.verbs.post_singly;
+  verbs.relaxed_ordering = options.verbs.relaxed_ordering;
+  verbs.method = method_of(options.verbs.persists_by);
+  verbs.patience = transport::verbs::patience_of(options.round_trip_us * 1000);
+  verbs.read_patience_ns = kRoundTripsOfARead * options.round_trip_us * 1000;
+  verbs.cell_pause_ns = options.round_trip_us * 1000 / 10;
+  return verbs;
 }
 
 }  // namespace caisson::engine
