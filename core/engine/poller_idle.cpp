@@ -200,7 +200,8 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
     now_ns = clock.now_ns();
     if (now_ns < look_ns) continue;
     if (now_ns >= until_ns || !(loan.borrowed() || loan.take_demand())) break;
-    look_ns = now_ns + kStandByLookNs;
+    if (rules_.idle != Idle::busy) give_way();  // other programs may share this core
+    look_ns = clock.now_ns() + kStandByLookNs;
   }
   reclaim_turn();
   worked_ns_ = poller_.now_ns_;
