@@ -21,8 +21,7 @@ enum class Pollers : uint8_t {
   // Every replica has the options that `caisson cluster start` gives it.
   defaults,
   // As inline_leader, but the leader has a poller thread on another core: pinned as the default
-  // does
-  // it on a machine with many cores, or by poller.cores.
+  // does it on a machine with many cores, or by poller.cores.
   own_core,
   named_core,
 };

@@ -31,7 +31,7 @@ Result<std::map<std::string, uint64_t>> time_commands(const Device& device) {
     took("rts", half->speak(0));
     took("access", half->refuse());
     half->stop();
-    took("error");
+    took("err");
     *half = QueuePair{};
     took("destroy");
   }

@@ -87,7 +87,7 @@ mutants() {
 }
 
 # No package is installed later, while other programs run.
-check 'set up' scripts/setup --packages --machines-with-faults
+check 'set up' scripts/setup --packages --machines-with-faults --machines-with-sshd
 base=$(scripts/changes --base)
 echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
 check 'build' scripts/build release
@@ -96,6 +96,7 @@ start models tests/model/run --ci
 start tidy scripts/tidy --turn "$commits"
 check 'tests in release' release_tests
 check 'RDMA on three virtual machines' small_quickstart
+check 'bench qualify over ssh and SoftRoCE' scripts/guest/qualify
 # The release build runs the other kinds of the conformance suite on the mock adapter.
 check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' \
   '*Failover*:Mirrors_R57.WithAdapters*'

@@ -76,6 +76,7 @@ for part in {1..8}; do step "mutants-$part" 'an eighth of the mutants' "tests/mu
 
 step adapter 'fabric and engine on SoftRoCE, in a virtual machine' "with_adapter '*/verbs*:Verbs*:TermsOnVerbs*' '-Dpdk*'"
 step rdma-suites 'the same with RDMA FLUSH and NVDIMMs, and the benchmark' scripts/guest/suites
+step rdma-qualify 'bench qualify over ssh, on three virtual machines' scripts/guest/qualify
 step rdma-terms '70,000 terms on one adapter' scripts/guest/terms
 step rdma-faults 'faults of three virtual machines with RDMA and NVDIMMs' scripts/guest/scenarios
 step rdma-disks 'the same with disks' 'scripts/guest/scenarios --disks; scripts/guest/scenarios --disks --without-fdatasync'

@@ -57,5 +57,21 @@ TEST_F(BenchRate, EntriesThatAStoppedFollowerHasNotVerifiedAreNotCounted) {
   EXPECT_EQ(rate.per_s(), 0);
 }
 
+// All entries are due at once, and travel one by one. So each has waited longer than the one
+// before.
+TEST_F(BenchRate, OfferedEntriesCountTheirWaitBeforeTheAppend) {
+  Log& log = *client_->open_log("main").value();
+  bench::Load load({.ring_bytes = cluster_.logs.front().ring_bytes}, nullptr, log,
+                   log.appender().value());
+  bench::Samples samples(1000);
+  ASSERT_TRUE(load.run_offered(1e9, 199, samples));
+  ASSERT_EQ(samples.size() + samples.in_histogram(), 200U);
+  const auto file = replicas_.scratch() / "samples";
+  ASSERT_TRUE(samples.save(file));
+  std::vector<uint32_t> ticks(samples.size());
+  read_file(file).copy(reinterpret_cast<char*>(ticks.data()), 4 * ticks.size());
+  EXPECT_TRUE(std::ranges::is_sorted(ticks));
+}
+
 }  // namespace
 }  // namespace caisson::test

@@ -18,5 +18,11 @@ TEST(BenchSamples, ThoseBeyondTheCapacityCountForThePercentiles) {
   EXPECT_EQ(found.count + all.in_histogram(), 100'000U);
 }
 
+TEST(BenchSamples, StallOfSecondsKeepsItsLength) {
+  bench::Samples samples(10);
+  samples.add(10'000'000'000);
+  EXPECT_NEAR(samples.percentiles().max_ns * bench::ticks_per_ns(), 1e10, 1);
+}
+
 }  // namespace
 }  // namespace caisson::test
