@@ -241,7 +241,15 @@ Result<VerifiedRate> Load::run_offered(double entries_per_s, uint64_t run_ns, Sa
       if (code != Code::ok) return tl::unexpected(failure(code));
       submitted_ += options_.batch;
     }
-    const auto taken = std::span(completions_).first(appender_->completions(completions_));
+    // Waits as the full load does, but not beyond the next entry that it could submit.
+    const bool full = submitted_ >= end || due(submitted_) <= now;
+    const uint64_t wait_ns =
+        full ? kCompletionWaitNs
+             : static_cast<uint64_t>(static_cast<double>(due(submitted_) - now) / ticks_per_ns());
+    const bool waits = inline_engine_ == nullptr && acknowledged_ < submitted_;
+    const auto taken = std::span(completions_)
+                           .first(waits ? appender_->completions_wait(completions_, wait_ns)
+                                        : appender_->completions(completions_));
     now = __rdtsc();
     for (const Completion& completion : taken) {
       if (completion.code != Code::ok) return tl::unexpected(failure(completion.code));

@@ -103,6 +103,7 @@ class Listener final : public BenchListener {
   std::thread thread_;
 };
 
+// NOLINTNEXTLINE(clang-analyzer-optin.cplusplus.VirtualCall): in the destructor of asio's stream
 class DialledLine final : public BenchLine {
  public:
   DialledLine(std::string who, std::string secret)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <bit>
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
@@ -43,6 +44,12 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
       (run.replicas.empty() ? run.hosts.hosts.size() : std::ranges::min(run.replicas)) < 3)
     return fail(Code::invalid,
                 "--failover needs three replicas at least: name more hosts, or raise --replicas");
+  if (!std::has_single_bit(run.ring_bytes))
+    return fail(Code::invalid, "--ring-bytes is no power of two: use 64MiB, for example");
+  if (std::ranges::min(run.batches) > std::ranges::max(run.inflight))
+    return fail(
+        Code::invalid,
+        "no --batch fits into an --inflight, so there is nothing to measure: raise --inflight");
   run.logs = given.choice.logs;
   std::erase(run.offered, 0);
   std::ranges::sort(run.offered);
@@ -77,6 +84,11 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   }
   run.out = std::filesystem::absolute(given.out.empty() ? samples_directory("") / "cluster"
                                                         : std::filesystem::path(given.out));
+  if (const auto made = make_directories(run.out); !made) return tl::unexpected(made.error());
+  std::error_code ignored;
+  if (const auto place = std::filesystem::path(given.html).parent_path();
+      !place.empty() && !is_directory(place, ignored))
+    return fail(Code::not_found, "--html: make the directory '" + place.string() + "' first");
   return run;
 }
 
@@ -100,8 +112,9 @@ void print_doubts(const Json& point) {
 
 void print_offered(const Json& point) {
   for (const Json& load : point.value("offered", Json::array())) {
-    std::printf("%18s offered %3.0f %% (%s/s): p50 %s, p99 %s\n", "", load.value("percent", 0.0),
-                human_count(load["offered_per_s"]).c_str(), human_ns(load["p50_ns"]).c_str(),
+    std::printf("%18s offered %3g %% (%s/s, reached %s/s): p50 %s, p99 %s\n", "",
+                load.value("percent", 0.0), human_count(load["offered_per_s"]).c_str(),
+                human_count(load["per_s"]).c_str(), human_ns(load["p50_ns"]).c_str(),
                 human_ns(load["p99_ns"]).c_str());
   }
 }
@@ -159,6 +172,8 @@ void print_cluster(const Json& result) {
     std::printf("  perftest, %" PRIu64 " bytes: not measured: %s\n",
                 floor.value("bytes", uint64_t{0}), floor.value("why_not", "").c_str());
   }
+  if (result.contains("unfinished"))
+    std::printf("  UNFINISHED: %s\n", result.value("unfinished", "").c_str());
   std::printf("  everything: %s\n", result.value("samples_path", "").c_str());
 }
 
@@ -184,7 +199,7 @@ Exit run_bench_cluster(const ClusterOptions& given, bool json) {
             return tl::unexpected(written.error());
           }
         }
-        missed = result->at("ok") == false;
+        missed = !result->value("ok", false);
         return Measured{std::move(*result)};
       },
       [](const Measured& measured) { print_cluster(measured.result); });
@@ -236,7 +251,7 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       ->add_option("--offered", run.offered,
                    "percentages of the full rate, for latency against load; 0: none (10,50,75,90)")
       ->delimiter(',')
-      ->check(CLI::Range(0, 150));
+      ->check(CLI::Range(0.0, 150.0));
   command
       ->add_option("--failover", run.failovers, "also kill and pause the leader so many times (0)")
       ->check(CLI::Range(0, 1000));

@@ -163,6 +163,8 @@ std::string whole_nodes(const Json& result) {
   for (const Json& trial : result.value("failover", Json::array()))
     html += formatted("<p>Failover, {} replicas: {}</p>", trial.value("replicas", 0),
                       html_escaped(failover_text(trial)));
+  if (result.contains("unfinished"))
+    html += "<p>Unfinished: " + html_escaped(result["unfinished"]) + "</p>";
   return html.empty() ? html : "<h2>Several logs, and failover</h2>" + html;
 }
 

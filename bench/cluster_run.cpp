@@ -66,8 +66,11 @@ class ClusterMeasurement {
           return tl::unexpected(measured.error());
         }
       }
+      // A failure of these further runs must not cost the figures so far.
       const auto measured = spread(replicas).and_then([&] { return fail_over(replicas); });
-      if (!measured) return tl::unexpected(measured.error());
+      if (measured) continue;
+      result_.update({{"ok", false}, {"unfinished", measured.error().message}});
+      break;
     }
     const auto written =
         tools::write_text(options_.out / "result.json",
@@ -103,6 +106,7 @@ class ClusterMeasurement {
   // Measures the same adapters without a log. If that is not possible, the result says why.
   void measure_floor(uint32_t replicas) {
     for (const uint64_t bytes : options_.sizes) {
+      if (tools::interruption_waits()) return;
       progress_("ib_write_bw and ib_write_lat of " + std::to_string(bytes) + " bytes, " +
                 std::to_string(replicas) + " replicas");
       result_["perftest"].push_back(run_perftest(options_.hosts, replicas, bytes, options_.out));
@@ -146,7 +150,7 @@ class ClusterMeasurement {
                          options_.failovers)
         .map([&](Json measured) {
           measured["replicas"] = replicas;
-          if (measured.at("passed") == false) result_["ok"] = false;
+          if (!measured.at("passed").get<bool>()) result_["ok"] = false;
           result_["failover"].push_back(measured);
         });
   }

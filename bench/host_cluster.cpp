@@ -2,6 +2,7 @@
 #include "bench/host_cluster.hpp"
 
 #include <algorithm>
+#include <set>
 #include <sstream>
 #include <thread>
 
@@ -29,6 +30,17 @@ constexpr milliseconds kNodeLook{500};
 // lose its term.
 constexpr uint64_t kSuspectAfterUs = 5'000'000;
 constexpr uint32_t kPortsOfAHost = 2;  // one for the engine's links, one for the leader's questions
+
+// Fits the cures of a node to the user of a benchmark, who writes no node's files.
+std::string with_cure_for_hosts(std::string text) {
+  constexpr std::string_view kLastFile = "cluster.json";
+  const size_t from = text.find("node.listen_port"), to = text.find(kLastFile, from);
+  if (to != std::string::npos)
+    text.replace(from, to + kLastFile.size() - from, "the key port of a file of hosts");
+  if (text.ends_with("wipe the device yourself if the region is not needed"))
+    text += " (daxio -z -o DEVICE). A benchmark whose host has died leaves one";
+  return text;
+}
 
 std::string random_hex() {
   engine::ClusterUuid bytes{};
@@ -58,16 +70,21 @@ HostCluster::HostCluster(const tools::HostsFile& hosts, HostPlan plan)
 
 // If a host does not answer, a directory is left behind whose name is never used again.
 HostCluster::~HostCluster() {
+  std::set<uint32_t> silent;  // asked only once
   const auto stop = [&](uint32_t i, const char* name) {
-    (void)run(i, formatted("kill -TERM $(cat {}/{}.pid) 2>/dev/null", home(i), name));
+    if (!silent.contains(i) &&
+        !run(i, formatted("kill -TERM $(cat {}/{}.pid) 2>/dev/null; true", home(i), name)))
+      silent.insert(i);
   };
   if (task_may_run_) stop(0, "task");
   for (const auto& [i, server] : servers_) stop(i, "server");
   for (auto& [i, server] : servers_) {
-    if (!server.wait(kStop)) stop(i, "server");  // it may have started after the first signal
+    // It may have started after the first signal.
+    if (!silent.contains(i) && !server.wait(kStop)) stop(i, "server");
   }
   servers_.clear();
   for (uint32_t i = 0; i < sent_; ++i) {
+    if (silent.contains(i)) continue;
     const auto log = run(i, formatted("tail -c 500000 {0}/log 2>/dev/null; rm -rf {0}", home(i)));
     if (log && !log->empty())
       (void)tools::write_text(plan_.kept / formatted("node-{}.log", i + 1), *log);
@@ -100,7 +117,14 @@ Result<Json> HostCluster::examine(uint32_t i) {
                                   "cd " + home(i) + " && " + tools::shell_word(hosts_.program) +
                                       " doctor --config node.toml --json",
                                   kReady, errors(i));
-  if (!said) return tl::unexpected(said.error());
+  if (!said) {
+    const bool missing = said.error().message.find("exit code 127") != std::string::npos;
+    return fail(
+        said.error().code,
+        said.error().message +
+            (missing ? "Install caisson there, or name it by the key program of a file of hosts"
+                     : ""));
+  }
   Json findings = Json::parse(*said).at("findings");
   for (const Json& one : findings) {
     if (one.at("level") != "warn" || !one.value("subject", "").ends_with(" of this node")) continue;
@@ -157,6 +181,7 @@ Result<std::string> HostCluster::run(uint32_t i, const std::string& command) con
 
 Result<std::string> HostCluster::run_program(uint32_t i, std::string_view command,
                                              const std::string& options) {
+  if (tools::interruption_waits()) return fail(Code::closed, "interrupted");
   auto said = tools::run_on(hosts_, host(i), program(i, command, "task") + " " + options,
                             kReady + plan_.patience + kShort, errors(i));
   if (said) return said;
@@ -166,7 +191,7 @@ Result<std::string> HostCluster::run_program(uint32_t i, std::string_view comman
 
 Result<Json> HostCluster::run_task(uint32_t i, const Json& task) {
   return run_program(i, tools::kBenchAgentCommand, "--task " + shell_word(task.dump()))
-      .map([](const std::string& said) { return Json::parse(said); });
+      .map([](const std::string& said) { return Json::parse(with_cure_for_hosts(said)); });
 }
 
 Result<Json> HostCluster::conduct(Json task) {
@@ -242,7 +267,7 @@ EngineOptions HostCluster::node_options(uint32_t i) const {
   node.dpdk = host(i).dpdk;
   node.poller_cores = host(i).cores;
   if (!plan_.fails_over) {
-    node.round_trip_us = hosts_.round_trip_us;
+    if (node.persistence != PersistenceMode::disk) node.round_trip_us = hosts_.round_trip_us;
     node.suspect_after_us = kSuspectAfterUs;
     node.link_hint_us = kSuspectAfterUs / 2;
   }
@@ -303,6 +328,7 @@ Result<void> HostCluster::send(uint32_t i) {
 Result<void> HostCluster::await_ready(uint32_t i) {
   const auto until = std::chrono::steady_clock::now() + kReady;
   do {
+    if (tools::interruption_waits()) return fail(Code::closed, "interrupted");
     const auto said = run(i, "cat " + home(i) + "/said 2>/dev/null; true");
     if (!said) return tl::unexpected(said.error());
     const Json word = Json::parse(*said, nullptr, false);
@@ -322,8 +348,13 @@ Result<void> HostCluster::await_ready(uint32_t i) {
                                   i));
 }
 
-// Adds the end of the process's log on that host to the error.
+// Takes the error that the process has printed, or else adds the end of its log.
 Error HostCluster::explained(Error error, uint32_t i) const {
+  const size_t printed_at = std::min(error.message.rfind(R"({"ok":false)"), error.message.size());
+  if (const Json printed = Json::parse(error.message.substr(printed_at), nullptr, false);
+      printed.contains("error"))
+    return {error.code,
+            host(i).name + ": " + with_cure_for_hosts(printed["error"].value("message", ""))};
   const auto log = run(i, "tail -c 2000 " + home(i) + "/log");
   error.message += log && !log->empty() ? "; " + host(i).name + " says: " + *log : "";
   return error;
@@ -342,7 +373,7 @@ Result<Json> run_failovers(const tools::HostsFile& hosts, HostPlan plan, uint32_
 }
 
 std::string failover_text(const Json& result) {
-  if (result.at("passed") == false)
+  if (!result.at("passed").get<bool>())
     return result.value("found", "") + ": " + result.value("cure", "");
   const auto times = [&](const char* fault) {
     return formatted("{} after a {} (at most {})", tools::human_ns(result.at(fault).at("p50_ns")),

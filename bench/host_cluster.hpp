@@ -68,6 +68,7 @@ class HostCluster {
   Result<void> await_ready(uint32_t i);
   Error explained(Error error, uint32_t i) const;
 
+  const tools::Undisturbed until_hosts_are_clean_;
   const tools::HostsFile& hosts_;
   const HostPlan plan_;
   ScratchDirectory local_;

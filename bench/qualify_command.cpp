@@ -54,7 +54,7 @@ void print_pair_check(const Json& pairs, const std::string& check) {
   for (const Json& pair : pairs) {
     if (!pair.contains(check)) {
       ++left_out;
-    } else if (pair[check]["passed"] == false) {
+    } else if (!pair[check]["passed"].get<bool>()) {
       print_row(check, "FAILED",
                 formatted("{} to {}: {}", pair.value("writer", ""), pair.value("target", ""),
                           pair[check].value("found", "")));
@@ -74,13 +74,13 @@ void print_qualified(const Json& result) {
   print_text("\n");
   for (const char* check : bench::agents::kPairChecks) print_pair_check(result["pairs"], check);
   if (result.contains("failover")) {
-    print_row("failover", result["failover"]["passed"] == true ? "passed" : "FAILED",
+    print_row("failover", result["failover"]["passed"].get<bool>() ? "passed" : "FAILED",
               bench::failover_text(result["failover"]));
   } else {
     print_row("failover", "not run", "until path and times have passed");
   }
   if (result.contains("settings")) {
-    print_text("\nAdvised for each node:\n");
+    print_text("\nAdvised for each node.toml, in place of the values that it has:\n");
     for (const auto& [table, keys] : result["settings"].items()) {
       print_text("  [" + table + "]\n");
       for (const auto& [key, value] : keys.items())
@@ -88,7 +88,7 @@ void print_qualified(const Json& result) {
     }
   }
   print_text(formatted("\n{}. This proves nothing about a loss of power.\nEverything: {}\n",
-                       result["ok"] == true ? "QUALIFIED" : "NOT QUALIFIED",
+                       result["ok"].get<bool>() ? "QUALIFIED" : "NOT QUALIFIED",
                        result.value("path", "")));
 }
 
@@ -116,7 +116,7 @@ Exit run_bench_qualify(const QualifyCommand& given, bool json) {
   progress.clear();
   if (!result) return report(result.error(), json);
   json ? print_json(*result) : print_qualified(*result);
-  return result->at("ok") == true ? Exit::ok : Exit::missed;
+  return result->at("ok").get<bool>() ? Exit::ok : Exit::missed;
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ using Json = nlohmann::ordered_json;
 
 bool all_pairs_passed(const Json& result, const char* check) {
   return std::ranges::all_of(result.at("pairs"), [&](const Json& pair) {
-    return pair.contains(check) && pair[check].at("passed") == true;
+    return pair.contains(check) && pair[check].at("passed").get<bool>();
   });
 }
 
@@ -73,7 +73,7 @@ Json link_profile_of(const Json& pair) {
 }  // namespace
 
 void add_verdict(Json& result, tools::HostsFile hosts) {
-  result["ok"] = result.contains("failover") && result["failover"].at("passed") == true &&
+  result["ok"] = result.contains("failover") && result["failover"].at("passed").get<bool>() &&
                  std::ranges::all_of(agents::kPairChecks, [&](const char* check) {
                    return all_pairs_passed(result, check);
                  });
@@ -92,7 +92,7 @@ void add_verdict(Json& result, tools::HostsFile hosts) {
   const auto helps = [&](const char* setting) {
     return 2 * std::ranges::count_if(
                    pairs,
-                   [&](const Json& pair) { return pair["times"][setting]["helps"] == true; }) >
+                   [&](const Json& pair) { return pair["times"][setting]["helps"].get<bool>(); }) >
            std::ssize(pairs);
   };
   result["settings"] = {

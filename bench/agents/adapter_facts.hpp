@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What sysfs says of an RDMA adapter.
+// The facts about an RDMA adapter in sysfs.
 #pragma once
 
 #include <filesystem>

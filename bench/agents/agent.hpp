@@ -29,7 +29,7 @@ inline void require(bool holds, std::string_view otherwise) {
   if (!holds) throw std::runtime_error(std::string(otherwise));
 }
 
-// What a check looks for, unlike a step that could not be done.
+// A fault that a check looks for, unlike a step that could not be done.
 struct Finding : std::runtime_error {
   using runtime_error::runtime_error;
 };

@@ -41,7 +41,9 @@ class WholeNodes {
   Json measure(const Json& point) const {
     OfEachLog leaders(plan_.logs);
     for (size_t i = 0; i < plan_.logs; ++i) leaders[i] = 1 + i % agents_.size();
-    await("the logs find no steady leaders", kSettlingPatiences, [&] { return arranged(leaders); });
+    await(
+        "the logs find no steady leaders: raise --round-trip-us as 'caisson bench qualify' advises",
+        kSettlingPatiences, [&] { return arranged(leaders); });
     Json sum = Json::object(), logs = Json::array();
     const std::vector<Json> answers = ask_all("measure", point);
     for (size_t host = 0; host < answers.size(); ++host) {
@@ -162,8 +164,8 @@ Json check_failover(const std::vector<Agent>& agents, const LogsPlan& plan, uint
   return {{"passed", false},
           {"found", trouble.what()},
           {"cure",
-           "read the logs of the hosts beside the result. If they show one election after another, "
-           "raise --round-trip-us"}};
+           "read the logs of the hosts beside the result. If they show no leader, or one election "
+           "after another, raise --round-trip-us"}};
 }
 
 }  // namespace caisson::bench::agents

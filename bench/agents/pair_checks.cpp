@@ -48,8 +48,8 @@ class Pair {
                                                kSmallBytes}});
       const Json written = finish(grace_ns());
       const Json ring = target_("inspect", written);
-      expect(ring.at("changed") == false, "the ring has changed after a revocation");
-      expect(ring.at("whole") == true, "the ring lacks a batch that has counted");
+      expect(!ring.at("changed").get<bool>(), "the ring has changed after a revocation");
+      expect(ring.at("whole").get<bool>(), "the ring lacks a batch that has counted");
       bytes += written.at("bytes").get<uint64_t>();
     }
     return {{"revocations", plan_.rounds}, {"counted_bytes", bytes}};
@@ -60,7 +60,7 @@ class Pair {
     open();
     const uint64_t rounds = (plan_.rounds + 9) / 10;
     const auto expect_no_change = [&] {
-      expect(target_("inspect", {{"from", from_}, {"counted", from_}}).at("changed") == false,
+      expect(!target_("inspect", {{"from", from_}, {"counted", from_}}).at("changed").get<bool>(),
              "an old connection has written under a later grant");
     };
     for (uint64_t round = 0; round < rounds; ++round) {
@@ -110,7 +110,7 @@ class Pair {
       writer_("stream");
       const bool last = round + 1 == kTimedSeals;
       const Json written = finish(last ? kGivesUpWithinNs + patience_ns(plan_.round_trip_us) : 0);
-      expect(!last || written.at("fenced") == true, "a writer without answers never gives up");
+      expect(!last || written.at("fenced").get<bool>(), "a writer without answers never gives up");
       figures["timeout_ns"] = written.at("ns");
     }
     const double seal_ns = percentiles_of(seals_ns).p50_ns,
@@ -151,7 +151,7 @@ class Pair {
     for (Json theirs = Json::object();;) {
       const Json ours = writer_("meet", theirs);
       theirs = target_("meet", ours);
-      if (ours.at("connected") == true && theirs.at("connected") == true) break;
+      if (ours.at("connected").get<bool>() && theirs.at("connected").get<bool>()) break;
       require(monotonic_ns() < until_ns, "the adapters do not connect");
     }
     Json grant = target_("grant");

@@ -119,7 +119,7 @@ Json conduct(const HostOptions& host, const EngineOptions& node, const Json& tas
   Json results;
   for (const char* check : kPairChecks) {
     results[check] = check_pair(agents, plan, check);
-    if (results.front().at("passed") == false) break;
+    if (!results.front().at("passed").get<bool>()) break;
     ++plan.serial;
   }
   return results;

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <set>
 
+#include "bench/bench_link.hpp"
 #include "tests/support/dpdk_ports.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/encoding.hpp"
@@ -21,12 +22,13 @@ using tools::Exit;
 
 class BenchCluster : public testing::Test {
  protected:
+  static int first_port() { return 20'000 + getpid() % 1'000 * 10; }
   std::string hosts(const std::string& more = "",
                     const std::string& launcher = R"(["sh", "-c", "{command}"])") const {
     const auto file = scratch_.path() / "hosts.toml";
     std::string text = "launcher = " + launcher + "\nprogram = \"" + program() +
-                       "\"\ndirectory = \"" + there().string() + "\"\nfabric = \"shm\"\nport = " +
-                       std::to_string(20'000 + getpid() % 1'000 * 10) + "\n" + more;
+                       "\"\ndirectory = \"" + there().string() +
+                       "\"\nfabric = \"shm\"\nport = " + std::to_string(first_port()) + "\n" + more;
     for (const char* name : {"one", "two", "three"}) {
       text += "[[host]]\nname = \"" + std::string(name) + "\"\naddress = \"127.0.0.1\"\n";
     }
@@ -120,7 +122,40 @@ TEST_F(BenchCluster, SeveralLogsAreLedByAllHostsAndFailOver) {
   EXPECT_TRUE(std::filesystem::is_empty(there()));
 }
 
+TEST_F(BenchCluster, InterruptionLeavesNothingOnTheHosts) {
+  const std::string interrupts =
+      R"(["sh", "-c", "case $0 in *bench-lead*) sleep 1; kill $PPID; exec sleep 600; esac; exec sh -c \"$0\"", "{command}"])";
+  const Arguments little{"--size", "64", "--inflight", "1", "--seconds", "0.2"};
+  EXPECT_NE(bench(hosts("", interrupts), little).exit, 0);
+  EXPECT_TRUE(std::filesystem::is_empty(there()));
+  EXPECT_EQ(bench(hosts(), little).exit, 0) << "the ports are still taken";
+}
+
+TEST_F(BenchCluster, TakenPortIsNamedWithTheKeyThatMovesIt) {
+  for (const int after_the_first : {0, 2}) {  // of the leader, and of a follower
+    const auto taken =
+        bench::BenchListener::start(static_cast<uint16_t>(first_port() + after_the_first), "", {});
+    EXPECT_THAT(
+        bench(hosts()).errors,
+        testing::MatchesRegex("caisson: (one|two): [^{]* the key port of a file of hosts\n"));
+  }
+}
+
+TEST_F(BenchCluster, FailureOfALaterRunKeepsTheFiguresSoFar) {
+  const std::string fails =
+      R"(["sh", "-c", "case $0 in *conductor*) exit 9; esac; exec sh -c \"$0\"", "{command}"])";
+  const Outcome done = bench(hosts("", fails), {"--size", "64", "--inflight", "1", "--seconds",
+                                                "0.2", "--logs", "2", "--ring-bytes", "4MiB"});
+  EXPECT_EQ(done.exit, code(Exit::missed));
+  EXPECT_EQ(done.json()["points"].size(), 1U);
+  EXPECT_THAT(done.json().value("unfinished", ""), HasSubstr("exit code 9"));
+}
+
 TEST_F(BenchCluster, TrialsThatTheHostsCannotRunAreRefused) {
+  EXPECT_THAT(bench(hosts(), {"--ring-bytes", "3MiB"}).errors, HasSubstr("--ring-bytes is no"));
+  EXPECT_THAT(bench(hosts(), {"--batch", "128"}).errors, HasSubstr("nothing to measure"));
+  EXPECT_THAT(bench(hosts(), {"--html", there() / "none/a.html"}).errors,
+              HasSubstr("--html: make"));
   EXPECT_THAT(bench(hosts(), {"--failover", "1", "--replicas", "2"}).errors,
               HasSubstr("needs three"));
   EXPECT_THAT(

@@ -13,10 +13,10 @@ namespace caisson::bench::agents {
 
 using mock::Fault;
 
-MATCHER(Passes, "") { return arg.at("passed") == true; }
+MATCHER(Passes, "") { return arg.at("passed").template get<bool>(); }
 MATCHER_P(Finds, words, "") {
-  return arg.at("passed") == false && arg.value("found", "").find(words) != std::string::npos &&
-         arg.contains("cure");
+  return !arg.at("passed").template get<bool>() &&
+         arg.value("found", "").find(words) != std::string::npos && arg.contains("cure");
 }
 
 class MockHosts : public testing::Test {

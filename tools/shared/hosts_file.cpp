@@ -28,6 +28,7 @@ using std::chrono::milliseconds;
 constexpr size_t kHostsMax = engine::kVotersMax;
 // Printed before a command's output. Text before this line is a greeting of the host's shell.
 constexpr const char* kAnswer = "caisson-answers:";
+constexpr int64_t kLookMs = 200;
 constexpr size_t kLastWords = 2'000;
 
 void read_text_of_some(Table& table, std::string_view name, std::string& to) {
@@ -163,6 +164,16 @@ Result<HostsFile> load_hosts(const std::filesystem::path& path) {
   return parse_hosts(*text, path.string());
 }
 
+bool interruption_waits() {
+  sigset_t pending;
+  sigpending(&pending);
+  return std::ranges::any_of(std::array{SIGINT, SIGTERM, SIGHUP}, [&](int number) {
+    struct sigaction action {};
+    sigaction(number, nullptr, &action);
+    return sigismember(&pending, number) == 1 && action.sa_handler != SIG_IGN;
+  });
+}
+
 Result<RemoteCommand> RemoteCommand::start(const HostsFile& hosts, const BenchHost& host,
                                            const std::string& command,
                                            const std::filesystem::path& errors) {
@@ -195,11 +206,12 @@ Result<std::string> RemoteCommand::wait(milliseconds timeout) {
   const auto until = Clock::now() + timeout;
   std::string output;
   std::array<char, 65'536> piece;
-  for (;;) {
+  for (const bool cleans_up = interruption_waits();;) {
+    if (!cleans_up && interruption_waits()) return fail(Code::closed, "interrupted");
     const auto left = std::chrono::duration_cast<milliseconds>(until - Clock::now()).count();
     pollfd waiting{spawned_.output_fd, POLLIN, 0};
-    const int ready = ::poll(&waiting, 1, left > 0 ? static_cast<int>(left) : 0);
-    if (ready < 0 && errno == EINTR) continue;
+    const int ready = ::poll(&waiting, 1, static_cast<int>(std::clamp<int64_t>(left, 0, kLookMs)));
+    if (ready < 0 ? errno == EINTR : ready == 0 && left > 0) continue;
     if (ready <= 0) {
       return fail(Code::timed_out, formatted("{} has not ended a command within {} s", host_,
                                              timeout.count() / 1000));

@@ -28,7 +28,9 @@ struct BenchHost {
 struct HostsFile {
   // The words of a command that runs a shell command on a host. {host} is replaced by the host's
   // name, and {command} by the shell command.
-  std::vector<std::string> launcher{"ssh", "-o", "BatchMode=yes", "{host}", "{command}"};
+  std::vector<std::string> launcher{
+      "ssh",    "-o",       "BatchMode=yes", "-oConnectTimeout=20", "-oServerAliveInterval=10",
+      "{host}", "{command}"};
   std::string program = "caisson";        // path of caisson on the hosts
   std::string directory = "/tmp";         // a directory is made below it, and removed again
   uint16_t port = 7711;                   // the first port that hosts listen on
@@ -46,6 +48,9 @@ Result<HostsFile> parse_hosts(std::string_view text, std::string_view source);
 // As above, from a file. Also not_found.
 Result<HostsFile> load_hosts(const std::filesystem::path& path);
 
+// True if a signal waits to end this process; see Undisturbed.
+bool interruption_waits();
+
 // A command that was started on a host.
 class RemoteCommand {
  public:
@@ -58,7 +63,7 @@ class RemoteCommand {
   ~RemoteCommand();  // ends the launcher
 
   // Waits for the end of the command, and returns its output. timed_out · io: it failed, with its
-  // last output.
+  // last output · closed: an interruption has begun to wait meanwhile.
   Result<std::string> wait(std::chrono::milliseconds timeout);
 
  private:
