@@ -169,6 +169,23 @@ std::optional<Error> explain_alert(int reason, SSL* ssl, const std::string& who)
   }
 }
 
+// Neither key can be guessed, and the shorter one is faster. The machine's configuration decides
+// which suites are allowed.
+void prefer_short_key(SSL_CTX* context) {
+  std::string first, others;
+  const auto* const allowed = SSL_CTX_get_ciphers(context);
+  for (int i = 0; i < sk_SSL_CIPHER_num(allowed); ++i) {
+    const SSL_CIPHER* const suite = sk_SSL_CIPHER_value(allowed, i);
+    const std::string name = SSL_CIPHER_get_name(suite);
+    if (name == "TLS_AES_128_GCM_SHA256") {
+      first = name;
+    } else if (SSL_CIPHER_get_kx_nid(suite) == NID_kx_any) {  // of TLS 1.3
+      others += ":" + name;
+    }
+  }
+  if (!first.empty()) SSL_CTX_set_ciphersuites(context, (first + others).c_str());
+}
+
 }  // namespace
 
 TlsOptions with_absolute_paths(TlsOptions options) {
@@ -205,10 +222,7 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
   SSL_CTX_set_verify_depth(native, 1);
   // The other end has the authority's certificate. Sending it makes a handshake much slower.
   SSL_CTX_set_mode(native, SSL_MODE_NO_AUTO_CHAIN);
-  // The shorter key comes first, because neither can be guessed, and the shorter one is faster.
-  SSL_CTX_set_ciphersuites(native,
-                           "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
-                           "TLS_CHACHA20_POLY1305_SHA256");
+  prefer_short_key(native);
   SSL_CTX_set_default_passwd_cb(native, refuse_pass_phrase);
   const bool authority = SSL_CTX_load_verify_file(native, options.ca_file.c_str()) == 1;
   const bool certificate =

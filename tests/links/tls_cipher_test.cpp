@@ -2,7 +2,10 @@
 // The two ciphers of one connection of the TCP fabric. The test carries the bytes between them.
 #include "core/links/tls_cipher.hpp"
 
+#include <openssl/conf.h>
 #include <sys/socket.h>
+
+#include <fstream>
 
 #include "tests/links/cluster_fixture.hpp"
 #include "transport/tcp/frame_socket.hpp"
@@ -102,6 +105,17 @@ TEST_F(TlsCipher_R55, ConnectionOfTheFabricEndsWithCloseNotify) {
   ASSERT_GT(bytes, 0);
   EXPECT_EQ(decrypted({wire.data(), static_cast<size_t>(bytes)}), "");
   EXPECT_EQ(SSL_get_shutdown(receiving_), SSL_RECEIVED_SHUTDOWN);
+}
+
+TEST_F(TlsCipher_R55, MachineDecidesWhichSuitesAreAllowed) {
+  EXPECT_STREQ(SSL_get_cipher_name(receiving_), "TLS_AES_128_GCM_SHA256");
+  const std::string file = tls(engine::Identity::of_node(cluster_, one_)).ca_file + ".cnf";
+  std::ofstream(file) << "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = "
+                         "c\n[c]\nCiphersuites = TLS_AES_256_GCM_SHA384\n";
+  ASSERT_EQ(CONF_modules_load_file(file.c_str(), nullptr, 0), 1);
+  SetUp();
+  EXPECT_STREQ(SSL_get_cipher_name(receiving_), "TLS_AES_256_GCM_SHA384");
+  CONF_modules_unload(0);
 }
 
 }  // namespace
