@@ -4,11 +4,15 @@
 #include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdarg>
+#include <cstdio>
 #include <system_error>
 
 #include "base/own_thread.hpp"
@@ -84,6 +88,14 @@ int socket_of(MHD_Connection* connection) {
   return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 }
 
+// RFC 9112 allows a request to name scheme and host, too.
+std::string_view path_of(std::string_view target) {
+  const size_t scheme_end = target.find("://");
+  if (target.starts_with('/') || scheme_end == std::string_view::npos) return target;
+  const size_t path = target.find('/', scheme_end + 3);
+  return path != std::string_view::npos ? target.substr(path) : "/";
+}
+
 MHD_Result send_answer(MHD_Connection* connection, HttpAnswer answer) {
   MHD_Response* const response = MHD_create_response_from_buffer(
       answer.body.size(), answer.body.data(), MHD_RESPMEM_MUST_COPY);
@@ -106,6 +118,7 @@ struct HttpServer::Callbacks {
                             MHD_ConnectionNotificationCode what) noexcept try {
     std::list<int>& sockets = static_cast<HttpServer*>(server)->sockets_;
     if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
+      --static_cast<HttpServer*>(server)->open_;
       sockets.remove(socket_of(connection));
       return;
     }
@@ -115,6 +128,18 @@ struct HttpServer::Callbacks {
     sockets.pop_front();
   } catch (const std::exception&) {
     shutdown(socket_of(connection), SHUT_RDWR);
+  }
+
+  [[gnu::format(printf, 2, 0)]] static void on_message(void* server, const char* format,
+                                                       va_list values) noexcept try {
+    HttpServer& self = *static_cast<HttpServer*>(server);
+    if (self.started_.load()) return;
+    std::array<char, 256> text{};
+    (void)std::vsnprintf(text.data(), text.size(), format, values);
+    const std::string_view line = text.data();
+    self.start_failure_ = line.substr(0, line.find('\n'));
+  } catch (const std::exception&) {
+    return;
   }
 
   static MHD_Result on_request(void* server, MHD_Connection* connection, const char* path,
@@ -129,28 +154,59 @@ struct HttpServer::Callbacks {
     if (*body_bytes != 0) return MHD_NO;
     const auto own = std::ranges::find(self.sockets_, socket_of(connection));
     if (own != self.sockets_.end()) self.sockets_.splice(self.sockets_.end(), self.sockets_, own);
-    return send_answer(connection, self.handler_(path));
+    return send_answer(connection, self.handler_(path_of(path)));
   } catch (const std::exception&) {
     return MHD_NO;
   }
 };
 
+// The library would accept without a pause while the process has no free descriptor.
+void HttpServer::accept_all() {
+  using namespace std::chrono_literals;
+  for (pollfd polled{listening_, POLLIN, 0};
+       poll(&polled, 1, -1) < 0 || polled.revents == POLLIN;) {
+    if (open_.load() >= kHttpConnectionsMax) {
+      std::this_thread::sleep_for(1ms);  // the library is closing the oldest ones
+      continue;
+    }
+    sockaddr_storage address{};
+    socklen_t length = sizeof address;
+    auto* const any = reinterpret_cast<sockaddr*>(&address);
+    if (const int fd = accept4(listening_, any, &length, SOCK_CLOEXEC | SOCK_NONBLOCK); fd >= 0) {
+      ++open_;
+      if (MHD_add_connection(daemon_, fd, any, length) != MHD_YES) --open_;  // it has closed it
+    } else if (errno != EAGAIN && errno != ECONNABORTED) {
+      std::this_thread::sleep_for(100ms);
+    }
+  }
+}
+
 Result<std::unique_ptr<HttpServer>> HttpServer::start(const MetricsOptions& where,
-                                                      Handler handler) {
+                                                      Handler handler) try {
   const auto fd = http_socket(where);
   if (!fd) return tl::unexpected(fd.error());
-  std::unique_ptr<HttpServer> server(new HttpServer(std::move(handler)));
+  std::unique_ptr<HttpServer> server(new HttpServer(std::move(handler), *fd));
   const SignalsBlocked blocked;
   server->daemon_ = MHD_start_daemon(
-      MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, 0, nullptr, nullptr, &Callbacks::on_request,
-      server.get(), MHD_OPTION_LISTEN_SOCKET, *fd, MHD_OPTION_CONNECTION_LIMIT, kHttpConnectionsMax,
+      MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG, 0,
+      nullptr, nullptr, &Callbacks::on_request, server.get(), MHD_OPTION_EXTERNAL_LOGGER,
+      &Callbacks::on_message, server.get(), MHD_OPTION_CONNECTION_LIMIT, 2 * kHttpConnectionsMax,
       MHD_OPTION_CONNECTION_TIMEOUT, kHttpIdleS, MHD_OPTION_NOTIFY_CONNECTION,
       &Callbacks::on_connection, server.get(), MHD_OPTION_END);
-  if (server->daemon_ == nullptr) return cannot_serve_http(where, errno);
+  if (server->daemon_ == nullptr)
+    return fail(Code::io, "cannot serve metrics: " + server->start_failure_ +
+                              "; check the limits of the process");
+  server->started_.store(true);
+  server->acceptor_ = own_thread("caisson-http", [raw = server.get()] { raw->accept_all(); });
   return server;
+} catch (const std::system_error& error) {
+  return cannot_serve_http(where, error.code().value());
 }
 
 HttpServer::~HttpServer() {
+  shutdown(listening_, SHUT_RDWR);
+  if (acceptor_.joinable()) acceptor_.join();
+  close(listening_);
   if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
 }
 

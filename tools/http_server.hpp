@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A small server for GET and HEAD, on one thread of its own, which sleeps while no client is
+// A small server for GET and HEAD, on two threads of its own, which sleep while no client is
 // connected. It never waits for a client. Beyond kConnectionsKept connections it ends the one that
 // has asked least lately, so idle clients keep no probe out.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include "caisson/options.hpp"
 
@@ -40,11 +42,18 @@ class HttpServer {
 
  private:
   struct Callbacks;
-  explicit HttpServer(Handler handler) : handler_(std::move(handler)) {}
+  HttpServer(Handler handler, int listening)
+      : handler_(std::move(handler)), listening_(listening) {}
+  void accept_all();
 
   const Handler handler_;
   std::list<int> sockets_;  // for the server's thread; the first one has asked least lately
   MHD_Daemon* daemon_ = nullptr;
+  const int listening_;
+  std::string start_failure_;  // as the library has logged it
+  std::atomic<bool> started_{false};
+  std::atomic<unsigned> open_{0};  // connections
+  std::thread acceptor_;
 };
 
 }  // namespace caisson::tools

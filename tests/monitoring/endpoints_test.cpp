@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // R59: the HTTP endpoints of real nodes, and the options that turn them on.
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <deque>
@@ -199,6 +200,25 @@ TEST(Endpoints_R59, BenchmarkReadsTheMetricsOfEachReplica) {
   EXPECT_GT(run_of.json()["ratio"], 0);
   EXPECT_GT(run_of.json()["read"]["p50_ns"], 0);
   EXPECT_GT(run_of.json()["text_bytes"], 10'000);
+}
+
+TEST(Endpoints_R59, AbsoluteTargetIsServedOnceADescriptorIsFreeAndNothingSpins) {
+  const uint16_t port = must(tools::free_ports_in_a_row(1));
+  const auto server = must(tools::HttpServer::start({"127.0.0.1", port}, [](std::string_view path) {
+    return tools::HttpAnswer{path == "/live" ? 200U : 404U, ""};
+  }));
+  const bench::LoopbackSocket scraper;
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{3, usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
+  EXPECT_TRUE(scraper.connect_to(port));
+  const std::clock_t before = std::clock();
+  pause_ms(500);
+  EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 20);
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+  say_to(scraper, "GET http://node:9/live?x HTTP/1.1\r\nHost: node\r\n\r\n");
+  EXPECT_THAT(heard_from(scraper), HasSubstr("200 OK"));
 }
 
 }  // namespace
