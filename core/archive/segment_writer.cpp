@@ -31,14 +31,24 @@ Result<Segment> write_end(File& file, const LogIdentity& log, Segment segment) {
 }
 
 // After a failed flush, the kernel shows bytes that are not on the disk, and will not write them.
-Result<void> write_again(File& file, uint64_t end_bytes) {
+// It may drop them at any time, so the very buffer that is written is verified.
+Result<void> write_again(File& file, const Segment& segment) {
+  const Offset end = segment.summary.last.end;
+  log::Cursor from = segment.summary.before;
+  for (const Point& point : *segment.points) {
+    if (point.after.cursor().end + kUnflushedBytesMax <= end) from = point.after.cursor();
+  }
+  Outline outline(from);
   std::vector<std::byte> buffer;
-  for (uint64_t at = end_bytes - std::min(end_bytes, kUnflushedBytesMax); at < end_bytes;
-       at += buffer.size()) {
-    buffer.resize(std::min(kStretchBytesMax, end_bytes - at));
-    if (auto copied = file.read(at, buffer).and_then([&] { return file.write(at, buffer); });
-        !copied)
-      return copied;
+  for (Offset at = from.end; at < end; at = at + buffer.size()) {
+    buffer.resize(std::min(kStretchBytesMax, end - at));
+    if (auto read = file.read(segment.summary.place_of(at), buffer); !read) return read;
+    if (!segment.damaged) {
+      (void)outline.take({at, buffer});
+      if (outline.last().end == at) return fail(Code::damaged, "its last entries have changed");
+      buffer.resize(outline.last().end - at);
+    }
+    if (auto written = file.write(segment.summary.place_of(at), buffer); !written) return written;
   }
   return {};
 }
@@ -77,9 +87,9 @@ Result<Segment> SegmentWriter::finish() { return write_end(*file_, log_, outline
 
 Result<Segment> finish_abandoned(File& file, const LogIdentity& log, Segment segment) {
   const uint64_t end_bytes = segment.summary.place_of(segment.summary.last.end);
-  return file.shorten(end_bytes)
-      .and_then([&] { return write_again(file, end_bytes); })
-      .and_then([&] { return write_end(file, log, std::move(segment)); });
+  return file.shorten(end_bytes).and_then([&] { return write_again(file, segment); }).and_then([&] {
+    return write_end(file, log, std::move(segment));
+  });
 }
 
 }  // namespace caisson::archive

@@ -339,5 +339,16 @@ TEST(ArchiveFiles_R68, SegmentThatIsCutShortIsMissedWithoutAScrub) {
   EXPECT_GT(node.archive->missing_entries(), 0U);
 }
 
+TEST(ArchiveFiles_R71, BytesThatChangeAfterTheirVerificationGetNoLastLabel) {
+  NodeByHand node;
+  node.log->append_through(9, kLost);
+  node.start();
+  const std::string name = node.disk->segments().back();
+  const auto file = node.disk->open(name, archive::Folder::Use::write).value();
+  const archive::Segment verified = archive::examine(*file).value().segment;
+  node.disk->flip_bit(name, verified.summary.place_of(verified.end.end) - 500);
+  EXPECT_FALSE(archive::finish_abandoned(*file, kByHand, verified));
+}
+
 }  // namespace
 }  // namespace caisson::simtest
