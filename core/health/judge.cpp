@@ -212,13 +212,23 @@ class LogJudge {
     return set;
   }
 
+  std::string election_cure() const {
+    uint32_t answering = 0;
+    for_each(log_.voters,
+             [&](ReplicaId id) { answering += evidence_.of(id) != nullptr ? 1U : 0U; });
+    const std::string needs = formatted("an election needs {} of the voters", quorum_of(log_));
+    if (answering < quorum_of(log_)) return needs + "; bring them back";
+    return needs +
+           "; cure their other troubles. If they have none, round_trip_us may be too short for "
+           "their disks or their network: see caisson doctor";
+  }
+
   // If it takes none, adds the reason.
   bool takes_appends(ReplicaSet taking) {
     if (log_.leader == ReplicaId{}) {
       add(kNoLeader, {}, "no replica leads",
-          log_.members.empty()
-              ? "no member of the log answers; start their nodes"
-              : formatted("an election needs {} of the voters; bring them back", quorum_of(log_)));
+          log_.members.empty() ? "no member of the log answers; start their nodes"
+                               : election_cure());
       return false;
     }
     const bool has_obstacle = !log_.holder.empty() || (log_.blocked && !log_.at_bound.empty());
