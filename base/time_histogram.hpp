@@ -60,11 +60,13 @@ class FlushTimer {
     begun_ns_.store(begun_ns, std::memory_order_release);
     auto result = flush();
     begun_ns_.store(0, std::memory_order_release);
-    ended_.record(monotonic_ns() - begun_ns);
+    last_ns_.store(monotonic_ns() - begun_ns, std::memory_order_relaxed);
+    ended_.record(last_ns());
     return result;
   }
 
   const TimeHistogram& ended() const { return ended_; }
+  uint64_t last_ns() const { return last_ns_.load(std::memory_order_relaxed); }
   // 0: no flush is under way.
   uint64_t open_ns() const {
     const uint64_t begun_ns = begun_ns_.load(std::memory_order_acquire);
@@ -74,6 +76,7 @@ class FlushTimer {
  private:
   TimeHistogram ended_;
   std::atomic<uint64_t> begun_ns_{0};
+  std::atomic<uint64_t> last_ns_{0};
 };
 
 }  // namespace caisson

@@ -34,10 +34,11 @@ double bare_wake_ups(uint32_t count, FabricKind fabric, double span_s) {
   EngineOptions node;
   node.choose_fabric(fabric);
   const uint64_t sleep_ns =
-      engine::pause_for(
-          {.suspect_after_ns = node.suspect_after_us * 1000, .sockets = fabric == FabricKind::tcp},
-          {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
-          .heartbeat_ns;
+      fabric == FabricKind::tcp
+          ? node.suspect_after_us * 1000 / 6  // its heartbeats
+          : engine::pause_for({.suspect_after_ns = node.suspect_after_us * 1000},
+                              {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
+                .heartbeat_ns;
   const uint32_t unchanged = 0;
   const transport::WakeWord word{&unchanged, unchanged};
   const auto sleep = [&](uint32_t index) {

@@ -12,7 +12,7 @@ set(of_the_engine api/engine_api.cpp api/mirror_api.cpp threads/placement.cpp)
 list(FILTER client_sources EXCLUDE REGEX "/(engine_api|mirror_api|placement)\\.cpp$")
 list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archives have it
 caisson_add_library(caisson_connecting SOURCES ${client_sources}
-  PUBLIC caisson_views caisson_openssl_use caisson_asio OpenSSL::SSL OpenSSL::Crypto
+  PUBLIC caisson_views caisson_sockets caisson_asio OpenSSL::SSL OpenSSL::Crypto
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
 if(CAISSON_CLIENT_ONLY)
   return()

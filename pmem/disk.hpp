@@ -30,7 +30,9 @@ class Disk {
   }
   // Says where the ring and the salvage area lie in memory, for a disk that has to be written anew.
   virtual void keep_copy_of(std::span<const Write> /*memory*/) {}
-  // Begins a flush: these writes, and then the command that makes all writes so far persistent.
+  // True: the salvage area in memory has bytes that must not reach the disk yet.
+  virtual void note_salvage_ahead(bool /*ahead*/) {}
+  // Begins a flush: it makes these writes persistent, and perhaps no others.
   // One at a time, and none after a failure. The list and its bytes stay until the flush has ended.
   virtual void begin_flush(std::span<const Write> writes) = 0;
   // True once the flush has ended, or has failed.
@@ -42,6 +44,7 @@ class Disk {
   virtual int error() const = 0;
   // Nothing that is written will be found again, because the file was deleted. [any thread]
   virtual bool gone() const { return false; }
+  virtual bool cached() const { return false; }  // see Region::cached_twice()
 };
 
 }  // namespace caisson::pmem

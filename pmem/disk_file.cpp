@@ -2,6 +2,9 @@
 #include "pmem/disk_file.hpp"
 
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -14,25 +17,24 @@
 #include <utility>
 
 #include "base/clock.hpp"
-#include "base/own_thread.hpp"
 #include "base/unheld_read.hpp"
-#include "pmem/front_scrubber.hpp"
 
 namespace caisson::pmem {
 
 namespace {
 
 constexpr uint64_t kWaitStepNs = 1'000'000;
+constexpr uint64_t kRewrittenBytes = uint64_t{1} << 20;  // at a time
 // A longer time between two looks was a pause of the owner, and says nothing about the disk.
 constexpr uint64_t kLookGapMaxNs = 1'000'000'000;
 // The blocks before the ring are scrubbed along with the entries, but no more often than this.
 constexpr uint64_t kFrontEveryNs = 5'000'000'000;
 
 // Writes all of `parts` from `at` on. Returns 0 or an errno.
-int write_whole(int fd, uint64_t at, std::span<iovec> parts) {
+int write_whole(int fd, uint64_t at, std::span<iovec> parts, int flags = 0) {
   while (!parts.empty()) {
     const ssize_t written =
-        ::pwritev(fd, parts.data(), static_cast<int>(parts.size()), static_cast<off_t>(at));
+        ::pwritev2(fd, parts.data(), static_cast<int>(parts.size()), static_cast<off_t>(at), flags);
     if (written < 0 && errno == EINTR) continue;
     if (written <= 0) return written < 0 ? errno : EIO;
     auto left = static_cast<size_t>(written);
@@ -43,6 +45,17 @@ int write_whole(int fd, uint64_t at, std::span<iovec> parts) {
     parts[0] = {static_cast<char*>(parts[0].iov_base) + left, parts[0].iov_len - left};
   }
   return 0;
+}
+
+// The first extent that ends after `at`. None: there is none, or the file system does not say.
+std::optional<fiemap_extent> extent_after(int fd, uint64_t at) {
+  alignas(fiemap) std::array<std::byte, sizeof(fiemap) + sizeof(fiemap_extent)> room{};
+  auto* const map = reinterpret_cast<fiemap*>(room.data());
+  map->fm_start = at;
+  map->fm_length = FIEMAP_MAX_OFFSET - at;
+  map->fm_extent_count = 1;
+  if (::ioctl(fd, FS_IOC_FIEMAP, map) != 0 || map->fm_mapped_extents == 0) return std::nullopt;
+  return *reinterpret_cast<const fiemap_extent*>(&room[sizeof(fiemap)]);
 }
 
 }  // namespace
@@ -56,10 +69,18 @@ std::string disk_fault_text(int error) {
 }
 
 DiskFile::DiskFile(std::unique_ptr<FileRegion> file, Hooks hooks, Limits limits)
-    : file_(std::move(file)), hooks_(std::move(hooks)), limits_(limits) {}
+    : file_(std::move(file)),
+      hooks_(std::move(hooks)),
+      limits_(limits),
+      own_crew_(hooks_.crew == nullptr ? std::make_unique<Crew>() : nullptr),
+      crew_(own_crew_ != nullptr ? *own_crew_ : *hooks_.crew),
+      task_(crew_, Crew::Kind::flush, [this](SocketEvents) {
+        run();
+        return Crew::kUntilRung;
+      }) {}
 
 Result<std::unique_ptr<DiskFile>> DiskFile::open(const std::string& path, Hooks hooks,
-                                                 Limits limits) try {
+                                                 Limits limits) {
   auto file = FileRegion::open_to_describe(path);
   if (!file) return tl::unexpected(file.error());
   const int fd = (*file)->fd();
@@ -71,24 +92,42 @@ Result<std::unique_ptr<DiskFile>> DiskFile::open(const std::string& path, Hooks 
     static_cast<void>(!::pread(fd, &front[at], kBlockBytes, static_cast<off_t>(at)));
   (void)::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
   // Where the file system refuses this, the same writes go through the page cache.
-  (void)::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_DIRECT);
+  const bool cached = ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_DIRECT) != 0;
   std::unique_ptr<DiskFile> disk(new DiskFile(std::move(*file), std::move(hooks), limits));
   disk->front_ = std::move(front);
   disk->file_bytes_ = static_cast<uint64_t>(::lseek(fd, 0, SEEK_END));
-  disk->thread_ = own_thread("caisson-disk", [raw = disk.get()] { raw->run(); });
-  return disk;
-} catch (const std::system_error& error) {
-  return fail(Code::io, std::string("cannot start a thread for the disk: ") + error.what() +
-                            "; raise the limit on threads (ulimit -u)");
+  disk->cached_ = cached;
+  if (const int error = disk->write_unwritten(); error != 0)
+    return tl::unexpected(os_error("cannot write region", path, error));
+  return disk->crew_.start().map([&] { return std::move(disk); });
 }
 
-DiskFile::~DiskFile() {
-  {
-    const std::lock_guard lock(mutex_);
-    stop_ = true;
+DiskFile::~DiskFile() { task_.stop(); }
+
+// A sparse copy leaves blocks of the ring that are only allocated. The first write to one changes
+// the file system's own data, too, and would make the first lap slow. They read as zeros.
+int DiskFile::write_unwritten() const {
+  const BlockMemory piece(kRewrittenBytes);
+  bool written = false;
+  for (uint64_t at = RegionLayout(file_->geometry()).slots_at; at < file_bytes_;) {
+    const auto extent = extent_after(file_->fd(), at);
+    if (!extent || extent->fe_length == 0) break;
+    const uint64_t end = std::min<uint64_t>(extent->fe_logical + extent->fe_length, file_bytes_);
+    at = round_up(std::max<uint64_t>(at, extent->fe_logical), kBlockBytes);
+    while ((extent->fe_flags & FIEMAP_EXTENT_UNWRITTEN) != 0 && at + kBlockBytes <= end) {
+      const uint64_t bytes = std::min(kRewrittenBytes, (end - at) / kBlockBytes * kBlockBytes);
+      iovec part{piece.bytes().data(), bytes};
+      // They are read first, so that a wrong map destroys nothing.
+      if (!std::cmp_equal(::pread(file_->fd(), part.iov_base, bytes, static_cast<off_t>(at)),
+                          bytes))
+        break;
+      if (const int error = write_whole(file_->fd(), at, {&part, 1}); error != 0) return error;
+      written = true;
+      at += bytes;
+    }
+    at = std::max(at, end);
   }
-  begun_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  return written ? write_and_flush({}) : 0;
 }
 
 DiskLayout DiskFile::layout() const {
@@ -117,7 +156,7 @@ int DiskFile::try_read(uint64_t at, std::span<std::byte> out) {
   const std::lock_guard lock(mutex_);
   if (!reading_) {
     reading_ = {at, out, EINPROGRESS};
-    begun_.notify_one();
+    task_.ring();
   }
   const int result = reading_->result;
   if (result != EINPROGRESS) reading_.reset();
@@ -130,7 +169,7 @@ void DiskFile::look_at_size() {
   if (error() != 0 || !cut_short()) return;
   const std::lock_guard lock(mutex_);
   rewrite_due_ = true;
-  begun_.notify_one();
+  task_.ring();
 }
 
 void DiskFile::begin_flush(std::span<const Write> writes) {
@@ -141,19 +180,21 @@ void DiskFile::begin_flush(std::span<const Write> writes) {
     writes_ = writes;
     busy_.store(true, std::memory_order_release);
   }
-  begun_.notify_one();
+  task_.ring();
 }
 
 bool DiskFile::flush_ended() {
   if (!busy()) return true;
   const uint64_t now_ns = monotonic_ns();
-  taken_ns_ += std::min(now_ns - std::exchange(looked_ns_, now_ns), kLookGapMaxNs);
+  const uint64_t gap_ns = now_ns - std::exchange(looked_ns_, now_ns);
+  if (at_work_.load()) taken_ns_ += std::min(gap_ns, kLookGapMaxNs);
   return false;
 }
 
 bool DiskFile::hangs() const { return busy() && taken_ns_ >= limits_.hangs_after_ns; }
 
 bool DiskFile::idle_within(uint64_t ns) {
+  crew_.hand_out();
   std::unique_lock lock(mutex_);
   return ended_.wait_for(lock, std::chrono::nanoseconds(ns),
                          [this] { return !busy() && !rewrite_due_; });
@@ -172,46 +213,44 @@ void DiskFile::fail_with(int error) {
   error_.compare_exchange_strong(none, error);
 }
 
-// ---- The disk's thread ----
+// ---- The task ----
 
 void DiskFile::run() {
-  const auto read_due = [this] { return reading_ && reading_->result == EINPROGRESS; };
-  FrontScrubber scrubber(*this);
-  // Each block has a flush of its own, because both slots of the superblock could tear in one.
-  const auto scrub_front = [&] {
-    const auto salvage = std::ranges::find(memory_, front_.size(), &Write::at);
-    for (const auto& repair : scrubber.look(front_, salvage->bytes)) {
-      const Write write{repair.at, repair.block};
-      if (error() == 0) fail_with(flush_whole_file({&write, 1}));
-    }
-  };
-  for (uint64_t front_due_ns = 0;;) {
-    std::unique_lock lock(mutex_);
-    begun_.wait(lock, [&] { return stop_ || busy() || rewrite_due_ || read_due(); });
-    const bool flushes = busy();
-    if (!flushes && !rewrite_due_) {
-      if (stop_) return;
-      lock.unlock();
-      const int result = read(reading_->at, reading_->out);
-      if (error() == 0 && monotonic_ns() >= front_due_ns) {
-        front_due_ns = monotonic_ns() + kFrontEveryNs;
-        scrub_front();
-      }
-      lock.lock();
-      reading_->result = result;
-      continue;
-    }
-    const auto writes = flushes ? writes_ : std::span<const Write>();
-    lock.unlock();
-    if (error() == 0) fail_with(hooks_.flushes->time([&] { return flush_whole_file(writes); }));
-    lock.lock();
-    rewrite_due_ = false;
-    if (flushes) busy_.store(false, std::memory_order_release);
-    const bool told = !stop_;
-    lock.unlock();
-    ended_.notify_one();
-    if (told) hooks_.flush_ended();
+  at_work_.store(true);
+  std::unique_lock lock(mutex_);
+  const bool flushes = busy();
+  const bool reads = reading_ && reading_->result == EINPROGRESS;
+  const bool writes = flushes || rewrite_due_;
+  const auto list = flushes ? writes_ : std::span<const Write>();
+  lock.unlock();
+  if (!writes) {
+    if (reads) read_and_scrub();
+    return at_work_.store(false);
   }
+  if (error() == 0) fail_with(hooks_.flushes->time([&] { return flush_whole_file(list); }));
+  at_work_.store(false);
+  lock.lock();
+  rewrite_due_ = false;
+  if (flushes) busy_.store(false, std::memory_order_release);
+  lock.unlock();
+  ended_.notify_one();
+  hooks_.flush_ended();
+  if (reads) task_.ring();
+}
+
+void DiskFile::read_and_scrub() {
+  const int result = read(reading_->at, reading_->out);
+  if (error() == 0 && monotonic_ns() >= front_due_ns_) {
+    front_due_ns_ = monotonic_ns() + kFrontEveryNs;
+    const auto salvage = std::ranges::find(memory_, front_.size(), &Write::at);
+    // Each block has a flush of its own, because both slots of the superblock could tear in one.
+    for (const auto& repair : scrubber_.look(front_, salvage->bytes)) {
+      const Write write{repair.at, repair.block.bytes()};
+      if (error() == 0 && !salvage_ahead_.load()) fail_with(flush_whole_file({&write, 1}));
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  reading_->result = result;
 }
 
 // Unlike fstat(), this does not make the next write change the file's times.
@@ -219,9 +258,11 @@ bool DiskFile::cut_short() const {
   return static_cast<uint64_t>(::lseek(file_->fd(), 0, SEEK_END)) < file_bytes_;
 }
 
-// It looks before the writes, too, because they may give the file its size back.
+// It looks before the writes, too, if they would give the file its size back.
 int DiskFile::flush_whole_file(std::span<const Write> writes) {
-  int error = cut_short() ? write_anew() : 0;
+  const bool reach_end = std::ranges::any_of(
+      writes, [&](const Write& write) { return write.at + write.bytes.size() >= file_bytes_; });
+  int error = reach_end && cut_short() ? write_anew() : 0;
   if (error == 0) error = write_and_flush(writes);
   for (const Write& write : writes) {
     if (write.at < front_.size()) std::ranges::copy(write.bytes, &front_[write.at]);
@@ -232,13 +273,12 @@ int DiskFile::flush_whole_file(std::span<const Write> writes) {
 // The front comes last, so that no start takes a part of the file for a whole one.
 // The owner may store meanwhile, and its next flush writes these bytes again.
 int DiskFile::write_anew() {
-  struct alignas(kBlockBytes) Piece : std::array<std::byte, size_t{1} << 20> {};
-  const auto piece = std::make_unique<Piece>();
+  const BlockMemory piece(kRewrittenBytes);
   int error = ::ftruncate(file_->fd(), 0) == 0 && ::fsync(file_->fd()) == 0 ? 0 : errno;
   const auto put = [&](const Write& write) {
     [[maybe_unused]] const UnheldRead unheld;
-    for (size_t at = 0; error == 0 && at < write.bytes.size(); at += piece->size()) {
-      iovec part{piece->data(), std::min(piece->size(), write.bytes.size() - at)};
+    for (size_t at = 0; error == 0 && at < write.bytes.size(); at += kRewrittenBytes) {
+      iovec part{piece.bytes().data(), std::min(kRewrittenBytes, write.bytes.size() - at)};
       std::memcpy(part.iov_base, &write.bytes[at], part.iov_len);
       error = write_whole(file_->fd(), write.at + at, {&part, 1});
     }
@@ -251,10 +291,11 @@ int DiskFile::write_anew() {
   return error == 0 ? write_and_flush({}) : error;
 }
 
-// Writes that adjoin on the disk become one request.
+// Writes that adjoin on the disk become one request. If that is the only one, it flushes itself,
+// which spares a disk with FUA the flush of its whole cache.
 int DiskFile::write_and_flush(std::span<const Write> writes) const {
   std::array<iovec, 32> parts{};
-  while (!writes.empty()) {
+  for (const size_t all = writes.size(); !writes.empty();) {
     size_t count = 0;
     for (uint64_t end = writes[0].at;
          count < std::min(writes.size(), parts.size()) && writes[count].at == end; ++count) {
@@ -262,7 +303,9 @@ int DiskFile::write_and_flush(std::span<const Write> writes) const {
       parts[count] = {const_cast<std::byte*>(bytes.data()), bytes.size()};
       end += bytes.size();
     }
-    const int error = write_whole(file_->fd(), writes[0].at, std::span(parts).first(count));
+    const auto request = std::span(parts).first(count);
+    if (count == all) return write_whole(file_->fd(), writes[0].at, request, RWF_DSYNC);
+    const int error = write_whole(file_->fd(), writes[0].at, request);
     if (error != 0) return error;
     writes = writes.subspan(count);
   }

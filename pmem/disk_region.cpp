@@ -23,20 +23,23 @@ constexpr uint64_t block_of(uint64_t at) { return at / kBlockBytes * kBlockBytes
 }  // namespace
 
 std::span<const std::byte> DiskRegion::Front::bytes(uint64_t at, uint64_t n) const {
-  return std::span(bytes_).subspan(at, n);
+  return memory_.bytes().subspan(at, n);
 }
 
 void DiskRegion::Front::store(uint64_t at, const void* source, size_t n) {
-  std::memcpy(&bytes_[at], source, n);
+  std::memcpy(&memory_.bytes()[at], source, n);
 }
 
 std::span<std::byte> DiskRegion::Front::block(size_t index) {
-  return std::span(bytes_).subspan(index * kBlockBytes, kBlockBytes);
+  return memory_.bytes().subspan(index * kBlockBytes, kBlockBytes);
 }
 
 // ---- The ring ----
 
+// A flush reads the ring itself, so a store could overtake a barrier. Elections avoid this wait.
 void DiskRegion::store_ring(Offset at, const void* source, size_t n) {
+  if (steps_done_ < guarded_step_) [[unlikely]]
+    (void)await_idle();
   std::memcpy(ring_.data() + (at.value & (geometry().ring_bytes - 1)), source, n);
   adopt_ring(at, n);
 }
@@ -46,6 +49,7 @@ void DiskRegion::store_ring(Offset at, const void* source, size_t n) {
 void DiskRegion::adopt_ring(Offset at, uint64_t n) {
   if (n == 0 || disk_->error() != 0) return;
   const Dirty stored{steps_begun_ + 1, at.value, at.value + n};
+  stored_step_ = stored.step;
   Dirty* const last = dirty_.empty() ? nullptr : &dirty_.back();
   if (last == nullptr || last->step != stored.step || stored.begin > last->end + kBlockBytes ||
       stored.end + kBlockBytes < last->begin) {
@@ -73,9 +77,9 @@ bool DiskRegion::persisted(uint64_t step) {
 }
 
 Code DiskRegion::persist_stores() {
-  for (const uint64_t step = begin_persist(); !persisted(step) && disk_->error() == 0;)
-    disk_->await_flush();
-  return outcome();
+  if (steps_done_ >= stored_step_) return outcome();
+  queued_.push_back({.step = ++steps_begun_});
+  return wait_or_bar();
 }
 
 Code DiskRegion::persist_ring(Offset at, uint64_t n) {
@@ -106,11 +110,12 @@ Code DiskRegion::compare_with_disk(Offset at, uint64_t n) {
   if (flushing_ && !comparing_) return Code::again;
   const uint64_t skipped = at.value % kBlockBytes;
   const int error = disk_->try_read(place_of(at) - skipped,
-                                    std::span(compared_).first(round_up(skipped + n, kBlockBytes)));
+                                    compared_.bytes().first(round_up(skipped + n, kBlockBytes)));
   comparing_ = error == EINPROGRESS;
   if (comparing_) return Code::again;
   const std::byte* const own = ring_.data() + (at.value & (geometry().ring_bytes - 1));
-  return error == 0 && std::memcmp(&compared_[skipped], own, n) == 0 ? Code::ok : Code::damaged;
+  return error == 0 && std::memcmp(&compared_.bytes()[skipped], own, n) == 0 ? Code::ok
+                                                                             : Code::damaged;
 }
 
 // ---- Flushes ----
@@ -120,34 +125,49 @@ Code DiskRegion::compare_with_disk(Offset at, uint64_t n) {
 void DiskRegion::advance() {
   if (flushing_ && !disk_->flush_ended()) return;
   if (disk_->error() != 0) return;
-  if (std::exchange(flushing_, false)) {
-    steps_done_ = completes_step_;
-    if (with_slot_) --slots_wanted_;
+  if (std::exchange(flushing_, false) && with_queued_) --queued_.front().flushes;
+  for (;; queued_.erase(queued_.begin())) {
+    const uint64_t last = last_free_step();
+    steps_done_ =
+        std::max(steps_done_, dirty_.empty() ? last : std::min(last, dirty_.front().step - 1));
+    if (queued_.empty() || queued_.front().flushes != 0 || queued_.front().step > steps_done_)
+      break;
+    if (queued_.front().barrier) --barriers_;
+    if (!queued_.front().superblock.empty()) spare_superblock_.swap(queued_.front().superblock);
+    if (queued_.size() == 1) disk_->note_salvage_ahead(false);
   }
-  if (dirty_.empty() || dirty_.front().step > steps_begun_) steps_done_ = steps_begun_;
-  if (steps_done_ != steps_begun_ || slots_wanted_ != 0) begin_flush();
+  if (steps_done_ != steps_begun_ || !queued_.empty()) begin_flush();
+}
+
+// The last step that waits for no barrier.
+uint64_t DiskRegion::last_free_step() const {
+  return barriers_ != 0 ? std::ranges::find_if(queued_, &Queued::barrier)->step : steps_begun_;
+}
+
+// Each flush has one slot at most, because two could both tear.
+void DiskRegion::add_queued(const Queued& queued) {
+  if (!queued.salvage.bytes().empty())
+    return add_write(layout_.salvage_at + queued.salvage_at, queued.salvage.bytes());
+  (void)kSuperblock.write(front_, queued.superblock, Slots::one);  // its size was checked
+  add_newest_slot();
 }
 
 void DiskRegion::begin_flush() {
   writes_.clear();
-  // A superblock names only bytes that an earlier flush has covered. Each flush has one slot at
-  // most, because two could both tear.
-  with_slot_ = slots_wanted_ != 0 && steps_done_ >= superblock_step_;
-  if (with_slot_) {
-    (void)kSuperblock.write(front_, superblock_, Slots::one);  // its size was checked
-    add_newest_slot();
-  }
+  // A superblock names only bytes that an earlier flush has covered.
+  with_queued_ = !queued_.empty() && steps_done_ >= queued_.front().step;
+  if (with_queued_) add_queued(queued_.front());
+  const uint64_t last = last_free_step();
   auto next = dirty_.begin();
   uint64_t room = kFlushBytesMax;
   for (size_t copy = 0; copy < Front::kCopies && room != 0; ++copy) {
-    if (next == dirty_.end() || next->step > steps_begun_) break;
+    if (next == dirty_.end() || next->step > last) break;
     const uint64_t end = std::min(next->end, next->begin + room);
     add_ring_blocks(next->begin, end, copy);
     room -= end - std::exchange(next->begin, end);
     if (next->begin == next->end) ++next;
   }
   dirty_.erase(dirty_.begin(), next);
-  completes_step_ = dirty_.empty() ? steps_begun_ : std::min(steps_begun_, dirty_.front().step - 1);
   flushing_ = true;
   disk_->begin_flush(writes_);
 }
@@ -184,17 +204,19 @@ void DiskRegion::add_newest_slot() {
   add_write(layout_.superblock_at + slot * kBlockBytes, front_.block(slot));
 }
 
-// Waits until no flush is under way or due, and empties the list of writes.
+// Waits until no flush is under way or due.
 Code DiskRegion::await_idle() {
   for (advance(); flushing_ && disk_->error() == 0; advance()) disk_->await_flush();
-  if (disk_->error() == 0) writes_.clear();
   return outcome();
 }
 
-// After await_idle(): flushes the writes that were added since, and waits.
-Code DiskRegion::flush_added() {
-  disk_->begin_flush(writes_);
-  disk_->await_flush();
+// Nothing that follows this call reaches the disk before all that is queued.
+Code DiskRegion::wait_or_bar() {
+  if (!writes_behind_) return await_idle();
+  if (queued_.empty()) return outcome();
+  if (!std::exchange(queued_.back().barrier, true)) ++barriers_;
+  guarded_step_ = std::min(stored_step_, queued_.back().step);
+  advance();
   return outcome();
 }
 
@@ -208,10 +230,11 @@ Result<std::vector<std::byte>> DiskRegion::read_superblock() const {
 
 Code DiskRegion::queue_superblock(std::span<const std::byte> payload, Slots slots) {
   if (payload.size() > kSuperblockPayloadBytesMax) return Code::too_large;
-  if (const Code code = await_superblock(); code != Code::ok) return code;
-  superblock_.assign(payload.begin(), payload.end());
-  slots_wanted_ = slots == Slots::both ? 2 : 1;
-  superblock_step_ = ++steps_begun_;
+  if (disk_->error() != 0) return Code::io;
+  spare_superblock_.assign(payload.begin(), payload.end());
+  queued_.push_back({.step = ++steps_begun_,
+                     .flushes = slots == Slots::both ? 2U : 1U,
+                     .superblock = std::exchange(spare_superblock_, {})});
   return superblock_state();
 }
 
@@ -227,30 +250,33 @@ Code DiskRegion::begin_superblock(std::span<const std::byte> payload, Offset at,
 
 Code DiskRegion::superblock_state() {
   advance();
-  return slots_wanted_ != 0 && disk_->error() == 0 ? Code::again : outcome();
+  return !queued_.empty() && disk_->error() == 0 ? Code::again : outcome();
 }
 
-Code DiskRegion::await_superblock() {
-  while (superblock_state() == Code::again) disk_->await_flush();
-  return outcome();
-}
+Code DiskRegion::await_superblock() { return wait_or_bar(); }
 
 // ---- The salvage area ----
 
-std::span<const std::byte> DiskRegion::salvage() const {
-  return {salvage_, geometry().salvage_bytes};
-}
+std::span<const std::byte> DiskRegion::salvage() const { return salvage_.bytes(); }
 
 void DiskRegion::store_salvage(uint64_t at, const void* source, size_t n) {
-  std::memcpy(salvage_ + at, source, n);
+  disk_->note_salvage_ahead(true);
+  std::memcpy(salvage_.bytes().data() + at, source, n);
 }
 
-Code DiskRegion::persist_salvage(uint64_t at, uint64_t n) {
-  if (const Code code = await_idle(); code != Code::ok) return code;
-  const uint64_t begin = block_of(at);
-  add_write(layout_.salvage_at + begin,
-            salvage().subspan(begin, round_up(at + n, kBlockBytes) - begin));
-  return flush_added();
+// The blocks are copied, because the next store may come before their flush.
+Code DiskRegion::persist_salvage(uint64_t at, uint64_t n) try {
+  if (n == 0) return outcome();
+  const auto blocks = salvage().first(round_up(at + n, kBlockBytes)).subspan(block_of(at));
+  queued_.push_back({.step = ++steps_begun_,
+                     .flushes = 1,
+                     .salvage_at = block_of(at),
+                     .salvage = BlockMemory(blocks.size())});
+  std::ranges::copy(blocks, queued_.back().salvage.bytes().begin());
+  advance();
+  return writes_behind_ ? outcome() : await_idle();
+} catch (const std::bad_alloc&) {
+  return Code::no_space;
 }
 
 }  // namespace caisson::pmem

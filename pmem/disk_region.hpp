@@ -5,12 +5,12 @@
 // docs/durability.md has the rules that recovery relies on.
 #pragma once
 
-#include <array>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "pmem/ab_slots.hpp"
+#include "pmem/block_memory.hpp"
 #include "pmem/disk.hpp"
 #include "pmem/region.hpp"
 #include "pmem/ring_mapping.hpp"
@@ -49,11 +49,14 @@ class DiskRegion final : public MappableRegion {
   Code begin_superblock(std::span<const std::byte> payload, Offset at, uint64_t n) override;
   Code superblock_state() override;
   Code await_superblock() override;
+  void write_behind(bool on) override { writes_behind_ = on; }
+  bool behind() const override { return barriers_ != 0; }
   Code write_again(Offset at, uint64_t n) override;
   bool unreadable(Offset at, uint64_t n) const override;
   size_t unreadable_blocks() const { return unreadable_.size(); }
   Code compare_with_disk(Offset at, uint64_t n) override;
   bool hangs() const override { return disk_->hangs(); }
+  bool cached_twice() const override { return disk_->cached(); }
   int disk_error() const override { return disk_->error(); }
   std::span<const std::byte> salvage() const override;
   void store_salvage(uint64_t at, const void* source, size_t n) override;
@@ -70,6 +73,15 @@ class DiskRegion final : public MappableRegion {
     uint64_t begin;
     uint64_t end;
   };
+  // Writes outside of the ring. They follow each other, and their step of the ring.
+  struct Queued {
+    uint64_t step = 0;
+    uint32_t flushes = 0;                 // that are left, the one under way included
+    bool barrier = false;                 // later steps of the ring wait for it
+    std::vector<std::byte> superblock{};  // goes to one slot in each flush
+    uint64_t salvage_at = 0;
+    BlockMemory salvage{};
+  };
   // The two slots of the superblock, and after them copies of partial blocks.
   class Front final : public SlotMedium {
    public:
@@ -80,7 +92,7 @@ class DiskRegion final : public MappableRegion {
     std::span<std::byte> block(size_t index);
 
    private:
-    alignas(kBlockBytes) std::array<std::byte, (2 + kCopies) * kBlockBytes> bytes_{};
+    BlockMemory memory_{(2 + kCopies) * kBlockBytes};
   };
 
   DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout);
@@ -96,31 +108,35 @@ class DiskRegion final : public MappableRegion {
   void add_ring_blocks(uint64_t begin, uint64_t end, size_t copy);
   void add_write(uint64_t at, std::span<const std::byte> bytes);
   void add_newest_slot();
-  Code flush_added();
+  void add_queued(const Queued& queued);
+  uint64_t last_free_step() const;
+  Code wait_or_bar();
   Code await_idle();
   Code outcome() const { return disk_->error() == 0 ? Code::ok : Code::io; }
 
   const DiskLayout layout_;
   Front front_;
-  alignas(kBlockBytes) std::array<std::byte, kComparedBytesMax> compared_;
+  BlockMemory compared_{kComparedBytesMax};
   bool comparing_ = false;
   std::vector<uint64_t> unreadable_;  // the places of blocks
   SlotFile memory_;                   // of the ring
   RingMapping ring_;
-  std::byte* salvage_ = nullptr;
+  BlockMemory salvage_{layout_.geometry.salvage_bytes};
 
   std::vector<Dirty> dirty_;  // oldest first
   Offset unnamed_from_ = kNoStores;
   uint64_t steps_begun_ = 0;
   uint64_t steps_done_ = 0;
-  std::vector<std::byte> superblock_;  // the payload that is to be written …
-  uint32_t slots_wanted_ = 0;          // … to so many more slots, the one under way included …
-  uint64_t superblock_step_ = 0;       // … once this step is done
+  std::vector<Queued> queued_;
+  std::vector<std::byte> spare_superblock_;  // so that a cursor allocates nothing
+  bool writes_behind_ = false;
+  size_t barriers_ = 0;        // in queued_
+  uint64_t stored_step_ = 0;   // the last one with bytes of the ring
+  uint64_t guarded_step_ = 0;  // the last such step before a barrier
 
   // The flush under way.
   bool flushing_ = false;
-  bool with_slot_ = false;
-  uint64_t completes_step_ = 0;
+  bool with_queued_ = false;
   std::vector<Disk::Write> writes_;
   std::unique_ptr<Disk> disk_;  // ends first, because it may be reading the members above
 };

@@ -31,17 +31,17 @@ DiskRegion::DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout)
   // So that appends allocate nothing.
   dirty_.reserve(64);
   writes_.reserve(64);
-  superblock_.reserve(kSuperblockPayloadBytesMax);
+  queued_.reserve(4);
+  spare_superblock_.reserve(kSuperblockPayloadBytesMax);
 }
 
 DiskRegion::~DiskRegion() {
   disk_.reset();
-  if (salvage_ != nullptr) ::munmap(salvage_, geometry().salvage_bytes);
   if (memory_.fd >= 0) ::close(memory_.fd);
 }
 
 Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk, DiskLayout layout,
-                                                     const std::string& name) {
+                                                     const std::string& name) try {
   std::unique_ptr<DiskRegion> region(new DiskRegion(std::move(disk), std::move(layout)));
   if (const auto reserved = region->reserve_memory(name); !reserved)
     return tl::unexpected(reserved.error());
@@ -57,27 +57,24 @@ Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk,
   // An earlier process may have died before the newest slot was flushed. That slot has to be
   // persistent before the other one is overwritten.
   region->add_newest_slot();
-  if (region->flush_added() != Code::ok) return failed("written", region->disk_error());
+  region->disk_->begin_flush(region->writes_);
+  region->disk_->await_flush();
+  if (region->outcome() != Code::ok) return failed("written", region->disk_error());
   return region;
+} catch (const std::bad_alloc&) {
+  return fail(Code::no_space, "region " + name + " does not fit into memory: give the node more");
 }
 
 Result<void> DiskRegion::reserve_memory(const std::string& name) {
-  const auto [ring_bytes, segment_bytes, salvage_bytes] = geometry();
+  const uint64_t ring_bytes = geometry().ring_bytes;
   memory_ = {::memfd_create("caisson-ring", MFD_CLOEXEC), 0, ring_bytes, PROT_READ | PROT_WRITE,
              MAP_SHARED};
   const auto machine_bytes =
       static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
   errno = ENOMEM;
-  bool reserved = memory_.fd >= 0 && ring_bytes < machine_bytes &&
-                  ::fallocate(memory_.fd, 0, 0, static_cast<off_t>(ring_bytes)) == 0 &&
-                  ring_.map(memory_, kOnlySlot, RingMapping::Pages::gathered) == Code::ok;
-  if (reserved && salvage_bytes != 0) {
-    // Only its pages with records take memory.
-    void* const area = ::mmap(nullptr, salvage_bytes, PROT_READ | PROT_WRITE,
-                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    reserved = area != MAP_FAILED;
-    if (reserved) salvage_ = static_cast<std::byte*>(area);
-  }
+  const bool reserved = memory_.fd >= 0 && ring_bytes < machine_bytes &&
+                        ::fallocate(memory_.fd, 0, 0, static_cast<off_t>(ring_bytes)) == 0 &&
+                        ring_.map(memory_, kOnlySlot, RingMapping::Pages::gathered) == Code::ok;
   if (reserved) return {};
   return fail(
       Code::no_space,
@@ -118,7 +115,7 @@ int DiskRegion::read_all() {
 int DiskRegion::read_salvage() {
   const uint64_t bytes = geometry().salvage_bytes;
   for (uint64_t at = 0; at < bytes; at += kReadBytes) {
-    const std::span piece(salvage_ + at, std::min(kReadBytes, bytes - at));
+    const std::span piece = salvage_.bytes().subspan(at, std::min(kReadBytes, bytes - at));
     if (const int error = read_around_faults(layout_.salvage_at + at, piece); error != 0)
       return error;
     if (is_blank(piece)) ::madvise(piece.data(), piece.size(), MADV_DONTNEED);

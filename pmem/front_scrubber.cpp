@@ -22,15 +22,17 @@ bool is_blank(std::span<const std::byte> bytes) {
 
 void FrontScrubber::compare(uint64_t at, std::span<const std::byte> memory,
                             std::vector<Repair>& repairs) {
-  std::vector<Block> stored(memory.size() / kBlockBytes);
-  const bool readable = disk_.read(at, std::as_writable_bytes(std::span(stored))) == 0;
-  for (size_t i = 0; i < stored.size(); ++i) {
-    Repair wanted{{}, at + i * kBlockBytes};
-    std::memcpy(wanted.block.data(), &memory[i * kBlockBytes], kBlockBytes);
+  const BlockMemory all(memory.size());
+  const bool readable = disk_.read(at, all.bytes()) == 0;
+  for (size_t i = 0; i < memory.size(); i += kBlockBytes) {
+    const auto wanted = memory.subspan(i, kBlockBytes);
+    const auto stored = all.bytes().subspan(i, kBlockBytes);
     // A block that was unreadable at the start is blank in memory, and the disk has its only copy.
-    if (is_blank(wanted.block)) continue;
-    const bool read = readable || disk_.read(wanted.at, stored[i]) == 0;
-    if (!read || stored[i] != wanted.block) repairs.push_back(wanted);
+    if (is_blank(wanted)) continue;
+    const bool read = readable || disk_.read(at + i, stored) == 0;
+    if (read && std::memcmp(stored.data(), wanted.data(), kBlockBytes) == 0) continue;
+    repairs.push_back({BlockMemory(kBlockBytes), at + i});
+    std::ranges::copy(wanted, repairs.back().block.bytes().begin());
   }
 }
 
@@ -38,8 +40,7 @@ std::vector<FrontScrubber::Repair> FrontScrubber::look(std::span<const std::byte
                                                        std::span<const std::byte> salvage) {
   std::vector<Repair> repairs;
   compare(0, front, repairs);
-  // The owner may store meanwhile. As in persistent memory, a store may last before it is
-  // persisted.
+  // The owner may store meanwhile; see Disk::note_salvage_ahead().
   [[maybe_unused]] const UnheldRead unheld;
   const size_t first = salvage_next_;
   for (size_t blank = 0; blank < kBlankPiecesMax && !salvage.empty(); ++blank) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the blocks before the ring that a region file has lost (R71): those of the superblock, the
-// manifest and the salvage area. It runs on the disk's thread, between flushes.
+// manifest and the salvage area. It runs between flushes.
 #pragma once
 
-#include <array>
 #include <vector>
 
+#include "pmem/block_memory.hpp"
 #include "pmem/disk.hpp"
 
 namespace caisson::pmem {
@@ -15,9 +15,8 @@ bool is_blank(std::span<const std::byte> bytes);
 
 class FrontScrubber {
  public:
-  struct alignas(kBlockBytes) Block : std::array<std::byte, kBlockBytes> {};
   struct Repair {
-    Block block;
+    BlockMemory block;
     uint64_t at;
   };
 

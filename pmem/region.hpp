@@ -82,6 +82,13 @@ class Region {
   [[nodiscard]] virtual Code superblock_state() { return Code::ok; }
   [[nodiscard]] virtual Code await_superblock() { return Code::ok; }
 
+  // From now on, the calls that would wait for a disk only queue their writes. These reach the disk
+  // in the same order as if each call had waited. The caller must let nothing out while behind().
+  // An earlier persist_salvage() has ended when superblock_state() says so.
+  virtual void write_behind(bool /*on*/) {}
+  // As of the last superblock_state(). It stays true after a failure.
+  virtual bool behind() const { return false; }
+
   // Makes sure that the media hold these bytes of the ring as they were found at the opening. A
   // disk may show bytes that an earlier process has failed to flush.
   [[nodiscard]] virtual Code write_again(Offset /*at*/, uint64_t /*n*/) { return Code::ok; }
@@ -93,6 +100,8 @@ class Region {
   [[nodiscard]] virtual Code compare_with_disk(Offset /*at*/, uint64_t /*n*/) { return Code::ok; }
   // A flush has been under way for so long that no caller should begin to wait for another one.
   virtual bool hangs() const { return false; }
+  // The writes pass the page cache, so the ring takes its memory twice. [any thread]
+  virtual bool cached_twice() const { return false; }
   // The errno with which a disk has failed; 0: none has. The bytes on it are as after a power cut.
   virtual int disk_error() const { return 0; }
 

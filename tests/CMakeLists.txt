@@ -43,6 +43,7 @@ set(layers_feed caisson_mirror_model)
 set(layers_health caisson_engine)
 set(layers_links caisson_engine caisson_engine_messages)
 set(layers_engine caisson_engine caisson_spdlog)
+set(layers_disks caisson_engine)
 set(layers_client caisson_engine)
 set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_recipes caisson_c)
@@ -52,7 +53,7 @@ set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_benchmarks)  # which holds bench/allocations.cpp
 
 # These areas use the clusters of tests/engine/engine_cluster.hpp.
-set(areas_with_engines engine client recipes embedding monitoring cli allocations)
+set(areas_with_engines engine client disks recipes embedding monitoring cli allocations)
 caisson_add_library(caisson_test_cluster SOURCES engine/engine_cluster.cpp PUBLIC GTest::gtest PRIVATE caisson_engine)
 target_compile_options(caisson_test_cluster PRIVATE -O0)
 

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Clients need it, too, and nothing else of this folder.
-caisson_add_library(caisson_openssl_use SOURCES openssl_use.cpp PUBLIC caisson_base PRIVATE OpenSSL::Crypto)
+# Clients need these, too, and nothing else of this folder.
+caisson_add_library(caisson_sockets SOURCES buffered_socket.cpp openssl_use.cpp PUBLIC caisson_base PRIVATE OpenSSL::Crypto)
 if(CAISSON_CLIENT_ONLY)
   return()
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp shm/*.cpp)
-list(FILTER sources EXCLUDE REGEX "/openssl_use\\.cpp$")
+list(FILTER sources EXCLUDE REGEX "/(buffered_socket|openssl_use)\\.cpp$")
 caisson_add_library(caisson_transport SOURCES ${sources} PUBLIC caisson_pmem)
 
 # The fabric of RDMA adapters.
@@ -21,7 +21,7 @@ endif()
 include(GNUInstallDirs)
 file(GLOB message_sources CONFIGURE_DEPENDS message/*.cpp tcp/*.cpp dpdk/*.cpp)
 caisson_add_library(caisson_message_fabric SOURCES ${message_sources}
-  PUBLIC caisson_transport caisson_openssl_use PRIVATE OpenSSL::Crypto)
+  PUBLIC caisson_transport caisson_sockets PRIVATE OpenSSL::Crypto)
 set(library_directory CAISSON_LIBRARY_DIRECTORY="${CMAKE_INSTALL_LIBDIR}")
 target_compile_definitions(caisson_message_fabric PRIVATE ${library_directory})
 

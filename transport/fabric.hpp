@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -194,6 +195,13 @@ class Endpoint : public Introducible {
   // Puts private scratch memory beneath every address that claim() has returned. A late store of
   // the application then changes nothing in the ring that a newer leader fills (P1, H12).
   virtual void revoke_claims() = 0;
+
+  // ---- Only with the trait `sockets`, where a log gets no turn without a reason ----
+
+  // `wake` is called on the poller whenever attend() or poll() may find something new.
+  virtual void on_news(const std::function<void()>& /*wake*/) {}
+  // Without such news, they are due after this time.
+  virtual uint64_t pause_ns() { return UINT64_MAX; }
 
   // ---- For people ----
 

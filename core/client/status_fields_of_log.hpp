@@ -297,6 +297,8 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("fabric", &S::fabric, kAlways, "counts of events, under names of the fabric");
   field("poller", &S::poller, kAlways, "the index of its poller");
   field("numa_node", &S::numa_node, kAlways, "of its ring; -1: not known");
+  field("page_cache", &S::page_cache, kIfSet,
+        "its file system refuses direct I/O, so the ring may take its memory twice");
   field("ring_trimmed", &S::ring_trimmed, kIfSet,
         "in a log with archives: the last entry that has left the ring");
   field("archive", &S::archive, kIfSet, "this replica's [archive](archive.md)");

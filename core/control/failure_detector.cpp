@@ -23,6 +23,7 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
   heartbeats_.beat();
   const bool slept = polled_ns_ == 0 || now_ns - polled_ns_ > options_.suspect_after_ns / 2;
   polled_ns_ = now_ns;
+  due_ns_ = UINT64_MAX;
   uint32_t changes = 0;
   for_each(members_, [&](ReplicaId id) {
     Peer& peer = peers_[id.value];
@@ -31,6 +32,8 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
     if (peer.link_down && (slept || peer.dropped_ns == 0)) peer.dropped_ns = now_ns;
     if (peer.link_down && now_ns - peer.dropped_ns >= options_.unreachable_after_ns)
       unreachable_.add(id);
+    const uint64_t patience_ns =
+        std::max(options_.suspect_after_ns, options_.far_suspect_after_ns[id.value]);
     Evidence evidence = Evidence::none;
     if (beat.known && beat.counter != peer.counter && !beat.dead) {
       peer.counter = beat.counter;
@@ -41,8 +44,7 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
       // An idle peer beats seldom. It was woken when its link dropped, so its silence counts from
       // then on.
       const uint64_t hint_from_ns = std::max(peer.heard_ns, peer.dropped_ns);
-      if (silence_ns(id) >=
-          std::max(options_.suspect_after_ns, options_.far_suspect_after_ns[id.value])) {
+      if (silence_ns(id) >= patience_ns) {
         evidence = Evidence::silence;
       } else if (peer.link_down && !beat.connected &&
                  now_ns - hint_from_ns >= options_.link_hint_ns) {
@@ -55,6 +57,10 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
       ++changes;
     }
     peer.evidence = evidence;  // a death notice may follow the silence
+    if (suspected) return;
+    due_ns_ = std::min(due_ns_, peer.heard_ns + patience_ns);
+    if (peer.link_down && !beat.connected)
+      due_ns_ = std::min(due_ns_, std::max(peer.heard_ns, peer.dropped_ns) + options_.link_hint_ns);
   });
   return changes;
 }

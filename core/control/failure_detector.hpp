@@ -35,6 +35,8 @@ class FailureDetector {
   // first poll after a long pause of our own restarts the silence of every peer, because silence
   // during that pause proves nothing.
   uint32_t poll(uint64_t now_ns);
+  // Without a further heartbeat, a suspicion begins then.
+  uint64_t due_ns() const { return due_ns_; }
 
   void on_link(ReplicaId peer, bool up);
   // The link to a peer is down, and the peer still beats. A short silence of either node would make
@@ -64,6 +66,7 @@ class FailureDetector {
   transport::ReplicaSet members_;
   transport::ReplicaSet unreachable_;
   uint64_t polled_ns_ = 0;
+  uint64_t due_ns_ = 0;
   std::array<Peer, kReplicaIdMax + 1> peers_{};
 };
 

@@ -214,6 +214,18 @@ bool AppenderImpl::submit_in_borrowed_turn(replication::Payload payload, uint64_
   return taken;
 }
 
+inline void AppenderImpl::announce(size_t entries, const How& how) {
+  if (!has_agenda_) return poller_.wake_sleeper();
+  pushing_ = true;
+  log_.note_pushed(static_cast<int64_t>(entries), how.level);
+}
+
+// The application looks for outcomes in vain, so no further entry is worth waiting for.
+void AppenderImpl::end_pushing() {
+  if (std::exchange(pushing_, false) && lane_->waits_for_a_turn())
+    log_.note_pushed(Gathering::kAll, Durability::persisted);
+}
+
 inline Code AppenderImpl::take(replication::Payload payload, uint64_t tag, const How& how,
                                Completion* now) {
   if (payload.size() > log_.entry_bytes_max()) [[unlikely]]
@@ -234,7 +246,7 @@ inline Code AppenderImpl::take(replication::Payload payload, uint64_t tag, const
   if (!how.name.empty()) one.end_with_name(how.name.size());
   lane_->push(one, payload, how.name);
   lane_->publish();
-  if (!how.waits) poller_.wake_sleeper();  // else await() sees to that
+  if (!how.waits) announce(1, how);  // else await() sees to that
   took(1);
   return Code::ok;
 }
@@ -306,7 +318,7 @@ Code AppenderImpl::append_batch_async(std::span<const std::span<const std::byte>
     lane_->push(entry, payloads[i]);
   }
   lane_->publish();
-  poller_.wake_sleeper();
+  announce(payloads.size(), how);
   past_the_lane_ = false;
   took(payloads.size());
   return Code::ok;
@@ -343,6 +355,8 @@ size_t AppenderImpl::completions(std::span<Completion> out) {
   if (count == 0 && past_the_lane_ && !poller_.thrifty() && lane_->unfinished() != 0 &&
       poller_.borrow_turn(log_))
     lane_->pop_some(out.size(), take);
+  if (count == 0) end_pushing();
+  pushing_ = false;
   return count;
 }
 
@@ -402,7 +416,7 @@ Completion AppenderImpl::await(uint32_t ticket) {
   bool borrowed = poller_.borrow_turn(log_);
   if (borrowed && turn_for(ticket, result)) return result;
   // The caller would otherwise wait for the end of the poller's nap.
-  poller_.hint();
+  log_.hint();
   const auto resolved = [&] {
     if (turn_for(ticket, result)) return true;
     // A poller that was awake may have begun its nap without this append.
@@ -430,6 +444,7 @@ bool AppenderImpl::turn_for(uint32_t ticket, Completion& out) {
 }
 
 Code AppenderImpl::flush(uint64_t timeout_ns) {
+  end_pushing();
   if (inline_ && !log_.closed()) log_.replica().flush();
   const Code code = log_.await(
       [&] {
@@ -441,6 +456,7 @@ Code AppenderImpl::flush(uint64_t timeout_ns) {
 }
 
 Code AppenderImpl::make_durable(uint64_t timeout_ns) {
+  end_pushing();
   const uint64_t deadline_ns = clock_.deadline_ns(timeout_ns);
   if (inline_ && !log_.closed()) log_.replica().flush();
   const Code flushed = log_.await(

@@ -90,6 +90,8 @@ class AppenderImpl final : public AnyAppender {
                                                             const How& how) const;
   Code take_batch_inline(std::span<const std::span<const std::byte>> payloads, uint64_t tag,
                          const How& how);
+  [[gnu::always_inline]] void announce(size_t entries, const How& how);
+  void end_pushing();
   Code ready();
   Code mend();
   // A question to the poller; shared, because the reply may come after its caller has given up.
@@ -132,6 +134,7 @@ class AppenderImpl final : public AnyAppender {
   Poller& poller_;
   const Clock& clock_;
   const bool inline_;
+  const bool has_agenda_ = log_.has_agenda();
   const uint64_t client_;
   uint32_t incarnation_ = 0;
   const uint32_t outstanding_max_;
@@ -139,6 +142,7 @@ class AppenderImpl final : public AnyAppender {
   uint64_t next_sequence_ = 1;
   bool doubtful_ = false;       // a completion was not ok, so the numbering may have to go back
   bool past_the_lane_ = false;  // the last append has entered the log in a borrowed turn
+  bool pushing_ = false;        // since the last look for completions
   bool fresh_ = false;          // the numbering went back, and the next entry tells the poller
   bool lost_ = false;           // acknowledged entries are not in the log, so the stream has ended
   std::vector<Apology> apologies_;

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/archivist.hpp"
 
-#include <fcntl.h>
-
 #include <algorithm>
-#include <system_error>
 
 #include "base/chance.hpp"
-#include "base/errors.hpp"
-#include "base/own_thread.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/archive_place.hpp"
@@ -22,6 +17,7 @@ namespace {
 constexpr uint64_t kMsNs = 1'000'000;
 // Entries gather for so long before they are copied, unless there are many.
 constexpr uint64_t kGatherNs = 10 * kMsNs;
+constexpr uint64_t kRestMaxNs = 60'000 * kMsNs;
 constexpr uint64_t kManyBytes = 256 * kKiB;
 constexpr uint64_t kReportEveryNs = 50 * kMsNs;
 constexpr uint64_t kArchiveHangsAfterNs = 3'000 * kMsNs;
@@ -47,6 +43,10 @@ archive::Cuts cuts_of(const LogOptions& log) {
   return cuts;
 }
 
+uint64_t stretch_of_scrubs(const EngineOptions& options) {
+  return std::clamp<uint64_t>(options.logs.size() / 8, 1, 12);
+}
+
 Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
                                                    const LogOptions& log, Hooks hooks,
                                                    bool of_mirror) {
@@ -58,6 +58,7 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   wanted.mending = {options.replica, others_of(options), log.catch_up_bytes_per_s};
   wanted.mending.answer_within_ns += 10 * options.round_trip_us * 1000;
   wanted.scrub_bytes_per_s = log.scrub_bytes_per_s;
+  wanted.look_ns *= stretch_of_scrubs(options);
   wanted.seed = random_word();
   auto made = std::make_unique<Archivist>(log, std::move(hooks));
   Archivist* const self = made.get();
@@ -84,45 +85,21 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   return made;
 }
 
-// The lock belongs to the process, so the child of a fork does not keep it.
 Result<void> Archivist::lock_directory() {
-  if (log_.archive.empty()) return {};
-  int number = make_path(log_.archive);
-  if (number == 0 && !lock_.emplace(log_.archive + "/lock", O_RDWR | O_CREAT)) number = errno;
-  if (number != 0) {
-    return fail(code_of_errno(number),
-                formatted("cannot write to {}: {}; correct that, or the key archive", log_.archive,
-                          std::generic_category().message(number)));
-  }
-  struct flock whole {};
-  whole.l_type = F_WRLCK;
-  if (fcntl(lock_->fd(), F_SETLK, &whole) == 0 || (errno != EAGAIN && errno != EACCES)) return {};
-  return fail(Code::busy,
-              "another node uses " + log_.archive + ": give each replica a directory of its own");
+  return log_.archive.empty() ? Result<void>() : lock_.emplace().take(log_.archive);
 }
 
 Result<void> Archivist::start(const log::LogState& state, std::function<void()> on_news) {
   tell({state.time_marks().trimmed().value_or(state.trimmed()), false}, state.committed());
-  try {
-    thread_ = own_thread("caisson-archive",
-                         [this, &state, on_news = std::move(on_news)] { run(state, on_news); });
-  } catch (const std::system_error& error) {
-    return fail(Code::io, std::string("cannot start the thread of an archive: ") + error.what() +
-                              "; raise the limit on threads (ulimit -u)");
-  }
-  return {};
+  on_news_ = std::move(on_news);
+  state_.store(&state);
+  return hooks_.crew.start().map([this] { ring(); });
 }
 
 void Archivist::stop() {
   stop_.store(true);
-  ring();
-  if (thread_.joinable()) thread_.join();
+  task_.stop();
   lock_.reset();
-}
-
-void Archivist::ring() {
-  rung_.store(true);
-  place_.wake();
 }
 
 void Archivist::tell(archive::Dropped dropped, Position committed) {
@@ -160,48 +137,49 @@ void Archivist::take_frames(const log::LogState& state) {
   }
 }
 
-void Archivist::run(const log::LogState& state, const std::function<void()>& on_news) {
+uint64_t Archivist::turn() {
+  if (state_.load() == nullptr) return Crew::kUntilRung;
+  const log::LogState& state = *state_.load();
   const Clock& clock = Clock::instance();
-  for (uint64_t reported_ns = 0; !stop_.load();) {
-    rung_.store(false);
-    resting_.store(false);
-    turn_began_ns_.store(clock.now_ns());
-    take_frames(state);
-    const uint64_t committed = state.committed().value;
-    const bool appends = seen_.exchange(committed) != committed;
-    const uint64_t dropped = dropped_.load();
-    say_trim(Position{dropped / 2}, clock.now_ns());
-    const uint64_t limits = limits_told_.load();
-    if (limits != limits_taken_.load())
-      archive_->retain(kept_bytes_.load(), std::min(kept_ms_.load(), UINT64_MAX / kMsNs) * kMsNs);
-    const auto turn =
-        archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
-    const uint64_t hold = archive_->hold().value;
-    const uint64_t expired = archive_->expiry().through.value;
-    using replication::Past;
-    const Past past_before = past_.exchange(archive_->awaited()                ? Past::awaited
-                                            : archive_->missing_entries() != 0 ? Past::lacking
-                                                                               : Past::whole);
-    const bool held = hold_.exchange(hold) != hold;
-    if (expired_.exchange(expired) != expired || held) on_news();
-    limits_taken_.store(limits);
+  resting_.store(false);
+  turn_began_ns_.store(clock.now_ns());
+  take_frames(state);
+  const uint64_t committed = state.committed().value;
+  const bool appends = seen_.exchange(committed) != committed;
+  const uint64_t dropped = dropped_.load();
+  say_trim(Position{dropped / 2}, clock.now_ns());
+  const uint64_t limits = limits_told_.load();
+  if (limits != limits_taken_.load())
+    archive_->retain(kept_bytes_.load(), std::min(kept_ms_.load(), UINT64_MAX / kMsNs) * kMsNs);
+  const auto turn =
+      archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
+  const uint64_t hold = archive_->hold().value;
+  const uint64_t expired = archive_->expiry().through.value;
+  using replication::Past;
+  const Past past_before = past_.exchange(archive_->awaited()                ? Past::awaited
+                                          : archive_->missing_entries() != 0 ? Past::lacking
+                                                                             : Past::whole);
+  const bool held = hold_.exchange(hold) != hold;
+  if (expired_.exchange(expired) != expired || held || past_before != past()) on_news_();
+  if (limits_taken_.exchange(limits) != limits) on_news_();
 
-    const uint64_t now_ns = clock.now_ns();
-    const bool rests = !appends && turn.copied_bytes == 0;
-    const bool fetches =
-        past_before != Past::whole && past() != Past::whole;  // a turn for each piece
-    if ((rests && !fetches && turn.due_ns > now_ns + kGatherNs) ||
-        now_ns - reported_ns >= kReportEveryNs) {
-      reported_ns = now_ns;
-      report();
-    }
-    if (turn.copied_bytes >= std::min(kManyBytes, log_.ring_bytes / 16) || turn.due_ns <= now_ns)
-      continue;
-    resting_.store(rests);
-    turn_began_ns_.store(0);
-    place_.sleep(std::min(turn.due_ns - now_ns, rests ? 1000 * kGatherNs : kGatherNs),
-                 [&] { return !rung_.load() && !stop_.load() && dropped_.load() == dropped; });
+  const uint64_t now_ns = clock.now_ns();
+  const bool rests = !appends && turn.copied_bytes == 0;
+  const bool fetches =
+      past_before != Past::whole && past() != Past::whole;  // a turn for each piece
+  if ((rests && !fetches && turn.due_ns > now_ns + kGatherNs) ||
+      now_ns - reported_ns_ >= kReportEveryNs) {
+    reported_ns_ = now_ns;
+    report();
   }
+  turn_began_ns_.store(0);
+  if (turn.copied_bytes >= std::min(kManyBytes, log_.ring_bytes / 16) || turn.due_ns <= now_ns)
+    return 0;
+  resting_.store(rests);
+  // The poller tells each change only once.
+  if (dropped_.load() != dropped) return 0;
+  const bool looks = !rests || state.committed().value != committed;
+  return std::min(turn.due_ns - now_ns, looks ? kGatherNs : kRestMaxNs);
 }
 
 void Archivist::say_trim(Position dropped, uint64_t now_ns) {
@@ -227,7 +205,7 @@ void Archivist::describe(monitoring::LogStatus& status) const {
   const std::lock_guard lock(mutex_);
   if (!log_.archive.empty()) {
     status.archive = status_;
-    // The ring may have got a new base since the thread's last report.
+    // The ring may have got a new base since the last report.
     const Position known = std::max(status_.through, status.marks.trimmed);
     const Position ring = std::max(known, status.ring_trimmed.value_or(known));
     if (hold() < ring || past() != replication::Past::whole)

@@ -1,29 +1,31 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The thread that runs the archive and the retention of one log (R53). It shares only atomic words
+// The task that runs the archive and the retention of one log (R53). It shares only atomic words
 // with the poller, so no poller waits for the disk of an archive.
 #pragma once
 
 #include <deque>
 #include <mutex>
-#include <thread>
 
-#include "base/files.hpp"
+#include "base/crew.hpp"
 #include "base/time_histogram.hpp"
 #include "caisson/options.hpp"
 #include "core/archive/archive.hpp"
+#include "core/engine/archive_lock.hpp"
 #include "core/replication/replica.hpp"
-#include "core/threads/waiting.hpp"
 
 namespace caisson::engine {
 
 // Where the segments of this log end.
 archive::Cuts cuts_of(const LogOptions& log);
+// The pauses between the scrubs of a log are so many times as long, because its node has many.
+uint64_t stretch_of_scrubs(const EngineOptions& options);
 
 class Archivist {
  public:
   struct Hooks {
     std::function<bool(ReplicaId to, std::string frame)> send;
     std::function<void(bool warning, const std::string& text)> say;
+    Crew& crew;
   };
 
   // Null: the log has neither an archive nor retention. busy: another node uses the directory ·
@@ -58,39 +60,40 @@ class Archivist {
 
  private:
   Result<void> lock_directory();
-  void run(const log::LogState& state, const std::function<void()>& on_news);
+  uint64_t turn();  // returns the pause after it
   void take_frames(const log::LogState& state);
   void say_trim(Position dropped, uint64_t now_ns);
   void report();
-  void ring();
+  void ring() { task_.ring(); }
 
   const LogOptions log_;
   const Hooks hooks_;
   const std::shared_ptr<FlushTimer> flushes_ = std::make_shared<FlushTimer>();
-  std::optional<Descriptor> lock_;
+  std::optional<ArchiveLock> lock_;
   std::string weak_place_;                     // a warning
-  std::unique_ptr<archive::Archive> archive_;  // for thread_, but for its catalog
-  std::thread thread_;
-  ParkingPlace place_;
-  std::atomic<bool> rung_{false};
-  std::atomic<bool> resting_{false};  // the thread does not look for entries by itself
+  std::unique_ptr<archive::Archive> archive_;  // for the task, but for its catalog
+  std::function<void()> on_news_;
+  std::atomic<const log::LogState*> state_{nullptr};  // from start() on
+  std::atomic<bool> resting_{false};  // the task does not look for entries by itself
   std::atomic<bool> stop_{false};
   std::atomic<uint64_t> dropped_{0};  // twice the position, and 1 if it is marked
-  std::atomic<uint64_t> seen_{0};     // the commit mark before the thread's last turn
+  std::atomic<uint64_t> seen_{0};     // the commit mark before the last turn
   std::atomic<uint64_t> hold_{0};
   std::atomic<replication::Past> past_{replication::Past::whole};
-  std::atomic<uint64_t> turn_began_ns_{0};  // 0: the thread sleeps
+  std::atomic<uint64_t> turn_began_ns_{0};  // 0: it is in no turn
   std::atomic<uint64_t> expired_{0};
   std::atomic<uint64_t> kept_bytes_{log_.retention_bytes};
   std::atomic<uint64_t> kept_ms_{log_.retention_age_ms};
   std::atomic<uint64_t> limits_told_{0};   // counts the changes of these two
   std::atomic<uint64_t> limits_taken_{0};  // and those that expired_ goes by
-  Position said_trimmed_;                  // these two are for thread_
+  Position said_trimmed_;                  // these three are for the task
   uint64_t say_trim_ns_ = 0;
+  uint64_t reported_ns_ = 0;
   mutable std::mutex mutex_;  // guards the rest
   std::deque<std::pair<ReplicaId, std::string>> arrived_;
   monitoring::ArchiveStatus status_;
   std::string refused_;
+  Crew::Task task_{hooks_.crew, Crew::Kind::archive, [this](SocketEvents) { return turn(); }};
 };
 
 }  // namespace caisson::engine

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/continuity.hpp"
 
+#include "core/feed/copies.hpp"
 #include "core/threads/clock.hpp"
 
 namespace caisson::engine {
@@ -13,10 +14,19 @@ constexpr uint64_t kEndQuestionNs = 250'000'000;
 }  // namespace
 
 // Term and position identify an entry, and all entries before it (P14).
-Code Continuity::examine(LogImpl& log) {
+Code Continuity::examine(ReadableLog& log) {
+  const log::Cursor newest = feed::newest_of(log.state());
+  if (seen_.position > log.state().committed()) {
+    const bool passed_by = seen_.term != Term{} && feed::passed_by(seen_.term, newest);
+    return passed_by ? verdict_ = Code::set_back : ask_for_the_end(log);
+  }
   Term held;
-  const Code code = log.committed_term(seen_.position, held);
-  if (code == Code::not_yet) return ask_for_the_end(log);
+  Code code = log.state().committed_term(seen_.position, held);
+  if (code == Code::trimmed) {
+    log::EntryView entry;
+    code = log.entries(seen_.position).peek(entry);
+    held = entry.cursor.term;
+  }
   // A reader that needs trimmed entries gets `trimmed` from its read.
   if (code == Code::trimmed) return verdict_ = Code::ok;
   if (code != Code::ok) return code;
@@ -26,21 +36,15 @@ Code Continuity::examine(LogImpl& log) {
 
 // A shorter log may only be behind, also that of a deposed leader. But the entry was committed
 // before this question, so a read point below it proves that the entry is lost.
-Code Continuity::ask_for_the_end(LogImpl& log) {
-  if (answer_ != nullptr) {
-    if (!answer_->here.load(std::memory_order_acquire)) return Code::not_yet;
-    const replication::ReadPoint point = std::exchange(answer_, nullptr)->point;
-    if (point.code == Code::ok && point.position < seen_.position) return verdict_ = Code::set_back;
-  }
+Code Continuity::ask_for_the_end(ReadableLog& log) {
+  if (lost_ == nullptr) lost_ = std::make_shared<std::atomic<bool>>();
+  if (lost_->load()) return verdict_ = Code::set_back;
   const uint64_t now_ns = Clock::instance().now_ns();
   if (now_ns < ask_ns_) return Code::not_yet;
   ask_ns_ = now_ns + kEndQuestionNs;
-  answer_ = std::make_shared<Answer>();
-  log.read_point(ReadPath::leader, kEndQuestionNs,
-                 [answer = answer_](const replication::ReadPoint& point) {
-                   answer->point = point;
-                   answer->here.store(true, std::memory_order_release);
-                 });
+  log.ask_for_end(kEndQuestionNs, [lost = lost_, seen = seen_.position](Position end) {
+    if (end < seen) lost->store(true);
+  });
   return Code::not_yet;
 }
 

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <memory>
 
-#include "core/engine/log_impl.hpp"
+#include "core/engine/readable_log.hpp"
 
 namespace caisson::engine {
 
@@ -19,23 +19,19 @@ class Continuity {
 
   // Never waits. ok and set_back are final · not_yet: this replica is behind the reader; ask again
   // · damaged.
-  Code check(LogImpl& log) { return verdict_ == Code::not_yet ? examine(log) : verdict_; }
+  Code check(ReadableLog& log) { return verdict_ == Code::not_yet ? examine(log) : verdict_; }
   bool decided() const { return verdict_ != Code::not_yet; }
   // After ok, it has its term also if the reader did not know that.
   Token seen() const { return seen_; }
 
  private:
-  struct Answer {
-    std::atomic<bool> here{false};
-    replication::ReadPoint point;
-  };
-  Code examine(LogImpl& log);
-  Code ask_for_the_end(LogImpl& log);
+  Code examine(ReadableLog& log);
+  Code ask_for_the_end(ReadableLog& log);
 
   Token seen_;
   Code verdict_;
-  std::shared_ptr<Answer> answer_;  // of the question under way
-  uint64_t ask_ns_ = 0;             // of the next question
+  std::shared_ptr<std::atomic<bool>> lost_;  // by the answer to a question
+  uint64_t ask_ns_ = 0;                      // of the next question
 };
 
 }  // namespace caisson::engine

@@ -10,6 +10,7 @@
 #include "core/engine/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/health_keeper.hpp"
+#include "core/engine/memory_limit.hpp"
 #include "core/engine/node_settings.hpp"
 #include "core/engine/replica_feeds.hpp"
 #include "core/links/open_files.hpp"
@@ -43,6 +44,7 @@ Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& option
 
 Result<void> EngineImpl::start() {
   if (const auto enough = expect_open_files(options_); !enough) return enough;
+  if (const auto fit = expect_rings_to_fit(options_); !fit) return fit;
   auto lock = NodeLock::take(options_.directory);
   if (!lock) {
     if (lock.error().code != Code::not_found) return tl::unexpected(lock.error());
@@ -83,7 +85,10 @@ Result<void> EngineImpl::start() {
       [this, keeper = housekeeper_.get()] {
         fabric_->look_after();
         look_after_certificates();
-        for (const HostedLog* const each : logs_.all()) each->log.look_at_file();
+        for (const HostedLog* const each : logs_.all()) {
+          each->log.look_at_file();
+          if (each->log.file_deleted()) each->log.wake_sleeper();
+        }
         keep_marks(*keeper);
       },
       [this] { return paths_to_watch(); });
@@ -154,7 +159,7 @@ Result<void> EngineImpl::make_pollers() {
           suspect_after_us_of(options_, peer) * 1000;
     });
     pollers_.push_back(std::make_unique<Poller>(
-        poller, *fabric_,
+        poller, *fabric_, crew_,
         std::make_unique<BeatGate>(fabric_->heartbeats(), beats_arrived_, i, count)));
     pollers_.back()->report_suspicions_of(first_poller());
     housekeeper_->watch(pollers_.back()->events());
@@ -183,7 +188,8 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
   for (const std::string& log : logs_.names())
     paths.push_back(region_path(options_.directory, log));
   for (const PeerOptions& peer : near_part_of(options_).peers) {
-    if (peer.id != options_.replica) paths.push_back(peer.directory);
+    if (peer.id != options_.replica && fabric_->traits().shared_memory)
+      paths.push_back(peer.directory);
   }
   return paths;
 }
@@ -192,6 +198,10 @@ Result<void> EngineImpl::start_links() {
   LinksOptions options = links_options(options_);
   options.settings = [this](ReplicaId peer) { return settings_of(options_, logs_, peer); };
   feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_);
+  feeds_->feeder().hear_pollers([this] { return pollers_silent(); });
+  for (const auto& poller : pollers_)
+    poller->waiting_room().on_end_of_silence([this] { feeds_->feeder().on_news(); });
+  options.crew = &crew_;
   options.on_mirror = [this](std::unique_ptr<transport::OpenSocket> socket) {
     if (const auto taken = feeds_->feeder().take(std::move(socket)); !taken) report(taken.error());
   };
@@ -259,6 +269,7 @@ void EngineImpl::close() {
   if (peers_may_write_) {
     lock_.abandon();
   } else {
+    crew_.stop();  // else a flush may hang
     lock_.release();
   }
 }
@@ -275,6 +286,11 @@ Result<Log*> EngineImpl::open_log(std::string_view name) {
   const HostedLog* const hosted = logs_.find(name);
   if (hosted == nullptr) return no_such_log(name);
   return hosted->handle.get();
+}
+
+bool EngineImpl::pollers_silent() const {
+  return std::ranges::all_of(pollers_,
+                             [](const auto& poller) { return poller->waiting_room().silent(); });
 }
 
 uint32_t EngineImpl::poll() {

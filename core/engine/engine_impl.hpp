@@ -20,6 +20,7 @@
 #include "core/engine/state_courier.hpp"
 #include "core/links/certificate_keeper.hpp"
 #include "core/threads/placement.hpp"
+#include "core/threads/scheduling.hpp"
 
 namespace caisson::engine {
 
@@ -71,9 +72,9 @@ class EngineImpl {
   void set_client_acceptor(ClientAcceptor* acceptor) { router_->set_client_acceptor(acceptor); }
   // Ends `server` when the engine closes.
   void keep(std::unique_ptr<ClientAcceptor> server) { server_ = std::move(server); }
-  void on_links_thread(uint64_t after_ns, std::function<void()> job) {
-    links_->later(after_ns, std::move(job));
-  }
+  Crew& crew() { return crew_; }
+  // No poller will have news without calling the listeners of its waiting room.
+  bool pollers_silent() const;
   const std::vector<std::unique_ptr<Poller>>& pollers() const { return pollers_; }
   Poller& first_poller() const { return *pollers_.front(); }
   ReplicaSet suspected() const { return first_poller().suspected_by_node(); }
@@ -105,6 +106,7 @@ class EngineImpl {
   // Constant after start(). A part is destroyed before those above it.
   EngineOptions options_;  // with every default filled in
   NodeLock lock_;
+  Crew crew_{ask_for_prompt_turns};
   std::unique_ptr<Housekeeper> housekeeper_;
   std::unique_ptr<Topology> topology_;
   AdapterSite adapter_site_;

@@ -14,6 +14,7 @@
 #include "core/engine/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
+#include "core/engine/memory_limit.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/links/greeting.hpp"
 #include "core/replication/context.hpp"
@@ -62,6 +63,7 @@ void stretch_for_far_peers(replication::ReplicaOptions& replica, const EngineOpt
 void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOptions& options) {
   if (transport::traits_of(options.fabric).sockets) {
     replica.proves_reads = false;  // that takes a round trip for each entry
+    replica.touches_early = false;
     replica.reseal_ns = replica.retry_ns;
     replica.commit_idle_ns = 0;  // the fabric holds a commit cell back itself
   }
@@ -74,6 +76,8 @@ void suit_fabric_and_medium(replication::ReplicaOptions& replica, const EngineOp
     }
   }
   if (options.persistence == PersistenceMode::disk) {
+    replica.touches_early = false;
+    replica.disk_round_pause_ns *= stretch_of_scrubs(options);
     replica.cursor_persist_idle_ns = kDiskCursorNs;  // a cursor takes two flushes there
     replica.proves_reads = false;  // a poller that reads its peers' rings flushes nothing meanwhile
   }
@@ -127,8 +131,9 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
 Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
                                         const Archivist* archivist) {
   const uint32_t index = poller.options().index;
-  // A poller that waits for a hung disk falls silent in the end, so that the others go on. It
-  // stays live, because a restart would mend no disk.
+  const uint32_t place = poller.agenda() != nullptr ? poller.agenda()->free_place() : 0;
+  // A poller waits for a disk while it opens, closes or mends a log. If that hangs, it falls silent
+  // in the end, so that the others go on. It stays live, because a restart would mend no disk.
   const auto while_waiting = [this, index, &poller](uint64_t waited_ns) {
     if (poller.still_ns() != 0) poller.note_alive(poller.clock().now_ns());  // 0: during a scan
     if (waited_ns < options_.suspect_after_us * 1000) fabric_->beat_only(index);
@@ -136,16 +141,17 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
   const auto warn = [keeper = housekeeper_.get()](const auto& text) { keeper->say(true, text); };
   const bool on_disk = options_.persistence == PersistenceMode::disk;
   const auto flushes = on_disk ? std::make_shared<FlushTimer>() : nullptr;
-  auto backend =
-      on_disk ? open_disk_backend(options_, log, *fabric_, index,
-                                  {[&poller] { poller.hint(); }, while_waiting, flushes, warn})
-              : open_log_backend(options_, log, fabric_.get(), index);
+  auto backend = on_disk ? open_disk_backend(options_, log, *fabric_, index,
+                                             {[&poller, place] { poller.hint(place); },
+                                              while_waiting, flushes, warn, &crew_})
+                         : open_log_backend(options_, log, fabric_.get(), index);
   if (!backend) return tl::unexpected(backend.error());
   LogParts parts;
   parts.region = std::move(backend->region);
   parts.endpoint = std::move(backend->endpoint);
   parts.upkeep = std::move(backend->upkeep);
   parts.flushes = flushes;
+  parts.place = place;
   const LogIdentity identity{options_.cluster, log.id};
   parts.outbox = router_->outbox_for(log.id, poller);
   replication::ReplicaOptions replica = replica_options(options_, log, poller);
@@ -237,6 +243,7 @@ Result<void> EngineImpl::add_log(const LogOptions& log) {
   for (const HostedLog* const each : logs_.all()) with_it.logs.push_back(each->log.options());
   with_it.logs.push_back(log);
   if (auto checked = check(with_it); !checked) return checked;
+  if (auto fit = expect_rings_to_fit(with_it); !fit) return fit;
   return host(completed(std::move(with_it)).logs.back());
 }
 
@@ -257,7 +264,7 @@ Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& 
       say(true, warning);
   }
   return expect_archive_in_place(options_, log).and_then([&] {
-    return Archivist::open(options_, log, {send, say});
+    return Archivist::open(options_, log, {send, say, crew_});
   });
 }
 
@@ -282,15 +289,15 @@ Result<void> EngineImpl::host(const LogOptions& log) {
     made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
     made->handle.reset(new Log(&made->local, &made->at_leader));
     made->log.set_state_status([this, &of = made->log] { return courier_->status(of); });
-    poller.add(made->log);
-    poller.add(*made->exchange);
+    poller.add(made->log, *made->exchange);
     logs_.add(std::move(made));
     hosted = {};
   });
   if (hosted) note_archive(options_, log);
-  if (hosted && archivist != nullptr)
-    hosted =
-        archivist->start(logs_.find(log.id)->log.state(), [&poller] { poller.wake_sleeper(); });
+  if (hosted && archivist != nullptr) {
+    const LogImpl& added = logs_.find(log.id)->log;
+    hosted = archivist->start(added.state(), [&added] { added.wake_sleeper(); });
+  }
   return hosted.and_then([&] { return courier_->add(logs_.find(log.id)->log); });
 }
 
@@ -304,8 +311,7 @@ Result<void> EngineImpl::remove_log(std::string_view name) {
     const replication::ReplicaStatus now = log.replica().status();
     if (replication::owner(now.promised) == options_.replica && options_.peers.size() > 1) return;
     log.close(now_ns);
-    log.poller().remove(log);
-    log.poller().remove(*hosted->exchange);
+    log.poller().remove(log, *hosted->exchange);
     log.poller().waiting_room().wake_all();
   });
   if (!log.closed()) {

@@ -2,49 +2,29 @@
 // One connection between a mirror and its source, after its handshake. No call waits.
 #pragma once
 
-#include <poll.h>
-
-#include <memory>
-#include <optional>
-#include <vector>
-
 #include "core/feed/feed_format.hpp"
-#include "transport/open_socket.hpp"
+#include "transport/buffered_socket.hpp"
 
 namespace caisson::engine {
 
-class FeedSocket {
+class FeedSocket : public transport::BufferedSocket {
  public:
-  explicit FeedSocket(std::unique_ptr<transport::OpenSocket> socket);
-  ~FeedSocket();
-  FeedSocket(const FeedSocket&) = delete;
-  FeedSocket& operator=(const FeedSocket&) = delete;
+  // The ring is the queue. Only a source that reads no reports for minutes reaches the limit.
+  explicit FeedSocket(std::unique_ptr<transport::OpenSocket> socket)
+      : BufferedSocket(std::move(socket), {64 << 10, size_t{16} << 20}) {}
 
-  pollfd awaited(bool input) const;
-  // Why the connection has ended. Frames that came before may still be there.
-  const std::optional<Error>& ended() const { return ended_; }
-
-  void send(feed::Bytes frame);
-  void flush();
-  bool has_output() const { return !output_.empty(); }
-
-  bool read();  // true: bytes have arrived
+  void send(feed::Bytes frame) {
+    put(frame);
+    flush();
+  }
   // The first whole frame. It stays the first one until pop(), and is valid until read().
-  std::optional<feed::Frame> peek();
-  void pop(const feed::Frame& frame) { begin_ += frame.bytes(); }
-
- private:
-  std::span<std::byte> room_for(size_t bytes);
-  void end(const std::string& why);
-
-  const std::unique_ptr<transport::OpenSocket> socket_;
-  std::optional<Error> ended_;
-  std::string output_;  // the kernel has taken the first sent_ bytes
-  size_t sent_ = 0;
-  std::vector<std::byte> records_;  // received, and not decrypted
-  std::vector<std::byte> input_;    // [begin_, end_) is read, and not taken
-  size_t begin_ = 0;
-  size_t end_ = 0;
+  std::optional<feed::Frame> peek() {
+    const auto frame = feed::frame_at(input());
+    if (frame) return *frame;
+    if (frame.error().code != Code::not_yet) end(frame.error().message);
+    return std::nullopt;
+  }
+  void pop(const feed::Frame& frame) { consume(frame.bytes()); }
 };
 
 }  // namespace caisson::engine

@@ -17,8 +17,10 @@ namespace caisson::engine {
 namespace {
 
 constexpr uint64_t kFeedsMax = 1024;  // and at most a quarter of the limit on open files
-// A poller wakes no thread for its entries. The pauses between two looks grow with the silence.
-// After a small frame the pause is longer, because each look wakes a whole chain of mirrors.
+// The first commit after a pause wakes the feeder. Further entries gather until its next look. A
+// busy poller without sockets wakes no thread, so the pauses between two looks grow with the
+// silence. After a small frame the pause is longer, because each look wakes a whole chain of
+// mirrors.
 constexpr uint64_t kFeedLookMinNs = 1'000'000;
 constexpr uint64_t kFeedGatherNs = 10'000'000;
 constexpr size_t kSmallFrameBytes = size_t{32} << 10;
@@ -112,20 +114,26 @@ bool Feeder::serve(Fed& fed, uint64_t now_ns, uint64_t& due_ns) {
                     fed.socket.has_output() ? now_ns + 1000 * kFeedLookMinNs : fed.feed.due_ns());
   if (guest_ == nullptr && fed.feed.sends() && !fed.socket.has_output()) {
     const uint64_t least_ns = fed.gathers ? kFeedGatherNs : kFeedLookMinNs;
-    due_ns =
-        std::min(due_ns, now_ns + std::clamp((now_ns - sent_ns_) / 8, least_ns, kFeedLookMaxNs));
+    look_ns_ =
+        std::min(look_ns_, now_ns + std::clamp((now_ns - sent_ns_) / 8, least_ns, kFeedLookMaxNs));
   }
   return true;
 }
 
 void Feeder::run() {
-  while (!stop_) {
+  for (bool listened = false; !stop_;) {
     const uint64_t now_ns = monotonic_ns();
     uint64_t due_ns = UINT64_MAX;
     if (guest_ != nullptr) due_ns = guest_->turn(std::span(polled_).subspan(guests_from_), now_ns);
     admit(now_ns);
+    // After a commit of a log without mirrors, too, the next look comes by the clock.
+    const bool called = listens_.exchange(true) != listened;
+    const bool silent = silent_();
+    look_ns_ = UINT64_MAX;
     fed_.remove_if([&](Fed& fed) { return !serve(fed, now_ns, due_ns); });
-    sleep(due_ns);
+    listened = silent && !called && sent_ns_ != now_ns && look_ns_ != UINT64_MAX;
+    if (!listened) listens_.store(false);
+    sleep(listened ? due_ns : std::min(due_ns, look_ns_));
   }
   fed_.clear();
 }

@@ -25,18 +25,24 @@ class Feeder {
     virtual void await(std::vector<pollfd>& polled) = 0;
   };
 
-  // Without a guest, the feeder looks for new entries by itself, and has a thread only once the
+  // Without a guest, the feeder has a thread only once the
   // first mirror has come.
   explicit Feeder(feed::Feed::Find find, Guest* guest = nullptr);
   ~Feeder();
   Feeder(const Feeder&) = delete;
   Feeder& operator=(const Feeder&) = delete;
 
+  // Before start(). While `silent` is true, the next commit will call on_news().
+  void hear_pollers(std::function<bool()> silent) { silent_ = std::move(silent); }
+
   // ---- [any thread] ----
   Result<void> start();  // idempotent
   // Starts the thread, if it does not run yet.
   Result<void> take(std::unique_ptr<transport::OpenSocket> socket);
   void wake() const;
+  void on_news() {
+    if (listens_.load() && listens_.exchange(false)) wake();
+  }
   void stop();  // hangs up
 
  private:
@@ -56,6 +62,8 @@ class Feeder {
 
   const feed::Feed::Find find_;
   Guest* const guest_;
+  std::function<bool()> silent_ = [] { return false; };
+  std::atomic<bool> listens_{false};
   std::atomic<int> bell_{-1};  // an eventfd
   std::atomic<bool> stop_{false};
   std::atomic<bool> any_arrived_{false};
@@ -67,7 +75,8 @@ class Feeder {
   std::list<Fed> fed_;
   std::vector<pollfd> polled_;  // the bell, those of fed_, and then the guest's
   size_t guests_from_ = 0;
-  uint64_t sent_ns_ = 0;  // the last entries
+  uint64_t look_ns_ = UINT64_MAX;  // for new entries, unless a commit wakes this thread
+  uint64_t sent_ns_ = 0;           // the last entries
 };
 
 }  // namespace caisson::engine

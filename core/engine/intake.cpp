@@ -18,7 +18,10 @@ uint32_t Intake::serve(uint64_t now_ns) {
   for (size_t i = 0; i < active_.size(); ++i) {
     Lane& lane = *active_[i];
     work += drain(lane);
-    if (lane.deadline_passed(now_ns)) lane.expire(now_ns);
+    if (now_ns >= lane.next_deadline_ns()) {
+      lane.expire(now_ns);
+      news_ = true;
+    }
     if (lane.orphaned() && lane.drained()) retire(lane);
   }
   return work;
@@ -26,7 +29,8 @@ uint32_t Intake::serve(uint64_t now_ns) {
 
 uint32_t Intake::drain(Lane& lane) {
   uint32_t handled = 0;
-  for (uint64_t bytes = 0; handled < kDrainedPerTurn && bytes < kDrainedBytesPerTurn;) {
+  uint64_t bytes = 0;
+  while (handled < drained_max_ && bytes < kDrainedBytesPerTurn) {
     const LaneRecord* const record = lane.front();
     if (record == nullptr) break;
     const uint32_t count = submit_front(lane, *record);
@@ -39,6 +43,7 @@ uint32_t Intake::drain(Lane& lane) {
     for (const auto payload : std::span(payloads_).first(count)) bytes += payload.size();
   }
   if (handled != 0) lane.release();
+  if (bytes > lane.batch_ring_bytes_max() / 2) news_ = true;
   return handled;
 }
 
@@ -99,6 +104,7 @@ void Intake::refuse_front(Lane& lane, Code code) {
     // A name is refused for reasons of its own, which later entries do not share.
     lane.broken = has(record, LaneRecord::kNamed) ? Code::not_appended : code;
   }
+  news_ = true;
   lane.resolve(lane.front_ticket(), code, {}, {});
   lane.drop_front();
 }
@@ -145,6 +151,12 @@ void Intake::retire(Lane& lane) {
 
 bool Intake::calm() {
   return std::ranges::all_of(active_, [](Lane* lane) { return lane->front() == nullptr; });
+}
+
+uint64_t Intake::due_ns() const {
+  uint64_t due_ns = kNever;
+  for (const Lane* lane : active_) due_ns = std::min(due_ns, lane->next_deadline_ns());
+  return due_ns;
 }
 
 void Intake::close() {

@@ -199,7 +199,7 @@ class Lane {
   }
   // Resolves the appends of this lane that `outcome` stands for.
   void resolve(const replication::Resolution& outcome);
-  bool deadline_passed(uint64_t now_ns) const { return now_ns >= deadline_min_ns_; }
+  uint64_t next_deadline_ns() const { return deadline_min_ns_; }
   void expire(uint64_t now_ns);
   // Resolves all outstanding entries as `closed`, and takes no more.
   void close();

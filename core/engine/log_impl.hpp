@@ -12,12 +12,15 @@
 
 #include "caisson/caisson.hpp"
 #include "core/control/messages.hpp"
+#include "core/engine/agenda.hpp"
 #include "core/engine/engine_events.hpp"
 #include "core/engine/entry_source.hpp"
 #include "core/engine/fabrics/fabric.hpp"
+#include "core/engine/gathering.hpp"
 #include "core/engine/inline_run.hpp"
 #include "core/engine/intake.hpp"
 #include "core/engine/memory_mark.hpp"
+#include "core/engine/readable_log.hpp"
 #include "core/engine/reader_holds.hpp"
 #include "core/engine/reporter.hpp"
 #include "core/engine/seal_echoes.hpp"
@@ -46,6 +49,7 @@ struct LogParts {
   std::shared_ptr<Archivist> archivist;       // null: the log has neither an archive nor retention
   std::shared_ptr<const FlushTimer> flushes;  // null: the region is not on a disk
   std::shared_ptr<feed::Roster> mirrors = std::make_shared<feed::Roster>();
+  uint32_t place = 0;  // in the agenda of its poller
   // As read when the log was opened.
   Position committed_at_open;
   Offset committed_end_at_open;
@@ -57,7 +61,7 @@ struct LogParts {
   ReplicaSet configured_voters{};
 };
 
-class LogImpl {
+class LogImpl final : public ReadableLog {
  public:
   LogImpl(const LogOptions& options, Poller& poller, LogParts parts);
   LogImpl(const LogImpl&) = delete;
@@ -65,12 +69,12 @@ class LogImpl {
 
   // ---- [any thread] ----
   const std::string& name() const { return options_.name; }
-  const LogOptions& options() const { return options_; }
+  const LogOptions& options() const override { return options_; }
   const LogParts& parts() const { return parts_; }
   uint32_t entry_bytes_max() const { return options_.entry_bytes_max; }
   uint64_t ring_bytes() const { return options_.ring_bytes; }
   Poller& poller() const { return poller_; }
-  const log::LogState& state() const { return state_; }
+  const log::LogState& state() const override { return state_; }
   const pmem::Region& region() const { return *parts_.region; }
   // The memory is poisoned, so this log answers no reads (R44).
   bool poisoned() const { return parts_.region->poisoned(); }
@@ -100,14 +104,18 @@ class LogImpl {
   std::string status_json() const;
   const StageTimes& stage_times() const { return stages_.times(); }
 
-  // Readers get `trimmed` through here. With archives, the ring may begin later.
-  Position trimmed() const { return past_.trimmed(); }
-  EntrySource entries(Position from) const { return {state_, *parts_.region, from, &past_}; }
+  Position trimmed() const override { return past_.trimmed(); }
+  Term term() const override { return leadership().term; }
+  Code readable() const override { return closed() ? Code::closed : Code::ok; }
+  Term withdrawn_in() const override { return poisoned() ? published().promised : Term{}; }
+  EntrySource entries(Position from) const override {
+    return {state_, *parts_.region, from, &past_};
+  }
   Code read(Position position, std::vector<std::byte>& out, Token* token) const;
   Code wait_for(Position position, uint64_t timeout_ns) const;
   // ---- log_impl_past.cpp ----
-  Code committed_term(Position position, Term& out) const;  // as LogState's, also from the archive
-  Result<Position> position_at(int64_t wall_ns, bool ends_span = false) const;  // see log_past.hpp
+  std::string why_unreadable(Position position) const override;
+  Result<Position> position_at(int64_t wall_ns, bool ends_span) const override;
   Result<Position> position_at_and_wait(int64_t wall_ns) const;
   // ---- log_impl_reads.cpp ----
   Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
@@ -117,6 +125,7 @@ class LogImpl {
   void read_point(ReadPath path, uint64_t timeout_ns, OnReadPoint done);
   Result<Position> read_point_and_wait(ReadPath path, uint64_t timeout_ns);
   std::string why_unread(Code code) const;
+  void ask_for_end(uint64_t timeout_ns, const std::function<void(Position)>& done) override;
   // Waits until a leader is known. If that is this replica, waits until it serves.
   Code await_leader(uint64_t deadline_ns) const;
   // held: `holder` says which replica or reader needs the entries · again: a checkpoint was not
@@ -153,7 +162,9 @@ class LogImpl {
   Result<Orphans> orphans(OrphanPayloads payloads);
 
   // The readers of this replica, and the positions that they hold against a trim.
-  ReaderHolds& holds() { return holds_; }
+  ReaderHolds& holds() override { return holds_; }
+  ReaderHolds::Seat* hold_for_client(Position nothing_above, const std::string& name,
+                                     uint64_t expires_ns) override;
   const ReaderHolds& holds() const { return holds_; }
 
   // Opens a stream, or takes its apologies; `done` is called once, on the poller's thread (or
@@ -161,7 +172,10 @@ class LogImpl {
   using Opening = Openings::Opening;
   void open_stream(Opening opening);
   // On the poller's thread.
-  void attach_here(std::shared_ptr<Lane> lane) { intake_.attach(std::move(lane)); }
+  void attach_here(std::shared_ptr<Lane> lane) {
+    intake_.attach(std::move(lane));
+    call();
+  }
   // The producer has ended. Its submitted appends go on, and the lane ends when all are resolved.
   void detach(std::shared_ptr<Lane> lane);
   // Waits until `done()` is true: ok, timed_out or closed. With an inline poller it runs the engine
@@ -169,8 +183,13 @@ class LogImpl {
   enum class Wait : bool { interruptible, to_its_end };
   template <class Done>
   Code await(Done&& done, uint64_t deadline_ns, Wait wait = Wait::interruptible) const;
-  // For a thread that waits for entries by other means, after each look that has found none.
-  void expect_entries() const;
+  void expect_entries() const override;
+  // There is work for this log in memory: as Poller::hint() and Poller::wake_sleeper().
+  void hint();
+  void wake_sleeper() const;
+  // Only with an agenda: appends are in a lane, and may wait for others; see Gathering.
+  void note_pushed(int64_t entries, Durability level);
+  bool has_agenda() const { return agenda_ != nullptr; }
   // Gives the readers' holds to the replica now.
   Code push_holds_and_wait();
   // Control messages posted to the poller and not yet handed to the replica.
@@ -178,6 +197,12 @@ class LogImpl {
 
   // ---- Poller ----
   uint32_t turn(uint64_t now_ns);
+  // Asks for a turn, if not every turn of the poller is one.
+  void call() const {
+    if (agenda_ != nullptr) agenda_->call(parts_.place);
+  }
+  // After a turn without work: when the next one is due, unless there is news before.
+  uint64_t due_ns(uint64_t now_ns);
   // Lets speculative readers see the entries that this replica holds.
   void note_held() {
     if (state_.batch_tail() == held_) return;
@@ -203,6 +228,7 @@ class LogImpl {
   // False: not yet; see Upkeep::release().
   bool release() { return parts_.upkeep->release(); }
   replication::Replica& replica() const {
+    call();
     run_.end();
     return *replica_;
   }
@@ -234,6 +260,7 @@ class LogImpl {
   uint32_t answer_reads();
   Position push_holds(uint64_t now_ns);  // the lowest of them
   void retain(uint64_t now_ns);
+  void note_commit(Offset before, uint32_t outcomes, uint64_t now_ns);
   void look_after(uint64_t now_ns, uint32_t work);
   void publish_lead(uint64_t now_ns);
   void publish_now(uint64_t now_ns);
@@ -251,18 +278,23 @@ class LogImpl {
   // Use replica(), unless the inline run has ended, as in a turn, or does not matter.
   replication::Replica* const replica_;
   const log::LogState& state_;
+  Agenda* const agenda_;
+  const bool gathers_;
   std::function<monitoring::StateTransferStatus()> state_status_;
   LogPast past_;  // but for its trim point, which the poller moves
 
   // Used by the poller only.
   mutable InlineRun run_{*replica_};
   Openings openings_;
-  Intake intake_{*replica_, openings_};
+  Intake intake_{*replica_, openings_,
+                 agenda_ != nullptr ? Intake::kDrainedForSockets : Intake::kDrainedPerTurn};
   StageWatch stages_;  // but for its times, which all read
   SealEchoes seal_echoes_;
   std::vector<ReadingPoint> reading_;
   uint64_t read_tag_ = 0;
   uint64_t holds_ns_ = 0;
+  Position lowest_hold_{UINT64_MAX};
+  Position holds_committed_;                // at holds_ns_
   uint64_t retain_ns_ = 0;                  // when the retention may try its next trim
   std::optional<Position> retention_trim_;  // is under way
   uint64_t upkeep_due_ns_ = 0;              // kNever: no upkeep is due
@@ -280,6 +312,7 @@ class LogImpl {
 
   // Written by others, read by the poller.
   alignas(kCacheLineBytes) std::atomic<uint64_t> applied_wish_{0};
+  Gathering gathering_;
   ReaderHolds holds_;
 };
 

@@ -224,6 +224,13 @@ Code LogImpl::hand_over_and_wait(ReplicaId to, uint64_t timeout_ns) {
   }
 }
 
+ReaderHolds::Seat* LogImpl::hold_for_client(Position nothing_above, const std::string& name,
+                                            uint64_t expires_ns) {
+  ReaderHolds::Seat* const seat = holds_.take(nothing_above, "client " + name, expires_ns);
+  if (has_agenda()) wake_sleeper();
+  return seat;
+}
+
 void LogImpl::expect_entries() const {
   if (leading() == Term{}) poller_.await_entries();
 }
@@ -236,7 +243,7 @@ Code LogImpl::mark_applied(Position position) {
   while (wish < position.value &&
          !applied_wish_.compare_exchange_weak(wish, position.value, std::memory_order_relaxed)) {
   }
-  poller_.wake_sleeper();
+  wake_sleeper();
   return Code::ok;
 }
 

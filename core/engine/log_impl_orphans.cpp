@@ -43,6 +43,18 @@ Code LogImpl::discard_orphans(uint64_t record) {
     code = replica().discard_orphans(record);
     publish_now(now_ns);
   });
+  // A disk follows later.
+  for (Code written = Code::again; ran && code == Code::ok && written == Code::again;) {
+    const auto look = [&](uint64_t) {
+      call();
+      written = closed()                 ? Code::closed
+                : parts_.region->hangs() ? Code::timed_out
+                                         : parts_.region->superblock_state();
+    };
+    if (!poller_.call(look)) return Code::closed;
+    if (written != Code::again) return written;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
   return ran ? code : Code::closed;
 }
 

@@ -15,14 +15,19 @@ constexpr uint64_t kRetainPauseNs = 100'000'000;
 
 }  // namespace
 
-Code LogImpl::committed_term(Position position, Term& out) const {
-  Code code = state_.committed_term(position, out);
-  if (code != Code::trimmed) return code;
-  log::EntryView entry;
-  EntrySource source = entries(position);
-  code = position != Position{} ? source.peek(entry) : code;
-  if (code == Code::ok) out = entry.cursor.term;
-  return code;
+std::string LogImpl::why_unreadable(Position position) const {
+  if (closed()) return "this node is ending: read from another one";
+  if (poisoned()) {
+    return "this replica's region, or a page of it, is gone: read another one, and look at the "
+           "status of this one";
+  }
+  const Position ring_trimmed = state().trimmed();
+  if (position > ring_trimmed || options().archive.empty())
+    return "this replica's copy of the entry is corrupt: read another replica";
+  return formatted(
+      "its segment is corrupt or missing, and no replica that answers has it: start one that has "
+      "it, or read on from position {}",
+      parts().archivist->catalog().first_after(position).value_or(ring_trimmed + 1));
 }
 
 Result<Position> position_by_time(const log::LogState& state, const archive::Catalog& catalog,
@@ -56,7 +61,7 @@ Result<Position> LogImpl::position_at(int64_t wall_ns, bool ends_span) const {
 Result<Position> LogImpl::position_at_and_wait(int64_t wall_ns) const {
   Result<Position> found;
   const auto known = [&] {
-    found = position_at(wall_ns);
+    found = position_at(wall_ns, false);
     return found || found.error().code != Code::not_yet;
   };
   (void)await(known, poller_.clock().deadline_ns(kTimeWithinNs));

@@ -27,11 +27,17 @@ void LogImpl::read_point(ReadPath path, uint64_t timeout_ns, OnReadPoint done) {
   if (!posted) (*shared)({0, Code::closed, {}});
 }
 
+void LogImpl::ask_for_end(uint64_t timeout_ns, const std::function<void(Position)>& done) {
+  read_point(ReadPath::leader, timeout_ns, [done](const replication::ReadPoint& point) {
+    if (point.code == Code::ok) done(point.position);
+  });
+}
+
 uint32_t LogImpl::answer_reads() {
   std::array<replication::ReadPoint, 16> points;
   uint32_t total = 0;
   for (;;) {
-    const size_t count = replica().take_read_points(points);
+    const size_t count = replica_->take_read_points(points);
     for (size_t i = 0; i < count; ++i) {
       const auto found =
           std::find_if(reading_.begin(), reading_.end(),

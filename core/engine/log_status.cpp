@@ -205,6 +205,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
     status.recovered = {was.view, was.loss_from, Position{was.position.value - 1}};
   status.state_transfer = state_status_();
   status.persistence = caisson::name(parts_.region->persistence());
+  status.page_cache = parts_.region->cached_twice();
   status.persists_by = parts_.endpoint->persists_by();
   for (const auto& [what, often] : parts_.endpoint->counters()) status.fabric.emplace(what, often);
   status.poller = poller_.options().index;

@@ -29,6 +29,7 @@ void Openings::advance(uint64_t now_ns) {
     const auto done = std::move(opening.done);
     waiting_.erase(waiting_.begin() + static_cast<std::ptrdiff_t>(i));
     done(code, {});
+    waiting_room_.wake_all();
   }
 }
 
@@ -61,6 +62,12 @@ bool Openings::calm(bool leads) const {
   return std::ranges::all_of(waiting_, [&](const Opening& opening) {
     return !opening.taken && opening.await_leadership && !leads;
   });
+}
+
+uint64_t Openings::due_ns() const {
+  uint64_t due_ns = kNever;
+  for (const Opening& opening : waiting_) due_ns = std::min(due_ns, opening.deadline_ns);
+  return due_ns;
 }
 
 void Openings::close() {

@@ -45,6 +45,7 @@ class Openings {
   void resolve(const replication::Resolution& resolution, const Attach& attach);
   // A stream that waits for this replica to lead needs no turn before the next election.
   bool calm(bool leads) const;
+  uint64_t due_ns() const;  // the next deadline
   void close();
 
  private:

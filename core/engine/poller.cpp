@@ -61,22 +61,32 @@ void BeatGate::beat() {
   node_.beat();
 }
 
-Poller::Poller(const PollerOptions& options, Fabric& fabric,
+Poller::Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
                std::unique_ptr<transport::Heartbeats> heartbeats)
     : options_(options),
       fabric_(fabric),
       lender_(lends_turns(fabric, options)),
       thrifty_(lender_ && options.core < 0),
       sockets_(fabric.traits().sockets),
-      bell_(needs_bell(fabric, options) ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1),
+      bell_(needs_bell(fabric, options) && needs_own_thread()
+                ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)
+                : -1),
       clock_(Clock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
-      detection_interval_ns_(detection_interval_ns(options.detection)) {
-  fabric.keep_alive(options.index, [this] { heartbeats_->beat(); });
-  if (bell_ < 0) return;
-  mailbox_.parking_place().ring_instead(bell_);
+      detection_interval_ns_(detection_interval_ns(options.detection)),
+      crew_(crew) {
+  fabric.keep_alive(options.index, [this] {
+    crew_.hand_out();
+    heartbeats_->beat();
+  });
+  if (!needs_bell(fabric, options)) return;
   if (sockets_) waiting_room_.promise_calls();
+  if (needs_own_thread()) {
+    mailbox_.parking_place().ring_instead([bell = bell_] { (void)eventfd_write(bell, 1); });
+  } else {
+    join_crew();
+  }
 }
 
 Poller::~Poller() {
@@ -87,6 +97,13 @@ Poller::~Poller() {
 Result<void> Poller::start() {
   note_alive(clock_.now_ns());
   if (options_.runs_inline) return {};
+  if (task_) {
+    return crew_.start().map([this] {
+      has_thread_ = true;
+      started_.store(true, std::memory_order_release);
+      task_->ring();
+    });
+  }
   if (needs_bell(fabric_, options_) && bell_ < 0)
     return fail(Code::io, "a poller gets no descriptor: raise the limit on open files (ulimit -n)");
   try {
@@ -121,9 +138,23 @@ Result<void> Poller::start() {
   return {};
 }
 
+void Poller::add(LogImpl& log, EndpointExchange& exchange) {
+  logs_.push_back(&log);
+  if (sockets_) return agenda_.add(log.parts().place, log, exchange);
+  exchanges_.push_back(&exchange);
+}
+
+void Poller::remove(LogImpl& log, EndpointExchange& exchange) {
+  std::erase(logs_, &log);
+  std::erase(exchanges_, &exchange);
+  if (sockets_) agenda_.remove(log.parts().place);
+}
+
 void Poller::on_link(ReplicaId peer, bool up) {
   mailbox_.post_function([this, peer, up](uint64_t) {
     detector_.on_link(peer, up);
+    detect_at_ns_ = 0;
+    agenda_.call_all();
     // The peer may only be asleep. Once woken, it sends its heartbeat in time.
     if (!up) fabric_.postbox().wake(peer, transport::Postbox::News::urgent);
   });
@@ -134,6 +165,7 @@ uint32_t Poller::turn() {
     return 0;
   const uint64_t now_ns = look_at_clock();
   turned_ns_.store(now_ns, std::memory_order_relaxed);
+  if (sockets_) fabric_.gather(options_.index);
   uint32_t work = fabric_.serve(options_.index);
   // Heartbeats are read before the mail is handled, so that a question about a leader gets the
   // present state.
@@ -148,16 +180,17 @@ uint32_t Poller::turn() {
   if (gather) outgoing_.begin();
   if (direct) work += take_direct_messages(now_ns);
   if (mail) work += mailbox_.run(now_ns);
-  for (LogImpl* const log : logs_) work += log->turn(now_ns);
+  if (sockets_) {
+    work += agenda_.turn(now_ns);
+    fabric_.send(options_.index);
+  } else {
+    for (LogImpl* const log : logs_) work += log->turn(now_ns);
+    unannounced_writes_ |= work != 0;
+  }
   if (gather) outgoing_.end();
   if (mail) mail_round_.store(mail_round() + 1, std::memory_order_relaxed);
-  unannounced_writes_ |= work != 0;
   alerted_ |= mail || direct;
-  if (waiting_room_.calls()) {
-    bool news = mail;
-    for (LogImpl* const log : logs_) news |= log->take_news();
-    if (news) waiting_room_.wake_all();
-  }
+  if (sockets_ && (agenda_.plan(now_ns) || mail) && waiting_room_.calls()) waiting_room_.wake_all();
   if (guest_) [[unlikely]]
     guest_();
   return work;
@@ -166,7 +199,11 @@ uint32_t Poller::turn() {
 // Advances the own heartbeat, and reads the peers'. True if a suspicion has begun or ended.
 bool Poller::detect(uint64_t now_ns) {
   detect_at_ns_ = now_ns + detection_interval_ns_;
-  if (detector_.poll(now_ns) == 0) return false;
+  const bool changed = detector_.poll(now_ns) != 0;
+  if (sockets_ &&
+      (std::exchange(unreachable_, detector_.unreachable()) != detector_.unreachable() || changed))
+    agenda_.call_all();
+  if (!changed) return false;
   report_suspicions();
   return true;
 }
@@ -245,7 +282,8 @@ void Poller::stop() {
     return;
   }
   if (closed_) return;
-  // An inline poller, or one whose thread never started.
+  // An inline poller, a task, or a poller whose thread never started.
+  if (task_) task_->stop();
   closed_ = true;
   close_logs();
 }

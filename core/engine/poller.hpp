@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A poller owns its logs. It runs on a thread of its own, pinned if the placement says so, or
-// inline on the application's thread. Pollers share no data (R39). A thread that has borrowed a
-// poller's turn counts as the poller's thread meanwhile.
+// A poller owns its logs. It runs on a thread of its own, pinned if the placement says so, as a
+// task of the crew, or inline on the application's thread. Pollers share no data (R39). The thread
+// that has a poller's turn counts as the poller's thread meanwhile.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 
 #include "caisson/options.hpp"
 #include "core/control/failure_detector.hpp"
+#include "core/engine/agenda.hpp"
 #include "core/engine/direct_messages.hpp"
 #include "core/engine/endpoint_exchange.hpp"
 #include "core/engine/engine_events.hpp"
@@ -54,6 +55,7 @@ class BeatGate final : public transport::Heartbeats {
 };
 inline constexpr uint32_t kPollersMax = 63;
 class Poller;
+class RealTimeShare;
 
 struct PollerOptions {
   uint32_t index = 0;
@@ -86,7 +88,7 @@ class DirectMessageHandler {
 class Poller {
  public:
   // `heartbeats` are those of the fabric, as this poller may use them.
-  Poller(const PollerOptions& options, Fabric& fabric,
+  Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
          std::unique_ptr<transport::Heartbeats> heartbeats);
   ~Poller();  // stops
   Poller(const Poller&) = delete;
@@ -139,6 +141,11 @@ class Poller {
   void hint() {
     fence_for_bell();
     mailbox_.hint();
+  }
+  // The same for work of the log at this place of the agenda.
+  void hint(uint32_t place) {
+    if (sockets_) agenda_.ring(place);
+    hint();
   }
   // Does the same after each append, and has to be cheap. It leaves short naps alone, which end
   // before a system call would end them.
@@ -205,10 +212,10 @@ class Poller {
   // ---- Poller's thread ----
   uint32_t turn();
   // The poller drives each of these from add() until remove().
-  void add(LogImpl& log) { logs_.push_back(&log); }
-  void add(EndpointExchange& exchange) { exchanges_.push_back(&exchange); }
-  void remove(LogImpl& log) { std::erase(logs_, &log); }
-  void remove(EndpointExchange& exchange) { std::erase(exchanges_, &exchange); }
+  void add(LogImpl& log, EndpointExchange& exchange);
+  void add(EndpointExchange& of_node) { exchanges_.push_back(&of_node); }
+  void remove(LogImpl& log, EndpointExchange& exchange);
+  Agenda* agenda() { return sockets_ ? &agenda_ : nullptr; }  // null: each turn visits all logs
   // True if a call that has waited so long keeps its core. On a network every append waits, and
   // would otherwise make a system call.
   bool spins_for_peers(uint64_t idle_ns) const {
@@ -236,7 +243,7 @@ class Poller {
   class Idler;
   // A poller with a bell does not make other processors fence their stores when it sleeps.
   void fence_for_bell() const {
-    if (bell_ >= 0) full_fence();
+    if (sockets_ || bell_ >= 0) full_fence();
   }
   void run();
   void run_borrowed(LogImpl& log, bool settled) noexcept;
@@ -249,6 +256,13 @@ class Poller {
   void report_suspicions();
   void wake_peers(transport::Postbox::News news);
   void wake_followers();
+  // poller_sockets.cpp
+  bool needs_own_thread() const;
+  void join_crew();
+  uint64_t take_turns();  // returns the pause after them
+  uint64_t pause_ns();
+  void run_with_sockets(RealTimeShare& share);
+  void await_news(uint64_t ns);
 
   const PollerOptions options_;
   Fabric& fabric_;
@@ -296,6 +310,12 @@ class Poller {
   std::atomic<uint64_t> naps_{0};
   std::atomic<uint64_t> mail_round_{1};
   bool has_thread_ = false;  // constant after start()
+  Crew& crew_;
+  uint64_t worked_ns_ = 0;
+  ReplicaSet unreachable_;
+  Agenda agenda_;
+  std::atomic<bool> started_{false};
+  std::optional<Crew::Task> task_;
   std::thread thread_;
 };
 

@@ -6,7 +6,6 @@
 // thrifty: it sleeps meanwhile, and looks often only while a thread or a peer waits for it. On a
 // core of its own it stands by, and takes over as soon as the borrower stays away.
 #include <sched.h>
-#include <sys/eventfd.h>
 
 #include <algorithm>
 #include <bit>
@@ -36,9 +35,6 @@ constexpr uint64_t kStandByLookNs = 4'000;
 // It takes a turn of its own after this time, which moves the log's state between two cores.
 constexpr uint64_t kStandByMaxNs = 250'000;
 
-// After a sleep, the scrubber makes up for so many turns at most, because news may be waiting.
-constexpr uint32_t kScrubTurnsMax = 5;
-
 constexpr uint64_t kTurnsPerReport = 4096;
 
 }  // namespace
@@ -62,8 +58,6 @@ class Poller::Idler {
     uint64_t at_ns;
   };
 
-  void after_with_sockets(uint32_t work, uint64_t now_ns);
-  void await_news(uint64_t ns);
   void note(bool worked, uint64_t now_ns);
   bool stand_by(uint64_t now_ns);
   bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
@@ -91,7 +85,6 @@ class Poller::Idler {
                    .pinned = options_.core >= 0,
                    .alone = options_.alone,
                    .suspect_after_ns = options_.detection.suspect_after_ns,
-                   .sockets = poller_.sockets_,
                    .events = poller_.fabric_.traits().events};
   std::optional<Announcement> announced_;
   uint64_t worked_ns_ = 0;
@@ -102,7 +95,6 @@ class Poller::Idler {
 };
 
 void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
-  if (rules_.sockets) return after_with_sockets(work, now_ns);
   if (now_ns >= housekeeper_at_ns_) [[unlikely]] {
     housekeeper_at_ns_ = kNever;
     poller_.events_.wake_consumer();
@@ -127,33 +119,6 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
       const bool announced = undisturbed() && announced_->woken_by == pause.woken_by;
       rules_.wakeable = announced ? sleep(pause) : announce(pause.woken_by);
   }
-}
-
-// The sleep is announced before each turn, so a turn without work may be followed by it at once.
-void Poller::Idler::after_with_sockets(uint32_t work, uint64_t now_ns) {
-  if (work != 0) worked_ns_ = now_ns;
-  const Pause pause = work != 0 ? Pause{} : pause_for(rules_, state(now_ns));
-  if (pause.kind == Pause::Kind::yield) give_way();
-  if (pause.kind == Pause::Kind::sleep && own_.begin_sleep()) {
-    poller_.naps_.fetch_add(1, std::memory_order_relaxed);
-    if (pause.deep()) share_.pause();
-    await_news(pause.ns);
-    own_.end_sleep();
-    poller_.detect_at_ns_ = 0;
-    const auto turns_left_out =
-        static_cast<uint32_t>((poller_.look_at_clock() - now_ns) / kSleepMaxNs);
-    for (LogImpl* const log : poller_.logs_) {
-      if (pause.deep() && turns_left_out != 0)
-        log->replica().scrub(std::min(turns_left_out, kScrubTurnsMax), poller_.now_ns_);
-    }
-  }
-  if (!own_.sleep_announced()) own_.announce_sleep(WokenBy::any_news);
-}
-
-void Poller::Idler::await_news(uint64_t ns) {
-  eventfd_t rings = 0;
-  if (poller_.fabric_.await_news(options_.index, poller_.bell_, ns))
-    (void)eventfd_read(poller_.bell_, &rings);
 }
 
 // Notes who has needed this poller since the last turn.
@@ -200,7 +165,7 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
     now_ns = clock.now_ns();
     if (now_ns < look_ns) continue;
     if (now_ns >= until_ns || !(loan.borrowed() || loan.take_demand())) break;
-    if (rules_.idle != Idle::busy) give_way();  // other programs may share this core
+    give_way();  // other programs may share this core
     look_ns = clock.now_ns() + kStandByLookNs;
   }
   reclaim_turn();
@@ -212,8 +177,7 @@ IdleState Poller::Idler::state(uint64_t now_ns) {
   IdleState state;
   state.idle_ns = now_ns - worked_ns_;
   if (state.idle_ns >= kSleepAfterNs) {
-    state.calm =
-        (rules_.sockets || may_sleep(rules_)) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
+    state.calm = may_sleep(rules_) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
     // No peer can wake this poller to hear a heartbeat.
     if (rules_.events && poller_.detector_.hint_pending()) state.calm = false;
   } else if (!awaited(now_ns)) {
@@ -273,7 +237,7 @@ bool Poller::Idler::sleep_once(uint64_t ns, ReplicaId watched) {
   poller_.detect_at_ns_ = 0;  // the next turn has to see that death
   if (rules_.events) {
     lend_turn_during([&] {
-      if (own_.begin_sleep()) await_news(ns);
+      if (own_.begin_sleep()) poller_.await_news(ns);
       own_.interrupt_sleep();
     });
     return true;
@@ -346,6 +310,7 @@ void Poller::run() {
   end_waits_on_time();
   if (options_.priority == 0) prefer_short_turns();
   RealTimeShare share(options_.priority, throttling());
+  if (sockets_) run_with_sockets(share);
   Idler idler(*this, share);
   uint64_t turns = 0;
   while (!stop_.load(std::memory_order_relaxed)) {

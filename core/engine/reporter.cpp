@@ -47,6 +47,7 @@ Reporter::Changes Reporter::publish(uint64_t now_ns, bool appends_held_back) {
   const Changes changes{
       status.promised != last_status_.promised || status.leader != last_status_.leader,
       now_ns - followers_ns_ >= kPublicationNs};
+  stale_ = !changes.followers;
   if (changes.followers) publish_followers(status, appends_held_back, now_ns);
   report_changes(last_status_, status);
   last_status_ = status;

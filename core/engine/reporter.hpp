@@ -43,6 +43,10 @@ class Reporter {
     return (busy_turns_ != 0 && (work == 0 || busy_turns_ >= kTurnsPerPublication)) ||
            now_ns - published_ns_ >= kPublicationNs;
   }
+  // After a turn at `now_ns`: when another one has to publish what this one has left out.
+  uint64_t due_ns(uint64_t now_ns) const {
+    return followers_ns_ == now_ns && !stale_ ? UINT64_MAX : published_ns_ + kPublicationNs;
+  }
   struct Changes {
     bool new_term;   // the promise or the leader has changed
     bool followers;  // they were looked at, too
@@ -66,6 +70,7 @@ class Reporter {
 
   // Used by the poller only.
   uint32_t busy_turns_ = 0;
+  bool stale_ = false;  // the last publication has left the followers out
   Term led_;
   uint64_t published_ns_ = 0;
   uint64_t followers_ns_ = 0;

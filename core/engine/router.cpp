@@ -186,6 +186,7 @@ void Router::take_introduction(ReplicaId from, const std::string& frame) {
            std::vector<std::byte>(said->introduction.begin(), said->introduction.end())](uint64_t) {
         introductions_waiting_.fetch_sub(1, std::memory_order_relaxed);
         if (hosted != nullptr && hosted->log.closed()) return;
+        if (hosted != nullptr) hosted->log.call();
         Event event;
         event.kind = Event::Kind::stranger;
         event.replica = from;
@@ -193,6 +194,7 @@ void Router::take_introduction(ReplicaId from, const std::string& frame) {
         EndpointExchange& exchange = hosted != nullptr ? *hosted->exchange : *node_exchange_;
         if (exchange.hear(from, bytes, event.code) && event.code != Code::ok)
           poller.events().put(event);
+        if (hosted == nullptr && poller.agenda() != nullptr) exchange.tell(poller.now_ns());
       });
 }
 

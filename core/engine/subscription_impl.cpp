@@ -3,7 +3,6 @@
 
 #include "core/engine/log_impl_await.hpp"
 #include "core/engine/reader_hold_impl.hpp"
-#include "core/log/view_entry.hpp"
 
 namespace caisson::engine {
 
@@ -15,66 +14,29 @@ Result<std::unique_ptr<SubscriptionImpl>> SubscriptionImpl::open(LogImpl& log, P
   const auto seat = take_seat(log, from, options.name, expires_ns);
   if (!seat) return tl::unexpected(seat.error());
   std::unique_ptr<SubscriptionImpl> opened(new SubscriptionImpl(log, **seat, from, options));
-  if (opened->continuity_.check(log) != Code::set_back) return opened;
-  return fail(Code::set_back, "log '" + log.name() + "': " + why_set_back(options.seen));
-}
-
-// True for entries of the application, and for views if the subscription asks for them.
-bool SubscriptionImpl::shown(const log::EntryHeader& header, std::span<const std::byte> payload,
-                             bool committed) {
-  if (header.kind == static_cast<uint8_t>(log::Kind::data)) return true;
-  if (!options_.views || header.kind != static_cast<uint8_t>(log::Kind::view)) return false;
-  const auto membership = log::decode_view(payload);
-  if (!membership || log::names_regions(header, *membership)) return false;
-  members_ = members_of(*membership, Position{header.position}, committed);
-  return true;
-}
-
-void SubscriptionImpl::hand_out(const log::EntryHeader& header, std::span<const std::byte> payload,
-                                bool committed, Entry& out) const {
-  out.position = Position{header.position};
-  out.term = Term{header.term};
-  out.identity = {header.client, header.incarnation, header.sequence};
-  out.payload = payload;
-  out.members = header.kind == static_cast<uint8_t>(log::Kind::data) ? nullptr : &members_;
-  out.committed = committed;
+  return opened->expect_continuity().map([&] { return std::move(opened); });
 }
 
 Code SubscriptionImpl::next(Entry& out) {
   if (log_.closed()) [[unlikely]]
     return Code::closed;
-  if (leased_ && !hold_.renew(log_.poller().clock().deadline_ns(options_.hold_ttl_ns)))
-    return Code::trimmed;
-  if (const Code code = continuity_.check(log_); code != Code::ok) [[unlikely]]
+  if (const Code code = may_go_on(); code != Code::ok) [[unlikely]]
     return code;
   if (options_.speculative && !speculative_) [[unlikely]]
     speculate_once_in_ring();
-  if (speculative_) return next_speculative(out);
-  for (;;) {
-    // The entry that was handed out last is released only now.
-    hold_.move(source_.passed());
-    log::EntryView view;
-    if (const Code code = source_.peek(view); code != Code::ok) return code;
-    source_.pass(view);
-    seen_ = {view.cursor.term, view.cursor.position};
-    if (!shown(view.header, view.payload, true)) [[unlikely]]
-      continue;
-    // The hold stays below this entry until the next call.
-    hand_out(view.header, view.payload, true, out);
-    return Code::ok;
-  }
+  return speculative_ ? next_speculative(out) : next_committed(out);
 }
 
 // The entries of an archive are committed, so a speculative subscription reads them as any other.
 void SubscriptionImpl::speculate_once_in_ring() {
   const auto in_ring = [&] { return source_.passed() >= log_.state().trimmed(); };
   if (!in_ring()) return;
-  hold_.move(source_.passed());
-  hold_.keep_in_ring(true);
+  hold_->move(source_.passed());
+  hold_->keep_in_ring(true);
   if (log_.push_holds_and_wait() == Code::ok && in_ring()) {
     speculative_.emplace(log_, source_.passed());
   } else {
-    hold_.keep_in_ring(false);
+    hold_->keep_in_ring(false);
   }
 }
 
@@ -82,7 +44,7 @@ Code SubscriptionImpl::next_speculative(Entry& out) {
   for (;;) {
     SpeculativeReader::Fetched entry{};
     const Code code = speculative_->next(entry, out.position);
-    hold_.move(speculative_->certain());
+    hold_->move(speculative_->certain());
     if (log_.poisoned()) [[unlikely]]
       return Code::damaged;
     if (code != Code::ok) return code;

@@ -34,9 +34,8 @@ Code Copies::judge() {
   const bool is_new = passed_.position == Position{};
   if (is_new && source_.trimmed() != Position{}) return Code::trimmed;
   const log::Cursor newest = newest_of(state);
-  // Terms never fall within one history.
   if (passed_.position > newest.position)
-    return newest.term > passed_.term ? Code::set_back : Code::not_yet;
+    return passed_by(passed_.term, newest) ? Code::set_back : Code::not_yet;
   log::Cursor own;
   const Code code = state.committed_cursor(passed_.position, own);
   if (code == Code::ok) return own == passed_ ? Code::ok : Code::set_back;

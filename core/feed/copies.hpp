@@ -10,6 +10,8 @@ namespace caisson::feed {
 
 // The last committed entry.
 log::Cursor newest_of(const log::LogState& state);
+// True if no entry of `term` can follow `newest`, because terms never fall within one history.
+inline bool passed_by(Term term, const log::Cursor& newest) { return newest.term > term; }
 
 class Copies {
  public:

@@ -52,9 +52,6 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void handshake(Side side, std::function<void(Result<void>)> done,
                  uint64_t records_per_key = TlsSession::kRecordsPerKey);
   Result<Identity> proven() { return proven_identity(tls_->native()); }
-  bool still_accepted_by(asio::ssl::context& context) {
-    return still_accepts_client(context, tls_->native());
-  }
   // After the handshake. Nothing without TLS.
   std::optional<LinkKey> key() { return tls_ ? derive_key(tls_->native()) : std::nullopt; }
 

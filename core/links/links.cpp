@@ -187,10 +187,8 @@ void Links::Impl::close_all() {
   for (auto& input : inputs_) {
     if (input) std::exchange(input, nullptr)->stop();
   }
-  while (!sessions_.empty()) {
-    const auto session = *sessions_.begin();
-    session->end(Error{Code::closed, "this node stops"});
-  }
+  while (!sessions_.empty()) forget(std::shared_ptr(*sessions_.begin()));
+  own_crew_.stop();
   std::array<std::shared_ptr<PeerLink>, kReplicaIdMax + 1> links;
   {
     const std::lock_guard lock(mutex_);
@@ -201,6 +199,12 @@ void Links::Impl::close_all() {
   }
   work_.reset();
   io.stop();
+}
+
+void Links::Impl::later(uint64_t after_ns, std::function<void()> job) const {
+  if (after_ns == 0) return asio::post(io, std::move(job));
+  const auto timer = std::make_shared<asio::steady_timer>(io, std::chrono::nanoseconds(after_ns));
+  timer->async_wait([timer, job = std::move(job)](const asio::error_code&) { job(); });
 }
 
 // ---- Peers -------------------------------------------------------------------------------------
@@ -292,17 +296,21 @@ void Links::Impl::add(const std::shared_ptr<ClientSession>& session) {
   const uint64_t spares = seated_[static_cast<size_t>(Seat::spare)].load();
   if (spares == 0 || clients().connected + spares <= options.clients_max) return;
   const auto spare = *std::ranges::find(sessions_, Seat::spare, &ClientSession::seat);
-  spare->end({Code::closed, "a new connection has taken the place of this unused one"});
+  reseat(*spare, Seat::none);
+  spare->close_because("a new connection has taken the place of this unused one");
 }
 
 void Links::Impl::reseat(ClientSession& session, Seat seat) {
+  if (session.seat() == Seat::none) return;
   --seated_[static_cast<size_t>(session.seat())];
   session.set_seat(seat);
   ++seated_[static_cast<size_t>(seat)];
 }
 
 void Links::Impl::forget(const std::shared_ptr<ClientSession>& session) {
-  seated_[static_cast<size_t>(session->seat())] -= sessions_.erase(session);
+  reseat(*session, Seat::none);
+  session->stop();
+  sessions_.erase(session);
 }
 
 monitoring::ClientsStatus Links::Impl::clients() const {
@@ -469,10 +477,7 @@ std::optional<CertificateEnds> Links::certificate_ends() const {
   return context ? engine::certificate_ends(context->native_handle()) : std::nullopt;
 }
 void Links::later(uint64_t after_ns, std::function<void()> job) {
-  if (after_ns == 0) return asio::post(impl_->io, std::move(job));
-  const auto timer =
-      std::make_shared<asio::steady_timer>(impl_->io, std::chrono::nanoseconds(after_ns));
-  timer->async_wait([timer, job = std::move(job)](const asio::error_code&) { job(); });
+  impl_->later(after_ns, std::move(job));
 }
 uint16_t Links::port() const { return impl_->port; }
 void Links::stop() { impl_->stop(); }

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "base/crew.hpp"
 #include "caisson/options.hpp"
 #include "caisson/status.hpp"
 #include "core/links/certs.hpp"
@@ -63,6 +64,7 @@ struct LinksOptions {
   // Not empty: these are the links of the mirror with this name, which has no `self` and no peers.
   std::string mirror{};
   bool listens = true;
+  Crew* crew = nullptr;  // serves the clients after their handshakes; null: one of the links' own
   // Takes the connection of a mirror that wants to copy. Called on the links thread. Null: refused.
   std::function<void(std::unique_ptr<transport::OpenSocket>)> on_mirror{};
   // Those that this node has to share with `peer`. Called on the links thread.
@@ -92,11 +94,12 @@ class ClientChannel {
   virtual void close() = 0;
 };
 
-// Receives the events of a client's connection. Called on the links thread; must not block.
+// Receives the events of a client's connection. Called by one thread of the crew at a time; must
+// not block.
 class ClientHandler {
  public:
   virtual ~ClientHandler() = default;
-  virtual void on_frame(std::string frame) = 0;
+  virtual void on_frame(std::string_view frame) = 0;
   virtual void on_slow_frame() {}                // every 100 ms in which bytes of one frame arrive
   virtual void on_drained() {}                   // the queue fell below half after an `again`
   virtual void on_closed(const Error& why) = 0;  // the last call

@@ -17,6 +17,7 @@
 #include <thread>
 
 #include "base/chance.hpp"
+#include "core/links/client_session.hpp"
 #include "core/links/frame_stream.hpp"
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
@@ -25,11 +26,6 @@
 #include "core/links/twins.hpp"
 
 namespace caisson::engine {
-
-// The limit against which the connection of a client counts. An ordinary connection that has sent
-// nothing in its first second is a spare, which its client keeps for a failover. Spares use the
-// ordinary seats that are free, and lose them to new connections.
-enum class Seat : uint8_t { ordinary, of_command, of_node, spare };
 
 // The sending half of the link to one peer. It is dialled again and again until it is up.
 class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<PeerLink> {
@@ -125,72 +121,6 @@ class PeerInput : public FrameStream::Owner {
   enum class State : uint8_t { awaits_settings, admitted, refused } state_ = State::awaits_settings;
 };
 
-class ClientSession;
-
-// The owner of a ClientHandler holds this channel. It outlives the session, and even the Links.
-class ClientChannelImpl : public ClientChannel {
- public:
-  ClientChannelImpl(asio::io_context& io, size_t queue_bytes_max, bool of_node)
-      : of_node_(of_node),
-        queue_(std::make_shared<FrameQueue>(queue_bytes_max, FrameQueue::Overflow::refuse)),
-        io_(&io) {}
-
-  Code send(std::string frame) override;
-  bool of_node() const override { return of_node_; }
-  size_t queued_bytes() const override { return queue_->bytes(); }
-  void pause_reading(bool paused) override;
-  void close() override;
-
-  const std::shared_ptr<FrameQueue>& queue() const { return queue_; }
-  void attach(std::weak_ptr<ClientSession> session);
-  void detach();  // closed from now on
-
- private:
-  // Runs `work` on the links thread with the session, if there still is one.
-  template <class Work>
-  void post(Work work);
-
-  const bool of_node_;
-  const std::shared_ptr<FrameQueue> queue_;
-  std::mutex mutex_;
-  // Guarded by mutex_.
-  asio::io_context* io_;  // null once detached
-  std::weak_ptr<ClientSession> session_;
-};
-
-class ClientSession : public FrameStream::Owner,
-                      public std::enable_shared_from_this<ClientSession> {
- public:
-  ClientSession(Links::Impl& links, std::string name, Seat seat,
-                std::shared_ptr<FrameStream> stream, std::shared_ptr<ClientChannelImpl> channel);
-  void start(std::shared_ptr<ClientHandler> handler);
-  Seat seat() const { return seat_; }
-  void set_seat(Seat seat) { seat_ = seat; }
-  void pump() { stream_->pump(); }
-  void pause(bool by_owner);
-  void pause_until_drained();
-  void end(const Error& why);
-
- private:
-  void on_stream_bytes() override;
-  void on_stream_frame(std::string frame) override;
-  void on_stream_drained() override;
-  void on_stream_closed(const Error& why) override;
-
-  Links::Impl& links_;
-  const std::string name_;
-  Seat seat_;
-  asio::steady_timer unused_;  // runs until the connection counts as a spare
-  bool used_ = false;
-  std::shared_ptr<FrameStream> stream_;
-  const std::shared_ptr<ClientChannelImpl> channel_;
-  std::shared_ptr<ClientHandler> handler_;
-  bool paused_by_owner_ = false;
-  bool paused_by_queue_ = false;
-  bool within_frame_ = false;  // bytes have arrived since the last whole frame
-  uint64_t slow_at_ns_ = 0;    // when that frame counts as slow; 0: not measured yet
-};
-
 class Links::Impl {
  public:
   Impl(const LinksOptions& given, LinksHandler& told) : options(given), handler(told) {}
@@ -200,6 +130,8 @@ class Links::Impl {
   void set_peer(const LinkPeer& peer);
   Result<void> load_certificates(bool acceptable);
 
+  void later(uint64_t after_ns, std::function<void()> job) const;
+  Crew& crew() { return options.crew != nullptr ? *options.crew : own_crew_; }
   TlsContext tls() const;  // any thread
   Identity self() const {
     return options.mirror.empty() ? Identity::of_node(options.cluster, options.self)
@@ -239,13 +171,14 @@ class Links::Impl {
   void close_all();
   void sum_up_refusals();
 
+  Crew own_crew_;
   asio::executor_work_guard<asio::io_context::executor_type> work_{io.get_executor()};
   asio::ip::tcp::acceptor acceptor_{io};
   asio::steady_timer accept_pause_{io};
   bool told_of_files_ = false;  // a lack of descriptors was reported since the last connection
   std::deque<std::shared_ptr<Incoming>> incoming_;
   std::set<std::shared_ptr<ClientSession>> sessions_;
-  std::array<std::atomic<uint64_t>, 4> seated_{};  // by Seat
+  std::array<std::atomic<uint64_t>, 5> seated_{};  // by Seat
   std::atomic<uint64_t> clients_refused_{0};
   Refusals refusals_;
   asio::steady_timer refusals_timer_{io};

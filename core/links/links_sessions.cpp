@@ -5,7 +5,6 @@
 #include <span>
 #include <utility>
 
-#include "base/clock.hpp"
 #include "base/text.hpp"
 #include "core/links/links_impl.hpp"
 
@@ -25,9 +24,6 @@ constexpr size_t kFramesKeptOverReconnect = 16;
 // the usual time, while at least kCrowd of them have not greeted.
 constexpr int kGreetingPeriodsInACrowd = 12;
 constexpr size_t kCrowd = 16;
-
-constexpr uint64_t kSlowFrameNs = 100'000'000;
-constexpr std::chrono::seconds kSpareAfter{1};  // see Seat
 
 }  // namespace
 
@@ -329,18 +325,15 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
 // True: a session has taken over the stream.
 bool Incoming::take_client(const std::string& name, bool of_node, Seat seat,
                            const Welcome& welcome) {
-  const auto channel = std::make_shared<ClientChannelImpl>(
-      links_.io, links_.options.client_queue_bytes_max, of_node);
-  const auto session = std::make_shared<ClientSession>(links_, name, seat, stream_, channel);
-  channel->attach(session);
-  channel->queue()->push(encode(welcome));
-  auto handler = links_.handler.on_client(name, channel);
+  if (!links_.crew().start()) return false;
+  const auto session = std::make_shared<ClientSession>(links_, name, seat, of_node);
+  (void)session->send(encode(welcome));  // its queue is empty
+  auto handler = links_.handler.on_client(name, session);
   if (!handler) {
-    channel->detach();
+    session->stop();
     return false;
   }
-  session->start(std::move(handler));
-  stream_.reset();
+  session->start(std::move(handler), std::exchange(stream_, nullptr)->release());
   return true;
 }
 
@@ -392,129 +385,5 @@ void PeerInput::take_settings(const std::string& frame) {
 }
 
 void PeerInput::on_stream_closed(const Error&) { links_.on_peer_lost(this, peer_); }
-
-// ---- Clients -----------------------------------------------------------------------------------
-
-template <class Work>
-void ClientChannelImpl::post(Work work) {
-  const std::lock_guard lock(mutex_);
-  if (io_ == nullptr) return;
-  asio::post(*io_, [session = session_, work] {
-    if (const auto alive = session.lock()) work(*alive);
-  });
-}
-
-Code ClientChannelImpl::send(std::string frame) {
-  if (frame.size() > kFrameBytesMax) return Code::too_large;
-  switch (queue_->push(std::move(frame))) {
-    case FrameQueue::Push::queued: return Code::ok;
-    case FrameQueue::Push::closed: return Code::closed;
-    case FrameQueue::Push::full:
-      post([](ClientSession& session) { session.pause_until_drained(); });
-      return Code::again;
-    case FrameQueue::Push::queued_wake: break;
-  }
-  std::unique_lock lock(mutex_);
-  const auto here =
-      io_ != nullptr && io_->get_executor().running_in_this_thread() ? session_.lock() : nullptr;
-  lock.unlock();
-  if (here) {
-    here->pump();
-  } else {
-    post([](ClientSession& session) { session.pump(); });
-  }
-  return Code::ok;
-}
-
-void ClientChannelImpl::pause_reading(bool paused) {
-  post([paused](ClientSession& session) { session.pause(paused); });
-}
-
-void ClientChannelImpl::close() {
-  post([](ClientSession& session) { session.end(Error{Code::closed, "closed by this node"}); });
-}
-
-void ClientChannelImpl::attach(std::weak_ptr<ClientSession> session) {
-  const std::lock_guard lock(mutex_);
-  session_ = std::move(session);
-}
-
-void ClientChannelImpl::detach() {
-  queue_->close();
-  const std::lock_guard lock(mutex_);
-  io_ = nullptr;
-}
-
-ClientSession::ClientSession(Links::Impl& links, std::string name, Seat seat,
-                             std::shared_ptr<FrameStream> stream,
-                             std::shared_ptr<ClientChannelImpl> channel)
-    : links_(links),
-      name_(std::move(name)),
-      seat_(seat),
-      unused_(links.io),
-      stream_(std::move(stream)),
-      channel_(std::move(channel)) {}
-
-void ClientSession::start(std::shared_ptr<ClientHandler> handler) {
-  handler_ = std::move(handler);
-  links_.add(shared_from_this());
-  if (seat_ == Seat::ordinary) {
-    unused_.expires_after(kSpareAfter);
-    unused_.async_wait([weak = weak_from_this()](const asio::error_code&) {
-      const auto self = weak.lock();
-      if (self && self->handler_ && !self->used_) self->links_.reseat(*self, Seat::spare);
-    });
-  }
-  stream_->open(shared_from_this(), channel_->queue(), kFrameBytesMax);
-  stream_->pump();
-}
-
-void ClientSession::pause(bool by_owner) {
-  paused_by_owner_ = by_owner;
-  stream_->pause_reading(paused_by_owner_ || paused_by_queue_);
-}
-
-void ClientSession::pause_until_drained() {
-  if (!channel_->queue()->waits_for_drain()) return;  // it drained while this was on its way
-  paused_by_queue_ = true;
-  stream_->pause_reading(true);
-}
-
-void ClientSession::on_stream_bytes() {
-  if (!std::exchange(within_frame_, true)) return;
-  const uint64_t now_ns = monotonic_ns();
-  if (slow_at_ns_ != 0 && now_ns < slow_at_ns_) return;
-  if (std::exchange(slow_at_ns_, now_ns + kSlowFrameNs) != 0) handler_->on_slow_frame();
-}
-
-void ClientSession::on_stream_frame(std::string frame) {
-  within_frame_ = false;
-  slow_at_ns_ = 0;
-  if (!std::exchange(used_, true) && seat_ == Seat::spare) {
-    // The use of a spare stands for a new connection, and its handshake may be months old.
-    if (stream_->tls() && !stream_->still_accepted_by(*links_.tls()))
-      return end({Code::denied, "its certificate is no longer accepted"});
-    links_.reseat(*this, Seat::ordinary);
-  }
-  handler_->on_frame(std::move(frame));
-}
-
-void ClientSession::on_stream_drained() {
-  paused_by_queue_ = false;
-  handler_->on_drained();
-  stream_->pause_reading(paused_by_owner_ || paused_by_queue_);
-}
-
-void ClientSession::on_stream_closed(const Error& why) { end(why); }
-
-void ClientSession::end(const Error& why) {
-  if (!handler_) return;
-  const auto self = shared_from_this();
-  const auto handler = std::exchange(handler_, nullptr);
-  channel_->detach();
-  stream_->close();
-  links_.forget(self);
-  handler->on_closed(Error{why.code, "client " + name_ + ": " + why.message});
-}
 
 }  // namespace caisson::engine

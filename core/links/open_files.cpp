@@ -17,7 +17,7 @@ namespace caisson::engine {
 uint64_t open_files_needed(const EngineOptions& options) {
   // Standard streams, the directory's lock, heartbeat and post, the port, and descriptors that wait
   // for events.
-  constexpr uint64_t kOfNode = 10;
+  constexpr uint64_t kOfNode = 13;
   // With sockets, the heartbeats and one poller have a connection each.
   const uint64_t links_of_peer = transport::traits_of(options.fabric).sockets ? 4 : 2;
   const uint64_t replicas = options.peers.size();

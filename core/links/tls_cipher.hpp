@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A TLS session after its handshake, as a fabric uses it on a poller.
+// A TLS session after its handshake, as a BufferedSocket uses it.
 #pragma once
 
 #include <memory>
@@ -17,6 +17,7 @@ class TlsCipher final : public transport::Cipher {
   bool decrypt(std::span<const std::byte> received, std::span<std::byte>& plain,
                std::string& output) override;
   void end(std::string& output) override;
+  SSL* native() const { return session_->native(); }
 
  private:
   const std::unique_ptr<TlsSession> session_;

@@ -6,6 +6,7 @@
 #include "caisson/caisson.hpp"
 #include "core/config/client_config.hpp"
 #include "core/config/mirror_config.hpp"
+#include "core/mirror/mirror_session.hpp"
 
 namespace caisson::engine {
 
@@ -22,7 +23,7 @@ constexpr uint64_t kMirrorHangsAfterNs = 10 * kMirrorTurnEveryNs;
 MirrorImpl::MirrorImpl(MirrorOptions options)
     : options_(std::move(options)),
       adapter_(options_.verbs),
-      server_(logs_, [this] { return status(); }),
+      server_(std::make_shared<Server>(Server::Host{crew_})),
       feeder_([this](uint64_t log) { return source(log); }, this) {}
 
 Result<std::unique_ptr<MirrorImpl>> MirrorImpl::open(const MirrorOptions& options) {
@@ -49,7 +50,7 @@ Result<void> MirrorImpl::start() {
   };
   for (const LogOptions& log : node.logs) {
     auto opened =
-        MirroredLog::open(log, {options_, adapter_, dial, [this] { feeder_.wake(); }, say});
+        MirroredLog::open(log, {options_, adapter_, dial, [this] { feeder_.wake(); }, say, crew_});
     if (!opened) return tl::unexpected(opened.error());
     logs_.push_back(std::move(*opened));
   }
@@ -69,6 +70,7 @@ Result<void> MirrorImpl::start() {
 Result<void> MirrorImpl::start_links(const EngineOptions& node) {
   LinksOptions links = links_options(node);
   links.self = {};
+  links.crew = &crew_;
   links.mirror = options_.name;
   links.listens = options_.listen_port != 0;
   // The feeder must not run before this mirror is whole. Early callers try again.
@@ -79,13 +81,20 @@ Result<void> MirrorImpl::start_links(const EngineOptions& node) {
   return Links::start(links, *this).map([&](auto started) { links_ = std::move(started); });
 }
 
+std::shared_ptr<ClientHandler> MirrorImpl::on_client(const std::string& name,
+                                                     std::shared_ptr<ClientChannel> channel) {
+  return server_->add(std::make_shared<MirrorSession>(
+      *this, server_, std::make_shared<Caller>(name, std::move(channel))));
+}
+
 void MirrorImpl::close() {
   const std::lock_guard lock(closing_);
   if (closed_.exchange(true)) return;
   feeder_.stop();
-  server_.stop();
+  server_->stop();
   if (links_ != nullptr) links_->stop();
   for (const auto& log : logs_) log->close();
+  crew_.stop();
   housekeeper_.reset();
 }
 
@@ -104,7 +113,7 @@ uint64_t MirrorImpl::turn(std::span<const pollfd> polled, uint64_t now_ns) {
     const MirroredLog::Turn done = log->turn(polled.first(count), now_ns);
     polled = polled.subspan(count);
     due_ns = std::min(due_ns, done.due_ns);
-    if (done.news) server_.ring();
+    if (done.news) server_->on_news();
   }
   return due_ns;
 }

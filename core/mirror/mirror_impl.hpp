@@ -5,7 +5,8 @@
 #include "core/engine/engine_housekeeper.hpp"
 #include "core/engine/feeder.hpp"
 #include "core/links/certificate_keeper.hpp"
-#include "core/mirror/mirror_server.hpp"
+#include "core/mirror/mirrored_log.hpp"
+#include "core/server/server.hpp"
 #include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
@@ -21,6 +22,7 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
 
   bool inherited() const { return process_.inherited(); }
   Result<MirroredLog*> log(std::string_view name) const;
+  const std::vector<std::unique_ptr<MirroredLog>>& logs() const { return logs_; }
   Code wait_ready(uint64_t timeout_ns) const;
   monitoring::MirrorStatus status() const;
   // Says for how long its thread has hung; empty: it is live.
@@ -38,9 +40,7 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   void on_frame(ReplicaId /*from*/, std::string /*frame*/) override {}  // a mirror has no peers
   void on_link(ReplicaId /*peer*/, bool /*up*/) override {}
   std::shared_ptr<ClientHandler> on_client(const std::string& name,
-                                           std::shared_ptr<ClientChannel> channel) override {
-    return server_.on_client(name, std::move(channel));
-  }
+                                           std::shared_ptr<ClientChannel> channel) override;
   void on_problem(const Error& error) override { housekeeper_->problem(error); }
 
   // Constant after start(). A part is destroyed before those above it.
@@ -48,8 +48,9 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   ProcessMark process_;
   std::unique_ptr<Housekeeper> housekeeper_;
   FeedAdapter adapter_;
-  MirrorServer::Logs logs_;
-  MirrorServer server_;
+  Crew crew_;
+  std::vector<std::unique_ptr<MirroredLog>> logs_;
+  const std::shared_ptr<Server> server_;
   Feeder feeder_;
   std::unique_ptr<CertificateKeeper> certificates_;
   std::unique_ptr<Links> links_;

@@ -13,7 +13,8 @@ Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
   auto ring = MemoryRing::make(log.ring_bytes);
   if (!ring) return fail(ring.error().code, "log '" + log.name + "': " + ring.error().message);
   const auto to_no_peer = [](ReplicaId, const std::string&) { return false; };
-  auto archivist = Archivist::open(as_node(with.mirror), log, {to_no_peer, with.say}, true);
+  auto archivist =
+      Archivist::open(as_node(with.mirror), log, {to_no_peer, with.say, with.crew}, true);
   if (!archivist) return tl::unexpected(archivist.error());
   auto opened = std::make_unique<MirroredLog>(log, with, std::move(*ring), std::move(*archivist));
   return opened->start().map([&] { return std::move(opened); });
@@ -117,23 +118,12 @@ feed::News MirroredLog::news() const {
 
 // ---- Readers ----
 
-Code MirroredLog::check_seen(Token& seen) const {
-  if (seen.position == Position{}) return Code::ok;
-  Term held;
-  Code code = state().committed_term(seen.position, held);
-  if (code == Code::trimmed) {
-    log::EntryView entry;
-    code = entries(seen.position).peek(entry);
-    held = entry.cursor.term;
-  }
-  // Terms never fall within one history.
-  const bool passed_by = seen.term != Term{} && feed::newest_of(state()).term > seen.term;
-  if (code == Code::not_yet && seen.position > state().committed() && passed_by)
-    return Code::set_back;
-  // A reader that needs trimmed entries gets `trimmed` from its read.
-  if (code != Code::ok) return code == Code::trimmed ? Code::ok : code;
-  if (seen.term == Term{}) seen.term = held;
-  return held == seen.term ? Code::ok : Code::set_back;
+Term MirroredLog::term() const { return feed::newest_of(state()).term; }
+
+std::string MirroredLog::why_unreadable(Position /*position*/) const {
+  if (readable() != Code::ok) return serves().error().message;
+  return "this mirror's copy of the entry is corrupt or missing: read from another one, or a "
+         "member";
 }
 
 Result<ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_view reader,

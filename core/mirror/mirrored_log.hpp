@@ -6,15 +6,15 @@
 
 #include "caisson/mirror.hpp"
 #include "core/engine/archivist.hpp"
-#include "core/engine/entry_source.hpp"
 #include "core/engine/fabrics/one_sided_feed.hpp"
-#include "core/engine/reader_holds.hpp"
+#include "core/engine/readable_log.hpp"
 #include "core/mirror/memory_ring.hpp"
 #include "core/mirror/source_wires.hpp"
+#include "core/threads/waiting.hpp"
 
 namespace caisson::engine {
 
-class MirroredLog final : public feed::Source {
+class MirroredLog final : public feed::Source, public ReadableLog {
  public:
   struct Surroundings {
     const MirrorOptions& mirror;
@@ -22,6 +22,7 @@ class MirroredLog final : public feed::Source {
     SourceWires::Dial dial;
     std::function<void()> wake;  // the Feeder
     std::function<void(bool warning, const std::string& text)> say;
+    Crew& crew;
   };
   // `log` is one of as_node(). Codes of Mirror::open().
   static Result<std::unique_ptr<MirroredLog>> open(const LogOptions& log, const Surroundings& with);
@@ -41,7 +42,7 @@ class MirroredLog final : public feed::Source {
   Turn turn(std::span<const pollfd> polled, uint64_t now_ns);
 
   // ---- [any thread] ----
-  const LogOptions& options() const { return options_; }
+  const LogOptions& options() const override { return options_; }
   const std::string& name() const override { return options_.name; }
   const log::LogState& state() const override { return store_.state(); }
   const archive::Catalog* archive() const override { return past_.archive(); }
@@ -56,16 +57,15 @@ class MirroredLog final : public feed::Source {
     return adapter_.expose(state(), reader);
   }
 
-  // A reader gets no entry unless this is ok: closed · set_back.
-  Code readable() const { return readable_.load(); }
-  EntrySource entries(Position from) const { return {state(), from, past_}; }
-  // As Continuity::check(). After ok, `seen` has its term.
-  Code check_seen(Token& seen) const;
+  Term term() const override;
+  Code readable() const override { return readable_.load(); }
+  std::string why_unreadable(Position position) const override;
+  EntrySource entries(Position from) const override { return {state(), from, past_}; }
   // As take_seat() of a replica. Null if the log has an archive, whose readers get copies.
   Result<ReaderHolds::Seat*> take_seat(Position& from, std::string_view name, uint64_t expires_ns);
-  void give_back(ReaderHolds::Seat& seat) { holds_.give_back(seat); }
+  ReaderHolds& holds() override { return holds_; }
   WaitingRoom& waiting_room() { return waiting_room_; }
-  Result<Position> position_at(int64_t wall_ns, bool ends_span = false) const;
+  Result<Position> position_at(int64_t wall_ns, bool ends_span) const override;
   monitoring::MirroredLogStatus status() const;
   void close();  // the Feeder has stopped
 

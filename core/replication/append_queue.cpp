@@ -16,8 +16,9 @@ constexpr std::array kWaitingLevels{Durability::persisted, Durability::replicate
 static_assert(static_cast<int>(Durability::local) == 1);
 static_assert(static_cast<int>(Durability::all) == 4);
 
-AppendQueue::AppendQueue(uint32_t capacity) : capacity_(capacity), mask_(capacity - 1) {
-  for (Fifo& fifo : fifos_) fifo.slots.resize(capacity);
+AppendQueue::AppendQueue(uint32_t capacity, Touch touch)
+    : capacity_(capacity), mask_(capacity - 1) {
+  for (Fifo& fifo : fifos_) fifo.slots = {capacity, touch};
   duplicates_.reserve(64);
   ready_.reserve(1024);
 }

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/plain_array.hpp"
 #include "core/log/log_state.hpp"
 #include "core/replication/replica.hpp"
 
@@ -26,7 +27,8 @@ struct LevelMarks {
 
 class AppendQueue {
  public:
-  explicit AppendQueue(uint32_t capacity);  // appends of all levels; a power of two
+  // `capacity`: appends of all levels; a power of two.
+  explicit AppendQueue(uint32_t capacity, Touch touch = Touch::at_once);
 
   bool full() const { return waiting_ >= capacity_; }
   uint64_t waiting() const { return waiting_; }
@@ -101,7 +103,7 @@ class AppendQueue {
     Waiting operator[](uint64_t i) const { return {tag + i, position + i, end}; }
   };
   struct Fifo {
-    std::vector<Waiting> slots;
+    PlainArray<Waiting> slots;
     uint64_t head = 0;
     uint64_t tail = 0;
   };

@@ -8,8 +8,8 @@ namespace caisson::replication {
 // A sound archive flushes once in a second, which is the usual absent_after_ns.
 void ArchiveWatch::look(ReplicaId leader, uint64_t now_ns) {
   due_ns_ = now_ns + c_.options.absent_after_ns / 5;
-  const bool has_all = c_.archived >= c_.state.committed() && c_.archived > c_.state.trimmed();
-  if (std::exchange(moved_, false) || has_all) moved_ns_ = now_ns;
+  if (std::exchange(moved_, false) || had_all_ || has_all()) moved_ns_ = now_ns;
+  had_all_ = has_all();
   c_.archive_stalled = now_ns - moved_ns_ >= 3 * c_.options.absent_after_ns;
   const bool lacking = c_.past != Past::whole;
   if (leader == ReplicaId{} || !(c_.archive_stalled || lacking)) return;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Notices that the own archive stands still, and tells the leader of its troubles (R70). The
-// archive's thread cannot do so, because it may be the one that hangs.
+// archive's task cannot do so, because it may be the one that hangs.
 #pragma once
 
 #include "core/replication/context.hpp"
@@ -19,13 +19,20 @@ class ArchiveWatch {
     if (now_ns >= due_ns_) [[unlikely]]
       look(leader, now_ns);
   }
+  uint64_t due_ns() const {
+    return had_all_ && has_all() && c_.past == Past::whole ? UINT64_MAX : due_ns_;
+  }
 
  private:
+  bool has_all() const {
+    return c_.archived >= c_.state.committed() && c_.archived > c_.state.trimmed();
+  }
   void look(ReplicaId leader, uint64_t now_ns);
 
   Context& c_;
   uint64_t due_ns_;
   bool moved_ = true;
+  bool had_all_ = false;  // at the last look, which may be long ago
   uint64_t moved_ns_ = 0;
 };
 

@@ -9,6 +9,7 @@
 #include "core/control/failure_detector.hpp"
 #include "core/control/messages.hpp"
 #include "core/log/log_state.hpp"
+#include "core/replication/disk_gate.hpp"
 #include "core/replication/durable_state.hpp"
 #include "core/replication/replica.hpp"
 #include "pmem/region.hpp"
@@ -37,7 +38,7 @@ struct Context {
   pmem::Region& region;
   transport::Endpoint& endpoint;
   control::FailureDetector& detector;
-  control::Outbox& outbox;
+  DiskGate outbox;
   DurableState durable;
   log::LogState state;
   SplitMix random;
@@ -56,6 +57,15 @@ struct Context {
   // The committed entries that each far standby holds, as a leader has said last.
   std::array<control::StandbyHolds, kReplicaIdMax + 1> standbys_hold{};
   ReplicaSet reads_names{};  // the peers that said last that they read named requests (R49)
+  uint32_t lost_terms = 0;   // promised since this replica last had a leader
+  uint64_t promise_ns = 0;   // how long the disk has last been behind
+
+  bool waits_for_disk() const { return outbox.shut(); }
+  // A time limit of an election. Disks may be slow, and each further term adds to their load.
+  uint64_t in_election(uint64_t ns) const {
+    if (!outbox.on_disk()) return among_voters(ns);
+    return (among_voters(ns) << (std::clamp(lost_terms, 2U, 7U) - 2)) + 2 * promise_ns;
+  }
 
   // The region id under which the view in force names this region, or else the one in the
   // superblock.
@@ -66,6 +76,7 @@ struct Context {
   }
   // Publishes this region's promise, together with the id of the region.
   void announce() {
+    if (waits_for_disk()) return;
     announced_birth = birth();
     endpoint.publish_promise(durable.superblock().promised, announced_birth);
   }

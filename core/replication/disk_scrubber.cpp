@@ -10,7 +10,6 @@ namespace {
 
 // A flush may have to wait for one read, so reads are rare.
 constexpr uint64_t kReadPauseNs = 50'000'000;
-constexpr uint64_t kRoundPauseMinNs = 5'000'000'000;
 constexpr uint64_t kRoundPauseFactor = 10;
 
 }  // namespace
@@ -53,7 +52,8 @@ bool DiskScrubber::sound_in_memory() const {
 uint64_t DiskScrubber::step() {
   if (bytes_ == 0 && !choose_piece()) {
     at_ = {};
-    return std::max(kRoundPauseMinNs, kRoundPauseFactor * std::exchange(round_ns_, 0));
+    return std::max(c_.options.disk_round_pause_ns,
+                    kRoundPauseFactor * std::exchange(round_ns_, 0));
   }
   const Code code = c_.region.compare_with_disk(at_, bytes_);
   if (code == Code::again) return kReadPauseNs;

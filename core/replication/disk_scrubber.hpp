@@ -15,6 +15,7 @@ class DiskScrubber {
     if (now_ns >= due_ns_) [[unlikely]]
       due_ns_ = now_ns + step();
   }
+  uint64_t due_ns() const { return due_ns_; }
   uint64_t repaired() const { return repaired_; }  // pieces of the file
 
  private:

@@ -5,15 +5,21 @@
 
 namespace caisson::replication {
 
-// `superblock_` changes only once the new one is on the media, because replies and published values
-// come from it. Both slots are written each time. Otherwise a replica that has lost the newer slot
-// could take corruption below its cursor for the end of its log (P16), or forget what its salvage
-// area holds (P15).
+// `superblock_` changes only once the new one is on the media, or behind a barrier, because replies
+// and published values come from it. Both slots are written each time. Otherwise a replica that has
+// lost the newer slot could take corruption below its cursor for the end of its log (P16), or
+// forget what its salvage area holds (P15).
 Code DurableState::write(const log::Superblock& next) {
   const log::SuperblockBytes bytes = log::encode(next);
   const Code code = region_.write_superblock(bytes, pmem::Region::Slots::both);
-  if (code == Code::ok) superblock_ = next;
+  if (code == Code::ok) take(next);
   return code;
+}
+
+void DurableState::take(const log::Superblock& next) {
+  if (region_.behind() && !ahead_) before_ = superblock_;
+  ahead_ = region_.behind();
+  superblock_ = next;
 }
 
 // Each change builds on the finished one before it. Otherwise a late cursor could erase a promise.
@@ -24,7 +30,7 @@ const log::Superblock& DurableState::settled() {
 
 bool DurableState::finish(Code state) {
   saving_ = state == Code::again;
-  if (state == Code::ok) superblock_ = next_;
+  if (state == Code::ok) take(next_);
   return state == Code::ok;
 }
 
@@ -35,14 +41,22 @@ Code DurableState::begin_incarnation(uint64_t region_id) {
   return write(next);
 }
 
-Code DurableState::save_places(const log::Membership& committed) {
-  log::Superblock next = settled();
+Code DurableState::save_places(const Progress& progress, const log::Membership& committed) {
+  if (saving_) return Code::again;
+  log::Superblock next = with(progress);
   next.birth = next.region_id;
   for_each(committed.members(), [&](ReplicaId id) {
     uint64_t& birth = next.membership.births[id.value];
     if (birth == 0) birth = committed.births[id.value];
   });
-  return write(next);
+  return write_behind(progress.validated.end, next, Wait::never);
+}
+
+Code DurableState::save_repair(const Progress& progress) {
+  if (saving_) return Code::again;
+  log::Superblock next = with(progress);
+  next.damaged_through = Position{0};
+  return write_behind(progress.validated.end, next, Wait::never);
 }
 
 Code DurableState::promise(Term term, uint64_t nonce) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The superblock of one replica, and the order of its changes. Each change is in both slots before
-// its call returns, so that the loss of one slot forgets no promise (H14). The changes of
-// the steady state may end later instead, so that no poller waits for a disk.
+// The superblock of one replica, and the order of its changes. Each change goes to both slots, so
+// that the loss of one forgets no promise (H14). It is there when its call returns, or else when
+// the DiskGate opens. The changes of the steady state count only once they have ended.
 #pragma once
 
 #include "caisson/types.hpp"
@@ -15,8 +15,12 @@ class DurableState {
   DurableState(pmem::Region& region, const log::Superblock& superblock)
       : region_(region), superblock_(superblock) {}
 
-  // As it is on the media.
   const log::Superblock& superblock() const { return superblock_; }
+  // As it is on the media, also while the region is behind.
+  const log::Superblock& saved() const {
+    return ahead_ && region_.behind() ? before_ : superblock_;
+  }
+  void note_caught_up() { ahead_ = false; }
 
   // Whether a call waits for the media. `never`: it answers `again` if its change ends later, and
   // also if an earlier one is still under way. It has changed nothing then.
@@ -28,10 +32,6 @@ class DurableState {
   // A new process has opened the region. Raises the incarnation, and gives the region `region_id`
   // if it has no id yet.
   [[nodiscard]] Code begin_incarnation(uint64_t region_id);
-
-  // The committed view `committed` names this region by its region id. Saves that, and the region
-  // ids of the other members.
-  [[nodiscard]] Code save_places(const log::Membership& committed);
 
   // Promises `term`, which is not below the present promise. The promise is persistent on return
   // (P2).
@@ -45,6 +45,11 @@ class DurableState {
     Position applied;
   };
   [[nodiscard]] Code save_progress(const Progress& progress, Wait wait = Wait::until_saved);
+  // These two save the progress, too, and never wait. The committed view `committed` names this
+  // region by its region id: saves that, and the region ids of the other members.
+  [[nodiscard]] Code save_places(const Progress& progress, const log::Membership& committed);
+  // Removes the damage mark.
+  [[nodiscard]] Code save_repair(const Progress& progress);
 
   // Saves a trim through `to`, where `view` is in force. The caller publishes the trim point only
   // afterwards, because the leader then reuses the space (P13).
@@ -68,6 +73,7 @@ class DurableState {
  private:
   const log::Superblock& settled();
   bool finish(Code state);
+  void take(const log::Superblock& next);
   [[nodiscard]] Code write_behind(Offset end, const log::Superblock& next, Wait wait);
   [[nodiscard]] Code write(const log::Superblock& next);
   log::Superblock with(const Progress& progress);
@@ -76,6 +82,8 @@ class DurableState {
   log::Superblock superblock_;
   bool saving_ = false;
   log::Superblock next_;  // while saving
+  bool ahead_ = false;
+  log::Superblock before_;  // while ahead
 };
 
 }  // namespace caisson::replication

@@ -115,6 +115,8 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   // reuse one, and entries are told apart by their term (P14, P27).
   term_ = term_above(Term{seen_.value + (nonce_ >> 48 << 8)}, c_.options.self);
   seen_ = term_;
+  ++c_.lost_terms;
+  attached_ = false;
   holder_ = ReplicaId{};
   replies_ = {};
   agreed_ = {};
@@ -127,12 +129,16 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   send_seals(known() - answered_);
   if (const Code code = follower_.seal_ring(Follower::Extent::tail); code != Code::ok) return code;
   stage_ = Stage::sealing;
-  doublings_ = 0;
-  deadline_ns_ = now_ns + kRetriesMax * c_.among_voters(c_.options.retry_ns);
-  retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
+  begin_to_wait(now_ns);
   const Code own = follower_.damaged() ? Code::damaged : Code::ok;
   on_seal_reply(c_.options.self, follower_.seal_reply(term_, nonce_, own), now_ns);
   return Code::ok;
+}
+
+void Election::begin_to_wait(uint64_t now_ns) {
+  doublings_ = 0;
+  deadline_ns_ = now_ns + c_.in_election(kRetriesMax * c_.options.retry_ns);
+  retry_ns_ = now_ns + c_.in_election(c_.options.retry_ns);
 }
 
 void Election::on_seal_reply(ReplicaId from, const control::SealReply& reply, uint64_t now_ns) {
@@ -255,7 +261,7 @@ void Election::ask_holder() {
 }
 
 void Election::on_grant_reply(ReplicaId from, const control::GrantReply& reply) {
-  if (stage_ != Stage::fetching || from != holder_) return;
+  if (stage_ != Stage::fetching || from != holder_ || attached_) return;
   if (reply.term != term_ || reply.nonce != nonce_) return;
   const control::SealReply& best = *replies_[holder_.value];
   if (reply.answer != best.answer) return;
@@ -267,7 +273,14 @@ void Election::fetch_under(const transport::Grant& grant) {
   if (c_.endpoint.attach(holder_, grant, replies_[holder_.value]->tail.end) != Code::ok) {
     return give_up();
   }
-  if (fetch() != Code::ok) {
+  attached_ = true;
+  go_on_fetching();
+}
+
+void Election::go_on_fetching() {
+  const Code code = fetch();
+  if (code == Code::again) return;
+  if (code != Code::ok) {
     c_.endpoint.detach(holder_);
     give_up();
     return;
@@ -294,6 +307,7 @@ Code Election::fetch() {
   if (!keep.has_value()) return keep.error().code;
   keep->term = c_.state.term_at(*common);
   if (const Code code = follower_.cut(*keep, term_); code != Code::ok) return code;
+  if (c_.waits_for_disk()) return Code::again;
   std::vector<std::byte> buffer(kFetchBytes);
   for (Offset at = keep->end; at < best.tail.end;) {
     const size_t n = std::min<uint64_t>(best.tail.end - at, buffer.size());
@@ -312,6 +326,7 @@ void Election::poll(uint64_t now_ns) {
     give_up();
     return;
   }
+  if (stage_ == Stage::fetching && attached_) return go_on_fetching();
   if (now_ns < retry_ns_) return;
   retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   if (stage_ != Stage::asking) {

@@ -49,6 +49,9 @@ class Election {
   // Sends unanswered messages again, and gives up an attempt that takes too long.
   void poll(uint64_t now_ns);
 
+  // The own disk has caught up, so the messages have only left now.
+  void begin_to_wait(uint64_t now_ns);
+
   // Another replica has promised `higher`, so the next attempt takes a term above it.
   void met(Term higher) { seen_ = std::max(seen_, higher); }
 
@@ -65,6 +68,7 @@ class Election {
   void adopt(ReplicaId from, uint64_t now_ns);
   void ask_holder();
   void fetch_under(const transport::Grant& grant);
+  void go_on_fetching();
   void send_seals(ReplicaSet to);
   bool make_room_for(const control::SealReply& best);
   [[nodiscard]] Code fetch();
@@ -93,6 +97,7 @@ class Election {
   ReplicaSet agreed_;  // asking: consider the leader dead, too; sealing: sealed and undamaged
   std::array<std::optional<control::SealReply>, kReplicaIdMax + 1> replies_{};
   ReplicaId holder_;
+  bool attached_ = false;  // to holder_
 };
 
 }  // namespace caisson::replication

@@ -131,7 +131,7 @@ void Follower::repaired() {
   if (unsure() || c_.state.batch_tail().position < c_.durable.superblock().damaged_through) return;
   // The repaired entries become persistent before the damage mark is removed. If that fails, this
   // replica only stays without a vote until the next attempt.
-  if (save_progress() == Code::ok) (void)c_.durable.save_damage(Position{0});
+  if (c_.durable.save_repair(progress()) == Code::ok) publish();
 }
 
 void Follower::commit_hinted(Position hinted) {
@@ -329,7 +329,6 @@ uint32_t Follower::validate() {
   if (found.entries == 0) return 0;
   chained_end_ = c_.state.tail().end;
   commit_hinted(found.hinted);
-  if (damaged()) repaired();
   publish();
   return found.entries;
 }
@@ -371,6 +370,8 @@ uint32_t Follower::poll(uint64_t now_ns) {
       look_again();
     }
     accept(c_.endpoint.commit_cell(leader_));
+    if (damaged()) [[unlikely]]
+      repaired();
     if (c_.state.committed() != before) ++work;
   }
   return work + note_progress(now_ns);
@@ -408,7 +409,7 @@ void Follower::take_place() {
   const log::ViewRun& view = c_.state.view_at(c_.state.committed());
   if (own.region_id == 0 || view.membership.births[c_.options.self.value] != own.region_id) return;
   // A failure does no harm: the region keeps its id, and the next turn tries again.
-  if (save_progress() == Code::ok) (void)c_.durable.save_places(view.membership);
+  if (c_.durable.save_places(progress(), view.membership) == Code::ok) publish();
 }
 
 uint32_t Follower::note_progress(uint64_t now_ns) {
@@ -429,6 +430,7 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
       tail_end > superblock.validated.end ? tail_end - superblock.validated.end : 0;
   const bool changed =
       ahead > 0 || c_.state.committed() > superblock.committed || c_.applied > superblock.applied;
+  if (!changed) unsaved_since_ns_ = 0;
   if (!changed || c_.durable.saving()) return 0;
   if (unsaved_since_ns_ == 0) unsaved_since_ns_ = now_ns;
   if (ahead < c_.options.cursor_persist_bytes &&
@@ -438,6 +440,14 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
   // If this fails, the progress is saved later. A full device shows at the next seal, which has to
   // write the superblock.
   return save_progress(Wait::never) == Code::ok ? 1 : 0;
+}
+
+uint64_t Follower::due_ns() const {
+  if (c_.durable.saving()) return UINT64_MAX;
+  if (unsaved_since_ns_ != 0) return unsaved_since_ns_ + c_.options.cursor_persist_idle_ns;
+  const bool waits = c_.applied > c_.durable.superblock().applied ||
+                     (!leading_ && std::min(trim_to_, trimmable()) > c_.state.trimmed());
+  return waits ? 0 : UINT64_MAX;
 }
 
 Position Follower::trimmable() const {
@@ -473,6 +483,7 @@ Code Follower::trim(Position p, Wait wait) {
 }
 
 void Follower::publish() {
+  if (c_.waits_for_disk()) return;
   if (c_.birth() != c_.announced_birth) c_.announce();
   const log::Superblock& superblock = c_.durable.superblock();
   transport::TargetCell cell;

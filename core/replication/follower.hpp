@@ -97,6 +97,7 @@ class Follower {
   // The part of poll() that a leader needs, too. Updates the applied mark, and persists the cursor
   // when it is due.
   uint32_t note_progress(uint64_t now_ns);
+  uint64_t due_ns() const;  // of the next cursor or trim
   using Wait = DurableState::Wait;
   // Persists cursor and marks now.
   [[nodiscard]] Code save_progress(Wait wait = Wait::until_saved);

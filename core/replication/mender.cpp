@@ -55,7 +55,9 @@ Code Mender::store_differing(const log::Cursor& at) {
     if (std::memcmp(c_.state.ring().at(at.end + i), line, kCacheLineBytes) == 0) continue;
     c_.region.store_ring(at.end + i, line, kCacheLineBytes);
   }
-  return c_.region.persist_ring(at.end, fetched_.size());
+  if (!c_.outbox.on_disk()) return c_.region.persist_ring(at.end, fetched_.size());
+  c_.region.begin_persist();  // the fault was in memory, so nothing has to wait for the disk
+  return Code::ok;
 }
 
 }  // namespace caisson::replication

@@ -17,6 +17,7 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
   if (c_.options.own_archive) follower_.mend_from({&c_.options.own_archive, 1});
   mend_ns_ = now_ns + c_.options.quorum_patience_ns;
   c_.applied = c_.durable.superblock().applied;
+  c_.region.write_behind(true);
   settle(now_ns, c_.options.leaderless_patience_ns);
   return Code::ok;
 }
@@ -25,7 +26,7 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
 void ReplicaImpl::settle(uint64_t now_ns, uint64_t wait_ns) {
   suspicion_ = leader_resigned_ = false;
   quiet_until_ns_ =
-      now_ns + c_.among_voters(wait_ns + c_.random.below(c_.options.election_jitter_ns + 1));
+      now_ns + c_.in_election(wait_ns + c_.random.below(c_.options.election_jitter_ns + 1));
   hello_ns_ = now_ns;
 }
 
@@ -44,13 +45,15 @@ uint64_t ReplicaImpl::rank_after(ReplicaId leader) const {
 
 uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   if (closed_) return 0;
-  now_ns = steady(now_ns);
+  polled_ns_ = now_ns = steady(now_ns);
   uint32_t work = 0;
   if (poisoned()) [[unlikely]] {
     if (!withdrawn_) withdraw(now_ns);
+    (void)c_.region.superblock_state();  // the damage mark takes two flushes
     say_hello(now_ns);
     return reads_.poll(now_ns);
   }
+  if (c_.outbox.on_disk() && waits_for_disk(now_ns)) return reads_.poll(now_ns);
   work += c_.endpoint.attend();
   const Position before = c_.state.committed();
   if (leader_) {
@@ -58,7 +61,7 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
     work += follower_.note_progress(now_ns);
     const bool starts = !leader_->started() && may_start(*leader_);
     if (starts) ++work;
-    if (serving()) failures_ = 0;
+    if (serving()) failures_ = c_.lost_terms = 0;
     const bool stalled = leader_->stalled();
     if (stalled) [[unlikely]] {
       // Its log is the longest, so a candidate that heard of it would have to fetch from it.
@@ -87,10 +90,12 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   }
   work += reads_.poll(now_ns);
   // Trims last, because a trim forgets which term wrote an entry, and the steps above ask for it.
+  if (c_.waits_for_disk()) return work + 1;
   if (!leader_) work += follower_.follow_trim();
   scrubber_.poll(now_ns, work == 0);
   disk_scrubber_.poll(now_ns);
   archive_watch_.poll(follower_.leader(), now_ns);
+  if (work != 0) worked_ns_ = now_ns;
   return work;
 }
 
@@ -103,9 +108,10 @@ void ReplicaImpl::mend_without_leader(uint64_t now_ns) {
 
 bool ReplicaImpl::calm() const {
   const bool follows = election_.stage() == Election::Stage::idle && follower_.calm() &&
-                       !leader_resigned_ && !c_.detector.suspected(follower_.leader());
+                       !leader_resigned_ && !c_.detector.suspected(follower_.leader()) &&
+                       !leader_unreachable();
   const bool in_step = leader_ ? leader_->calm() : follows;
-  return closed_ || (in_step && !poisoned() && reads_.idle());
+  return closed_ || (in_step && !poisoned() && reads_.idle() && !c_.waits_for_disk());
 }
 
 // The lost page may have held acknowledged entries. The damage mark stays for good, because a later
@@ -120,9 +126,11 @@ void ReplicaImpl::withdraw(uint64_t now_ns) {
 }
 
 void ReplicaImpl::say_hello(uint64_t now_ns) {
-  const log::Superblock& superblock = c_.durable.superblock();
-  const control::Hello hello{promised(), superblock.incarnation, c_.birth(), superblock.region_id};
-  const bool attached = follower_.granted() && !leader_resigned_ && member(c_.options.self, hello);
+  const log::Superblock& superblock = c_.durable.saved();
+  const control::Hello hello{superblock.promised, superblock.incarnation, c_.birth(),
+                             superblock.region_id};
+  const bool attached = follower_.granted() && !leader_resigned_ &&
+                        member(c_.options.self, hello) && !c_.region.behind();
   // A candidate sends no Hello, not even in the turn in which it has won, because it may lead the
   // term that it has promised; see handle(Hello).
   const bool sealing =
@@ -138,7 +146,7 @@ void ReplicaImpl::say_hello(uint64_t now_ns) {
   hello_end_ = c_.state.tail().end;
   if (arrives) return;
   for_each((c_.membership().members() | c_.options.peers) - just(c_.options.self),
-           [&](ReplicaId id) { c_.outbox.send(id, hello); });
+           [&](ReplicaId id) { c_.outbox.send_past(id, hello); });
 }
 
 // The leader takes no control messages, while enough other voters do (R63). If control links fail
@@ -159,6 +167,7 @@ void ReplicaImpl::watch(uint64_t now_ns) {
                       (leader_resigned_ || c_.detector.suspected(expected) || leader_unreachable());
   if (led(now_ns) && !silent) {
     suspicion_ = false;
+    if (!follower_.unsure()) c_.lost_terms = 0;
     failures_ = 0;
     return;
   }
@@ -198,7 +207,7 @@ bool ReplicaImpl::may_start(const Leader& leader) const {
 }
 
 void ReplicaImpl::lead(uint64_t now_ns) {
-  ++elections_;
+  if (c_.waits_for_disk()) return;
   const ReplicaId holder = election_.holder();
   const auto founders = election_.founders();
   founding_ = founders.has_value();
@@ -207,6 +216,8 @@ void ReplicaImpl::lead(uint64_t now_ns) {
     if (holder != ReplicaId{}) c_.endpoint.detach(holder);
     return step_down(now_ns);
   }
+  if (c_.waits_for_disk()) return;
+  ++elections_;
   Attacher& attacher =
       leader_.emplace(c_, follower_, mender_, memory_, election_.term(), election_.nonce(), now_ns)
           .attacher();
@@ -245,6 +256,12 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
   const bool somebody = from != ReplicaId{} && from.value <= kReplicaIdMax;
   if (closed_ || poisoned() || !somebody || from == c_.options.self) return;
   now_ns = steady(now_ns);
+  if (c_.waits_for_disk()) {
+    // A repetition would revoke the grant in the reply that is about to leave.
+    const auto* const seal = std::get_if<control::Seal>(&message);
+    if (seal == nullptr || !promised_to(from, *seal)) c_.outbox.keep_arrived(from, message);
+    return;
+  }
   learn(c_.remembered[from.value], message);
   learn(c_.reads_names, from, message);
   if (!heeds(c_, leader_.has_value(), from, message) || turns_away(from, message)) return;
@@ -300,11 +317,17 @@ void ReplicaImpl::handle(ReplicaId from, const control::Seal& m, uint64_t now_ns
   // First the own leader role ends: it stops counting, and withdraws claims (P1).
   step_down(now_ns);
   if (abstains(now_ns)) return;
+  if (!retry) ++c_.lost_terms;
   // Order: promise, publish, revoke, flush, scan, reply (P2). Without the promise, no reply.
   if (!retry && c_.durable.promise(m.term, m.nonce) != Code::ok) return;
   c_.announce();
   if (follower_.seal_ring(Follower::Extent::tail) != Code::ok || poisoned()) return;
   if (follower_.expect_held(m.remembered) != Code::ok) return;
+  if (!c_.waits_for_disk()) return answer_seal(from, m, now_ns);
+  unanswered_ = {from, m};
+}
+
+void ReplicaImpl::answer_seal(ReplicaId from, const control::Seal& m, uint64_t now_ns) {
   // A leader says here which committed entries of this region its log lacks. A candidate cannot say
   // so yet, so the report of the previous leader stays until this replica gives a grant.
   const bool ours = m.remembered.region_id == c_.durable.superblock().region_id;
@@ -433,7 +456,10 @@ void ReplicaImpl::close(uint64_t now_ns) {
   memory_.queue.close();
   reads_.close();
   // A failure does no harm: the cursor only shortens the scan at the next start.
-  if (!withdrawn_ && !c_.region.hangs()) (void)follower_.save_progress();
+  if (!c_.region.hangs()) {
+    c_.region.write_behind(false);
+    (void)(withdrawn_ ? c_.region.await_superblock() : follower_.save_progress());
+  }
   closed_ = true;
 }
 

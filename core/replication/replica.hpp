@@ -266,6 +266,9 @@ class Replica {
   virtual Term leading() const = 0;
   // Nothing is under way or awaited: poll() only has to keep up the heartbeat until news arrives.
   virtual bool calm() const = 0;
+  // After a poll() without work, on a fabric with sockets: the next one is due after this time, or
+  // after a call, a message, news of the endpoint, the end of a flush, or a change of a suspicion.
+  virtual uint64_t pause_ns(uint64_t now_ns) = 0;
   // Lets the scrubber of a calm replica do the work of so many turns that were left out.
   virtual void scrub(uint32_t turns, uint64_t now_ns) = 0;
   virtual const log::LogState& log() const = 0;  // committed entries: see its [any thread] part

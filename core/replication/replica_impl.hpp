@@ -29,7 +29,7 @@ class ReplicaImpl final : public Replica {
            region,
            endpoint,
            detector,
-           outbox,
+           DiskGate(region, outbox),
            DurableState(region, superblock),
            log::LogState(options.identity,
                          log::Ring(region.ring_data(), region.geometry().ring_bytes),
@@ -39,7 +39,7 @@ class ReplicaImpl final : public Replica {
         opened_(log::remembered_of(superblock)),
         follower_(c_),
         mender_(c_),
-        memory_(c_.options.outstanding_max),
+        memory_(c_.options.outstanding_max, options.touches_early ? Touch::at_once : Touch::on_use),
         election_(c_, follower_),
         reads_(c_, leader_, follower_),
         scrubber_(c_, mender_) {}
@@ -127,8 +127,9 @@ class ReplicaImpl final : public Replica {
   ReplicaStatus status() const override;
   Term leading() const override { return serving() ? leader_->term() : Term{0}; }
   bool calm() const override;
+  uint64_t pause_ns(uint64_t now_ns) override;
   void scrub(uint32_t turns, uint64_t now_ns) override {
-    if (!closed_ && !poisoned()) scrubber_.make_up(steady(now_ns), turns);
+    if (!closed_ && !poisoned() && !c_.waits_for_disk()) scrubber_.make_up(steady(now_ns), turns);
   }
   const log::LogState& log() const override { return c_.state; }
   void close(uint64_t now_ns) override;
@@ -157,6 +158,11 @@ class ReplicaImpl final : public Replica {
   void handle(ReplicaId, const control::StandbyHolds& m, uint64_t) {
     c_.standbys_hold[m.standby.value] = m;
   }
+  void answer_seal(ReplicaId from, const control::Seal& m, uint64_t now_ns);
+  // replica_waits.cpp
+  bool waits_for_disk(uint64_t now_ns);
+  void go_on_after_disk(uint64_t now_ns);
+
   bool turns_away(ReplicaId from, const control::Message& message);
   // The sender is the candidate or leader to which this replica has promised its term.
   template <class M>
@@ -243,6 +249,9 @@ class ReplicaImpl final : public Replica {
   bool forgot_ = false;     // its region went back in time (P27)
   control::Contradiction contradiction_;  // as the latest leader said when it sealed us
   uint64_t now_ns_ = 0, reading_ns_ = 0;
+  uint64_t polled_ns_ = 0, worked_ns_ = 0;
+  std::optional<uint64_t> shut_ns_;  // since then it has waited for its disk
+  std::optional<std::pair<ReplicaId, control::Seal>> unanswered_;  // until the disk has caught up
   bool founding_ = false;        // our term is the first of this log
   bool replaced_ = false;        // another region has this replica's place
   bool given_up_ = false;        // a peer has gone on without this voter

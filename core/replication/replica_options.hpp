@@ -73,6 +73,8 @@ struct ReplicaOptions {
   // A follower proves a read from its peers' rings (ReadPath::proof). False: it asks the leader.
   bool proves_reads = true;
   uint64_t scrub_bytes_per_s = 0;  // committed entries read again and verified (R44); 0: never
+  uint64_t disk_round_pause_ns = 5'000'000'000;  // the least one between two scrubs of a disk
+  bool touches_early = true;  // the queues of a leader, because page faults would delay a failover
   // Bounds of the standbys that this replica admits as leader. Appends beyond them are answered
   // `held` if `standby_refuses`, else `again` (R14).
   StandbyBounds standby_bounds;

@@ -21,7 +21,7 @@ ReplicaStatus ReplicaImpl::status() const {
   } else if (!c_.elector()) {
     s.role = Role::learner;
   }
-  s.promised = promised();
+  s.promised = c_.durable.saved().promised;
   const bool follows = follower_.granted() && !follower_.unsure();
   s.leader = leads ? c_.options.self : follows ? follower_.leader() : ReplicaId{};
   s.term = leads ? leader_->term() : follows ? promised() : Term{0};
@@ -57,7 +57,7 @@ ReplicaStatus ReplicaImpl::status() const {
   s.poisoned = (withdrawn_ && !forgot_ && s.disk_error == 0) ||
                c_.durable.superblock().damaged_through == log::kDamagedForGood;
   if (withdrawn_) s.poison = c_.region.poison();
-  s.persistent = log::remembered_of(c_.durable.superblock());
+  s.persistent = log::remembered_of(c_.durable.saved());
   if (!follows && !leads) s.contradiction = contradiction_;
   s.stuck = follower_.stuck();
   s.stuck_by = follower_.stuck_by();

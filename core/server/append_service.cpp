@@ -55,23 +55,21 @@ uint64_t batch_bytes_max(const LogImpl& log) {
 }
 
 AppendService::Feed& AppendService::feed_of(const Sender& sender, LogImpl& log) {
-  const Caller* const owner = sender.apart ? sender.caller.get() : nullptr;
-  for (Feed& feed : feeds_) {
-    if (feed.log == &log && feed.owner == owner) return feed;
-  }
+  const NodeCaller* const owner = sender.apart ? sender.caller.get() : nullptr;
+  if (const auto found = feeds_.find({&log, owner}); found != feeds_.end()) return found->second;
   auto lane = std::make_shared<Lane>(kFeedEntries, batch_bytes_max(log));
   if (!log.poller().mailbox().post_function(
           [&log, lane](uint64_t) { log.closed() ? lane->close() : log.attach_here(lane); }))
     lane->close();
-  return feeds_.emplace_back(Feed{&log, owner, std::move(lane)});
+  return feeds_[{&log, owner}] = Feed{&log, owner, std::move(lane)};
 }
 
 void AppendService::retire(const Feed& feed) {
   feed.log->poller().mailbox().post_function([lane = feed.lane](uint64_t) { lane->orphan(); });
 }
 
-void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, client::Append request,
-                         size_t held_bytes) {
+void AppendService::take(const std::shared_ptr<NodeCaller>& caller, uint64_t id,
+                         client::Append request, size_t held_bytes) {
   const std::lock_guard lock(mutex_);
   if (stopped_) return;
   LogImpl* const log = caller->find_log(id, request.log, Right::append);
@@ -93,14 +91,10 @@ void AppendService::take(const std::shared_ptr<Caller>& caller, uint64_t id, cli
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
   worked_ns_ = Clock::instance().now_ns();
-  // A single client is answered at once. With several clients, one later turn serves all requests
-  // that have arrived by then.
-  if (senders_.size() == 1) return turn();
-  if (waiting_.size() == 1) push_waiting();
-  schedule(0);
+  task_.ring();
 }
 
-void AppendService::forget(const Caller& caller) {
+void AppendService::forget(const NodeCaller& caller) {
   const std::lock_guard lock(mutex_);
   const auto found = senders_.find(&caller);
   if (stopped_ || found == senders_.end()) return;
@@ -108,7 +102,9 @@ void AppendService::forget(const Caller& caller) {
   waiting_.remove(sender);
   if (sender->pending != 0)
     std::erase_if(pending_, [&](const auto& each) { return each.second.sender == sender; });
-  feeds_.remove_if([&](const Feed& feed) {
+  std::erase_if(busy_, [&](const Feed* feed) { return feed->owner == &caller; });
+  std::erase_if(feeds_, [&](const auto& each) {
+    const Feed& feed = each.second;
     if (feed.owner == &caller) retire(feed);
     return feed.owner == &caller;
   });
@@ -116,9 +112,10 @@ void AppendService::forget(const Caller& caller) {
 }
 
 void AppendService::stop() {
+  task_.stop();
   const std::lock_guard lock(mutex_);
   stopped_ = true;
-  for (const Feed& feed : feeds_) retire(feed);
+  for (const auto& each : feeds_) retire(each.second);
 }
 
 // ---- Into the lanes ----
@@ -150,9 +147,10 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
     record.payload_bytes = length;
     record.batch_count = static_cast<uint16_t>(request.atomic && i == 0 ? count : 0);
     arriving.at += length;
+    ++feed.unserved;
   }
   lane.publish();
-  feed.unserved = true;
+  feed.weakest = std::min(feed.weakest, request.durability);
   return true;
 }
 
@@ -165,6 +163,7 @@ bool AppendService::push(Sender& sender) {
     sender.apart = true;
   }
   Feed& feed = feed_of(sender, *arriving.log);
+  if (!std::exchange(feed.busy, true)) busy_.push_back(&feed);
   if (feed.full || sender.caller->congested()) return false;
   const size_t count = request.lengths.size();
   if (arriving.serial == 0) {
@@ -190,7 +189,7 @@ bool AppendService::push(Sender& sender) {
 
 // The senders take turns, one request each.
 bool AppendService::push_waiting() {
-  for (Feed& feed : feeds_) feed.full = false;
+  for (Feed* const feed : busy_) feed->full = false;
   bool worked = false;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     Sender* const sender = *at;
@@ -245,7 +244,7 @@ void AppendService::answer(uint64_t serial, const LogImpl& log) {
   Pending& pending = pending_.at(serial);
   auto outcomes = std::exchange(pending.result.outcomes, {});
   client::AppendResult result = pending.result;
-  const Caller& caller = *pending.sender->caller;
+  const NodeCaller& caller = *pending.sender->caller;
   const auto failed =
       std::ranges::find_if(outcomes, [](const auto& each) { return each.code != Code::ok; });
   if (failed != outcomes.end()) {
@@ -264,44 +263,45 @@ void AppendService::answer(uint64_t serial, const LogImpl& log) {
   pending_.erase(serial);
 }
 
-void AppendService::schedule(uint64_t after_ns) {
-  bool& scheduled = scheduled_[after_ns != 0 ? 1 : 0];
-  if (std::exchange(scheduled, true)) return;
-  engine_.on_links_thread(after_ns, [self = shared_from_this(), &scheduled] {
-    const std::lock_guard lock(self->mutex_);
-    scheduled = false;
-    if (!self->stopped_) self->turn();
-  });
-}
-
 void AppendService::on_news() {
-  if (!awaits_news_.load() || !awaits_news_.exchange(false)) return;
-  engine_.on_links_thread(0, [self = shared_from_this()] {
-    const std::lock_guard lock(self->mutex_);
-    if (!self->stopped_) self->turn();
-  });
+  if (awaits_news_.load()) task_.ring();
 }
 
-void AppendService::turn() {
+void AppendService::announce(Feed& feed) {
+  const int64_t entries = std::exchange(feed.unserved, 0);
+  const Durability weakest = std::exchange(feed.weakest, Durability::all);
+  if (entries == 0) return;
+  if (feed.log->has_agenda()) return feed.log->note_pushed(entries, weakest);
+  Poller& poller = feed.log->poller();
+  if (!(poller.thrifty() && poller.borrow_turn(*feed.log) && feed.lane->idle())) poller.hint();
+}
+
+uint64_t AppendService::turn() {
+  std::unique_lock lock(mutex_);
   // Before the look, so that no later outcome is missed.
   const bool called = engine_.first_poller().waiting_room().calls();
   if (called) awaits_news_.store(true);
-  bool worked = push_waiting();
-  for (Feed& feed : feeds_) {
-    Poller& poller = feed.log->poller();
-    if (std::exchange(feed.unserved, false) &&
-        !(poller.thrifty() && poller.borrow_turn(*feed.log) && feed.lane->idle()))
-      poller.hint();
-    worked |= collect(feed);
+  bool worked = push_waiting(), partly = false;
+  std::erase_if(busy_, [&](Feed* feed) {
+    announce(*feed);
+    worked |= collect(*feed);
+    partly |= !feed->touched.empty();
+    feed->busy = feed->lane->unfinished() != 0 || !feed->touched.empty() || feed->full;
+    return !feed->busy;
+  });
+  if (pending_.empty() && waiting_.empty()) {
+    awaits_news_.store(false);
+    return Crew::kUntilRung;
   }
-  if (pending_.empty() && waiting_.empty()) return awaits_news_.store(false);
-  if (called) return schedule(worked && !waiting_.empty() ? 0 : kLongPauseNs);
+  if (called && waiting_.empty()) return partly ? kGatherNs : Crew::kUntilRung;
+  if (called) return worked ? 0 : kLongPauseNs;
   const uint64_t now_ns = Clock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   if (now_ns >= worked_ns_ + kEagerNs)
-    return schedule(now_ns < worked_ns_ + kShortPausesNs ? kNapNs : kLongPauseNs);
+    return now_ns < worked_ns_ + kShortPausesNs ? kNapNs : kLongPauseNs;
+  lock.unlock();
   if (!worked) give_way();
-  schedule(0);
+  return 0;
 }
 
 }  // namespace caisson::engine

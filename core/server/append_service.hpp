@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The appends of all clients of a node. They go into a lane with the identities that the clients
-// chose (R30), and their outcomes go back. This runs on the thread of the links, and waits for
-// no outcome. An append passes only that thread and the poller, or that thread alone if the poller
-// lends its turn.
+// chose (R30), and their outcomes go back. This is a task of the crew, and waits for no outcome.
+// With sockets, or if the poller lends its turn, one thread takes an append from its connection to
+// the log.
 //
 // The clients of a log share one lane, so that a thousand of them cost the poller as little as one.
 // A client that appends at Durability::all gets its own, because such an append waits as long as a
@@ -12,24 +12,25 @@
 #include <atomic>
 #include <deque>
 #include <list>
+#include <map>
 #include <unordered_map>
 
-#include "core/server/caller.hpp"
+#include "core/server/node_caller.hpp"
 
 namespace caisson::engine {
 
 // The most ring bytes of a client's atomic batch.
 uint64_t batch_bytes_max(const LogImpl& log);
 
-class AppendService : public std::enable_shared_from_this<AppendService> {
+class AppendService {
  public:
   explicit AppendService(EngineImpl& engine) : engine_(engine) {}
 
   // `held_bytes` are released to the caller once the request is in a lane.
-  void take(const std::shared_ptr<Caller>& caller, uint64_t id, client::Append request,
+  void take(const std::shared_ptr<NodeCaller>& caller, uint64_t id, client::Append request,
             size_t held_bytes);
   // The connection has ended. Appends that are in a lane go on.
-  void forget(const Caller& caller);
+  void forget(const NodeCaller& caller);
   // A poller may have outcomes. Any thread.
   void on_news();
   // Any thread. After it, this object no longer touches the engine.
@@ -38,10 +39,12 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
  private:
   struct Feed {
     LogImpl* log = nullptr;
-    const Caller* owner = nullptr;  // null: shared
+    const NodeCaller* owner = nullptr;  // null: shared
     std::shared_ptr<Lane> lane;
-    std::vector<uint64_t> touched{};  // serials with outcomes to send
-    bool unserved = false;            // has entries of which the poller has not been told
+    std::vector<uint64_t> touched{};       // serials with outcomes to send
+    Durability weakest = Durability::all;  // of the next ones
+    int64_t unserved = 0;                  // entries of which the poller has not been told
+    bool busy = false;                     // it is in busy_
     bool full = false;  // in this round; later requests must not overtake one that is too large now
   };
   struct Arriving {  // a request that its lane has not taken as a whole yet
@@ -55,7 +58,7 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
     size_t at = 0;        // of that entry in `request.packed`
   };
   struct Sender {
-    std::shared_ptr<Caller> caller;
+    std::shared_ptr<NodeCaller> caller;
     std::deque<Arriving> arriving;
     uint64_t pending = 0;
     bool apart = false;  // it has lanes of its own
@@ -77,21 +80,22 @@ class AppendService : public std::enable_shared_from_this<AppendService> {
   bool push_waiting();
   bool collect(Feed& feed);
   void answer(uint64_t serial, const LogImpl& log);
-  void schedule(uint64_t after_ns);
-  void turn();
+  static void announce(Feed& feed);
+  uint64_t turn();  // returns the pause after it
   static void retire(const Feed& feed);
 
   EngineImpl& engine_;
   std::atomic<bool> awaits_news_{false};
-  std::mutex mutex_;  // guards the rest; only stop() takes it on another thread
+  std::mutex mutex_;  // guards the rest
   bool stopped_ = false;
-  std::list<Feed> feeds_;
-  std::unordered_map<const Caller*, Sender> senders_;
+  std::map<std::pair<const LogImpl*, const NodeCaller*>, Feed> feeds_;
+  std::vector<Feed*> busy_;  // those with appends under way
+  std::unordered_map<const NodeCaller*, Sender> senders_;
   std::list<Sender*> waiting_;  // those with arriving requests, in the order of their turns
   std::unordered_map<uint64_t, Pending> pending_;  // by serial
   uint64_t serial_ = 0;
   uint64_t worked_ns_ = 0;
-  std::array<bool, 2> scheduled_{};  // a turn at once; one after a pause
+  Crew::Task task_{engine_.crew(), Crew::Kind::quick, [this](SocketEvents) { return turn(); }};
 };
 
 }  // namespace caisson::engine

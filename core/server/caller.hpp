@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One client of a node: its rights, and the way back to it. Any thread.
+// One client of a node or of a mirror, and the way back to it. Any thread.
 //
 // The memory that a client can use is bounded. Beyond kHeldBytesMax of requests that wait, the node
 // stops reading. Beyond kOutboxBytesMax of unsent answers, it takes no more requests.
@@ -8,7 +8,7 @@
 #include <mutex>
 
 #include "core/client/client_protocol.hpp"
-#include "core/engine/engine_impl.hpp"
+#include "core/links/links.hpp"
 
 namespace caisson::engine {
 
@@ -16,14 +16,11 @@ enum class Right : uint8_t { any, read, append, operate };
 
 class Caller {
  public:
-  Caller(EngineImpl& engine, std::string name, std::shared_ptr<ClientChannel> channel)
-      : engine_(engine), name_(std::move(name)), channel_(std::move(channel)) {}
+  Caller(std::string name, std::shared_ptr<ClientChannel> channel)
+      : name_(std::move(name)), channel_(std::move(channel)) {}
 
   const std::string& name() const { return name_; }
-  bool may(const LogImpl& log, Right right) const;
-  // The log with this number. Null: the request is refused, and has its answer.
-  LogImpl* find_log(uint64_t request, uint64_t log_id, Right right) const;
-  client::LeaderHint hint_of(const LogImpl& log) const;
+  bool of_node() const { return channel_->of_node(); }
 
   void reply(uint64_t id, client::ReplyBody body) const;
   void fail(uint64_t id, Code code, std::string message, client::LeaderHint hint = {}) const;
@@ -38,7 +35,6 @@ class Caller {
   static constexpr size_t kHeldBytesMax = size_t{4} << 20;
   static constexpr size_t kOutboxBytesMax = size_t{4} << 20;
 
-  EngineImpl& engine_;
   const std::string name_;
   const std::shared_ptr<ClientChannel> channel_;
   std::mutex mutex_;  // guards the rest

@@ -12,132 +12,49 @@ namespace caisson::engine {
 
 namespace {
 
-uint64_t deadline_after_us(uint64_t timeout_us) {
-  if (timeout_us > UINT64_MAX / 1000) return kNever;
-  return Clock::instance().deadline_ns(timeout_us * 1000);
-}
-
 constexpr uint64_t kOpenStreamTimeoutUs = 10'000'000;
 
 }  // namespace
 
-ServerSession::ServerSession(EngineImpl& engine, std::shared_ptr<ServerBell> bell,
-                             std::shared_ptr<AppendService> appends, std::shared_ptr<Caller> caller)
-    : engine_(engine),
-      bell_(std::move(bell)),
+ServerSession::ServerSession(EngineImpl& engine, std::shared_ptr<Server> server,
+                             std::shared_ptr<AppendService> appends,
+                             std::shared_ptr<NodeCaller> caller)
+    : Session(std::move(server), caller),
+      engine_(engine),
       appends_(std::move(appends)),
       caller_(std::move(caller)) {}
 
-// ---- Links thread ----
-
-void ServerSession::on_frame(std::string frame) {
-  if (deaf_) return;
-  auto request = client::decode_request(std::as_bytes(std::span(frame)));
-  if (!request) {
-    deaf_ = true;
-    return caller_->fail(0, request.error().code, request.error().message);
-  }
-  const size_t bytes = frame.size() + sizeof(Arrived);
-  caller_->hold(bytes);
-  if (auto* const append = std::get_if<client::Append>(&request->body))
-    return appends_->take(caller_, request->id, std::move(*append), bytes);
-  {
-    const std::lock_guard lock(mutex_);
-    inbox_.push_back({std::move(*request), bytes});
-  }
-  heard_.store(true, std::memory_order_relaxed);
-  bell_->ring();
+bool ServerSession::take_at_once(client::Request& request, size_t held_bytes) {
+  auto* const append = std::get_if<client::Append>(&request.body);
+  if (append != nullptr) appends_->take(caller_, request.id, std::move(*append), held_bytes);
+  return append != nullptr;
 }
 
-// The client's question whether this node lives waits behind that frame.
-void ServerSession::on_slow_frame() {
-  if (!caller_->congested()) caller_->reply(0, client::Done{});
-}
-
-void ServerSession::on_closed(const Error&) {
+void ServerSession::on_closed(const Error& why) {
   appends_->forget(*caller_);
-  hung_up_.store(true, std::memory_order_release);
-  bell_->ring();
+  Session::on_closed(why);
 }
 
-// ---- Server thread ----
-
-bool ServerSession::turn() {
-  if (over_) return false;
-  if (hung_up_.load(std::memory_order_acquire)) {
-    end();
-    return true;
-  }
-  // A client that works through a backlog may keep its connection congested for long.
-  if (heard_.load(std::memory_order_relaxed) && heard_.exchange(false)) {
-    for (Reading& reading : readings_) hold(reading);
-  }
-  bool worked = false;
-  // Answers come first, because each one makes room for new requests.
-  congested_ = caller_->congested();
-  if (!congested_) {
-    worked |= check_watches();
-    worked |= check_openings();
-    worked |= check_waits();
-    worked |= std::erase_if(trims_, [&](const Wait& trim) { return try_trim(trim); }) != 0;
-    worked |= check_tails();
-    for (Reading& reading : readings_) worked |= advance(reading);
-    std::erase_if(readings_, [](const Reading& reading) { return reading.done; });
-  }
-  return take_requests() || worked;
+void ServerSession::handle_other(const client::Request& request) {
+  std::visit(
+      [&]<class Body>(const Body& body) {
+        if constexpr (!std::is_same_v<Body, client::Append> &&
+                      !std::is_same_v<Body, client::Read> && !std::is_same_v<Body, client::WaitFor>)
+          handle(request.id, body);
+      },
+      request.body);
 }
 
-bool ServerSession::waiting() const {
-  const std::lock_guard lock(mutex_);
-  return !over_ && (!inbox_.empty() || !watches_.empty() || !openings_.empty() ||
-                    !readings_.empty() || !waits_.empty() || !trims_.empty() || !tails_.empty());
+bool ServerSession::check_others() {
+  bool worked = check_watches();
+  worked |= check_openings();
+  worked |= std::erase_if(trims_, [&](const Trimming& trim) { return try_trim(trim); }) != 0;
+  return check_tails() || worked;
 }
 
-uint64_t ServerSession::due_ns(uint64_t now_ns) const {
-  // Nothing rings when a congestion ends, or when a poller that stays asleep gives an answer.
-  if (congested_ || !openings_.empty() || !trims_.empty() || !tails_.empty()) return 0;
-  uint64_t due_ns = kNever;
-  for (const Wait& wait : waits_) due_ns = std::min(due_ns, wait.deadline_ns);
-  for (const Reading& reading : readings_) {
-    if (!reading.asked.follow) due_ns = std::min(due_ns, reading.deadline_ns);
-    if (reading.seat != nullptr) due_ns = std::min(due_ns, now_ns + hold_ns(reading) / 2);
-  }
-  return due_ns;
-}
-
-void ServerSession::end() {
-  if (over_) return;
-  over_ = true;
-  readings_.clear();
-  caller_->hang_up();
-}
-
-bool ServerSession::take_requests() {
-  for (bool worked = false;; worked = true) {
-    std::unique_lock lock(mutex_);
-    if (inbox_.empty() || caller_->congested()) return worked;
-    const Arrived next = std::move(inbox_.front());
-    inbox_.pop_front();
-    lock.unlock();
-    caller_->release(next.held_bytes);
-    std::visit(
-        [&]<class Body>(const Body& body) {
-          if constexpr (!std::is_same_v<Body, client::Append>) handle(next.request.id, body);
-        },
-        next.request.body);
-  }
-}
-
-bool ServerSession::crowded(uint64_t request) {
-  if (openings_.size() + readings_.size() + waits_.size() + trims_.size() + tails_.size() +
-          watches_.size() <
-      kRequestsMax) {
-    return false;
-  }
-  caller_->fail(request, Code::again,
-                formatted("too many reads and waits are under way on this connection; at most {}",
-                          kRequestsMax));
-  return true;
+Session::Others ServerSession::others() const {
+  const size_t asked = openings_.size() + trims_.size() + tails_.size();
+  return {asked + watches_.size(), asked != 0};
 }
 
 client::LogOpened ServerSession::describe(const LogImpl& log) const {
@@ -236,19 +153,6 @@ bool ServerSession::check_openings() {
          }) != 0;
 }
 
-void ServerSession::handle(uint64_t id, const client::Read& request) {
-  LogImpl* const log = caller_->find_log(id, request.log, Right::read);
-  if (log == nullptr || crowded(id)) return;
-  Reading reading{id,
-                  log,
-                  request,
-                  log->entries(request.from),
-                  Continuity(request.seen),
-                  deadline_after_us(request.timeout_us)};
-  hold(reading);
-  readings_.push_back(std::move(reading));
-}
-
 void ServerSession::handle(uint64_t id, const client::Trim& request) {
   LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr || crowded(id)) return;
@@ -257,7 +161,7 @@ void ServerSession::handle(uint64_t id, const client::Trim& request) {
 }
 
 // True: the request has its answer.
-bool ServerSession::try_trim(const Wait& trim) {
+bool ServerSession::try_trim(const Trimming& trim) {
   LogImpl& log = *trim.log;
   TrimHolder holder;
   // On the wire, a trim through 0 is the question how far the log can be trimmed.
@@ -328,41 +232,41 @@ void ServerSession::handle(uint64_t id, const client::DiscardOrphans& request) {
   answer_done(id, *log, request.log, log->discard_orphans(request.record));
 }
 
-void ServerSession::handle(uint64_t id, const client::WaitFor& request) {
-  LogImpl* const log = caller_->find_log(id, request.log, Right::any);
-  if (log == nullptr || crowded(id)) return;
-  waits_.push_back({id, log, request.position, deadline_after_us(request.timeout_us)});
+void ServerSession::make_sure(uint64_t id, const client::Tail& request, LogImpl& log) {
+  if (crowded(id)) return;
+  auto outcome = std::make_shared<TailWait::Outcome>();
+  tails_.push_back({id, &log, outcome});
+  const uint64_t timeout_ns =
+      request.timeout_us > UINT64_MAX / 1000 ? kNever : request.timeout_us * 1000;
+  auto path = static_cast<ReadPath>(request.path);
+  // The path `log` commits an entry, so a reader could fill the ring with it.
+  if (path == ReadPath::log && !caller_->may(log, Right::append)) path = ReadPath::leader;
+  log.read_point(path, timeout_ns, [outcome](const replication::ReadPoint& point) {
+    outcome->point = point;
+    outcome->done.store(true, std::memory_order_release);
+  });
 }
 
-bool ServerSession::check_waits() {
-  if (waits_.empty()) return false;
-  const uint64_t now_ns = Clock::instance().now_ns();
-  return std::erase_if(waits_, [&](const Wait& wait) {
-           const Position committed = wait.log->state().committed();
-           Code code = Code::ok;
-           if (committed < wait.position) {
-             if (wait.log->closed()) {
-               code = Code::closed;
-             } else if (now_ns >= wait.deadline_ns) {
-               code = Code::timed_out;
-             } else {
-               wait.log->expect_entries();
-               return false;
-             }
+bool ServerSession::check_tails() {
+  return std::erase_if(tails_, [&](const TailWait& tail) {
+           if (!tail.outcome->done.load(std::memory_order_acquire)) return false;
+           const replication::ReadPoint& point = tail.outcome->point;
+           if (point.code == Code::ok) {
+             caller_->reply(tail.request, client::TailIs{tail.log->options().id, point.position,
+                                                         tail.log->leadership().term, true});
+           } else {
+             caller_->fail(tail.request, point.code, tail.log->why_unread(point.code),
+                           point.code == Code::damaged
+                               ? client::LeaderHint{{}, tail.log->withdrawn_in(), {}, 0}
+                               : caller_->hint_of(*tail.log));
            }
-           log::EntryView entry;  // its term stays 0 if the entry cannot be read
-           (void)wait.log->state().read(wait.position, entry);
-           caller_->reply(wait.request, client::Waited{wait.log->options().id, code, committed,
-                                                       Term{entry.header.term}});
            return true;
          }) != 0;
 }
 
 void ServerSession::handle(uint64_t id, const client::Tail& request) {
-  LogImpl* const log =
-      caller_->find_log(id, request.log, request.wall_ns ? Right::read : Right::any);
+  LogImpl* const log = caller_->find_log(id, request.log, Right::any);
   if (log == nullptr) return;
-  if (request.wall_ns) return find_time(id, *request.wall_ns, request.ends_span, *log);
   if (request.path != 0) return make_sure(id, request, *log);
   caller_->reply(
       id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});
@@ -381,9 +285,7 @@ void ServerSession::handle(uint64_t id, const client::Status&) {
 }
 
 void ServerSession::handle(uint64_t id, const client::Cancel&) {
-  std::erase_if(readings_, [&](const Reading& reading) { return reading.request == id; });
   std::erase_if(watches_, [&](const Watch& watch) { return watch.request == id; });
-  std::erase_if(waits_, [&](const Wait& wait) { return wait.request == id; });
   std::erase_if(tails_, [&](const TailWait& tail) { return tail.request == id; });
 }
 

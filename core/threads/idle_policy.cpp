@@ -38,19 +38,6 @@ uint64_t deep_heartbeat_ns(const IdleRules& rules) {
 
 Pause sleep(uint64_t ns, WokenBy woken_by) { return {Pause::Kind::sleep, ns, ns, woken_by}; }
 
-// All news ends such a pause at once, so only the timers of its logs limit it. The shortest of them
-// run just after work.
-Pause pause_on_sockets(const IdleRules& rules, const IdleState& state) {
-  constexpr uint64_t kShortestNs = 250'000, kUnsettledNs = 5'000'000;
-  const bool spins = rules.pinned || rules.idle == Idle::yield;
-  if (rules.idle == Idle::busy || (spins && state.idle_ns < rules.spin_ns))
-    return {Pause::Kind::spin};
-  if (rules.idle == Idle::yield) return {Pause::Kind::yield};
-  const uint64_t heartbeat_ns = rules.suspect_after_ns / (rules.alone ? 10 : 20);
-  const uint64_t timer_ns = std::clamp(state.idle_ns / 2, kShortestNs, kUnsettledNs);
-  return sleep(state.calm ? heartbeat_ns : std::min(timer_ns, heartbeat_ns), WokenBy::any_news);
-}
-
 }  // namespace
 
 bool may_sleep(const IdleRules& rules) {
@@ -58,7 +45,6 @@ bool may_sleep(const IdleRules& rules) {
 }
 
 Pause pause_for(const IdleRules& rules, const IdleState& state) {
-  if (rules.sockets) return pause_on_sockets(rules, state);
   const bool spins = state.awaited && !state.lent && state.idle_ns < rules.spin_ns;
   if (rules.idle == Idle::busy || spins) return {Pause::Kind::spin};
   // A wait hears no message of a peer.

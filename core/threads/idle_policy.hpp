@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How a poller passes the time after a turn without work (R60). docs/architecture.md has the table.
-// This code reads no clock and changes nothing.
+// How a poller without sockets passes the time after a turn without work (R60).
+// docs/architecture.md has the table. This code reads no clock and changes nothing.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,7 @@ struct IdleRules {
   bool alone = true;     // the node has no other poller
   bool wakeable = true;  // peers can end a sleep of it
   uint64_t suspect_after_ns = 0;
-  bool sockets = false;  // all news reaches it through the kernel
-  bool events = false;   // an adapter wakes it for entries, but not for all other news
+  bool events = false;  // an adapter wakes it for entries, but not for all other news
 };
 
 // The poller's knowledge after the turn.

@@ -18,6 +18,12 @@ void prefer_short_turns();
 // kernel forgets this when the thread returns from a real-time priority.
 void end_waits_on_time();
 
+// Both of these, for a thread of a crew.
+inline void ask_for_prompt_turns() {
+  prefer_short_turns();
+  end_waits_on_time();
+}
+
 // Gives `thread` a real-time priority (SCHED_FIFO, 1 to 99). Returns an errno; EPERM: it needs the
 // right to, RLIMIT_RTPRIO or CAP_SYS_NICE.
 int set_priority(pthread_t thread, uint32_t priority);

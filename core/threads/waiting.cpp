@@ -3,7 +3,6 @@
 
 #include <linux/futex.h>
 #include <sched.h>
-#include <sys/eventfd.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -45,8 +44,8 @@ bool ParkingPlace::sleep_on(std::span<const transport::WakeWord> words, uint64_t
 
 void ParkingPlace::rouse() {
   const uint32_t before = occupied_.exchange(kEmpty, std::memory_order_seq_cst);
-  if (before == kAtBell) (void)eventfd_write(bell_, 1);
-  if (before == kEmpty || (bell_ >= 0 && before != kNaps)) return;
+  if (before == kAtBell) ring_();
+  if (before == kEmpty || (ring_ && before != kNaps)) return;
   syscall(SYS_futex, &occupied_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
 }
 
@@ -65,7 +64,9 @@ void nap() {
 void WaitingRoom::wake_all() {
   const uint32_t before = state_.load(std::memory_order_relaxed);
   state_.store((before | kSilent) + (calls_ ? 2 : 1));
-  if ((before & kSilent) != 0 && listener_) listener_();
+  if ((before & kSilent) != 0) {
+    for (const auto& listener : listeners_) listener();
+  }
   if (sleepers_.load() == 0) return;
   syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <span>
+#include <vector>
 
 #include "caisson/types.hpp"
 #include "core/threads/clock.hpp"
@@ -53,10 +54,10 @@ class ParkingPlace {
   // Sleeps until it is woken, one of `words` changes, or `ns` have passed. False: this kernel
   // cannot do that.
   [[nodiscard]] bool sleep_on(std::span<const transport::WakeWord> words, uint64_t ns) const;
-  // For a thread that sleeps on descriptors. From now on, a wake() makes `bell`, an eventfd,
-  // readable. The thread calls announce_sleep(), looks for work, and sleeps only if begin_sleep()
+  // For a thread that sleeps on descriptors. From now on, a wake() calls `ring`.
+  // The thread calls announce_sleep(), looks for work, and sleeps only if begin_sleep()
   // is true. Each waking thread executes a fence between its store and wake().
-  void ring_instead(int bell) { bell_ = bell; }
+  void ring_instead(std::function<void()> ring) { ring_ = std::move(ring); }
   bool begin_sleep() {
     uint32_t announced = announced_;
     return occupied_.compare_exchange_strong(announced, kAtBell);
@@ -90,7 +91,7 @@ class ParkingPlace {
   }
   alignas(kCacheLineBytes) std::atomic<uint32_t> occupied_{kEmpty};
   uint32_t announced_ = kForAnyNews;  // by the last announce_sleep()
-  int bell_ = -1;
+  std::function<void()> ring_;
 };
 
 // Where threads sleep that wait for one poller. While the poller is awake they only nap, so that it
@@ -108,7 +109,9 @@ class WaitingRoom {
     fall_silent();
   }
   // For a thread that waits for several pollers: `listener` is called whenever a silence ends.
-  void on_end_of_silence(std::function<void()> listener) { listener_ = std::move(listener); }
+  void on_end_of_silence(std::function<void()> listener) {
+    listeners_.push_back(std::move(listener));
+  }
 
   // ---- [any thread] ----
   // A thread reads this *before* it looks for news, and passes it to sleep() if there is none. The
@@ -124,7 +127,7 @@ class WaitingRoom {
   alignas(kCacheLineBytes) std::atomic<uint32_t> state_{0};
   std::atomic<uint32_t> sleepers_{0};
   bool calls_ = false;
-  std::function<void()> listener_;
+  std::vector<std::function<void()>> listeners_;
 };
 
 class Waiter {
@@ -149,7 +152,7 @@ class Waiter {
   static constexpr uint64_t kSleepMaxNs = 50'000'000;
   // A poller that calls its waiters does not know of all that they wait for. They look again after
   // this time, and less often the longer they have waited.
-  static constexpr uint64_t kLookAgainNs = 1'000'000;
+  static constexpr uint64_t kLookAgainNs = 10'000'000;
   bool rest();
 
   WaitingRoom& room_;

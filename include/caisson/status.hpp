@@ -231,6 +231,7 @@ struct LogStatus {
   std::optional<HolderStatus> trim_holder;
   bool given_up = false;
   std::vector<MirrorLag> mirrors;
+  bool page_cache = false;
 };
 
 struct PollerStatus {

@@ -58,7 +58,7 @@ sanitized_tests() {
 
 release_tests() { scripts/test --quiet | tee "$logs/release"; }
 
-# A poller waits for its disk in an election, so nothing else may write meanwhile.
+# Elections wait for the disk, so nothing else may write meanwhile.
 # The handshakes of a thousand clients may take minutes, so they belong to the turn with the shortest sanitized tests.
 tests_as_init() {
   local crowd='^recipes/Claims_S22'

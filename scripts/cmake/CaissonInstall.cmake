@@ -50,7 +50,7 @@ function(caisson_add_c_library target exported file archive)
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib EXCLUDE_FROM_ALL $<NOT:$<BOOL:${CAISSON_INSTALL}>>)
 endfunction()
 
-set(client_parts caisson_base caisson_views caisson_openssl_use caisson_engine_messages caisson_connecting caisson_rules
+set(client_parts caisson_base caisson_views caisson_sockets caisson_engine_messages caisson_connecting caisson_rules
   caisson_client_recipes)
 caisson_add_archive(caisson_client client caisson-client ${client_parts})
 caisson_add_c_library(caisson_client_c client_c caisson-client-c caisson_client)

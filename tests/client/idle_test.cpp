@@ -15,13 +15,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// How often the server threads of this process have gone to sleep.
+// How often the crews of this process have gone to sleep.
 uint64_t sleeps_of_servers() {
   uint64_t sum = 0;
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
     std::ifstream status(task.path() / "status");
     std::string line;
-    if (!std::getline(status, line) || !line.ends_with("caisson-server")) continue;
+    if (!std::getline(status, line) || !line.ends_with("caisson-crew")) continue;
     while (std::getline(status, line)) {
       if (line.starts_with("voluntary_ctxt")) sum += std::stoull(line.substr(line.find(':') + 1));
     }
@@ -33,7 +33,8 @@ uint64_t sleeps_of_servers() {
 bool servers_sleep() {
   const uint64_t before = sleeps_of_servers();
   std::this_thread::sleep_for(100ms);
-  return before != 0 && sleeps_of_servers() - before < 10;
+  return before != 0 &&
+         sleeps_of_servers() - before < (tcp_wanted() ? 40 : 10);  // with the heartbeats
 }
 
 TEST(IdleClients_R60, ServerSleepsUntilAnEntryWakesIt) {

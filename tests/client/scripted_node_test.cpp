@@ -39,7 +39,7 @@ class ScriptedNode : public testing::Test, private engine::LinksHandler {
   struct Connected final : engine::ClientHandler {
     Connected(ScriptedNode& of, std::shared_ptr<engine::ClientChannel> to)
         : node(of), channel(std::move(to)) {}
-    void on_frame(std::string frame) override {
+    void on_frame(std::string_view frame) override {
       const protocol::Request request = must(protocol::decode_request(bytes_of(frame)));
       if (auto reply = node.reply_to(request.body, *channel))
         (void)channel->send(protocol::encode(protocol::Reply{request.id, std::move(*reply)}) +

@@ -113,8 +113,7 @@ TEST(Lane, TimesOutWhatWaitsInItAndForgetsTheLateResolution) {
   put(lane, 3, "c");
   ASSERT_NE(lane.front(), nullptr);
   lane.register_all();
-  EXPECT_FALSE(lane.deadline_passed(99));
-  ASSERT_TRUE(lane.deadline_passed(100));
+  ASSERT_EQ(lane.next_deadline_ns(), 100U);
   lane.expire(100);
   LaneCompletion done;
   ASSERT_TRUE(lane.pop(done));
@@ -124,7 +123,7 @@ TEST(Lane, TimesOutWhatWaitsInItAndForgetsTheLateResolution) {
   EXPECT_FALSE(lane.pop(done));
   lane.resolve(0, Code::ok, Position{1}, Term{1});
   EXPECT_FALSE(lane.pop(done)) << "nothing follows a time-out";
-  EXPECT_TRUE(lane.deadline_passed(200));
+  EXPECT_LE(lane.next_deadline_ns(), 200U);
 }
 
 TEST(Lane, TellsIndefiniteThenHowItEnded) {

@@ -50,6 +50,7 @@ class ServedPeers final : private engine::FaultHooks {
     transport::message::Stream stream(transport::message::Destination to) const override {
       return inner.stream(to);
     }
+    uint64_t changes() const override { return inner.changes(); }
     ServedPeers& peers;
     Carrier& inner;
     const Engine* owner = nullptr;

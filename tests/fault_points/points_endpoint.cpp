@@ -48,6 +48,8 @@ class PointsEndpoint final : public Endpoint {
   std::vector<std::pair<std::string_view, uint64_t>> counters() const override {
     return under_->counters();
   }
+  void on_news(const std::function<void()>& wake) override { under_->on_news(wake); }
+  uint64_t pause_ns() override { return under_->pause_ns(); }
   uint32_t attend() override { return under_->attend(); }
 
   // ---- As target ----

@@ -101,13 +101,13 @@ class PointsClient final : public ClientHandler {
  public:
   PointsClient(std::shared_ptr<ClientHandler> under, std::shared_ptr<ClientChannel> channel)
       : under_(std::move(under)), channel_(std::move(channel)) {}
-  void on_frame(std::string frame) override {
+  void on_frame(std::string_view frame) override {
     const auto request = engine::client::decode_request(std::as_bytes(std::span(frame)));
     const bool appends = request && std::holds_alternative<engine::client::Append>(request->body);
     if (pass(appends ? at("client.request.append") : at("client.request.read"))) {
       return channel_->close();
     }
-    under_->on_frame(std::move(frame));
+    under_->on_frame(frame);
   }
   void on_drained() override { under_->on_drained(); }
   void on_closed(const Error& why) override { under_->on_closed(why); }

@@ -53,9 +53,9 @@ class ClientRecorder : public engine::ClientHandler {
   explicit ClientRecorder(std::shared_ptr<engine::ClientChannel> client)
       : channel(std::move(client)) {}
 
-  void on_frame(std::string frame) override {
+  void on_frame(std::string_view frame) override {
     const std::lock_guard lock(mutex);
-    frames.push_back(std::move(frame));
+    frames.emplace_back(frame);
     changed.notify_all();
   }
   void on_drained() override {

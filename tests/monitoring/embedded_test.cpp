@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // R59: the metrics and the liveness of engines in this process.
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <future>
@@ -15,11 +16,16 @@ namespace {
 std::atomic<bool> disks_stall{false};
 }
 
-// Takes the place of the C library's function in this program.
+// These take the place of the C library's functions in this program.
 // NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int fdatasync(int fd) {
   while (disks_stall) caisson::test::pause_ms(1);
   return static_cast<int>(syscall(SYS_fdatasync, fd));
+}
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+ssize_t pwritev2(int fd, const iovec* parts, int count, off_t at, int flags) {
+  while (disks_stall) caisson::test::pause_ms(1);
+  return syscall(SYS_pwritev2, fd, parts, count, at, 0, flags);
 }
 
 namespace caisson::test {
@@ -204,7 +210,10 @@ TEST(Liveness_R59, HoldsWhileAPollerWaitsForItsDisk) {
   std::future<bool> written;
   const StalledDisks stalled;
   written = std::async(std::launch::async, [&] {
-    return poller_of(led).call([&](uint64_t) { (void)region.write_again(Offset{0}, 64); });
+    return poller_of(led).call([&](uint64_t) {
+      region.write_behind(false);  // as when it opens or closes a log
+      (void)region.write_again(Offset{0}, 64);
+    });
   });
   EXPECT_LT(longest_still_ms(poller_of(led), 600), 400u);
   EXPECT_EQ(written.wait_for(std::chrono::seconds(0)), std::future_status::timeout);

@@ -194,5 +194,41 @@ TEST(DiskRegion_R71, BadSectorCostsOnlyItsBlock) {
   EXPECT_TRUE(after.region->unreadable(Offset{}, kBlockBytes + 1));
 }
 
+TEST(DiskRegion_R61, WritesBehindReachTheDiskInTheOrderOfTheirCalls) {
+  OnDisk on;
+  on.region->write_behind(true);
+  const std::byte orphan{7};
+  on.region->store_salvage(0, &orphan, 1);
+  ASSERT_EQ(on.region->persist_salvage(0, 1), Code::ok);
+  ASSERT_EQ(on.region->write_superblock(naming(1), Region::Slots::both), Code::ok);
+  on.append(100);
+  ASSERT_EQ(on.region->persist_stores(), Code::ok);
+  std::vector<std::string> kept;
+  for (; on.region->behind(); (void)on.region->superblock_state()) {
+    on.disk->await_flush();
+    const OnDisk after(on.disk->after_cut([] { return false; }));
+    kept.push_back(std::string(after.region->salvage()[0] == orphan ? "o" : "") +
+                   (after.region->read_superblock() == naming(1) ? "s" : "") +
+                   (after.whole_bytes() != 0 ? "r" : ""));
+  }
+  EXPECT_EQ(kept, (std::vector<std::string>{"o", "os", "os", "osr"}));
+}
+
+TEST(DiskRegion_R61, StoreDoesNotSlipIntoAFlushBeforeABarrier) {
+  OnDisk on;
+  on.region->write_behind(true);
+  on.append(kBlockBytes);
+  ASSERT_EQ(on.region->persist_stores(), Code::ok);
+  const std::byte blank{0};
+  on.region->store_ring(Offset{0}, &blank, 1);
+  EXPECT_EQ(OnDisk(on.disk->after_cut([] { return true; })).whole_bytes(), kBlockBytes);
+}
+
+TEST(DiskRegion_R61, ChildOfAForkSharesNoBufferOfAFlush) {
+  const BlockMemory memory(kBlockBytes);
+  EXPECT_EXIT(_exit(madvise(memory.bytes().data(), kBlockBytes, MADV_NORMAL) != 0 ? errno : 0),
+              ::testing::ExitedWithCode(ENOMEM), "");
+}
+
 }  // namespace
 }  // namespace caisson::pmem

@@ -264,5 +264,49 @@ TEST(Disks_R70, FollowerThatCannotSaveATrimStopsNothing) {
   over_seeds(1, 3, disk_hangs_before_a_trim);
 }
 
+Outcome elect_under_load(uint64_t seed) {
+  World world(quiet_machines(seed));
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  if (leader == 0) return conclude(world);
+  load_disks(world, 3);
+  world.run_for(kMs + world.random().below(kMs));
+  const auto others = script.others(leader);
+  const uint64_t killed_ns = world.now();
+  world.kill(leader, Death::power);
+  const bool elected = script.await_leader() != 0;
+  for (const uint8_t id : others) {
+    if (world.machine(id).waits_since_ns >= killed_ns)
+      world.breach("R73", "a poller has waited for its disk");
+  }
+  return conclude(world, elected);
+}
+
+TEST(Disks_R73, NoPollerWaitsInAnElection) {
+  EXPECT_GE(over_seeds(1, 20, elect_under_load).constructed, 20U);
+}
+
+Outcome rest_after_an_append(uint64_t seed) {
+  WorldOptions options = quiet_machines(seed);
+  options.trims = false;
+  World world(options);
+  Script script(world);
+  const uint8_t leader = script.await_rest();
+  if (leader == 0) return conclude(world);
+  script.append(leader, 100, Durability::persisted);
+  world.run_for(10 * kMs);
+  replication::Replica& leads = *world.machine(leader).replica;
+  const Position last = leads.log().tail().position;
+  for (const uint8_t id : world.ids()) {
+    if (log::decode_superblock(*world.machine(id).region->read_superblock())->committed != last)
+      world.breach("R73", "a replica rests without saving its cursor");
+  }
+  if (!leads.calm() || leads.trimmable() != last)
+    world.breach("R73", "the leader lacks the cell of a follower");
+  return conclude(world);
+}
+
+TEST(Disks_R73, QuietLogSavesAndTellsItsProgress) { over_seeds(1, 8, rest_after_an_append); }
+
 }  // namespace
 }  // namespace caisson::simtest

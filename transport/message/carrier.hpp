@@ -49,6 +49,8 @@ class Carrier {
   // Asks an ordered carrier to keep a connection to `to`.
   virtual void connect(Destination /*to*/) {}
   virtual Stream stream(Destination /*to*/) const { return {}; }
+  // Grows whenever receive() finds that a connection has begun or ended.
+  virtual uint64_t changes() const { return 0; }
 };
 
 class Platform {

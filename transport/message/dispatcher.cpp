@@ -1,29 +1,51 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/message/dispatcher.hpp"
 
+#include <utility>
+
 namespace caisson::transport::message {
 
 namespace {
 
 // Bounds one call of serve(), so that a flood of frames leaves the poller time for its logs.
 constexpr int kBurstsMax = 4;
+constexpr size_t kOrderedBytesMax = size_t{1} << 20;
 
 }  // namespace
 
 uint32_t Dispatcher::add(Channel& channel) {
   channels_.push_back(&channel);
+  awaiting_room_.reserve(channels_.capacity());
   return static_cast<uint32_t>(channels_.size() - 1);
 }
 
+void Dispatcher::await_room(uint32_t number) {
+  if (std::ranges::count(awaiting_room_, number) == 0) awaiting_room_.push_back(number);
+}
+
+void Dispatcher::wake_channels() {
+  const auto wake = [](Channel* channel) {
+    if (channel != nullptr) channel->wake();
+  };
+  if (const uint64_t now = carrier_.changes(); std::exchange(changes_, now) != now)
+    std::ranges::for_each(channels_, wake);
+  for (const uint32_t number : awaiting_room_) wake(channels_[number]);
+  awaiting_room_.clear();
+}
+
 uint32_t Dispatcher::serve() {
+  const bool ordered = carrier_.ordered();
+  size_t received_bytes = 0;
   uint32_t work = 0;
-  for (int bursts = 0; bursts < kBurstsMax; ++bursts) {
+  for (int bursts = 0; ordered ? received_bytes < kOrderedBytesMax : bursts < kBurstsMax;
+       ++bursts) {
     const size_t count = carrier_.receive(burst_);
     if (count == 0) break;
     look_at_clock();
     std::array<Channel*, kBurstFrames> busy;
     size_t busy_count = 0;
     for (const Bytes bytes : std::span(burst_).first(count)) {
+      received_bytes += bytes.size();
       const auto frame = decode_frame(bytes);
       if (!frame || frame->header.channel >= channels_.size()) continue;
       Channel* const channel = channels_[frame->header.channel];
@@ -32,9 +54,10 @@ uint32_t Dispatcher::serve() {
       if (busy_count == 0 || busy[busy_count - 1] != channel) busy[busy_count++] = channel;
     }
     for (size_t i = 0; i < busy_count; ++i) busy[i]->end_burst();
-    carrier_.flush();
-    if (count < kBurstFrames) break;
+    flush();
+    if (count < kBurstFrames && !ordered) break;
   }
+  if (ordered) wake_channels();
   return work;
 }
 

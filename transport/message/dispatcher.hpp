@@ -19,6 +19,8 @@ class Channel {
   virtual bool take(const Frame& frame) = 0;
   // Called at least once after the last frame of a burst.
   virtual void end_burst() {}
+  // A connection has begun or ended, or may have room again.
+  virtual void wake() {}
 };
 
 // Thread: the poller's. Carrier and platform outlive the dispatcher, which outlives its channels.
@@ -32,6 +34,17 @@ class Dispatcher {
 
   // Serves the frames that have arrived. Returns how many of them were work.
   uint32_t serve();
+  // Sends the frames of the channels. Between gather() and send(), they wait, and leave together.
+  void flush() {
+    if (!gathers_) carrier_.flush();
+  }
+  void gather() { gathers_ = true; }
+  void send() {
+    gathers_ = false;
+    flush();
+  }
+  // The next serve() wakes this channel.
+  void await_room(uint32_t number);
   // Called while the poller waits for an answer. Its heartbeat has to go on, or one dead peer would
   // make the others suspect this node.
   std::function<void()> while_waiting = [] {};
@@ -43,9 +56,14 @@ class Dispatcher {
   uint64_t look_at_clock() { return now_ns_ = std::max(now_ns_, platform_.now_ns()); }
 
  private:
+  void wake_channels();
+
   Carrier& carrier_;
   Platform& platform_;
   std::vector<Channel*> channels_;
+  std::vector<uint32_t> awaiting_room_;
+  uint64_t changes_ = 0;  // of the carrier
+  bool gathers_ = false;
   std::array<Bytes, kBurstFrames> burst_;
   uint64_t now_ns_ = 0;
 };

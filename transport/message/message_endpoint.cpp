@@ -42,6 +42,7 @@ Code MessageEndpoint::meet(ReplicaId id, Bytes introduction) {
   if (peer->connection.peer_instance() != before) {
     ++counts_.sessions;
     peer->heard = {};
+    wake();
     fence(*peer, counts_.broken);  // a grant ends with the process that gave it
   }
   return code;
@@ -57,6 +58,7 @@ bool MessageEndpoint::take(const Frame& frame) {
   const Header& header = frame.header;
   Peer* const peer = peer_of(ReplicaId{header.from});
   if (peer == nullptr || peer->connection.peer_instance() == 0) return false;
+  wake();
   if (header.kind == Kind::write) return take_write(*peer, frame);
   if (header.kind == Kind::persisted) return take_persisted(*peer, frame);
   if (!genuine(*peer, peer->connection.key(), frame)) return false;
@@ -71,6 +73,19 @@ bool MessageEndpoint::take(const Frame& frame) {
     case Kind::standing: return take_answer(*peer, frame);
     default: return false;
   }
+}
+
+uint64_t MessageEndpoint::pause_ns() {
+  uint64_t due_ns = in_.owes_answer ? in_.gathers_until_ns : UINT64_MAX;
+  if (tell_at_ns_ != 0) due_ns = std::min(due_ns, tell_at_ns_);
+  for_each(attached_, [&](ReplicaId id) {
+    const Outgoing& out = *peer_of(id)->out;
+    if (out.fenced) due_ns = 0;
+    if (out.flow->due_ns() == UINT64_MAX) return;
+    if (!out.flow->has_room()) return dispatcher_.await_room(channel_);
+    due_ns = std::min(due_ns, out.flow->due_ns());
+  });
+  return due_ns == UINT64_MAX ? due_ns : due_ns - std::min(due_ns, dispatcher_.look_at_clock());
 }
 
 std::vector<std::pair<std::string_view, uint64_t>> MessageEndpoint::counters() const {

@@ -60,6 +60,9 @@ class MessageEndpoint : public Endpoint, private Channel {
   std::byte* claim(Offset at, size_t n) override;
   void revoke_claims() override { ring_->revoke_claims(); }
 
+  void on_news(const std::function<void()>& wake) override { wake_ = wake; }
+  uint64_t pause_ns() override;
+
   std::string_view persists_by() const override { return "target_store"; }
   std::vector<std::pair<std::string_view, uint64_t>> counters() const override;
 
@@ -72,6 +75,7 @@ class MessageEndpoint : public Endpoint, private Channel {
     std::unique_ptr<SendFlow> flow;
     CommitPart commit{};
     bool fenced = false;
+    uint64_t asked_in = 0;  // the number of the connection in which we have asked for its cell
   };
   // Our knowledge of one instance of a peer.
   struct Heard {
@@ -103,6 +107,9 @@ class MessageEndpoint : public Endpoint, private Channel {
     uint64_t attachment = 0;  // the only one that may use the grant; 0: none has yet
     Arrived arrived;
     bool owes_answer = false;
+    bool more_follows = false;  // the newest write has filled its frame
+    uint64_t gathers_until_ns = 0;
+    uint64_t gathered_bytes = 0;
     PersistSteps<Arrived> steps;
     CommitCell commit;
     uint64_t commit_number = 0;
@@ -124,6 +131,7 @@ class MessageEndpoint : public Endpoint, private Channel {
     return {ring_data_ + (at.value & (ring_bytes_ - 1)), n};
   }
   bool take(const Frame& frame) override;
+  void wake() override { wake_(); }
   bool genuine(const Peer& peer, Authenticator& key, const Frame& frame);
 
   // message_target.cpp
@@ -133,6 +141,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   bool answer_persisted();
   bool answer(Peer& peer, const Frame& question);
   void send_standing(Peer& peer, uint64_t nonce);
+  void tell_cell();
 
   // message_writes.cpp
   void send_writes(Peer& peer);
@@ -153,6 +162,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   const uint64_t ring_bytes_;
   const uint32_t channel_;
   std::array<std::unique_ptr<Peer>, kReplicaIdMax + 1> peers_;
+  std::function<void()> wake_ = [] {};
 
   // As target.
   Incoming in_;
@@ -160,7 +170,9 @@ class MessageEndpoint : public Endpoint, private Channel {
   uint64_t generation_ = 0;  // of the newest grant
   bool revoked_once_ = false;
   StandingPart standing_{};
-  uint64_t tell_at_ns_ = 0;  // when the writer gets our changed cell; 0: it has the cell
+  Peer* last_writer_ = nullptr;  // also after its grant, so that it learns of a later term
+  uint64_t tell_at_ns_ = 0;      // when it gets our changed cell; 0: it has the cell
+  TargetCell told_;
 
   // As initiator.
   ReplicaSet attached_;

@@ -89,6 +89,9 @@ bool MessageHeartbeats::take(const Frame& frame) {
     return false;
   }
   peer->newest = header.number;
+  // The poller is awake anyway. So the beats of all nodes fall together, and share one wake-up.
+  if (peer->connection.ordered() && dispatcher_.now_ns() + pause_ns_ / 2 >= beat_at_ns_)
+    beat_at_ns_ = 0;
   if (!frame.rest.empty()) peer->newest_full = header.number;
   if (header.at > peer->echoed.load(std::memory_order_relaxed)) {
     peer->echoed.store(header.at, std::memory_order_relaxed);

@@ -26,6 +26,7 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
   Code meet(ReplicaId peer, Bytes introduction) override;
   void beat() override;
   Beat read(ReplicaId peer) const override;
+  uint64_t due_ns() const { return beat_at_ns_; }
 
  private:
   struct Peer {

@@ -10,6 +10,9 @@ namespace {
 // one.
 constexpr uint64_t kPatienceRoundTrips = 20;
 constexpr uint64_t kQuestionsPerRoundTrip = 4;
+// On an ordered carrier, a target sends each change of its cell. Up to release 0.1.2 it stops when
+// it promises a later term, which a leader that was removed may learn in no other way.
+constexpr uint64_t kAskAgainNs = 60'000'000'000;
 
 Standing standing_in(const StandingPart& said) {
   const TargetCell cell = cell_of(said.cell);
@@ -36,6 +39,7 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
   uint64_t asked_in = 0;  // the number of an ordered carrier's connection
   for (uint64_t ask_at_ns = 0; question_.wanted != 0; dispatcher_.serve()) {
     if (dispatcher_.look_at_clock() < ask_at_ns) {
+      dispatcher_.carrier().flush();
       dispatcher_.while_waiting();
       dispatcher_.platform().pause();
       continue;
@@ -71,7 +75,7 @@ void MessageEndpoint::ask_in_passing(Peer& peer) const {
   if (dispatcher_.look_at_clock() < peer.heard.ask_at_ns) return;
   peer.heard.ask_at_ns = dispatcher_.now_ns() + peer.connection.round_trip_ns();
   peer.connection.send(peer.connection.key(), {.kind = Kind::ask});
-  dispatcher_.carrier().flush();
+  dispatcher_.flush();
 }
 
 void MessageEndpoint::take_cell(Peer& peer, const TargetCellWords& cell, uint64_t number) {
@@ -123,7 +127,14 @@ bool MessageEndpoint::read(ReplicaId target, Offset at, void* destination, size_
 TargetCell MessageEndpoint::target_cell(ReplicaId target) const {
   Peer* const peer = peer_of(target);
   if (peer == nullptr) return {};
-  ask_in_passing(*peer);
+  if (!peer->connection.ordered() || peer->out == nullptr) {
+    ask_in_passing(*peer);
+  } else if (const uint64_t stream = peer->connection.stream().number;
+             std::exchange(peer->out->asked_in, stream) != stream ||
+             dispatcher_.now_ns() >= peer->heard.ask_at_ns + kAskAgainNs) {
+    peer->heard.ask_at_ns = 0;
+    ask_in_passing(*peer);
+  }
   return peer->heard.cell;
 }
 
@@ -142,7 +153,7 @@ uint64_t MessageEndpoint::ask_standings(ReplicaSet targets) {
     if (Peer* const peer = peer_of(id))
       peer->connection.send(peer->connection.key(), {.kind = Kind::ask, .sequence = nonce_});
   });
-  dispatcher_.carrier().flush();
+  dispatcher_.flush();
   return nonce_;
 }
 

@@ -7,6 +7,14 @@
 
 namespace caisson::transport::message {
 
+namespace {
+
+// Before a flush, a target waits for the rest of a batch, but within these limits.
+constexpr uint64_t kRestWaitNs = 1'000'000;
+constexpr uint64_t kGatheredBytesMax = uint64_t{1} << 20;
+
+}  // namespace
+
 Code MessageEndpoint::revoke_all() {
   in_ = {};
   // A seal also ends the writes of the sealed node itself (P1).
@@ -33,7 +41,8 @@ Result<Grant> MessageEndpoint::grant(ReplicaId writer, Term term) {
   if (!dispatcher_.platform().draw(blob.key) || !grant_key_.set_key(blob.key)) {
     return fail(Code::io, "cannot make the key of a grant");
   }
-  in_.writer = peer;
+  if (tell_at_ns_ != 0) tell_cell();
+  in_.writer = last_writer_ = peer;
   return Grant{term, ++generation_, encode(blob)};
 }
 
@@ -62,7 +71,12 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
   }
   in_.arrived.end = Offset{header.at + frame.rest.size()};
   in_.arrived.newest_number = std::max(in_.arrived.newest_number, header.number);
-  in_.owes_answer = true;
+  in_.owes_answer |= !frame.rest.empty() || !peer.connection.ordered();
+  in_.more_follows = peer.connection.ordered() &&
+                     frame.rest.size() + kCacheLineBytes >= peer.connection.piece_bytes();
+  if (in_.gathered_bytes == 0)
+    in_.gathers_until_ns = dispatcher_.now_ns() + std::min(kRestWaitNs, options_.round_trip_ns / 5);
+  in_.gathered_bytes += frame.rest.size();
   if (!in_.arrived.window.admit(header.sequence)) return true;
   if (!frame.rest.empty())
     region_.store_ring(Offset{header.at}, frame.rest.data(), frame.rest.size());
@@ -77,7 +91,13 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
 
 // One step of persisting and one answer serve all writes of a burst.
 void MessageEndpoint::end_burst() {
-  if (!std::exchange(in_.owes_answer, false)) return;
+  if (!in_.owes_answer) return;
+  if (in_.more_follows && region_.persistence() == Persistence::disk &&
+      in_.gathered_bytes < std::min(kGatheredBytesMax, ring_bytes_ / 8) &&
+      dispatcher_.look_at_clock() < in_.gathers_until_ns)
+    return;
+  in_.owes_answer = false;
+  in_.gathered_bytes = 0;
   in_.steps.want(in_.arrived);
   answer_persisted();
 }
@@ -93,6 +113,7 @@ bool MessageEndpoint::answer_persisted() {
                                .sequence = persisted->window.expected(),
                                .at = ordered ? persisted->end.value : persisted->newest_number},
                               view_of(standing_.cell), persisted->window.later());
+  told_ = cell_of(standing_.cell);
   tell_at_ns_ = 0;
   return true;
 }
@@ -126,11 +147,25 @@ void MessageEndpoint::send_standing(Peer& peer, uint64_t nonce) {
                        view_of(standing_));
 }
 
-// The cell waits a little, because the answer to the next write carries it for free.
+void MessageEndpoint::tell_cell() {
+  told_ = cell_of(standing_.cell);
+  tell_at_ns_ = 0;
+  send_standing(*last_writer_, 0);
+  dispatcher_.flush();
+}
+
+// The cell waits, because the answer to the next write carries it for free. It waits only a little
+// if a trim or an append may need it.
 void MessageEndpoint::publish(const TargetCell& cell) {
-  standing_.cell = words_of(cell);
   standing_.published = 1;
-  if (tell_at_ns_ == 0) tell_at_ns_ = dispatcher_.now_ns() + options_.round_trip_ns / 10;
+  if (std::exchange(standing_.cell, words_of(cell)) == words_of(cell) || last_writer_ == nullptr)
+    return;
+  if (in_.writer == nullptr && cell.term == told_.term) return;
+  const bool urgent = !last_writer_->connection.ordered() || cell.head != told_.head ||
+                      cell.applied != told_.applied ||
+                      cell.validated_end >= told_.validated_end + ring_bytes_ / 8;
+  const uint64_t at_ns = dispatcher_.now_ns() + options_.round_trip_ns / (urgent ? 10 : 1);
+  if (tell_at_ns_ == 0 || at_ns < tell_at_ns_) tell_at_ns_ = at_ns;
 }
 
 void MessageEndpoint::publish_promise(Term promised, uint64_t birth) {
@@ -142,12 +177,10 @@ uint32_t MessageEndpoint::attend() {
   for_each(once_silent_, [&](ReplicaId id) {
     if (Peer& peer = *peer_of(id); peer.heard.silent) ask_in_passing(peer);
   });
-  if (answer_persisted()) dispatcher_.carrier().flush();
-  if (in_.writer != nullptr && tell_at_ns_ != 0 && dispatcher_.look_at_clock() >= tell_at_ns_) {
-    tell_at_ns_ = 0;
-    send_standing(*in_.writer, 0);
-    dispatcher_.carrier().flush();
-  }
+  const bool gathered = in_.owes_answer;
+  end_burst();
+  if (answer_persisted() || gathered) dispatcher_.flush();
+  if (tell_at_ns_ != 0 && dispatcher_.look_at_clock() >= tell_at_ns_) tell_cell();
   return 0;
 }
 

@@ -116,10 +116,9 @@ void MessageEndpoint::send_writes(Peer& peer) {
     if (number == 0) break;
     ++(write->number == 0 ? counts_.writes : counts_.repeated);
     out.flow->sent(*write, number);
-    if (peer.connection.ordered()) dispatcher_.carrier().flush();  // the next write waits for that
     write = count < kBurstFrames ? out.flow->next(now_ns) : nullptr;
   }
-  dispatcher_.carrier().flush();
+  dispatcher_.flush();
 }
 
 bool MessageEndpoint::take_persisted(Peer& peer, const Frame& frame) {

@@ -10,6 +10,7 @@ constexpr uint64_t kCommitAloneAfterNs = 200'000;
 // Small writes to a far peer gather for this part of a round trip. A system call for each append
 // would delay the near peers more than that delays the far one.
 constexpr uint64_t kGatherPartsOfARoundTrip = 10;
+constexpr uint64_t kWaitingFramesMax = 4;
 
 }  // namespace
 
@@ -17,12 +18,21 @@ void SendCursor::send_commit_after(uint64_t at_ns) {
   commit_at_ns_ = std::min(commit_at_ns_, at_ns + kCommitAloneAfterNs);
 }
 
-SendFlow::Write* SendCursor::next(uint64_t now_ns) {
-  if (cut_ == end_ && now_ns < commit_at_ns_) return nullptr;
-  if (now_ns < gathers_until_ns_ && end_ - cut_ < connection_.piece_bytes()) return nullptr;
-  asked_ns_ = now_ns;
+uint64_t SendCursor::due_ns() const {
+  if (end_ - cut_ >= connection_.piece_bytes()) return 0;
+  return std::max(gathers_until_ns_, cut_ == end_ ? commit_at_ns_ : 0);
+}
+
+bool SendCursor::has_room() const {
   const Stream stream = connection_.stream();
-  if (stream.number == 0 || broken() || stream.left_bytes < used_.taken_bytes) return nullptr;
+  const bool crowded =
+      stream.taken_bytes - stream.left_bytes >= kWaitingFramesMax * connection_.piece_bytes();
+  return stream.number != 0 && !broken() && (!crowded || stream.left_bytes >= used_.taken_bytes);
+}
+
+SendFlow::Write* SendCursor::next(uint64_t now_ns) {
+  if (now_ns < due_ns() || !has_room()) return nullptr;
+  asked_ns_ = now_ns;
   const bool with_commit = commit_at_ns_ != kNoTime;
   const size_t room = connection_.piece_bytes() - (with_commit ? kCacheLineBytes : 0);
   write_ = {.sequence = sequence_,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The flow over an ordered carrier. It sends each write once, and all of them in one connection.
-// The ring is its queue: a write leaves only once the one before has left the carrier. The logs of
-// a connection therefore take turns, and a catch-up delays the others by one frame.
+// The ring is its queue: in a crowded carrier, a write waits until the one before has left. The
+// logs of a connection therefore take turns, and a catch-up hardly delays the others.
 #pragma once
 
 #include "transport/message/connection.hpp"
@@ -22,6 +22,8 @@ class SendCursor final : public SendFlow {
 
   Offset persisted() const override { return persisted_; }
   bool idle() const override { return persisted_ == end_ && commit_at_ns_ == kNoTime; }
+  uint64_t due_ns() const override;
+  bool has_room() const override;
   bool broken() const override {
     return used_.number != 0 && connection_.stream().number != used_.number;
   }

@@ -34,6 +34,9 @@ class SendFlow {
 
   virtual Offset persisted() const = 0;
   virtual bool idle() const = 0;
+  // Only on an ordered carrier: when next() has a write, provided that the carrier has room.
+  virtual uint64_t due_ns() const { return kNoTime; }
+  virtual bool has_room() const { return true; }
   // Counts the probes since a write was last answered.
   virtual uint32_t probes() const { return 0; }
   // Writes may be lost for good, so the grant cannot be used any more.

@@ -31,6 +31,7 @@ void TcpCarrier::connect(Destination to) {
 
 void TcpCarrier::lose(Way& way) {
   way.socket.reset();
+  ++changes_;
   if (self_ < way.to.node) dial_(way.to);
 }
 
@@ -71,7 +72,8 @@ void TcpCarrier::renew_connections() {
   for (auto& [from, socket] : delivered_) {
     Way* const known = find(from);
     Way& way = known != nullptr ? *known : ways_.emplace_back();
-    way = {from, std::make_unique<FrameSocket>(std::move(socket), from.node), ++connections_, true};
+    way = {from, std::make_unique<FrameSocket>(std::move(socket), from.node), ++changes_};
+    if (task_ != nullptr && !task_->watch(way.socket->socket().fd())) lose(way);
   }
   delivered_.clear();
   any_delivered_.store(false);
@@ -97,7 +99,7 @@ size_t TcpCarrier::receive(std::span<Bytes, message::kBurstFrames> out) {
   for (size_t i = 0; i < ways_.size() && count < out.size(); ++i) {
     Way& way = ways_[(first_ + i) % ways_.size()];
     if (way.socket == nullptr) continue;
-    if (std::exchange(way.readable, false)) way.socket->read();
+    if (way.socket->socket().readable()) way.socket->read();
     while (count < out.size() && !(out[count] = way.socket->next()).empty()) ++count;
   }
   return count;
@@ -105,9 +107,16 @@ size_t TcpCarrier::receive(std::span<Bytes, message::kBurstFrames> out) {
 
 // ---- Waiting ----
 
+void TcpCarrier::note(SocketEvents events) {
+  for (const Way& way : ways_) {
+    if (way.socket != nullptr) way.socket->socket().note(events);
+  }
+}
+
 bool TcpCarrier::has_news() const {
   return any_delivered_.load() || std::ranges::any_of(ways_, [](const Way& way) {
-           return way.socket != nullptr && (way.socket->over() || way.socket->has_frame());
+           return way.socket != nullptr && (way.socket->over() || way.socket->has_frame() ||
+                                            way.socket->socket().readable());
          });
 }
 
@@ -117,9 +126,7 @@ bool TcpCarrier::await_sockets(std::span<TcpCarrier* const> carriers, int bell, 
   for (const TcpCarrier* const carrier : carriers) {
     if (ns != 0 && carrier->has_news()) ns = 0;
     for (const Way& way : carrier->ways_) {
-      if (way.socket == nullptr) continue;
-      const auto events = static_cast<short>(way.socket->has_output() ? POLLIN | POLLOUT : POLLIN);
-      scratch.push_back({way.socket->fd(), events, 0});
+      if (way.socket != nullptr) scratch.push_back(way.socket->socket().awaited(true));
     }
   }
   const timespec timeout{static_cast<time_t>(ns / 1'000'000'000),
@@ -130,7 +137,7 @@ bool TcpCarrier::await_sockets(std::span<TcpCarrier* const> carriers, int bell, 
     for (Way& way : carrier->ways_) {
       if (way.socket == nullptr) continue;
       const short events = (++polled)->revents;
-      way.readable = (events & ~POLLOUT) != 0;
+      way.socket->socket().note(events);
       if ((events & POLLOUT) != 0) way.socket->flush();
     }
   }

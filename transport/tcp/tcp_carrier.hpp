@@ -32,19 +32,28 @@ class TcpCarrier final : public message::Carrier {
   size_t frame_bytes_max() const override;
   std::byte* reserve(message::Destination to, size_t frame_bytes) override;
   void flush() override;
-  // Looks only at the sockets that the last await_sockets() has found ready.
+  // Looks only at the sockets that note() or await_sockets() have found ready.
   size_t receive(std::span<Bytes, message::kBurstFrames> out) override;
   bool ordered() const override { return true; }
   void connect(message::Destination to) override;
   message::Stream stream(message::Destination to) const override;
+  uint64_t changes() const override { return changes_; }
+
+  // Before the first connection: its sockets are news for `task`, which passes its events to
+  // note().
+  void join(const Crew::Task& task) { task_ = &task; }
+  void note(SocketEvents events);
+  // receive() has work that no further event will report.
+  bool has_news() const;
 
   // Ends the connections to a node, so that new ones are made.
   void hang_up(ReplicaId node);
   // Ends all connections for good.
   void close();
 
-  // Waits for `ns` at most, until a socket of these carriers is ready, or `bell` is readable.
-  // `bell` -1: there is none. True: the bell has rung. `scratch` keeps its memory between calls.
+  // For a poller outside of a crew. Waits for `ns` at most, until a socket of these carriers is
+  // ready, or `bell` is readable. `bell` -1: there is none. True: the bell has rung. `scratch`
+  // keeps its memory between calls.
   static bool await_sockets(std::span<TcpCarrier* const> carriers, int bell, uint64_t ns,
                             std::vector<pollfd>& scratch);
 
@@ -53,18 +62,17 @@ class TcpCarrier final : public message::Carrier {
     message::Destination to;
     std::unique_ptr<FrameSocket> socket;  // null: it is being dialled, by either side
     uint64_t number = 0;
-    bool readable = false;
   };
   Way* find(message::Destination to);
   void lose(Way& way);
   void renew_connections();
-  bool has_news() const;
 
   const ReplicaId self_;
   const uint64_t address_;
   const Dial dial_;
   std::vector<Way> ways_;
-  uint64_t connections_ = 0;
+  const Crew::Task* task_ = nullptr;
+  uint64_t changes_ = 0;
   size_t first_ = 0;  // the way that is read first, so that all get their turn
 
   std::atomic<bool> any_delivered_{false};

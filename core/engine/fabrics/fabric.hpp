@@ -114,6 +114,16 @@ class Fabric {
   virtual void take_socket(ReplicaId /*peer*/, SocketEnds /*ends*/,
                            std::unique_ptr<transport::OpenSocket> /*socket*/) {}
 
+  // ---- The same, only with the trait `sockets` ----
+  // The frames of a turn wait from gather() until send(), and leave together.
+  virtual void gather(uint32_t /*poller*/) {}
+  virtual void send(uint32_t /*poller*/) {}
+  // Without news, serve() or a heartbeat is due after this time.
+  virtual uint64_t pause_ns(uint32_t /*poller*/) { return 0; }
+  // For a poller that is a task: its sockets ring it, and it passes their events to note().
+  virtual void join(uint32_t /*poller*/, const Crew::Task& /*task*/) {}
+  virtual void note(uint32_t /*poller*/, SocketEvents /*events*/) {}
+
   // ---- The housekeeper ----
   // Looks for peers that are new, and for trouble. Reports each problem once.
   void look_after();

@@ -48,18 +48,11 @@ class TcpSeat final : public transport::message::SystemPlatform {
   bool await(int bell, uint64_t ns) {
     return TcpCarrier::await_sockets(awaited_, bell, ns, polled_);
   }
-  // The turn after a wait needs no look at the sockets. Nor does the next one, which mostly finds
-  // nothing, and is followed by a wait.
-  bool sleep(int bell, uint64_t ns) {
-    looks_saved_ = 2;
-    return await(bell, ns);
-  }
+  std::span<TcpCarrier* const> awaited() const { return awaited_; }
+  // The poller waits for the sockets between its turns, so a turn needs no look at them.
+  void note_waits() { waits_ = true; }
   void look() {
-    if (looks_saved_ == 0) {
-      await(-1, 0);
-    } else {
-      --looks_saved_;
-    }
+    if (!waits_) await(-1, 0);
   }
 
   uint64_t now_ns() override { return clock_.now_ns(); }
@@ -73,7 +66,7 @@ class TcpSeat final : public transport::message::SystemPlatform {
   transport::message::Dispatcher dispatcher_;
   std::vector<TcpCarrier*> awaited_{&carrier_};
   std::vector<pollfd> polled_;
-  uint32_t looks_saved_ = 0;
+  bool waits_ = false;
 };
 
 class TcpFabric final : public Fabric {
@@ -91,6 +84,7 @@ class TcpFabric final : public Fabric {
     auto beats = std::make_unique<transport::message::MessageHeartbeats>(
         beats_.dispatcher(), options_, setup().options.suspect_after_us * 1000 / kBeatsInASilence);
     if (auto opened = beats->open(); !opened) return opened;
+    own_beats_ = beats.get();
     adopt(std::move(beats));
     return {};
   }
@@ -111,7 +105,27 @@ class TcpFabric final : public Fabric {
     return seats_[poller]->dispatcher().serve();
   }
   bool await_news(uint32_t poller, int bell, uint64_t ns) override {
-    return seats_[poller]->sleep(bell, ns);
+    seats_[poller]->note_waits();
+    return seats_[poller]->await(bell, ns);
+  }
+  void gather(uint32_t poller) override {
+    seats_[poller]->dispatcher().look_at_clock();
+    // A socket may have got room.
+    for (TcpCarrier* const carrier : seats_[poller]->awaited()) carrier->flush();
+    seats_[poller]->dispatcher().gather();
+  }
+  void send(uint32_t poller) override { seats_[poller]->dispatcher().send(); }
+  uint64_t pause_ns(uint32_t poller) override {
+    if (std::ranges::any_of(seats_[poller]->awaited(), &TcpCarrier::has_news)) return 0;
+    if (seats_.size() > 1) return UINT64_MAX;  // the heartbeat may be waiting for another poller
+    return own_beats_->due_ns() - std::min(own_beats_->due_ns(), beats_.now_ns());
+  }
+  void join(uint32_t poller, const Crew::Task& task) override {
+    seats_[poller]->note_waits();
+    for (TcpCarrier* const carrier : seats_[poller]->awaited()) carrier->join(task);
+  }
+  void note(uint32_t poller, SocketEvents events) override {
+    for (TcpCarrier* const carrier : seats_[poller]->awaited()) carrier->note(events);
   }
   void beat_only(uint32_t poller) override {
     if (poller == 0) {
@@ -143,6 +157,7 @@ class TcpFabric final : public Fabric {
 
   const transport::message::MessageOptions options_;
   TcpSeat beats_;
+  const transport::message::MessageHeartbeats* own_beats_ = nullptr;
   std::vector<std::unique_ptr<TcpSeat>> seats_;  // one for each poller
 };
 

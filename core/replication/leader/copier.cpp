@@ -68,6 +68,12 @@ uint32_t Copier::poll(uint64_t now_ns) {
   return work;
 }
 
+uint64_t Copier::due_ns() const {
+  if (allowance_bytes_ >= kPieceBytesMin || followers_.in_step() == followers_.all())
+    return UINT64_MAX;
+  return allowed_ns_ + kBurstBytes * 1'000'000'000 / c_.options.catch_up_bytes_per_s;
+}
+
 // Appends and catching up share the poller and its way to memory. So old entries are copied at a
 // limited rate, in pieces. Two bytes may always be copied for each appended one, because the
 // replicas would otherwise never catch up under load.

@@ -21,6 +21,7 @@ class Copier {
   void take_out_of_step(ReplicaId id);
   // Returns the work done.
   uint32_t poll(uint64_t now_ns);
+  uint64_t due_ns() const;  // when a follower that is behind may get more
   // An entry of the own log is corrupt, and no peer could repair it.
   bool own_log_corrupt() const { return corrupt_; }
 

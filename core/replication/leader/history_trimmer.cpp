@@ -97,12 +97,21 @@ bool HistoryTrimmer::all_voters_archive() const {
   return c_.options.archives && (others - c_.archives).empty();
 }
 
-uint32_t HistoryTrimmer::trim_rings() {
+Position HistoryTrimmer::wanted_of_rings() const {
   const auto dropped = c_.state.time_marks().trimmed();
-  if (!dropped) return 0;
+  if (!dropped) return {};
   const uint64_t used_bytes = c_.state.tail().end - c_.state.trim_cursor().end;
   const bool crowded = used_bytes >= c_.state.ring().bytes() / 2;
-  const Position wanted = crowded && all_voters_archive() ? c_.state.committed() : *dropped;
+  return crowded && all_voters_archive() ? c_.state.committed() : *dropped;
+}
+
+uint64_t HistoryTrimmer::due_ns() const {
+  if (asking_ != Asking::no) return 0;
+  return rings_put_off_ && wanted_of_rings() > c_.state.trimmed() ? rings_due_ns_ : UINT64_MAX;
+}
+
+uint32_t HistoryTrimmer::trim_rings() {
+  const Position wanted = wanted_of_rings();
   const Position before = c_.state.trimmed();
   if (wanted <= before || trimmer_.waits()) return 0;
   (void)trimmer_.trim(std::min(wanted, trimmer_.trimmable()), nullptr);  // else at the next look
@@ -116,7 +125,8 @@ uint32_t HistoryTrimmer::poll(uint64_t now_ns) {
     wish_ = {};
     ++work;
   }
-  if (now_ns < rings_due_ns_) return work;
+  rings_put_off_ = now_ns < rings_due_ns_;
+  if (rings_put_off_) return work;
   rings_due_ns_ = now_ns + c_.options.retry_ns / 10;
   return work + trim_rings();
 }

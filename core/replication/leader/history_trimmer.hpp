@@ -23,6 +23,7 @@ class HistoryTrimmer {
 
   void on_answer(ReplicaId from, const control::Holds& answer);
   uint32_t poll(uint64_t now_ns);
+  uint64_t due_ns() const;
   bool waits() const {
     return asking_ == Asking::due || asking_ == Asking::sent || wish_.value != 0;
   }
@@ -34,6 +35,7 @@ class HistoryTrimmer {
   Trimmer::Holder holder() const;
   void ask(uint64_t now_ns);
   bool all_voters_archive() const;
+  Position wanted_of_rings() const;
   uint32_t trim_rings();
 
   Context& c_;
@@ -51,6 +53,7 @@ class HistoryTrimmer {
   std::array<Position, kReplicaIdMax + 1> free_{};  // by the answers
   Position wish_;                                   // waits for its mark
   uint64_t rings_due_ns_ = 0;
+  bool rings_put_off_ = false;  // by the last poll()
 };
 
 }  // namespace caisson::replication

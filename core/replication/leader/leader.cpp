@@ -15,7 +15,7 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       queue_(memory.queue),
       alive_ns_(now_ns),
       followers_(c_, term, memory.milestones, now_ns),
-      counter_(c_, term, followers_, memory.batches),
+      counter_(c_, term, followers_, memory.batches.all()),
       standbys_(c_, term, followers_, memory.milestones, now_ns),
       room_(c_, followers_, standbys_),
       writer_(c_, term, followers_, counter_, room_, queue_, memory.claims),
@@ -213,6 +213,26 @@ bool Leader::calm() const {
     if (!done && !c_.detector.suspected(id)) in_step = false;
   });
   return in_step;
+}
+
+// Followers in good order report by themselves.
+uint64_t Leader::next_look_ns(uint64_t now_ns) const {
+  if (followers_.looked_ns() != now_ns || !followers_.departed().empty() ||
+      !standbys_.standbys().empty())
+    return now_ns;
+  bool sound = followers_.in_step() == followers_.all() && c_.membership().away.empty() &&
+               counter_.own_persisted() >= counter_.committed().end;
+  for_each(followers_.all(), [&](ReplicaId id) {
+    const FollowerState& peer = followers_[id];
+    sound = sound && !c_.detector.suspected(id) && !peer.slow && peer.persisted >= peer.posted;
+  });
+  return sound && !c_.archive_stalled && c_.past == Past::whole ? UINT64_MAX
+                                                                : now_ns + 4 * c_.options.retry_ns;
+}
+
+std::array<uint64_t, 4> Leader::deadlines(uint64_t now_ns) const {
+  return {next_look_ns(now_ns), copier_.due_ns(), marker_.enabled() ? marker_.due_ns() : UINT64_MAX,
+          marker_.archived() ? history_.due_ns() : UINT64_MAX};
 }
 
 size_t Leader::peers(std::span<PeerStatus> out) const {

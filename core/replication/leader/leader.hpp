@@ -20,10 +20,10 @@ namespace caisson::replication {
 // A replica keeps this for all its leaders: outcomes that are still due, and memory that is
 // allocated early, because page faults would delay a failover.
 struct LeaderMemory {
-  explicit LeaderMemory(uint32_t outstanding_max)
-      : queue(outstanding_max), batches(outstanding_max) {}
+  LeaderMemory(uint32_t outstanding_max, Touch touch)
+      : queue(outstanding_max, touch), batches(outstanding_max, touch) {}
   AppendQueue queue;
-  std::vector<BatchEnd> batches;  // there are at most as many as outstanding appends
+  PlainArray<BatchEnd> batches;  // there are at most as many as outstanding appends
   Milestones milestones;
   log::CheckpointParts checkpoint;
   uint64_t claims = 0;
@@ -57,6 +57,8 @@ class Leader {
   bool stalled() const { return stalls_.stalled(); }
   // All entries are committed. All live followers have validated them and know the commit mark.
   bool calm() const;
+  // After a poll() at `now_ns`: the times at which its parts need the next one, even if it is calm.
+  std::array<uint64_t, 4> deadlines(uint64_t now_ns) const;
 
   // ---- See Replica. `now_ns` counts only for a caller that waits. ----
   [[nodiscard]] Taken submit(const Submission& s, uint64_t now_ns) {
@@ -102,6 +104,7 @@ class Leader {
   uint32_t settle_view(uint64_t now_ns);
   uint32_t look_at_followers(uint64_t now_ns);
   uint32_t look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now_ns);
+  uint64_t next_look_ns(uint64_t now_ns) const;
   void discount_pause(uint64_t gap_ns, uint64_t now_ns);
 
   Context& c_;

@@ -30,17 +30,19 @@ Position TimeMarker::trimmed() const {
   return latest.archived != 0 ? Position{latest.trimmed} : c_.state.trimmed();
 }
 
+uint64_t TimeMarker::due_ns() const {
+  const uint64_t grown_bytes = c_.state.tail().end - c_.state.time_marks().latest().end;
+  if (grown_bytes >= std::min(c_.options.mark_after_bytes, c_.state.ring().bytes() / 16)) return 0;
+  const uint64_t after_ns =
+      grown_bytes != 0 ? c_.options.mark_after_ns : c_.options.idle_mark_after_ns;
+  return marked_ns_ + std::min(after_ns, UINT64_MAX - marked_ns_);
+}
+
 uint32_t TimeMarker::poll(uint64_t now_ns) {
   const log::PlacedMark& latest = c_.state.time_marks().latest();
   // No entry leaves the ring before this mark, so it may take any room.
   if (archived_ && latest.mark.archived == 0) return write(trimmed(), 0, now_ns);
-  const uint64_t grown_bytes = c_.state.tail().end - latest.end;
-  const uint64_t after_ns =
-      grown_bytes != 0 ? c_.options.mark_after_ns : c_.options.idle_mark_after_ns;
-  if (now_ns - marked_ns_ < after_ns &&
-      grown_bytes < std::min(c_.options.mark_after_bytes, c_.state.ring().bytes() / 16)) {
-    return 0;
-  }
+  if (now_ns < due_ns()) return 0;
   return write(trimmed(), room_.headroom_bytes() - kForTimeMarksBytes, now_ns);
 }
 

@@ -18,6 +18,7 @@ class TimeMarker {
   bool archived() const { return archived_; }
   // The user has dropped the entries through here, by the latest mark, committed or not.
   Position trimmed() const;
+  uint64_t due_ns() const;  // of the next mark
 
   // ---- Only for a leader that serves. Each returns the work done. ----
   uint32_t poll(uint64_t now_ns);

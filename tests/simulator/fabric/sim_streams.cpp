@@ -35,6 +35,7 @@ class SimStreams::Carrier final : public message::Carrier {
   uint64_t address() const override { return static_cast<uint64_t>(traffic_); }
   size_t frame_bytes_max() const override { return network_.fabric_.options_.frame_bytes; }
   bool ordered() const override { return true; }
+  uint64_t changes() const override { return changes_; }
   void connect(message::Destination to) override { ways_.try_emplace(to.node); }
 
   message::Stream stream(message::Destination to) const override {
@@ -60,6 +61,9 @@ class SimStreams::Carrier final : public message::Carrier {
     size_t count = 0;
     for (auto& [peer, way] : ways_) {
       renew(peer, way);
+      if (const uint64_t number = stream({peer}).number;
+          std::exchange(way.number, number) != number)
+        ++changes_;
       if (way.end.own == nullptr) continue;
       network_.push(way.end);
       for (; count < out.size() && network_.pull(way.end, lent_[count]); ++count)
@@ -89,6 +93,7 @@ class SimStreams::Carrier final : public message::Carrier {
   struct Way {
     End end;
     End accepted;
+    uint64_t number = 0;  // at the last receive()
     uint64_t due_ns = 0;  // of the next dial, or of `accepted`
   };
 
@@ -112,6 +117,7 @@ class SimStreams::Carrier final : public message::Carrier {
   const ReplicaId id_;
   const Traffic traffic_;
   std::map<ReplicaId, Way> ways_;
+  uint64_t changes_ = 0;
   bool reserved_ = false;  // since the last flush
   std::array<Frame, message::kBurstFrames> lent_;
 };

@@ -43,6 +43,7 @@ struct Machine {
   uint64_t waits_since_ns = 0;
   std::vector<std::function<void()>> unsent;  // control messages that leave after the wait
   ReplicaSet suspects;                        // as of its last turn
+  bool called = true;                         // its replica has news, or had work in its last turn
   int64_t clock_offset_ns = 0;
   int64_t clock_drift_ppm = 0;
   uint64_t clock_seen_ns = 0;  // the latest time it ever showed

@@ -57,6 +57,7 @@ class SimDisk {
   Result<std::unique_ptr<pmem::DiskRegion>> open_region();
   uint64_t waits_until_ns() const { return waits_until_ns_; }
   // A flush of the newest process has failed.
+  bool flushes() const { return flush_.has_value(); }
   bool failed() const { return error_ != 0; }
 
   // Superblock slot 0 or 1, as the medium has it.

@@ -277,6 +277,7 @@ Code World::open_replica(Machine& m) {
       replication::Replica::open(own, region, *m.endpoint, *m.detector, *m.outbox, local_now(m));
   if (!replica) return replica.error().code;
   m.replica = std::move(*replica);
+  m.endpoint->on_news([&m] { m.called = true; });
   return Code::ok;
 }
 
@@ -315,6 +316,7 @@ bool World::start(uint8_t id) {
 uint32_t World::poll(Machine& m) {
   const uint32_t work = fabric_->frames() != nullptr ? fabric_->frames()->serve(m.id) : 0;
   if (m.detector->poll(local_now(m)) != 0 && streams() != nullptr) {
+    m.called = true;
     for (const auto& peer : machines_) {
       const bool silent = m.detector->evidence(peer->id) == control::Evidence::silence;
       if (silent && !m.suspects.has(peer->id) && m.heartbeats->read(peer->id).connected)
@@ -323,7 +325,17 @@ uint32_t World::poll(Machine& m) {
                                                    : m.suspects - just(peer->id);
     }
   }
-  return work + m.replica->poll(local_now(m));
+  // With sockets, a calm replica gets a turn only for a reason. The engine's patrol is left out, so
+  // that a forgotten deadline shows.
+  const bool flushes = m.disk != nullptr && m.disk->flushes();
+  if (streams() != nullptr && !m.called && !flushes && m.replica->calm() &&
+      m.replica->pause_ns(local_now(m)) != 0) {
+    m.replica->scrub(1, local_now(m));
+    return work;
+  }
+  const uint32_t own = m.replica->poll(local_now(m));
+  m.called = own != 0;
+  return work + own;
 }
 
 void World::turn(uint8_t id, uint64_t life) {
@@ -582,8 +594,8 @@ void World::deliver(ReplicaId from, ReplicaId to, const std::string& bytes) {
   const auto envelope = control::decode(std::as_bytes(std::span(bytes)));
   if (!envelope) return breach("WIRE", "a message does not survive its own codec");
   if (hearer_) hearer_(to, envelope->from, envelope->message);
-  const bool lived =
-      inside(m, [&] { m.replica->on_message(envelope->from, envelope->message, local_now(m)); });
+  const bool lived = m.called = true;
+  inside(m, [&] { m.replica->on_message(envelope->from, envelope->message, local_now(m)); });
   if (lived) observe(m);
 }
 
