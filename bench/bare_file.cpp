@@ -2,6 +2,7 @@
 #include "bench/bare_file.hpp"
 
 #include <fcntl.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -49,9 +50,10 @@ Result<void> BareFile::flush(uint64_t bytes) {
   const uint64_t from = end_bytes_ / kBlockBytes * kBlockBytes;
   end_bytes_ += bytes;
   const uint64_t to = (end_bytes_ + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-  int error = file_.write_at(from, {blocks_.get(), to - from});
-  if (error == 0 && fdatasync(file_.fd()) != 0) error = errno;
-  if (error == 0) return {};
+  const iovec blocks{blocks_.get(), to - from};
+  const ssize_t written = pwritev2(file_.fd(), &blocks, 1, static_cast<off_t>(from), RWF_DSYNC);
+  if (std::cmp_equal(written, to - from)) return {};
+  const int error = written < 0 ? errno : ENOSPC;
   return tl::unexpected(tools::system_error("'" + path_ + "' cannot be written", error));
 }
 

@@ -22,7 +22,7 @@ class BareFile {
   static Result<std::unique_ptr<BareFile>> create(const std::filesystem::path& path,
                                                   uint64_t file_bytes);
 
-  // Writes the blocks that hold the next `bytes`, past the page cache, and calls fdatasync.
+  // Writes the blocks that hold the next `bytes`, past the page cache, with RWF_DSYNC.
   Result<void> flush(uint64_t bytes);
 
  private:

@@ -37,7 +37,8 @@ class BareTls {
   int read(std::span<char> into) {
     return SSL_read(ssl_.get(), into.data(), static_cast<int>(into.size()));
   }
-  std::string group() const {  // of the key exchange
+  bool has_more() const { return SSL_has_pending(ssl_.get()) == 1; }  // than read() has returned
+  std::string group() const {                                         // of the key exchange
     const char* const name =
         SSL_group_to_name(ssl_.get(), static_cast<int>(SSL_get_negotiated_group(ssl_.get())));
     return name != nullptr ? name : "unknown";

@@ -74,10 +74,11 @@ void print_tcp_row(const bench::TcpRow& row) {
 
 void print_tcp(const bench::TcpRunResult& result) {
   const auto bytes = [](uint64_t count) { return human_bytes(static_cast<double>(count)); };
-  std::printf("3 replicas over TCP %s TLS, persistence %s, ring %s\n",
+  std::printf("3 replicas over TCP %s TLS, persistence %s, ring %s%s\n",
               result.options.plain ? "without" : "with",
               std::string(engine::name(result.options.persistence)).c_str(),
-              bytes(result.options.ring_bytes).c_str());
+              bytes(result.options.ring_bytes).c_str(),
+              result.options.archives() ? ", archives" : "");
   std::printf("    %-8s %10s %10s %12s %14s\n", "", "p50", "p99", "appends/s", "goodput");
   for (const bench::TcpRow& row : result.rows) print_tcp_row(row);
   std::printf("  resident beyond the ring: the leader with this benchmark %s",
@@ -112,11 +113,15 @@ void add_bench_tcp(Commands& commands, CLI::App& group) {
       "Three nodes with default options talk over loopback, and the leader runs in this process.\n"
       "The loads are 64 B one at a time, 64 B with 1,024 outstanding, and 64 KiB with 64.\n"
       "--size, --inflight and --batch choose one load instead. Each load takes turns with its\n"
-      "floor: threads that send and flush the same bytes without a log.\n",
+      "floor: processes that encrypt, send and flush the same bytes without a log or an archive.\n",
       options, run_bench_tcp);
   add_persistence(command, run.persistence);
   add_place(command, run.directory);
   command->add_flag("--plain", run.plain, "without TLS");
+  command->add_flag("!--no-archive", run.archive,
+                    "with disks: without the archives of `cluster init`");
+  command->add_option("--logs", run.logs, "all but the first one stay quiet (1)")
+      ->check(CLI::Range(size_t{1}, engine::kLogsMax));
   command->add_option("--seconds", run.seconds, "of each load, and again of its floor")
       ->check(CLI::Range(0.05, 3600.0))
       ->capture_default_str();

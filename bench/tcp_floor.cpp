@@ -5,15 +5,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <future>
-#include <optional>
 #include <span>
 #include <string>
 
-#include "bench/loopback_socket.hpp"
+#include "bench/bare_peer.hpp"
 #include "bench/ticks.hpp"
-#include "tools/shared/files.hpp"
 
 namespace caisson::bench {
 
@@ -22,91 +19,16 @@ namespace {
 constexpr size_t kBareReplicas = 3;
 constexpr uint64_t kWriterBytes = uint64_t{1} << 20;
 constexpr uint64_t kStreamBytes = uint64_t{256} << 10;
-// One flush takes a whole read, and the part of a message that the read before it has left.
-constexpr uint64_t kReadBytesMax = BareFile::kFlushBytesMax / 2;
 constexpr size_t kBareSamplesMax = size_t{1} << 20;
 
-Result<void> send_all(const LoopbackSocket& socket, std::span<const char> bytes) {
-  while (!bytes.empty()) {
-    const ssize_t sent = send(socket.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent < 0) return tl::unexpected(tools::system_error("the floor cannot send", errno));
-    bytes = bytes.subspan(static_cast<size_t>(sent));
-  }
-  return {};
-}
-
-// A thread at the other end of a connection. It flushes all whole messages that have arrived at
-// once, and answers each of them with one byte.
-class BareFollower {
- public:
-  // `message_bytes` 0: it never answers. `file` null: it flushes nothing.
-  Result<void> start(uint64_t message_bytes, BareFile* file) {
-    const LoopbackSocket listening;
-    if (!near_.connect_to(listening.listen_anywhere()) ||
-        far_.emplace(accept4(listening.fd(), nullptr, nullptr, SOCK_CLOEXEC)).fd() < 0) {
-      return tl::unexpected(tools::system_error("the floor has no connection on loopback", errno));
-    }
-    ended_ = std::async(std::launch::async, [=, this] {
-      const auto served = serve(message_bytes, file);
-      if (!served) shutdown(far_->fd(), SHUT_RDWR);
-      return served;
-    });
-    return {};
-  }
-  ~BareFollower() { (void)finish(); }
-
-  const LoopbackSocket& socket() const { return near_; }
-  uint64_t answered() const { return answered_; }
-  // Blocks until there is an answer.
-  Result<void> take_answers() {
-    std::array<char, 256> answers;
-    const ssize_t got = recv(near_.fd(), answers.data(), answers.size(), 0);
-    if (got > 0) answered_ += static_cast<uint64_t>(got);
-    if (got > 0 || (got < 0 && errno == EINTR)) return {};
-    return fail(Code::io, "a thread of the floor has ended its connection");
-  }
-  // Waits until the thread has dealt with all bytes.
-  Result<void> finish() {
-    if (!ended_.valid()) return {};
-    shutdown(near_.fd(), SHUT_WR);
-    return ended_.get();
-  }
-
- private:
-  Result<void> serve(uint64_t message_bytes, BareFile* file) {
-    uint64_t waiting_bytes = 0;
-    for (;;) {
-      const ssize_t got = recv(far_->fd(), buffer_.data(), buffer_.size(), 0);
-      if (got == 0) return {};
-      if (got < 0 && errno == EINTR) continue;
-      if (got < 0) return tl::unexpected(tools::system_error("the floor cannot receive", errno));
-      waiting_bytes += static_cast<uint64_t>(got);
-      if (message_bytes == 0 || waiting_bytes < message_bytes) continue;
-      const uint64_t messages = waiting_bytes / message_bytes;
-      waiting_bytes %= message_bytes;
-      Result<void> done = file != nullptr ? file->flush(messages * message_bytes) : Result<void>{};
-      if (done) done = send_all(*far_, std::span(buffer_).first(messages));
-      if (!done) return done;
-    }
-  }
-
-  const LoopbackSocket near_;
-  std::optional<LoopbackSocket> far_;
-  std::vector<char> buffer_ = std::vector<char>(kReadBytesMax);
-  uint64_t answered_ = 0;
-  std::future<Result<void>> ended_;
-};
-
 // Waits until `needed` followers have answered `messages`.
-Result<void> await_answers(std::span<BareFollower> followers, size_t needed, uint64_t messages) {
-  const auto has_answered = [&](const BareFollower& each) { return each.answered() >= messages; };
+Result<void> await_answers(std::span<BarePeer> followers, size_t needed, uint64_t messages) {
+  const auto has_answered = [&](const BarePeer& each) { return each.answered() >= messages; };
   std::array<pollfd, kBareReplicas> polled{};
   while (static_cast<size_t>(std::ranges::count_if(followers, has_answered)) < needed) {
     // If all have to answer, the order does not matter, and the call of poll() is saved.
     const bool all = needed == followers.size();
-    for (size_t i = 0; i < followers.size(); ++i)
-      polled[i] = {followers[i].socket().fd(), POLLIN, 0};
+    for (size_t i = 0; i < followers.size(); ++i) polled[i] = {followers[i].fd(), POLLIN, 0};
     if (!all && poll(polled.data(), followers.size(), kPeerPatienceMs) == 0)
       return fail(Code::timed_out, "a flush of the floor has not ended within 30 s");
     for (size_t i = 0; i < followers.size(); ++i) {
@@ -145,6 +67,11 @@ Result<void> TcpFloor::use_disk(const std::filesystem::path& directory, uint64_t
   return {};
 }
 
+Result<void> TcpFloor::use_tls(const TlsOptions& options) {
+  return engine::make_tls_context(options).map(
+      [&](engine::TlsContext made) { tls_ = std::move(made); });
+}
+
 std::vector<BareTurns> TcpFloor::ways_for(uint64_t entry_bytes, uint32_t inflight) const {
   const uint64_t open_bytes = entry_bytes * inflight;
   const auto trips = [&](BareWay way) {
@@ -165,9 +92,9 @@ Result<void> TcpFloor::run(BareTurns& turns, uint64_t run_ns) {
 
 Result<void> TcpFloor::exchange(BareTurns& turns, uint64_t run_ns) {
   const size_t needed = answers_needed(turns.way);
-  std::vector<BareFollower> followers(turns.way == BareWay::three_flush ? 3 : 2);
+  std::vector<BarePeer> followers(turns.way == BareWay::three_flush ? 3 : 2);
   for (size_t i = 0; i < followers.size(); ++i) {
-    const auto started = followers[i].start(needed != 0 ? turns.message_bytes : 0,
+    const auto started = followers[i].start(tls_, needed != 0 ? turns.message_bytes : 0,
                                             files_.empty() ? nullptr : files_[i].get());
     if (!started) return started;
   }
@@ -177,19 +104,19 @@ Result<void> TcpFloor::exchange(BareTurns& turns, uint64_t run_ns) {
   Result<void> done;
   do {
     const uint64_t before = ticks();
-    for (const BareFollower& each : followers) {
-      if (done) done = send_all(each.socket(), message);
+    for (BarePeer& each : followers) {
+      if (done) done = each.send(message);
     }
     if (done && turns.way == BareWay::leader_flushes) done = files_.back()->flush(message.size());
     if (done) done = await_answers(followers, needed, ++messages);
     turns.latency.add(ticks() - before);
   } while (done && monotonic_ns() - began_ns < run_ns);
-  // The error of a thread is the reason for that of its connection.
-  for (BareFollower& each : followers) {
-    if (const auto finished = each.finish(); !finished) done = finished;
-  }
+  for (const BarePeer& each : followers) each.drain();
   turns.seconds += static_cast<double>(monotonic_ns() - began_ns) * 1e-9;
   turns.bytes += static_cast<double>(messages * turns.message_bytes);
+  for (BarePeer& each : followers) {
+    if (done) done = each.finish();
+  }
   return done;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The floors of `caisson bench tcp`: threads that move and flush the bytes of three replicas,
-// without any code of the log, and without TLS.
+// The floors of `caisson bench tcp`: processes that move and flush the bytes of three replicas,
+// without any code of the log.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 #include "bench/bare_file.hpp"
 #include "bench/samples.hpp"
-#include "caisson/types.hpp"
+#include "core/links/link_tls.hpp"
 
 namespace caisson::bench {
 
@@ -19,7 +19,7 @@ enum class BareWay : uint8_t {
   round_trip,      // to two followers, until both have answered
   stream,          // to two receivers that never answer
   leader_flushes,  // sends to two followers, flushes, and waits until one of them has flushed
-  three_flush,     // sends to three threads, and waits until two of them have flushed
+  three_flush,     // sends to three processes, and waits until two of them have flushed
   writers,         // three threads flush 1 MiB again and again; nothing is sent
 };
 std::string_view describe(BareWay way);
@@ -41,6 +41,7 @@ class TcpFloor {
   TcpFloor() = default;
   // Makes one file for each replica in `directory`, and leaves their removal to the caller.
   Result<void> use_disk(const std::filesystem::path& directory, uint64_t file_bytes);
+  Result<void> use_tls(const TlsOptions& options);
 
   // The ways that bound a log with so many entries outstanding. An entry has 2 MiB at most.
   std::vector<BareTurns> ways_for(uint64_t entry_bytes, uint32_t inflight) const;
@@ -51,6 +52,7 @@ class TcpFloor {
   Result<void> exchange(BareTurns& turns, uint64_t run_ns);
   Result<void> write(BareTurns& turns, uint64_t run_ns);
 
+  engine::TlsContext tls_;
   std::vector<std::unique_ptr<BareFile>> files_;  // the last one is the leader's
 };
 

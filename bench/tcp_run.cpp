@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cmath>
 #include <memory>
+#include <thread>
 
 #include "bench/append_load.hpp"
 #include "bench/append_run.hpp"
@@ -26,7 +27,6 @@ constexpr double kTurnSeconds = 1;
 constexpr uint64_t kTcpWarmUpNs = 200'000'000;
 constexpr size_t kTcpSamplesMax = size_t{1} << 22;
 constexpr uint64_t kTcpDeliveryMs = 10'000;
-// The thread that appends also trims, and on a disk each trim waits for flushes.
 constexpr uint64_t kTcpTrimsPerLap = 4;
 
 Result<uint64_t> resident_bytes_of(pid_t process) {
@@ -76,13 +76,19 @@ class TcpMeasurement {
     }
     if (!done) return done;
     progress_("starting 3 replicas");
-    auto cluster = BenchCluster::open({.directory = directory_.path() / "cluster",
-                                       .ring_bytes = options_.ring_bytes,
-                                       .pollers = Pollers::defaults,
-                                       .media = media,
-                                       .tls = !options_.plain});
+    auto cluster =
+        BenchCluster::open({.directory = directory_.path() / "cluster",
+                            .ring_bytes = options_.ring_bytes,
+                            .pollers = Pollers::defaults,
+                            .media = media,
+                            .tls = !options_.plain,
+                            .archives = options_.archives() ? directory_.path() / "archives" : "",
+                            .logs = options_.logs});
     if (!cluster) return tl::unexpected(cluster.error());
     cluster_ = std::move(*cluster);
+    done = engine::load_config(cluster_->layout().configuration(ReplicaId{1}))
+               .and_then([&](const EngineOptions& node) { return floor_->use_tls(node.tls); });
+    if (!done) return done;
     return cluster_->log().status().map([&](const monitoring::LogStatus& status) {
       term_ = status.term;
       view_ = status.view;
@@ -96,8 +102,12 @@ class TcpMeasurement {
                .inflight = wanted.inflight,
                .batch = wanted.batch,
                .ring_bytes = options_.ring_bytes,
-               .trims_per_lap = kTcpTrimsPerLap},
+               .trims = false},
               nullptr, cluster_->log(), std::move(*appender));
+    std::jthread trimmer;
+    if (!options_.archives())
+      trimmer = std::jthread(
+          [&](const std::stop_token& stop) { keep_trimming(stop, load.entry_bytes()); });
     std::vector<BareTurns> ways;
     if (options_.floor) ways = floor_->ways_for(load.entry_bytes(), wanted.inflight);
     Samples samples(kTcpSamplesMax);
@@ -113,7 +123,9 @@ class TcpMeasurement {
         if (done) done = floor_->run(way, turn_ns / ways.size());
       }
       if (done) done = append(load, turn_ns, samples, row.rate);
+      if (done && options_.archives()) done = empty_ring(load.last());  // or the disk would fill
     }
+    trimmer = {};
     if (done) done = await_followers(load.last());
     if (done) done = empty_ring(load.last());
     if (const auto sound = judged(done); !sound) return sound;
@@ -122,6 +134,17 @@ class TcpMeasurement {
     if (!ways.empty()) row.floor = best_of(ways, wanted, load.entry_bytes());
     result_.rows.push_back(std::move(row));
     return {};
+  }
+
+  // On a thread of its own, because a trim waits for flushes, and the floor's load makes no pause.
+  void keep_trimming(const std::stop_token& stop, uint64_t entry_bytes) {
+    Log& log = cluster_->log();
+    while (!stop.stop_requested()) {
+      const uint64_t used_bytes = (log.tail() - log.marks().trimmed) * entry_bytes;
+      const bool due = used_bytes >= options_.ring_bytes / kTcpTrimsPerLap;
+      if (due) (void)log.trim(log.trimmable());  // else the next one covers it
+      std::this_thread::sleep_for(std::chrono::milliseconds(due ? 1 : 10));
+    }
   }
 
   static Result<void> append(Load& load, uint64_t run_ns, Samples& samples, VerifiedRate& sum) {
@@ -218,6 +241,8 @@ nlohmann::ordered_json to_json(const TcpRunResult& result) {
           {"benchmark", "tcp"},
           {"persistence", engine::name(result.options.persistence)},
           {"tls", !result.options.plain},
+          {"archive", result.options.archives()},
+          {"logs", result.options.logs},
           {"ring_bytes", result.options.ring_bytes},
           {"seconds", result.options.seconds},
           {"cpu", processor_name()},

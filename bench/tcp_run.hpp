@@ -29,6 +29,9 @@ struct TcpRunOptions {
   PersistenceMode persistence = PersistenceMode::emulated;
   bool plain = false;  // without TLS
   bool floor = true;
+  bool archive = true;  // only with disks, as `cluster init` has it
+  bool archives() const { return archive && persistence == PersistenceMode::disk; }
+  uint32_t logs = 1;  // the others stay quiet
   uint64_t ring_bytes = 64ull << 20;
   double seconds = 5;  // of each load, and again of its floor
   std::vector<TcpLoad> loads{{64, 1}, {64, 1024}, {65'536, 64}};

@@ -23,6 +23,7 @@ constexpr uint64_t kLargeBytes = 65536;
 // The systems that the others are compared with, and the headings of these columns.
 constexpr std::array kOurs = {
     std::pair{"caisson-default", "caisson is faster: p50, appends/s"},
+    std::pair{"caisson-plain", "caisson without TLS and archive is faster: p50, appends/s"},
     std::pair{"caisson", "caisson inline is faster: p50, appends/s"},
     std::pair{"caisson-client", "caisson's client is faster: p50, appends/s"},
     std::pair{"caisson-map", "caisson's map is faster: p50, appends/s"}};

@@ -11,6 +11,7 @@ names=(caisson-default caisson caisson-client caisson-map libraft redis etcd lib
 
 declare -A title=(
   [caisson-default]='caisson'
+  [caisson-plain]='caisson, without TLS and archive'
   [caisson]='caisson, inline poller'
   [caisson-client]='caisson, as a client'
   [caisson-map]='caisson, map of a client'
@@ -21,11 +22,11 @@ declare -A title=(
   [rocksdb]='RocksDB'
 )
 declare -A copies=(
-  [caisson-default]=3 [caisson]=3 [caisson-client]=3 [caisson-map]=3
+  [caisson-default]=3 [caisson-plain]=3 [caisson]=3 [caisson-client]=3 [caisson-map]=3
   [libraft]=3 [redis]=3 [etcd]=3 [libpmemlog]=1 [rocksdb]=1
 )
 declare -A timed_at=(
-  [caisson-default]='in the process' [caisson]='in the process'
+  [caisson-default]='in the process' [caisson-plain]='in the process' [caisson]='in the process'
   [caisson-client]='at the client' [caisson-map]='at the client' [libraft]='in the process'
   [redis]='at the client' [etcd]='at the client' [libpmemlog]='in the process' [rocksdb]='in the process'
 )
@@ -94,16 +95,18 @@ declare -A flushed=()
 # Changes the tables for data on a disk.
 choose_disks() {
   local name
-  names=(caisson-default caisson-client caisson-map libraft redis etcd rocksdb)
+  names=(caisson-default caisson-plain caisson-client caisson-map libraft redis etcd rocksdb)
   flushed=(
     [caisson-default]='2 of 3' [caisson-client]='2 of 3' [caisson-map]='2 of 3' [libraft]='2 of 3'
-    [redis]='only the primary' [etcd]='2 of 3' [rocksdb]='1 of 1'
+    [caisson-plain]='2 of 3' [redis]='only the primary' [etcd]='2 of 3' [rocksdb]='1 of 1'
   )
-  how['caisson-default']='caisson bench tcp, default options: three processes, TCP and TLS on loopback, persistence disk; batches are atomic, of 16'
-  how['caisson-client']='three processes with TCP, TLS and persistence disk; the client library, over TLS on loopback'
+  how['caisson-default']='caisson bench tcp, default options: three processes, TCP and TLS on loopback, persistence disk, archives; batches are atomic, of 16'
+  how['caisson-client']='three processes with TCP, TLS, persistence disk and archives; the client library, over TLS on loopback'
+  how['caisson-plain']='as caisson, but on the terms of libraft: without TLS, and without archives'
   how['redis']+='; WAIT promises that a replica has received an entry, and no flush there'
   # A flush takes long, so more outstanding appends may share it.
   for name in caisson-default caisson-client caisson-map libraft etcd; do points[$name]+=$'\n65536 64 1 1'; done
+  points['caisson-plain']=${points['caisson-default']}
   points['rocksdb']+=$'\n64 16 1 1\n65536 16 1 1'
 }
 
@@ -124,10 +127,10 @@ bench_append() {
     --seconds "$seconds" --laps 2 --dir "$home" --samples "$home/samples" --json >"$home/append.json"
   point_of_bench <"$home/append.json"
 }
-# SIZE OUTSTANDING BATCH
+# SIZE OUTSTANDING BATCH OPTION…. The ring is that of `cluster init`.
 bench_on_disks() {
   run_process "$program" bench tcp --persistence disk --no-floor --size "$1" --inflight "$2" --batch "$3" \
-    --ring-bytes "$(ring_mib "$1")MiB" --seconds "$seconds" --dir "$home" --json >"$home/tcp.json"
+    "${@:4}" --ring-bytes 256MiB --seconds "$seconds" --dir "$home" --json >"$home/tcp.json"
   jq '.rows[0]' "$home/tcp.json" | point_of_bench
 }
 # Turns a result of `caisson bench` into that of a load generator.
@@ -139,6 +142,7 @@ point_of_bench() {
 point_caisson-default() {
   if [[ -n $disk ]]; then bench_on_disks "$1" "$2" "$3"; else bench_append default "$1" "$2" "$3"; fi
 }
+point_caisson-plain() { bench_on_disks "$1" "$2" "$3" --plain --no-archive; }
 point_caisson() { bench_append inline "$1" "$2" "$3" --ring-bytes "$(ring_mib "$1")MiB" --count-appends 1000; }
 
 start_caisson-client() {
