@@ -19,7 +19,7 @@
 
 namespace caisson {
 
-// What has happened to the descriptors of a task since its last run. Some share a bit.
+// Says what has happened to the descriptors of a task since its last run. Some share a bit.
 struct SocketEvents {
   static uint64_t bit_of(int fd) { return uint64_t{1} << (fd % 64); }
   uint64_t input = 0;

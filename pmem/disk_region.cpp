@@ -136,7 +136,8 @@ void DiskRegion::advance() {
     if (!queued_.front().superblock.empty()) spare_superblock_.swap(queued_.front().superblock);
     if (queued_.size() == 1) disk_->note_salvage_ahead(false);
   }
-  if (steps_done_ != steps_begun_ || !queued_.empty()) begin_flush();
+  const bool rides = rides_ && queued_.size() == 1 && !queued_.front().superblock.empty();
+  if (steps_done_ != steps_begun_ || (!queued_.empty() && !rides)) begin_flush();
 }
 
 // The last step that waits for no barrier.
@@ -206,6 +207,7 @@ void DiskRegion::add_newest_slot() {
 
 // Waits until no flush is under way or due.
 Code DiskRegion::await_idle() {
+  rides_ = false;
   for (advance(); flushing_ && disk_->error() == 0; advance()) disk_->await_flush();
   return outcome();
 }
@@ -213,6 +215,7 @@ Code DiskRegion::await_idle() {
 // Nothing that follows this call reaches the disk before all that is queued.
 Code DiskRegion::wait_or_bar() {
   if (!writes_behind_) return await_idle();
+  rides_ = false;
   if (queued_.empty()) return outcome();
   if (!std::exchange(queued_.back().barrier, true)) ++barriers_;
   guarded_step_ = std::min(stored_step_, queued_.back().step);

@@ -51,6 +51,7 @@ class DiskRegion final : public MappableRegion {
   Code await_superblock() override;
   void write_behind(bool on) override { writes_behind_ = on; }
   bool behind() const override { return barriers_ != 0; }
+  void let_superblock_ride(bool on) override { rides_ = on; }
   Code write_again(Offset at, uint64_t n) override;
   bool unreadable(Offset at, uint64_t n) const override;
   size_t unreadable_blocks() const { return unreadable_.size(); }
@@ -130,6 +131,7 @@ class DiskRegion final : public MappableRegion {
   std::vector<Queued> queued_;
   std::vector<std::byte> spare_superblock_;  // so that a cursor allocates nothing
   bool writes_behind_ = false;
+  bool rides_ = false;
   size_t barriers_ = 0;        // in queued_
   uint64_t stored_step_ = 0;   // the last one with bytes of the ring
   uint64_t guarded_step_ = 0;  // the last such step before a barrier

@@ -88,6 +88,9 @@ class Region {
   virtual void write_behind(bool /*on*/) {}
   // As of the last superblock_state(). It stays true after a failure.
   virtual bool behind() const { return false; }
+  // While this is on, the slots of begin_superblock() go only with flushes of the ring, because a
+  // flush of their own would hold up the next entries. A call that waits switches it off.
+  virtual void let_superblock_ride(bool /*on*/) {}
 
   // Makes sure that the media hold these bytes of the ring as they were found at the opening. A
   // disk may show bytes that an earlier process has failed to flush.

@@ -19,7 +19,7 @@ class Intake {
  public:
   // The most entries taken from one lane in a turn, so that all lanes are served.
   static constexpr uint32_t kDrainedPerTurn = 256;
-  static constexpr uint32_t kDrainedForSockets = 8192;  // each turn costs system calls there
+  static constexpr uint32_t kDrainedForDisks = 8192;  // each turn costs a flush there
   static constexpr uint64_t kDrainedBytesPerTurn = uint64_t{1} << 20;
 
   Intake(replication::Replica& replica, Openings& openings, uint32_t drained_max)

@@ -287,7 +287,7 @@ class LogImpl final : public ReadableLog {
   mutable InlineRun run_{*replica_};
   Openings openings_;
   Intake intake_{*replica_, openings_,
-                 agenda_ != nullptr ? Intake::kDrainedForSockets : Intake::kDrainedPerTurn};
+                 gathers_ ? Intake::kDrainedForDisks : Intake::kDrainedPerTurn};
   StageWatch stages_;  // but for its times, which all read
   SealEchoes seal_echoes_;
   std::vector<ReadingPoint> reading_;

@@ -412,7 +412,19 @@ void Follower::take_place() {
   if (c_.durable.save_places(progress(), view.membership) == Code::ok) publish();
 }
 
+// On a disk, a cursor is begun so much before it is due, and until then rides with entries.
+uint64_t Follower::ride_ns() const {
+  return c_.outbox.on_disk() ? c_.options.cursor_persist_idle_ns / 6 : 0;
+}
+
+void Follower::let_cursor_ride(uint64_t until_ns) {
+  rides_until_ns_ = until_ns;
+  c_.region.let_superblock_ride(until_ns != 0);
+}
+
 uint32_t Follower::note_progress(uint64_t now_ns) {
+  if (rides_until_ns_ != 0 && (now_ns >= rides_until_ns_ || !c_.durable.saving()))
+    let_cursor_ride(0);
   if (c_.durable.poll()) {
     publish();
     return 1;
@@ -433,18 +445,22 @@ uint32_t Follower::note_progress(uint64_t now_ns) {
   if (!changed) unsaved_since_ns_ = 0;
   if (!changed || c_.durable.saving()) return 0;
   if (unsaved_since_ns_ == 0) unsaved_since_ns_ = now_ns;
-  if (ahead < c_.options.cursor_persist_bytes &&
-      now_ns - unsaved_since_ns_ < c_.options.cursor_persist_idle_ns) {
-    return 0;
+  const uint64_t due_ns = unsaved_since_ns_ + c_.options.cursor_persist_idle_ns;
+  if (ahead < c_.options.cursor_persist_bytes && now_ns < due_ns) {
+    if (now_ns < due_ns - ride_ns()) return 0;
+    let_cursor_ride(due_ns);
   }
   // If this fails, the progress is saved later. A full device shows at the next seal, which has to
   // write the superblock.
-  return save_progress(Wait::never) == Code::ok ? 1 : 0;
+  const Code code = save_progress(Wait::never);
+  if (rides_until_ns_ != 0) unsaved_since_ns_ = now_ns;  // the ride must not delay the next cursor
+  return code == Code::ok ? 1 : 0;
 }
 
 uint64_t Follower::due_ns() const {
-  if (c_.durable.saving()) return UINT64_MAX;
-  if (unsaved_since_ns_ != 0) return unsaved_since_ns_ + c_.options.cursor_persist_idle_ns;
+  if (c_.durable.saving()) return rides_until_ns_ != 0 ? rides_until_ns_ : UINT64_MAX;
+  if (unsaved_since_ns_ != 0)
+    return unsaved_since_ns_ + c_.options.cursor_persist_idle_ns - ride_ns();
   const bool waits = c_.applied > c_.durable.superblock().applied ||
                      (!leading_ && std::min(trim_to_, trimmable()) > c_.state.trimmed());
   return waits ? 0 : UINT64_MAX;
@@ -465,6 +481,11 @@ Result<log::Cursor> Follower::trim_cursor_at(Position p) const {
 Code Follower::trim(Position p, Wait wait) {
   const Position& saved = c_.durable.superblock().trim.position;
   Code code = Code::ok;
+  // Appends may wait for this room.
+  if (p > saved && rides_until_ns_ != 0) {
+    let_cursor_ride(0);
+    (void)c_.region.superblock_state();
+  }
   if (p > saved && wait == Wait::never && c_.durable.saving()) {
     code = Code::again;
   } else if (p > saved) {

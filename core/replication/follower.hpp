@@ -109,6 +109,8 @@ class Follower {
   void publish();
 
  private:
+  uint64_t ride_ns() const;
+  void let_cursor_ride(uint64_t until_ns);
   DurableState::Progress progress() const;
   void take_place();
   Result<log::Cursor> trim_cursor_at(Position p) const;
@@ -153,6 +155,7 @@ class Follower {
   // when an entry last joined the chain, or the ring after the grant was last scanned again
   uint64_t looked_ns_ = 0;
   uint64_t unsaved_since_ns_ = 0;  // since when there is progress to save; 0: there is none
+  uint64_t rides_until_ns_ = 0;  // the cursor that is being saved waits for entries; 0: it does not
   bool stuck_ = false;
   Code stuck_by_ = Code::ok;
   uint64_t cell_seen_ = 0;  // committed position of the last accepted commit cell

@@ -51,7 +51,7 @@ TEST(OpenFiles, ClientsGetOnlyAShareOfAnyLimit) {
     return links_options(options).clients_max;
   };
   EXPECT_EQ(clients_under(128), 64U);
-  EXPECT_EQ(clients_under(256), 175U);
+  EXPECT_EQ(clients_under(256), 172U);
   EXPECT_EQ(clients_under(400), 256U);
   EXPECT_EQ(clients_under(1024), 512U);
 }

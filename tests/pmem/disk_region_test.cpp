@@ -224,6 +224,25 @@ TEST(DiskRegion_R61, StoreDoesNotSlipIntoAFlushBeforeABarrier) {
   EXPECT_EQ(OnDisk(on.disk->after_cut([] { return true; })).whole_bytes(), kBlockBytes);
 }
 
+TEST(DiskRegion_R61, RidingSuperblockTakesNoFlushOfItsOwnUntilACallWaits) {
+  OnDisk on;
+  const auto saved = [&] {
+    for (int i = 0; i < 4; ++i) {
+      on.disk->await_flush();
+      EXPECT_EQ(on.region->superblock_state(), Code::again);
+    }
+    return OnDisk(on.disk->after_cut([] { return false; })).region->read_superblock() == naming(1);
+  };
+  on.region->let_superblock_ride(true);
+  ASSERT_EQ(on.region->begin_superblock(naming(1), Offset{}, 0), Code::again);
+  EXPECT_FALSE(saved());
+  on.append(100);
+  (void)on.region->begin_persist();
+  EXPECT_TRUE(saved());
+  EXPECT_EQ(on.region->await_superblock(), Code::ok);
+  EXPECT_EQ(on.region->superblock_state(), Code::ok);
+}
+
 TEST(DiskRegion_R61, ChildOfAForkSharesNoBufferOfAFlush) {
   const BlockMemory memory(kBlockBytes);
   EXPECT_EXIT(_exit(madvise(memory.bytes().data(), kBlockBytes, MADV_NORMAL) != 0 ? errno : 0),

@@ -54,6 +54,9 @@ void Leader::step_down() {
 }
 
 uint32_t Leader::poll(uint64_t now_ns) {
+  if (c_.outbox.on_disk() && marker_.enabled() && serving() &&
+      c_.state.tail().end != counter_.handed_end())
+    marker_.ride(now_ns);
   writer_.flush();
   const Position before = c_.state.committed();
   uint32_t work = counter_.take_completions(now_ns);

@@ -46,6 +46,11 @@ uint32_t TimeMarker::poll(uint64_t now_ns) {
   return write(trimmed(), room_.headroom_bytes() - kForTimeMarksBytes, now_ns);
 }
 
+void TimeMarker::ride(uint64_t now_ns) {
+  if (now_ns + c_.options.mark_after_ns / 8 >= due_ns())
+    write(trimmed(), room_.headroom_bytes() - kForTimeMarksBytes, now_ns);
+}
+
 uint32_t TimeMarker::mark_trim(Position p, uint64_t now_ns) {
   return write(p, room_.headroom_bytes() - kForTrimMarksBytes, now_ns);
 }

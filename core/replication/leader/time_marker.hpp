@@ -22,6 +22,8 @@ class TimeMarker {
 
   // ---- Only for a leader that serves. Each returns the work done. ----
   uint32_t poll(uint64_t now_ns);
+  // A flush of entries is about to begin. A mark that is nearly due joins it.
+  void ride(uint64_t now_ns);
   // Appends a mark that drops the entries through p, unless there is no room now.
   uint32_t mark_trim(Position p, uint64_t now_ns);
 
