@@ -129,7 +129,9 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
   const uint64_t first_bytes =
       request.atomic ? lane_bytes_of(request) : Lane::ring_bytes_of(request.lengths[arriving.next]);
   if (!lane.fits(request.atomic ? static_cast<uint32_t>(count) : 1, first_bytes)) return false;
-  lane.return_to_start(first_bytes);
+  // The bytes before the wrap are all that the next turn gets, and with sockets a turn is costly.
+  lane.return_to_start(
+      std::max(first_bytes, feed.log->has_agenda() ? Intake::kDrainedBytesPerTurn : 0));
   LaneRecord common;
   common.deadline_ns = arriving.deadline_ns;
   common.identity = {request.client, request.incarnation, 0};
