@@ -15,7 +15,7 @@ namespace caisson::engine {
 namespace {
 
 constexpr uint64_t kSlowFrameNs = 100'000'000;
-constexpr uint64_t kSpareAfterNs = 1'000'000'000;       // see Seat
+constexpr uint64_t kUnusedAfterNs = 1'000'000'000;      // see Seat
 constexpr size_t kSentAtOnceBytes = size_t{256} << 10;  // if so many wait
 
 }  // namespace
@@ -66,7 +66,7 @@ void ClientSession::start(std::shared_ptr<ClientHandler> handler,
   started_.store(true);
   ring();
   if (seat_ != Seat::ordinary) return;
-  links_.later(kSpareAfterNs, [weak = weak_from_this()] {
+  links_.later(kUnusedAfterNs, [weak = weak_from_this()] {
     const auto self = weak.lock();
     Use unused = Use::none_yet;
     if (self && self->use_.compare_exchange_strong(unused, Use::spare))
