@@ -23,6 +23,10 @@ constexpr uint64_t kMirrorHangsAfterNs = 10 * kMirrorTurnEveryNs;
 MirrorImpl::MirrorImpl(MirrorOptions options)
     : options_(std::move(options)),
       adapter_(options_.verbs),
+      dials_([this](const std::string& source, Links::OnSource done) {
+        const NodeAddress address = parse_address(source).value_or(NodeAddress{});
+        links_->dial_source(address.host, address.port, std::move(done));
+      }),
       server_(std::make_shared<Server>(Server::Host{crew_})),
       feeder_([this](uint64_t log) { return source(log); }, this) {}
 
@@ -44,13 +48,9 @@ Result<void> MirrorImpl::start() {
   const auto say = [keeper = housekeeper_.get()](bool warning, const std::string& text) {
     keeper->say(warning, text);
   };
-  const auto dial = [this](const std::string& source, Links::OnSource done) {
-    const NodeAddress address = parse_address(source).value_or(NodeAddress{});
-    links_->dial_source(address.host, address.port, std::move(done));
-  };
   for (const LogOptions& log : node.logs) {
-    auto opened =
-        MirroredLog::open(log, {options_, adapter_, dial, [this] { feeder_.wake(); }, say, crew_});
+    auto opened = MirroredLog::open(
+        log, {options_, adapter_, dials_, [this] { feeder_.wake(); }, say, crew_});
     if (!opened) return tl::unexpected(opened.error());
     logs_.push_back(std::move(*opened));
   }

@@ -49,6 +49,7 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   std::unique_ptr<Housekeeper> housekeeper_;
   FeedAdapter adapter_;
   Crew crew_;
+  DialQueue dials_;
   std::vector<std::unique_ptr<MirroredLog>> logs_;
   const std::shared_ptr<Server> server_;
   Feeder feeder_;

@@ -30,7 +30,7 @@ MirroredLog::MirroredLog(LogOptions log, const Surroundings& with, std::unique_p
       store_({with.mirror.cluster, options_.id}, ring_->data(), options_.ring_bytes),
       archivist_(std::move(archivist)),
       past_(store_.state(), archivist_ != nullptr ? &archivist_->catalog() : nullptr),
-      wires_(with.mirror.sources, with.dial, with.wake),
+      wires_(with.mirror.sources, with.dials, with.wake),
       reader_(adapter_.reader()),
       upstream_(upstream_options(with), store_, roster_, wires_, reader_.get()) {
   waiting_room_.promise_calls();

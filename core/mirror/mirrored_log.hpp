@@ -19,7 +19,7 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   struct Surroundings {
     const MirrorOptions& mirror;
     FeedAdapter& adapter;
-    SourceWires::Dial dial;
+    DialQueue& dials;
     std::function<void()> wake;  // the Feeder
     std::function<void(bool warning, const std::string& text)> say;
     Crew& crew;

@@ -5,17 +5,19 @@
 
 namespace caisson::engine {
 
-SourceWires::SourceWires(std::vector<std::string> addresses, Dial dial, std::function<void()> wake)
+SourceWires::SourceWires(std::vector<std::string> addresses, DialQueue& dials,
+                         std::function<void()> wake)
     : addresses_(std::move(addresses)),
-      dial_(std::move(dial)),
+      dials_(dials),
       wake_(std::move(wake)),
       wires_(addresses_.size()) {}
 
 void SourceWires::dial(size_t source) {
-  wires_[source].dial = ++dials_;
-  dial_(addresses_[source], [this, source, number = dials_](auto socket) {
+  wires_[source].dial = std::make_shared<char>();
+  const std::weak_ptr<void> wish = wires_[source].dial;
+  dials_.add(addresses_[source], wish, [this, source, wish](auto socket) {
     const std::lock_guard lock(mutex_);
-    dialled_.push_back({source, number, std::move(socket)});
+    dialled_.push_back({source, wish, std::move(socket)});
     wake_();
   });
 }
@@ -37,8 +39,8 @@ void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
   lock.unlock();
   for (Outcome& outcome : outcomes) {
     Wire& wire = wires_[outcome.source];
-    if (wire.dial != outcome.dial) continue;
-    wire.dial = 0;
+    if (outcome.dial.expired()) continue;
+    wire.dial.reset();
     if (outcome.socket) {
       wire.socket = std::make_shared<FeedSocket>(std::move(*outcome.socket));
       upstream.on_connected(outcome.source, now_ns);
