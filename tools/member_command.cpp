@@ -431,15 +431,14 @@ Result<void> transfer_lead(const Cluster& cluster, const std::string& log, Repli
 }
 
 // Checks every chosen log first, so that no lead moves if another one cannot.
-Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::time_point deadline) {
+Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::duration patience) {
   const auto cluster = chosen_cluster(choice);
   if (!cluster) return tl::unexpected(cluster.error());
   const auto logs = chosen_logs(*cluster, choice.log);
   if (!logs) return tl::unexpected(logs.error());
   for (const std::string& log : *logs) {
     LogClient client(*cluster, log);
-    const auto view =
-        client.reach(deadline - Clock::now()).and_then([&](auto) { return view_of(client, log); });
+    const auto view = client.reach(patience).and_then([&](auto) { return view_of(client, log); });
     if (!view) return tl::unexpected(view.error());
     const std::string part = view->part(id);
     if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));
@@ -449,13 +448,13 @@ Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::time_poi
 
 Exit run_transfer(const TransferOptions& options, bool json) {
   const ReplicaId to = id_of(options.to);
-  const auto deadline = Clock::now() + milliseconds_of(options.timeout_s);
-  if (const auto votes = expect_votes(options.choice, to, deadline); !votes) {
+  const auto patience = milliseconds_of(options.timeout_s);
+  if (const auto votes = expect_votes(options.choice, to, patience); !votes) {
     return report(votes.error(), json);
   }
   return over_logs(options.choice, json,
                    [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     const auto moved = transfer_lead(cluster, log, to, deadline);
+                     const auto moved = transfer_lead(cluster, log, to, Clock::now() + patience);
                      if (!moved) return tl::unexpected(moved.error());
                      if (!json)
                        std::printf("log %s: replica %u leads\n", log.c_str(), unsigned{to.value});
@@ -550,7 +549,7 @@ void add_leader(Commands& commands) {
                          transfer, run_transfer);
   add_choice(command, transfer->choice);
   add_replica(command, "--to", transfer->to, "the new leader");
-  add_timeout(command, transfer->timeout_s, "how long to try");
+  add_timeout(command, transfer->timeout_s, "how long to try for each log");
 }
 
 }  // namespace caisson::tools
