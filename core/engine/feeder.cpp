@@ -121,13 +121,16 @@ bool Feeder::serve(Fed& fed, uint64_t now_ns, uint64_t& due_ns) {
 }
 
 void Feeder::run() {
+  uint64_t called_ns = 0;
   for (bool listened = false; !stop_;) {
     const uint64_t now_ns = monotonic_ns();
     uint64_t due_ns = UINT64_MAX;
     if (guest_ != nullptr) due_ns = guest_->turn(std::span(polled_).subspan(guests_from_), now_ns);
     admit(now_ns);
     // After a commit of a log without mirrors, too, the next look comes by the clock.
-    const bool called = listens_.exchange(true) != listened;
+    // The first call after a pause is an exception: at a follower it comes before the commit.
+    const bool called = listens_.exchange(true) != listened &&
+                        now_ns - std::exchange(called_ns, now_ns) < 4 * kFeedLookMaxNs;
     const bool silent = silent_();
     look_ns_ = UINT64_MAX;
     fed_.remove_if([&](Fed& fed) { return !serve(fed, now_ns, due_ns); });
