@@ -60,6 +60,7 @@ TEST(SlowDisks_R70, ManyLogsElectWithTheDefaultLimits) {
   Shape shape = on_disks(48);
   shape.adjust = [](EngineOptions& node) { node.round_trip_us = 5'000; };
   ServedCluster cluster(shape);
+  expect_appends_to_all(cluster);  // the first term of a log needs all founders
   const int first = cluster.leader();
   cluster.close(first);
   g_kernel.flush_us = 20'000;
@@ -70,6 +71,7 @@ TEST(SlowDisks_R70, ManyLogsElectWithTheDefaultLimits) {
 TEST(SlowDisks_R70, PromiseThatHangsStopsNeitherHeartbeatsNorOtherLogs) {
   g_kernel.flush_us = 1;
   ServedCluster cluster(on_disks(2));
+  expect_appends_to_all(cluster);
   const int first = cluster.leader(), hung = first % 3 + 1, sound = hung % 3 + 1;
   {
     const HungFiles files(cluster.home(hung) + "/logs/main/");
