@@ -221,6 +221,10 @@ class Append {
     if (waited < kTellAfter) look_after_ = kTellAfter;
     if (told_ || waited < look_after_) return;
     look_after_ = 2 * waited;
+    // The cause may be an overload, which questions to all nodes would make worse.
+    const ReplicaId leader = session_.facts().leader;
+    if (leader == ReplicaId{} || !seems_full(cluster_, leader, log_, session_.front_bytes()))
+      return;
     const std::string why = why_full(cluster_, log_, session_.front_bytes());
     if (why.empty()) return;
     told_ = true;

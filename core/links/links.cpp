@@ -362,6 +362,19 @@ void Links::Impl::on_accepted(asio::ip::tcp::socket socket) {
   incoming->start();
 }
 
+void Links::Impl::line_up(std::weak_ptr<Incoming> incoming) {
+  lined_up_.push_back(std::move(incoming));
+  if (lined_up_.size() == 1) later(0, [this] { begin_handshake(); });
+}
+
+void Links::Impl::begin_handshake() {
+  std::shared_ptr<Incoming> next;
+  for (; next == nullptr && !lined_up_.empty(); lined_up_.pop_front())
+    next = lined_up_.front().lock();
+  if (!lined_up_.empty()) later(0, [this] { begin_handshake(); });
+  if (next != nullptr) next->on_first_bytes();
+}
+
 void Links::Impl::forget(const std::shared_ptr<Incoming>& incoming) {
   const auto found = std::find(incoming_.begin(), incoming_.end(), incoming);
   if (found != incoming_.end()) incoming_.erase(found);

@@ -101,7 +101,7 @@ class ClientHandler {
   virtual ~ClientHandler() = default;
   virtual void on_frame(std::string_view frame) = 0;
   virtual void on_slow_frame() {}                // every 100 ms in which bytes of one frame arrive
-  virtual void on_drained() {}                   // the queue fell below half after an `again`
+  virtual void on_drained() {}                   // the queue has fallen to half of its limit
   virtual void on_closed(const Error& why) = 0;  // the last call
 };
 

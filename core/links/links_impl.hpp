@@ -79,11 +79,11 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
  public:
   Incoming(Links::Impl& links, std::shared_ptr<FrameStream> stream);
   void start();
+  void on_first_bytes();
   void stop();
 
  private:
   void await_greeting(int periods_left);
-  void on_first_bytes();
   void refuse_other_kind();
   void on_shaken(Result<void> shaken);
   void answer_node(const Greeting& greeting, Welcome& welcome);
@@ -146,6 +146,8 @@ class Links::Impl {
   std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);
   void forget(const std::shared_ptr<Incoming>& incoming);
+  // Handshakes begin one at a time, and the control links are served between them.
+  void line_up(std::weak_ptr<Incoming> incoming);
   size_t incoming() const { return incoming_.size(); }
   // Reports a refused connection from `who`, or counts it.
   void on_refused(const std::string& who, const Error& why);
@@ -168,6 +170,7 @@ class Links::Impl {
   Result<void> check_own_certificate(const TlsContext& context) const;
   void accept();
   void on_accepted(asio::ip::tcp::socket socket);
+  void begin_handshake();
   void close_all();
   void sum_up_refusals();
 
@@ -177,6 +180,7 @@ class Links::Impl {
   asio::steady_timer accept_pause_{io};
   bool told_of_files_ = false;  // a lack of descriptors was reported since the last connection
   std::deque<std::shared_ptr<Incoming>> incoming_;
+  std::deque<std::weak_ptr<Incoming>> lined_up_;
   std::set<std::shared_ptr<ClientSession>> sessions_;
   std::array<std::atomic<uint64_t>, 5> seated_{};  // by Seat
   std::atomic<uint64_t> clients_refused_{0};

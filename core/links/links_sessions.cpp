@@ -192,7 +192,7 @@ void Incoming::start() {
   await_greeting(kGreetingPeriodsInACrowd);
   stream_->socket().async_wait(
       FrameStream::Socket::wait_read,
-      [self = shared_from_this()](const asio::error_code&) { self->on_first_bytes(); });
+      [self = shared_from_this()](const asio::error_code&) { self->links_.line_up(self); });
 }
 
 void Incoming::await_greeting(int periods_left) {

@@ -33,7 +33,7 @@ class Caller {
 
  private:
   static constexpr size_t kHeldBytesMax = size_t{4} << 20;
-  static constexpr size_t kOutboxBytesMax = size_t{4} << 20;
+  static constexpr size_t kOutboxBytesMax = size_t{4} << 20;  // half of the channel's queue
 
   const std::string name_;
   const std::shared_ptr<ClientChannel> channel_;

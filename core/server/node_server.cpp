@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/server/node_server.hpp"
 
+#include "core/client/status_json.hpp"
 #include "core/server/node_server_session.hpp"
 
 namespace caisson::engine {
@@ -11,7 +12,10 @@ NodeServer::NodeServer(EngineImpl& engine)
           std::make_shared<Server>(Server::Host{engine.crew(), engine.options().inline_poller,
                                                 engine.first_poller().waiting_room().calls(),
                                                 [&engine] { return engine.pollers_silent(); }})),
-      appends_(std::make_shared<AppendService>(engine)) {}
+      appends_(std::make_shared<AppendService>(engine)),
+      status_(
+          engine.crew(), [&engine] { return json_of(engine.status()); },
+          [this] { server_->ring(); }) {}
 
 Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
   EngineImpl& impl = EngineAccess::of(engine);
@@ -42,7 +46,8 @@ NodeServer::~NodeServer() {
 std::shared_ptr<ClientHandler> NodeServer::on_client(const std::string& name,
                                                      std::shared_ptr<ClientChannel> channel) {
   return server_->add(std::make_shared<ServerSession>(
-      engine_, server_, appends_, std::make_shared<NodeCaller>(engine_, name, std::move(channel))));
+      engine_, server_, appends_, status_,
+      std::make_shared<NodeCaller>(engine_, name, std::move(channel))));
 }
 
 }  // namespace caisson::engine

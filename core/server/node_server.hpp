@@ -8,6 +8,7 @@
 
 #include "caisson/caisson.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/server/status_writer.hpp"
 
 namespace caisson::engine {
 
@@ -31,6 +32,7 @@ class NodeServer final : public ClientAcceptor {
   EngineImpl& engine_;
   const std::shared_ptr<Server> server_;
   const std::shared_ptr<AppendService> appends_;
+  StatusWriter status_;
 };
 
 }  // namespace caisson::engine

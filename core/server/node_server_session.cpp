@@ -17,11 +17,12 @@ constexpr uint64_t kOpenStreamTimeoutUs = 10'000'000;
 }  // namespace
 
 ServerSession::ServerSession(EngineImpl& engine, std::shared_ptr<Server> server,
-                             std::shared_ptr<AppendService> appends,
+                             std::shared_ptr<AppendService> appends, StatusWriter& status,
                              std::shared_ptr<NodeCaller> caller)
     : Session(std::move(server), caller),
       engine_(engine),
       appends_(std::move(appends)),
+      status_(status),
       caller_(std::move(caller)) {}
 
 bool ServerSession::take_at_once(client::Request& request, size_t held_bytes) {
@@ -48,18 +49,19 @@ void ServerSession::handle_other(const client::Request& request) {
 bool ServerSession::check_others() {
   bool worked = check_watches();
   worked |= check_openings();
+  worked |= check_statuses();
   worked |= std::erase_if(trims_, [&](const Trimming& trim) { return try_trim(trim); }) != 0;
   return check_tails() || worked;
 }
 
 Session::Others ServerSession::others() const {
   const size_t asked = openings_.size() + trims_.size() + tails_.size();
-  return {asked + watches_.size(), asked != 0};
+  return {asked + watches_.size() + statuses_.size(), asked != 0};
 }
 
 client::LogOpened ServerSession::describe(const LogImpl& log) const {
   Leadership leadership = log.leadership();
-  // A poller that waits for a disk does not learn that it was deposed, and would hold its clients.
+  // A poller that is held up does not learn that it was deposed, and would hold its clients.
   if (const auto newest = engine_.health_keeper().standing(log.name());
       leadership.is_self && newest.term > leadership.term) {
     leadership = {newest.leader, newest.term, false};
@@ -281,7 +283,19 @@ void ServerSession::handle(uint64_t id, const client::Status&) {
                              " may use no log: add it to readers, appenders or operators of a "
                              "[[log]] on every node");
   }
-  caller_->reply(id, client::StatusIs{json_of(engine_.status())});
+  if (engine_.options().inline_poller)
+    return caller_->reply(id, client::StatusIs{json_of(engine_.status())});
+  if (!crowded(id)) statuses_.push_back({id, status_.ask()});
+}
+
+bool ServerSession::check_statuses() {
+  return std::erase_if(statuses_, [&](const StatusWait& wait) {
+           if (wait.text.wait_for(std::chrono::seconds(0)) != std::future_status::ready ||
+               caller_->congested())
+             return false;
+           caller_->reply(wait.request, client::StatusIs{wait.text.get()});
+           return true;
+         }) != 0;
 }
 
 void ServerSession::handle(uint64_t id, const client::Cancel&) {

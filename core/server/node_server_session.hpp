@@ -4,13 +4,15 @@
 
 #include "core/server/append_service.hpp"
 #include "core/server/session.hpp"
+#include "core/server/status_writer.hpp"
 
 namespace caisson::engine {
 
 class ServerSession final : public Session {
  public:
   ServerSession(EngineImpl& engine, std::shared_ptr<Server> server,
-                std::shared_ptr<AppendService> appends, std::shared_ptr<NodeCaller> caller);
+                std::shared_ptr<AppendService> appends, StatusWriter& status,
+                std::shared_ptr<NodeCaller> caller);
 
   void on_closed(const Error& why) override;
 
@@ -42,6 +44,10 @@ class ServerSession final : public Session {
       replication::ReadPoint point;
     };
     std::shared_ptr<Outcome> outcome;
+  };
+  struct StatusWait {
+    uint64_t request = 0;
+    std::shared_future<std::string> text;
   };
   struct Trimming {
     uint64_t request = 0;
@@ -79,14 +85,17 @@ class ServerSession final : public Session {
   bool try_trim(const Trimming& trim);
   void make_sure(uint64_t id, const client::Tail& request, LogImpl& log);
   bool check_tails();
+  bool check_statuses();
 
   EngineImpl& engine_;
   const std::shared_ptr<AppendService> appends_;
+  StatusWriter& status_;  // it outlives the turns of the server
   const std::shared_ptr<NodeCaller> caller_;
   std::vector<Watch> watches_;
   std::vector<Opening> openings_;
   std::vector<Trimming> trims_;  // each waits for a checkpoint
   std::vector<TailWait> tails_;
+  std::vector<StatusWait> statuses_;
 };
 
 }  // namespace caisson::engine

@@ -18,7 +18,7 @@ constexpr uint64_t kGiveWayNs = 100'000;
 constexpr uint64_t kNapsNs = 50'000'000;
 constexpr uint64_t kRestNs = 500'000;
 constexpr uint64_t kCalledSleepMinNs = 10'000'000;
-constexpr uint64_t kStalledLookNs = 20'000'000;
+constexpr uint64_t kLateLookNs = 20'000'000;
 constexpr uint64_t kSleepNs = 250'000'000;
 
 }  // namespace
@@ -86,8 +86,8 @@ uint64_t Server::run() {
 uint64_t Server::sleep_ns(uint64_t now_ns) const {
   uint64_t due_ns = now_ns + kSleepNs;
   for (const auto& session : sessions_) due_ns = std::min(due_ns, session->due_ns(now_ns));
-  // A client that takes nothing may stay so for hours.
-  if (due_ns == 0) return std::clamp((now_ns - worked_ns_) / 32, kRestNs, kStalledLookNs);
+  // The answer of a poller may wait for a disk, or for a quorum.
+  if (due_ns == 0) return std::clamp((now_ns - worked_ns_) / 32, kRestNs, kLateLookNs);
   return std::max(due_ns, now_ns + kRestNs) - now_ns;
 }
 

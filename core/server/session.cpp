@@ -85,9 +85,9 @@ bool Session::waiting() const {
 }
 
 uint64_t Session::due_ns(uint64_t now_ns) const {
-  if (away_.load()) return kNoDeadline;
-  // Nothing rings when a congestion ends, or when a poller that stays asleep gives an answer.
-  if (congested_ || others().looked_for) return 0;
+  if (away_.load() || congested_) return kNoDeadline;
+  // Nothing rings when a poller that stays asleep gives an answer.
+  if (others().looked_for) return 0;
   uint64_t due_ns = kNoDeadline;
   for (const Wait& wait : waits_) due_ns = std::min(due_ns, wait.deadline_ns);
   for (const Reading& reading : readings_) {

@@ -17,6 +17,7 @@ class Session : public ClientHandler {
   // ---- The connection ----
   void on_frame(std::string_view frame) override;
   void on_slow_frame() override;
+  void on_drained() override { server_->ring(); }
   void on_closed(const Error& why) override;
 
   // ---- The server ----

@@ -7,9 +7,11 @@
 
 #include <asio.hpp>
 #include <atomic>
+#include <future>
 #include <thread>
 
 #include "core/links/greeting.hpp"
+#include "core/links/tls_session.hpp"
 #include "tests/links/cluster_fixture.hpp"
 
 namespace caisson::tests {
@@ -128,10 +130,40 @@ TEST_F(ClientTest, ASlowReaderMeetsBackPressureAndLosesNothing) {
     ASSERT_TRUE(frame.has_value()) << frame.error().message;
     ASSERT_EQ(*frame, std::to_string(i) + filler);
   }
-  ASSERT_TRUE(client->wait([&] { return client->drained == 1; }));
+  ASSERT_TRUE(client->wait([&] { return client->drained != 0; }));
   EXPECT_EQ(client->channel->send("after"), Code::ok);
   EXPECT_EQ(connection->receive(kPatience).value_or("nothing"), "after");
   ASSERT_TRUE(client->wait([&] { return client->frames.size() == 1; }));
+}
+
+TEST_F(ClientTest, TheHandshakesOfACrowdLetOtherWorkOfTheLinksGoBetween) {
+  std::string hello;
+  engine::TlsSession(*engine::make_tls_context(client_options(0).tls),
+                     engine::TlsSession::Side::dialled, hello)
+      .handshake();
+  asio::io_context io;
+  std::vector<asio::ip::tcp::socket> crowd;
+  std::promise<void> arrived, answered;
+  ptrdiff_t seen = 0, most_in_a_row = 0;
+  const std::function<void()> look = [&] {
+    const auto now =
+        std::ranges::count_if(crowd, [](const auto& each) { return each.available() != 0; });
+    most_in_a_row = std::max(most_in_a_row, now - std::exchange(seen, now));
+    if (now == std::ssize(crowd)) return answered.set_value();
+    node_->later(0, look);
+  };
+  node_->later(0, [&] {
+    arrived.get_future().wait();
+    look();
+  });
+  while (crowd.size() < 48) {
+    crowd.emplace_back(io).connect({asio::ip::address_v4::loopback(), node_->port()});
+    asio::write(crowd.back(), asio::buffer(hello));
+  }
+  arrived.set_value();
+  EXPECT_EQ(answered.get_future().wait_for(kPatience), std::future_status::ready);
+  node_->stop();
+  EXPECT_LE(most_in_a_row, 8);
 }
 
 TEST_F(ClientTest, APausedReaderStopsTheClientsFrames) {

@@ -292,15 +292,32 @@ std::string archive_advice(const Cluster& cluster, const std::string& log) {
       log, files);
 }
 
+namespace {
+
+// As `room_bytes`, which a node of an older release does not report. Padding and the headers of
+// entries take a little more.
+bool has_room(const LogStatus& status, uint64_t payload_bytes) {
+  const uint64_t reserve_bytes =
+      replication::headroom_bytes(status.ring_bytes, status.has_names) + (32 << 10);
+  return status.ring_bytes >= status.used_bytes + payload_bytes + reserve_bytes;
+}
+
+}  // namespace
+
+bool seems_full(const Cluster& cluster, ReplicaId leader, const std::string& log,
+                uint64_t payload_bytes) {
+  const auto status = log_status(cluster, leader, log);
+  const auto at_bound = [](const MemberStatus& member) {
+    return member.lag && member.lag->at_bound;
+  };
+  return status && (!has_room(*status, payload_bytes) ||
+                    std::ranges::any_of(status->members.members, at_bound));
+}
+
 std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t payload_bytes) {
   const auto reports = ask_cluster_once(cluster);
   const LogStatus* const status = leading(reports, log);
-  if (status == nullptr) return "";
-  // As `room_bytes`, which a node of an older release does not report. Padding and the headers of
-  // entries take a little more.
-  const uint64_t reserve_bytes =
-      replication::headroom_bytes(status->ring_bytes, status->has_names) + (32 << 10);
-  if (status->ring_bytes >= status->used_bytes + payload_bytes + reserve_bytes) return "";
+  if (status == nullptr || has_room(*status, payload_bytes)) return "";
   const Holder holder = holder_of(reports, log, *status);
   const bool held = holder.free <= status->ring_trimmed.value_or(status->marks.trimmed);
   const Position through = held ? status->marks.committed : holder.free;

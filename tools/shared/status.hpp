@@ -77,6 +77,9 @@ std::string lagging_standby(const Cluster& cluster, const std::string& log);
 std::string full_ring(const Cluster& cluster, const std::string& log, uint64_t payload_bytes);
 // The message of lagging_standby(), or that of full_ring() if no standby is at a bound.
 std::string why_full(const Cluster& cluster, const std::string& log, uint64_t payload_bytes);
+// False: why_full() would find nothing, or `leader` is too busy to say. It asks only that node.
+bool seems_full(const Cluster& cluster, ReplicaId leader, const std::string& log,
+                uint64_t payload_bytes);
 // How to give an existing log an archive.
 std::string archive_advice(const Cluster& cluster, const std::string& log);
 
