@@ -11,6 +11,9 @@ namespace caisson::engine {
 namespace {
 
 constexpr size_t kKnownNodesMax = 4 * kAddressesMax;
+// The clients of a slow cluster would otherwise take the cores of their machine.
+constexpr int kPumpRestsAfterRounds = 16;
+constexpr std::chrono::milliseconds kPumpRound{1}, kPumpRest{20};
 
 }  // namespace
 
@@ -108,11 +111,26 @@ void ClientContext::stop_pumping(Pumped& pumped) {
   std::erase(pumped_, &pumped);
 }
 
+void ClientContext::wake_pump() {
+  if (pump_state_.exchange(Pump::stirred) != Pump::rests) return;
+  const std::lock_guard lock(pump_mutex_);
+  pump_wanted_.notify_one();
+}
+
 void ClientContext::pump_all() {
   std::unique_lock lock(pump_mutex_);
-  while (!ending_) {
+  for (int still_rounds = 0; !ending_;) {
     pump_wanted_.wait(lock, [this] { return ending_ || !pumped_.empty(); });
-    pump_wanted_.wait_for(lock, std::chrono::milliseconds(1), [this] { return ending_; });
+    Pump still = Pump::still;
+    if (still_rounds == kPumpRestsAfterRounds &&
+        pump_state_.compare_exchange_strong(still, Pump::rests)) {
+      pump_wanted_.wait_for(lock, kPumpRest,
+                            [this] { return ending_ || pump_state_.load() != Pump::rests; });
+    } else {
+      pump_wanted_.wait_for(lock, kPumpRound, [this] { return ending_; });
+    }
+    const bool stirred = pump_state_.exchange(Pump::still) == Pump::stirred;
+    still_rounds = stirred ? 0 : std::min(still_rounds + 1, kPumpRestsAfterRounds);
     std::erase_if(pumped_, [](Pumped* each) { return !each->pump(); });
   }
 }

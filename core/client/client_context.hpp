@@ -25,7 +25,8 @@ namespace caisson::engine {
 class Pumped {
  public:
   virtual ~Pumped() = default;
-  // Called every millisecond, and must not wait. False: no more calls are needed.
+  // Called every millisecond, or less often while nothing stirs. It must not wait. False: no more
+  // calls are needed.
   virtual bool pump() = 0;
 };
 
@@ -61,6 +62,9 @@ class ClientContext {
   uint64_t recent_handshake_ns(uint64_t now_ns) const;
 
   void start_pumping(Pumped& pumped);
+  void stir() {  // an append has begun or ended
+    if (pump_state_.load() != Pump::stirred) wake_pump();
+  }
   // Returns only once `pumped` is no longer being called.
   void stop_pumping(Pumped& pumped);
 
@@ -90,6 +94,7 @@ class ClientContext {
  private:
   Result<Credentials> read_credentials() const;
   void pump_all();
+  void wake_pump();
 
   ClientOptions options_;
   const std::function<void()> meanwhile_;
@@ -107,6 +112,8 @@ class ClientContext {
   std::vector<std::filesystem::file_time_type> written_;  // of the files, when they were read
   std::vector<KnownNode> nodes_;
 
+  enum class Pump : uint8_t { stirred, still, rests };
+  std::atomic<Pump> pump_state_{Pump::still};
   std::mutex pump_mutex_;  // guards the rest
   std::condition_variable pump_wanted_;
   std::vector<Pumped*> pumped_;

@@ -253,6 +253,7 @@ bool RemoteAppender::drive_until(uint64_t deadline_ns, const Done& done) {
 }
 
 void RemoteAppender::keep_going() try {
+  log_.context().stir();
   if (!pumped_) log_.context().start_pumping(*this);
   pumped_ = true;
 } catch (const std::exception&) {
@@ -262,7 +263,9 @@ void RemoteAppender::keep_going() try {
 bool RemoteAppender::pump() {
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock || std::exchange(driven_, false)) return true;
+  const size_t outstanding = window_.size();
   drive(0);
+  if (window_.size() != outstanding) log_.context().stir();
   driven_ = false;
   pumped_ = !window_.empty();
   return pumped_;
