@@ -88,6 +88,15 @@ void Feeder::admit(uint64_t now_ns) {
   }
 }
 
+// One wake-up then serves the heartbeats of many logs, here and at their mirror.
+void Feeder::join_beats(uint64_t now_ns) {
+  const auto due = [&](const Fed& fed) {
+    return fed.feed.due_ns() <= now_ns && !fed.socket.has_output();
+  };
+  if (std::ranges::none_of(fed_, due)) return;
+  for (Fed& fed : fed_) fed.feed.join_beat(now_ns);
+}
+
 // False: the connection is over.
 bool Feeder::serve(Fed& fed, uint64_t now_ns, uint64_t& due_ns) {
   if ((fed.ready & POLLOUT) != 0) fed.socket.flush();
@@ -127,6 +136,7 @@ void Feeder::run() {
     uint64_t due_ns = UINT64_MAX;
     if (guest_ != nullptr) due_ns = guest_->turn(std::span(polled_).subspan(guests_from_), now_ns);
     admit(now_ns);
+    join_beats(now_ns);
     // After a commit of a log without mirrors, too, the next look comes by the clock.
     // The first call after a pause is an exception: at a follower it comes before the commit.
     const bool called = listens_.exchange(true) != listened &&

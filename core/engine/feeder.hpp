@@ -57,6 +57,7 @@ class Feeder {
 
   void run();
   void admit(uint64_t now_ns);
+  void join_beats(uint64_t now_ns);
   bool serve(Fed& fed, uint64_t now_ns, uint64_t& due_ns);
   void sleep(uint64_t due_ns);
 

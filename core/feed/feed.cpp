@@ -100,8 +100,14 @@ Bytes Feed::next(uint64_t now_ns) {
   return now_ns >= beat_at_ns_ ? state(now_ns) : Bytes{};
 }
 
+uint64_t Feed::beat_ns() const { return std::clamp(ask_.beat_us, kBeatUsMin, kBeatUsMax) * 1000; }
+
+void Feed::join_beat(uint64_t now_ns) {
+  if (beat_at_ns_ <= now_ns + beat_ns() / 2) beat_at_ns_ = now_ns;
+}
+
 Bytes Feed::state(uint64_t now_ns) {
-  beat_at_ns_ = now_ns + std::clamp(ask_.beat_us, kBeatUsMin, kBeatUsMax) * 1000;
+  beat_at_ns_ = now_ns + beat_ns();
   State state;
   state.verdict = verdict_;
   state.message = message_;

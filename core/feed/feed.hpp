@@ -25,6 +25,8 @@ class Feed {
   bool more() const { return more_; }  // another frame would be worth sending at once
   bool sends() const { return ask_.want == Want::send && verdict_ == Code::ok; }
   uint64_t due_ns() const { return beat_at_ns_; }  // of the next State
+  // Another feed of this thread has a State due. This one joins it, if half of its pause is over.
+  void join_beat(uint64_t now_ns);
   // The mirror has reported nothing for so long that it has surely left.
   bool abandoned(uint64_t now_ns) const;
 
@@ -33,6 +35,7 @@ class Feed {
   void refuse(const Error& why);
   void note(Code verdict);
   void try_exposure();
+  uint64_t beat_ns() const;
   Bytes state(uint64_t now_ns);
   Bytes entries();
 

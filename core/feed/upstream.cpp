@@ -106,7 +106,9 @@ bool Upstream::needs_another(uint64_t now_ns) const {
 
 // The link of a leader is the one that limits the log.
 bool Upstream::wants(size_t source, uint64_t now_ns) const {
-  return needs_another(now_ns) || source < *current_ || said_->leads;
+  if (needs_another(now_ns) || said_->leads) return true;
+  const ReplicaId led_as = ways_[source].led_as;
+  return source < *current_ && (led_as == ReplicaId{} || led_as != said_->news.leader);
 }
 
 uint64_t Upstream::dial_next(uint64_t now_ns) {
@@ -142,6 +144,7 @@ void Upstream::ask(size_t source, Want want, std::string reader) {
 }
 
 void Upstream::on_state(size_t source, const State& state, uint64_t now_ns) {
+  ways_[source].led_as = state.leads ? state.news.leader : ReplicaId{};
   if (state.verdict == Code::set_back) return on_other_history(source, state, now_ns);
   if (std::ranges::count(state.news.path, name_hash_) != 0) {
     // Both ends of a new cycle leave it at once, and must not come back at the same time.

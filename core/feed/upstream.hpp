@@ -76,6 +76,7 @@ class Upstream {
     uint32_t failures = 0;           // in a row
     bool tried = false;              // in vain, since this mirror last lost its source
     std::optional<Position> oldest;  // it has said that it lacks our next entry
+    ReplicaId led_as;                // not 0: it was the leader when it last answered
     std::string problem;
   };
   enum class Reading : uint8_t { no, asked, yes };

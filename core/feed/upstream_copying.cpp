@@ -193,7 +193,8 @@ monitoring::MirrorLag Upstream::own_lag() const {
 uint64_t Upstream::report(uint64_t now_ns) {
   const uint64_t reports = followers_.reports();
   const uint64_t pause_ns = reports != reports_passed_ ? kReportPauseNs : kReportEveryNs;
-  if (reported_ns_ != 0 && now_ns < reported_ns_ + pause_ns) return reported_ns_ + pause_ns;
+  // A little early, a report shares the wake-up of a heartbeat.
+  if (reported_ns_ != 0 && now_ns < reported_ns_ + pause_ns * 4 / 5) return reported_ns_ + pause_ns;
   reported_ns_ = now_ns;
   reports_passed_ = reports;
   Report rows = followers_.rows(now_ns);

@@ -25,12 +25,15 @@ MirroredLog::MirroredLog(LogOptions log, const Surroundings& with, std::unique_p
     : options_(std::move(log)),
       sources_(with.mirror.sources.size()),
       adapter_(with.adapter),
-      wake_(with.wake),
+      wake_([this, wake = with.wake] {
+        woken_ = true;
+        wake();
+      }),
       ring_(std::move(ring)),
       store_({with.mirror.cluster, options_.id}, ring_->data(), options_.ring_bytes),
       archivist_(std::move(archivist)),
       past_(store_.state(), archivist_ != nullptr ? &archivist_->catalog() : nullptr),
-      wires_(with.mirror.sources, with.dials, with.wake),
+      wires_(with.mirror.sources, with.dials, wake_),
       reader_(adapter_.reader()),
       upstream_(upstream_options(with), store_, roster_, wires_, reader_.get()) {
   waiting_room_.promise_calls();
@@ -82,12 +85,15 @@ void MirroredLog::await(std::vector<pollfd>& polled) const {
 }
 
 MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now_ns) {
+  const bool woken = woken_.load() && woken_.exchange(false);
+  if (!woken && now_ns < due_ns_ && std::ranges::none_of(polled, &pollfd::revents))
+    return {due_ns_, false};
   const std::lock_guard lock(mutex_);
   const Position before = state().committed();
   store_.set_hold(archivist_ != nullptr ? archivist_->hold()
                                         : holds_.lowest(now_ns, state().trimmed()).anywhere);
   wires_.turn(upstream_, polled, now_ns);
-  const uint64_t due_ns = upstream_.poll(now_ns);
+  due_ns_ = upstream_.poll(now_ns);
   if (archivist_ != nullptr) drop_through(archivist_->expired());
   if (const auto& why = upstream_.stopped()) {
     serving_ = false;
@@ -97,7 +103,7 @@ MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now
   const bool connection_changed = news_mark_.exchange(mark) % 2 != mark % 2;
   const bool news = state().committed() != before || connection_changed || !serving_;
   if (news) waiting_room_.wake_all();
-  return {due_ns, news};
+  return {due_ns_, news};
 }
 
 Result<void> MirroredLog::serves() const {

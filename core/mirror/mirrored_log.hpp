@@ -77,7 +77,9 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   const LogOptions options_;
   const size_t sources_;
   FeedAdapter& adapter_;
+  std::atomic<bool> woken_{false};
   const std::function<void()> wake_;
+  uint64_t due_ns_ = 0;  // of the next turn without news
   const std::unique_ptr<MemoryRing> ring_;
   mutable feed::Roster roster_;
   ReaderHolds holds_;
