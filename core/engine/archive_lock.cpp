@@ -67,7 +67,13 @@ Result<void> ArchiveLock::take(const std::string& directory) {
   struct flock whole {};
   whole.l_type = F_WRLCK;
   if (fcntl(file.fd(), F_SETLK, &whole) == 0 || (errno != EAGAIN && errno != EACCES)) return {};
+  file_.reset();
   return used();
+}
+
+bool ArchiveLock::held() const {
+  struct stat about {};
+  return file_ && ::fstat(file_->fd(), &about) == 0 && about.st_nlink != 0;
 }
 
 }  // namespace caisson::engine

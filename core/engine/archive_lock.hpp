@@ -22,6 +22,7 @@ class ArchiveLock {
 
   // Creates the directory if it is missing. busy · denied · io.
   Result<void> take(const std::string& directory);
+  bool held() const;  // false once its file is deleted
 
   using Key = std::tuple<pid_t, dev_t, ino_t>;
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/archivist.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "base/chance.hpp"
@@ -192,6 +194,10 @@ void Archivist::say_trim(Position dropped, uint64_t now_ns) {
 void Archivist::report() {
   monitoring::ArchiveStatus status = archive_->status(log_.ring_bytes);
   if (status.warning.empty()) status.warning = weak_place_;
+  // The archive makes its directory anew if that was deleted.
+  if (lock_ && !lock_->held() && ::access(log_.archive.c_str(), F_OK) == 0) {
+    if (const auto locked = lock_directory(); !locked) status.warning = locked.error().message;
+  }
   std::string refused = archive_->expiry().refused ? kRefused : "";
   const std::lock_guard lock(mutex_);
   status_ = std::move(status);

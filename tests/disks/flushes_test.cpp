@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a log asks of its disk, and what it expects of the machine around it.
+// The flushes of a log on a disk, the readers and the lock of its archive, and its memory.
 #include <fcntl.h>
 
 #include <fstream>
@@ -99,6 +99,16 @@ TEST(OldEntries_R53, TwoReplicasOfOneProcessShareNoArchive) {
   led.appender.reset();
   led.cluster.close(1);
   EXPECT_TRUE(engine::ArchiveLock().take(by_another_name));
+}
+
+TEST(OldEntries_R53, ArchiveThatIsMadeAnewIsLockedAgain) {
+  Led led(alone_on_a_disk());
+  const std::string archive = led.cluster.options(1).logs[0].archive;
+  std::filesystem::rename(archive, archive + "-gone");
+  std::filesystem::remove_all(archive + "-gone");
+  ASSERT_EQ(led.appender->append(bytes_of("entry")).code, Code::ok);
+  ASSERT_TRUE(led.cluster.until([&] { return std::filesystem::exists(archive + "/lock"); }));
+  expect_error(engine::ArchiveLock().take(archive), Code::busy, "a directory of its own");
 }
 
 TEST(Rings_R61, HaveToFitIntoTheControlGroup) {
