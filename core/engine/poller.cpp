@@ -203,9 +203,22 @@ bool Poller::detect(uint64_t now_ns) {
   if (sockets_ &&
       (std::exchange(unreachable_, detector_.unreachable()) != detector_.unreachable() || changed))
     agenda_.call_all();
-  if (!changed) return false;
-  report_suspicions();
-  return true;
+  if (changed) report_suspicions();
+  if (!silent_.empty()) hang_up_on_silent(now_ns);
+  return changed;
+}
+
+// A peer whose machine acknowledges the heartbeats is likely to be overloaded, and new connections
+// would wait there behind those of its clients. But a broken proxy acknowledges them, too.
+void Poller::hang_up_on_silent(uint64_t now_ns) {
+  for_each(ReplicaSet(silent_), [&](ReplicaId peer) {
+    if (now_ns < suspects_since_ns(peer) + options_.detection.unreachable_after_ns &&
+        fabric_.reaches_machine(options_.index, peer))
+      return;
+    silent_.remove(peer);
+    fabric_.hang_up(options_.index, peer);
+    tell_silence_(peer);
+  });
 }
 
 void Poller::wake_peers(transport::Postbox::News news) {
@@ -254,8 +267,9 @@ void Poller::report_suspicions() {
     }
     if (detector_.evidence(peer) == control::Evidence::silence &&
         (sockets_ || options_.far.has(peer)) && heartbeats_->read(peer).connected) {
-      fabric_.hang_up(options_.index, peer);
-      tell_silence_(peer);
+      silent_.add(peer);
+    } else {
+      silent_.remove(peer);
     }
     Event event;
     event.kind = suspected ? Event::Kind::suspect : Event::Kind::recovered;

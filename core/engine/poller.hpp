@@ -254,6 +254,7 @@ class Poller {
   void close_logs();
   bool detect(uint64_t now_ns);
   void report_suspicions();
+  void hang_up_on_silent(uint64_t now_ns);
   void wake_peers(transport::Postbox::News news);
   void wake_followers();
   // poller_sockets.cpp
@@ -279,6 +280,7 @@ class Poller {
   std::atomic<uint64_t> borrowed_turns_{0};
   uint64_t detect_at_ns_ = 0;
   std::function<void()> guest_;
+  ReplicaSet silent_;  // suspected peers whose connections are still kept
   std::function<void(ReplicaId)> tell_silence_ = [](ReplicaId) {};
   uint64_t expects_until_ns_ = 0;  // a message of an election is about to arrive
   std::vector<LogImpl*> logs_;

@@ -309,7 +309,7 @@ TEST_F(Promises, ReaderOutlastsTheRegionOfItsLeader) {
   EXPECT_EQ(replicas_({"cluster", "kill", "--replica", std::to_string(leader)}).exit, 0);
 }
 
-TEST_F(Promises, ClientsLeaveADeposedLeaderWhosePollerWaitsForItsDisk) {
+TEST_F(Promises, ClientsGoOnWhenAPromiseHangsAtTheirLeader) {
   const fs::path hold = replicas_.scratch() / "hold";
   const auto library = fs::read_symlink("/proc/self/exe").replace_filename("libheld_flush.so");
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "1"}).exit, 0);
@@ -325,7 +325,7 @@ TEST_F(Promises, ClientsLeaveADeposedLeaderWhosePollerWaitsForItsDisk) {
   ASSERT_TRUE(eventually([&] { return read_file(seen) == lines_; }));
   pause_ms(1000);  // a leader with a flush under way would hand over
   write_file(hold, "");
-  // The promise for the other log holds up the poller of both.
+  // The promise for the other log hangs.
   (void)replicas_({"leader", "transfer", "--log", "map", "--to", "2", "--timeout", "2"});
   EXPECT_EQ(replicas_({"append", "--timeout", std::to_string(patient(15U))}, "more\n").exit, 0);
   EXPECT_TRUE(eventually([&] { return read_file(seen) == lines_ + "more\n"; }, 10'000));

@@ -91,6 +91,11 @@ ssize_t send(int fd, const void* from, size_t bytes, int flags) {
   return sendto(fd, from, bytes, flags, nullptr, 0);
 }
 
+int connect(int fd, const sockaddr* address, socklen_t bytes) {
+  ++g_kernel.connects;
+  return static_cast<int>(syscall(SYS_connect, fd, address, bytes));
+}
+
 int fcntl(int fd, int command, ...) {
   va_list rest;
   va_start(rest, command);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the engines of this program ask of the kernel, and faults of its disks.
+// Counts the system calls of the engines in this program, and gives their disks faults.
 #pragma once
 
 #include <atomic>
@@ -11,6 +11,7 @@ namespace caisson::engine_test {
 
 struct Kernel {
   std::atomic<uint64_t> sends{0};
+  std::atomic<uint64_t> connects{0};
   std::atomic<uint64_t> region_flushes{0};
   std::atomic<uint32_t> flush_us{0};  // not 0: a sleep takes the place of each flush
   std::atomic<bool> refuses_direct{false};

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/tcp/tcp_carrier.hpp"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -33,6 +36,16 @@ void TcpCarrier::lose(Way& way) {
   way.socket.reset();
   ++changes_;
   if (self_ < way.to.node) dial_(way.to);
+}
+
+bool TcpCarrier::reaches_machine(ReplicaId node) const {
+  return std::ranges::any_of(ways_, [&](const Way& way) {
+    tcp_info info{};
+    socklen_t bytes = sizeof info;
+    return way.to.node == node && way.socket != nullptr &&
+           ::getsockopt(way.socket->socket().fd(), IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0 &&
+           info.tcpi_backoff == 0 && info.tcpi_retransmits == 0 && info.tcpi_probes == 0;
+  });
 }
 
 void TcpCarrier::hang_up(ReplicaId node) {

@@ -46,6 +46,8 @@ class TcpCarrier final : public message::Carrier {
   // receive() has work that no further event will report.
   bool has_news() const;
 
+  // There is a connection to that node on which the kernel is not repeating bytes.
+  bool reaches_machine(ReplicaId node) const;
   // Ends the connections to a node, so that new ones are made.
   void hang_up(ReplicaId node);
   // Ends all connections for good.

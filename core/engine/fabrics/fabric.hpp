@@ -108,6 +108,8 @@ class Fabric {
   virtual bool await_news(uint32_t /*poller*/, int /*bell*/, uint64_t /*ns*/) { return false; }
   // Keeps the heartbeats going, and stores nothing, while the poller waits for a disk.
   virtual void beat_only(uint32_t poller) { beat_[poller](); }
+  // The machine of `peer` acknowledges the bytes of the heartbeats.
+  virtual bool reaches_machine(uint32_t /*poller*/, ReplicaId /*peer*/) { return false; }
   // The heartbeats of `peer` have stopped, so the connections to it may be half open.
   virtual void hang_up(uint32_t /*poller*/, ReplicaId /*peer*/) {}
   // [any thread]

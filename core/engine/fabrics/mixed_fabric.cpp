@@ -80,6 +80,9 @@ class MixedFabric final : public Fabric {
     far_->beat_only(poller);
     looks_[poller].waits_for_far = true;
   }
+  bool reaches_machine(uint32_t poller, ReplicaId peer) override {
+    return far_->reaches_machine(poller, peer);
+  }
   void hang_up(uint32_t poller, ReplicaId peer) override { far_->hang_up(poller, peer); }
   void take_socket(ReplicaId peer, SocketEnds ends,
                    std::unique_ptr<transport::OpenSocket> socket) override {

@@ -134,6 +134,10 @@ class TcpFabric final : public Fabric {
     }
     Fabric::beat_only(poller);
   }
+  bool reaches_machine(uint32_t poller, ReplicaId peer) override {
+    if (poller == 0) unreached_[peer.value] = !beats_.carrier().reaches_machine(peer);
+    return !unreached_[peer.value];
+  }
   void hang_up(uint32_t poller, ReplicaId peer) override {
     seats_[poller]->carrier().hang_up(peer);
     if (poller == 0) beats_.carrier().hang_up(peer);
@@ -157,6 +161,7 @@ class TcpFabric final : public Fabric {
 
   const transport::message::MessageOptions options_;
   TcpSeat beats_;
+  std::array<std::atomic<bool>, kReplicaIdMax + 1> unreached_{};  // at the first poller's last look
   const transport::message::MessageHeartbeats* own_beats_ = nullptr;
   std::vector<std::unique_ptr<TcpSeat>> seats_;  // one for each poller
 };

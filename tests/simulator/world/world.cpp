@@ -312,7 +312,7 @@ bool World::start(uint8_t id) {
   return true;
 }
 
-// As the engine's poller does, this ends the ordered connections to a peer that falls silent.
+// This ends the ordered connections to a peer that falls silent, as early as a poller may.
 uint32_t World::poll(Machine& m) {
   const uint32_t work = fabric_->frames() != nullptr ? fabric_->frames()->serve(m.id) : 0;
   if (m.detector->poll(local_now(m)) != 0 && streams() != nullptr) {
