@@ -18,6 +18,8 @@ namespace caisson::archive {
 
 namespace {
 
+constexpr uint64_t kEarlyPieceBytes = uint64_t{256} << 10;
+
 tl::unexpected<Error> file_error(const char* verb, const std::string& path, int number) {
   return fail(code_of_large_file(number),
               formatted("cannot {} {}: {}", verb, path, std::generic_category().message(number)));
@@ -53,7 +55,14 @@ class SegmentOnDisk final : public File {
 
   Result<void> write(uint64_t at_bytes, std::span<const std::byte> bytes) override {
     const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-    return outcome("write", path_, file_.write_at(at_bytes, text));
+    const int number = file_.write_at(at_bytes, text);
+    // Whole pieces go to the disk at once, because a flush of many would hold up those of a ring on
+    // the same disk. This leaves each error to flush().
+    const auto from = static_cast<off_t>(at_bytes / kEarlyPieceBytes * kEarlyPieceBytes);
+    const auto to =
+        static_cast<off_t>((at_bytes + bytes.size()) / kEarlyPieceBytes * kEarlyPieceBytes);
+    if (to > from) (void)sync_file_range(file_.fd(), from, to - from, SYNC_FILE_RANGE_WRITE);
+    return outcome("write", path_, number);
   }
   Result<void> shorten(uint64_t bytes) override {
     return outcome("shorten", path_,
