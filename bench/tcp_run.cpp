@@ -27,6 +27,7 @@ constexpr double kTurnSeconds = 1;
 constexpr uint64_t kTcpWarmUpNs = 200'000'000;
 constexpr size_t kTcpSamplesMax = size_t{1} << 22;
 constexpr uint64_t kTcpDeliveryMs = 10'000;
+constexpr double kLoneTurnSeconds = 5;  // archives catch up between two turns
 constexpr uint64_t kTcpTrimsPerLap = 4;
 
 Result<uint64_t> resident_bytes_of(pid_t process) {
@@ -112,7 +113,8 @@ class TcpMeasurement {
     if (options_.floor) ways = floor_->ways_for(load.entry_bytes(), wanted.inflight);
     Samples samples(kTcpSamplesMax);
     TcpRow row{wanted, {}, {}, 0, {}};
-    const auto turns = static_cast<uint64_t>(std::ceil(options_.seconds / kTurnSeconds));
+    const double turn_s = options_.floor ? kTurnSeconds : kLoneTurnSeconds;
+    const auto turns = static_cast<uint64_t>(std::ceil(options_.seconds / turn_s));
     const uint64_t turn_ns = static_cast<uint64_t>(options_.seconds * 1e9) / turns;
     Result<void> done =
         load.run_verified(std::min(turn_ns, kTcpWarmUpNs), nullptr).map([](const auto&) {});

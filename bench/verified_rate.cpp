@@ -32,8 +32,7 @@ Position await(Engine* inline_engine, Position last, uint64_t patience_ns, Reach
 bool no_follower_is_behind(Log& log) {
   const auto status = log.status();
   const auto behind = [](const auto& member) { return member.behind_bytes.value_or(0) != 0; };
-  return status && log.leadership().is_self &&
-         std::ranges::none_of(status->members.members, behind);
+  return status && status->leads && std::ranges::none_of(status->members.members, behind);
 }
 
 }  // namespace

@@ -18,10 +18,13 @@ Result<void> append(Log& log, std::span<const std::byte> payload, Measurement& m
   const uint64_t outstanding = measurement.options().outstanding;
   const auto appender = log.appender({.outstanding_max = static_cast<uint32_t>(outstanding)});
   if (!appender) return tl::unexpected(appender.error());
+  // Archives make room in the rings by themselves, and the other servers drop no entries either.
+  const auto status = log.status();
+  if (!status) return tl::unexpected(status.error());
   uint64_t untrimmed_bytes = 0;
   const auto finish = [&](Code code) -> Result<void> {
     if (code != Code::ok) return fail(code, (*appender)->explain(code));
-    if ((untrimmed_bytes += payload.size() + 64) < kTrimEveryBytes) return {};
+    if (status->archive || (untrimmed_bytes += payload.size() + 64) < kTrimEveryBytes) return {};
     untrimmed_bytes = 0;
     (void)log.trim(log.trimmable());  // the next one makes up for a failure
     return {};
