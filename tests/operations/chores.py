@@ -45,6 +45,23 @@ def move_the_lead(world: World) -> Work:
 
 
 @chore
+def let_a_crowd_in(world: World) -> Work:
+    crowd = [Appender(next(world.names), world.main, 0.5) for _ in range(24)]
+
+    def served() -> bool:
+        for each in crowd:
+            each.collect()
+        return all(each.acknowledged for each in crowd)
+
+    try:
+        expect(within(PAUSE_S, served), Promise.MINORITY, "some clients of a crowd are not served")
+    finally:
+        for each in crowd:
+            each.close()
+    yield None
+
+
+@chore
 def restart_in_turn(world: World) -> Work:
     for node in world.at_hand():
         if not world.may_stop(node):

@@ -17,6 +17,7 @@ from store import Store
 from system import SLOWNESS, Outcome, attempt, must
 
 LOGS = ("main", "recent", "map", "locks")
+QUIET_LOGS = tuple(f"quiet-{number}" for number in range(20))
 LINES_OF_A_RING = 1000
 RETENTION_BYTES = 1 << 20
 
@@ -41,10 +42,11 @@ class World:
             return stack.enter_context(closing(Machine(number, files, seed)))
 
         make_switch()
+        quiet = QUIET_LOGS if seed % 8 == 2 else ()
         self.desk = stack.enter_context(closing(Disk(Path("desk"), seed)))  # the operator's
         self.files = self.desk.path / "cluster"
         must("caisson", "cluster", "init", "--dir", self.files, "m1", "m2", "m3",
-             "--logs", ",".join(LOGS), "--ring-bytes", "1MiB", "--data", "disk/data",
+             "--logs", ",".join(LOGS + quiet), "--ring-bytes", "1MiB", "--data", "disk/data",
              "--archive", "vault/archive", *(("--standby", "m4") if with_standby else ()))
         shutil.copytree(self.files / "client", "client")
         self.nodes = [machine(n, self.files / f"node-{n}") for n in range(1, 4 + with_standby)]
@@ -53,7 +55,8 @@ class World:
         self.mirror = None
         if with_mirror:
             must("caisson", "mirror", "init", "--config", self.files / "node-1/node.toml",
-                 "--out", "mirrors", "m5", "--logs", "main", "--archive", "vault/archive")
+                 "--out", "mirrors", "m5", "--logs", ",".join(("main", *quiet)),
+                 "--archive", "vault/archive")
             self.mirror = machine(5, Path("mirrors/mirror-m5"))
         for node in self.nodes:
             if seed % 5 != 0:  # else the whole past lies in segments that no size has finished
