@@ -211,6 +211,7 @@ std::optional<ReplicaId> replica_of(uint32_t number) {
 }
 
 log::Remembered remembered_of(const pb::Remembered& in) {
+  if (in.incarnation() == 0) return {};
   return {in.region_id(), Incarnation{in.incarnation()}, Term{in.promised()},
           Position{in.committed()}};
 }

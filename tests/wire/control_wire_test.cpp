@@ -300,6 +300,14 @@ RC_GTEST_PROP(ControlWire, RandomBytesNeverDecodeToAnInvalidMessage, ()) {
   if (decoded) RC_ASSERT(same_envelope(*decoded, *decode(as_bytes(encode(*decoded)))));
 }
 
+TEST(ControlWire, MemoryWithoutAnIncarnationCountsAsNone) {
+  const auto decoded = decode_changed(Seal{}, [](pb::Envelope& raw) {
+    raw.mutable_seal()->mutable_remembered()->set_promised(257);
+  });
+  ASSERT_TRUE(decoded.has_value());
+  EXPECT_EQ(std::get<Seal>(decoded->message).remembered, log::Remembered{});
+}
+
 // A message that is refused would leave the rest of the decoder cold.
 TEST(ControlWire, EverySubstitutedByteIsRefusedOrGivesAnotherValidMessage) {
   GrantReply grant;
