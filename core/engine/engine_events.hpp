@@ -35,7 +35,7 @@ struct Event {
   control::Evidence evidence = control::Evidence::none;
   ReplicaId replica;                // the replica concerned, if it is another one
   Code code = Code::ok;             // stranger: of its introduction
-  const LogOptions* log = nullptr;  // outlives the housekeeper; null: it concerns the node
+  const LogOptions* log = nullptr;  // see Housekeeper::forget(); null: it concerns the node
   Term term;
   Position committed;
   uint64_t at = 0;  // corrupt, repaired: how many so far

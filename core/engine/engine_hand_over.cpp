@@ -35,9 +35,10 @@ ReplicaId ask_next(LogImpl& log, ReplicaSet tried) {
 // time.
 void EngineImpl::hand_over_all(uint64_t timeout_ns) {
   std::map<LogImpl*, ReplicaSet> tried;
+  const std::vector<SharedLog> logs = logs_.all();
   for (int round = 0; round < 2; ++round) {
     std::vector<LogImpl*> handed;
-    for (HostedLog* const each : logs_.all()) {
+    for (const auto& each : logs) {
       LogImpl& log = each->log;
       const ReplicaId next = log.leading() != Term{} ? ask_next(log, tried[&log]) : ReplicaId{};
       if (next == ReplicaId{}) continue;

@@ -110,6 +110,12 @@ void Housekeeper::set_chore(std::function<void()> chore, Paths paths) {
   paths_ = std::move(paths);
 }
 
+void Housekeeper::forget(const LogOptions& log) {
+  const std::lock_guard lock(mutex_);
+  look();
+  said_.erase(&log);
+}
+
 void Housekeeper::say(bool warning, const std::string& text) {
   logger_->log(warning ? spdlog::level::warn : spdlog::level::info, text);
 }

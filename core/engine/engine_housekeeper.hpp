@@ -46,6 +46,8 @@ class Housekeeper {
   void say(bool warning, const std::string& text);
   void say_error(const std::string& text);
   void problem(const Error& error);
+  // Reports the last events of a closed log, so that `log` may be freed.
+  void forget(const LogOptions& log);
 
   // Reopens the log file under its name, because the old one may have been moved away.
   void reopen_log();
@@ -70,7 +72,7 @@ class Housekeeper {
     bool operator==(const Said&) const = default;
   };
 
-  std::map<const LogOptions*, Said> said_;  // for thread_ only
+  std::map<const LogOptions*, Said> said_;  // guarded by mutex_
   std::shared_ptr<LogFile> file_;           // null: standard error
   std::shared_ptr<spdlog::logger> logger_;
   std::mutex mutex_;

@@ -85,7 +85,7 @@ Result<void> EngineImpl::start() {
       [this, keeper = housekeeper_.get()] {
         fabric_->look_after();
         look_after_certificates();
-        for (const HostedLog* const each : logs_.all()) {
+        for (const auto& each : logs_.all()) {
           each->log.look_at_file();
           if (each->log.file_deleted()) each->log.wake_sleeper();
         }
@@ -174,7 +174,7 @@ Result<void> EngineImpl::make_pollers() {
 void EngineImpl::keep_marks(Housekeeper& keeper) {
   std::string wrong;
   const std::lock_guard lock(marks_mutex_);
-  for (HostedLog* const each : logs_.all()) {
+  for (const auto& each : logs_.all()) {
     if (const auto kept = each->log.keep_mark(); !kept) wrong = kept.error().message;
   }
   if (wrong != std::exchange(said_of_marks_, wrong) && !wrong.empty()) {
@@ -256,7 +256,7 @@ void EngineImpl::close() {
   server_.reset();
   if (feeds_ != nullptr) feeds_->feeder().stop();
   if (courier_ != nullptr) courier_->stop();
-  for (const HostedLog* const each : logs_.all()) {
+  for (const auto& each : logs_.all()) {
     if (const auto& archivist = each->log.parts().archivist) archivist->stop();
   }
   for (const auto& poller : pollers_) poller->stop();
@@ -264,8 +264,8 @@ void EngineImpl::close() {
   if (links_ != nullptr) links_->stop();
   housekeeper_.reset();
   if (fabric_ != nullptr) fabric_->close();
-  for (HostedLog* const each : logs_.all()) (void)each->log.keep_mark(true);
-  for (HostedLog* const each : logs_.all()) peers_may_write_ |= !each->log.release();
+  for (const auto& each : logs_.all()) (void)each->log.keep_mark(true);
+  for (const auto& each : logs_.all()) peers_may_write_ |= !each->log.release();
   if (peers_may_write_) {
     lock_.abandon();
   } else {
@@ -283,8 +283,9 @@ tl::unexpected<Error> EngineImpl::no_such_log(std::string_view name) const {
 
 Result<Log*> EngineImpl::open_log(std::string_view name) {
   if (closed()) return fail(Code::closed, "the engine is closed");
-  const HostedLog* const hosted = logs_.find(name);
+  const auto hosted = logs_.find(name);
   if (hosted == nullptr) return no_such_log(name);
+  hosted->lent.store(true);
   return hosted->handle.get();
 }
 
@@ -299,7 +300,7 @@ uint32_t EngineImpl::poll() {
 
 Code EngineImpl::wait_ready(uint64_t timeout_ns) {
   const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
-  for (const HostedLog* const each : logs_.all()) {
+  for (const auto& each : logs_.all()) {
     const Code code = each->log.await_leader(deadline_ns);
     if (code != Code::ok) return code;
   }

@@ -61,6 +61,8 @@ class EngineImpl {
   // closed · io: its peers may still write to it · again: this replica may lead it. Its followers
   // would wait for it as long as this node lives, so hand the lead over first.
   Result<void> remove_log(std::string_view name);
+  // Frees the removed logs that nothing uses any more.
+  void free_unused_logs();
 
   // Its `logs` and `peers` are those of the start.
   const EngineOptions& options() const { return options_; }

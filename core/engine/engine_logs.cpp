@@ -231,7 +231,7 @@ Result<void> EngineImpl::expect_near(const LogOptions& log, int ring_node, const
 // The first of those with the fewest logs.
 Poller& EngineImpl::poller_for_next_log() const {
   std::vector<size_t> counts(pollers_.size());
-  for (const HostedLog* const each : logs_.all()) ++counts[each->log.poller().options().index];
+  for (const auto& each : logs_.all()) ++counts[each->log.poller().options().index];
   return *pollers_[static_cast<size_t>(std::ranges::min_element(counts) - counts.begin())];
 }
 
@@ -240,7 +240,7 @@ Result<void> EngineImpl::add_log(const LogOptions& log) {
   if (closed()) return fail(Code::closed, "the engine is closed");
   EngineOptions with_it = options_;
   with_it.logs.clear();
-  for (const HostedLog* const each : logs_.all()) with_it.logs.push_back(each->log.options());
+  for (const auto& each : logs_.all()) with_it.logs.push_back(each->log.options());
   with_it.logs.push_back(log);
   if (auto checked = check(with_it); !checked) return checked;
   if (auto fit = expect_rings_to_fit(with_it); !fit) return fit;
@@ -304,7 +304,7 @@ Result<void> EngineImpl::host(const LogOptions& log) {
 Result<void> EngineImpl::remove_log(std::string_view name) {
   const std::lock_guard lock(changing_);
   if (closed()) return fail(Code::closed, "the engine is closed");
-  HostedLog* const hosted = logs_.find(name);
+  const auto hosted = logs_.find(name);
   if (hosted == nullptr) return no_such_log(name);
   LogImpl& log = hosted->log;
   log.poller().call([&](uint64_t now_ns) {
@@ -329,9 +329,24 @@ Result<void> EngineImpl::remove_log(std::string_view name) {
   log.poller().call([&](uint64_t) { released = log.release(); });
   if (released) return {};
   peers_may_write_ = true;
+  hosted->lent.store(true);  // its memory has to stay
   return fail(Code::io, "log '" + log.name() +
                             "' is closed, but the write access of its peers cannot be ended: "
                             "restart the node before it is opened again");
+}
+
+void EngineImpl::free_unused_logs() {
+  const std::lock_guard lock(changing_);
+  if (closed()) return;
+  for (SharedLog& unused : logs_.take_unused()) {
+    housekeeper_->forget(unused->log.options());
+    // The call comes after all mail for that log. Its region may take long to unmap.
+    std::unique_ptr<pmem::Region> region;
+    unused->log.poller().call([&](uint64_t) {
+      region = unused->log.take_region();
+      unused.reset();
+    });
+  }
 }
 
 }  // namespace caisson::engine

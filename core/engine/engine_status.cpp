@@ -65,13 +65,13 @@ void describe_way(const Links& links, const Fabric& fabric, const Poller& poller
 
 monitoring::NodeStatus EngineImpl::status() const {
   std::vector<monitoring::LogStatus> logs;
-  for (const HostedLog* const each : logs_.all()) logs.push_back(*each->log.status());
+  for (const auto& each : logs_.all()) logs.push_back(*each->log.status());
   return status_with(std::move(logs));
 }
 
 monitoring::NodeStatus EngineImpl::published_status() const {
   std::vector<monitoring::LogStatus> logs;
-  for (const HostedLog* const each : logs_.all()) logs.push_back(each->log.published_status());
+  for (const auto& each : logs_.all()) logs.push_back(each->log.published_status());
   return status_with(std::move(logs));
 }
 

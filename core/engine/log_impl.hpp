@@ -227,6 +227,7 @@ class LogImpl final : public ReadableLog {
   // Called after close(), when no thread runs this log any more. Others may then open the region.
   // False: not yet; see Upkeep::release().
   bool release() { return parts_.upkeep->release(); }
+  std::unique_ptr<pmem::Region> take_region() { return std::move(parts_.region); }  // at the end
   replication::Replica& replica() const {
     call();
     run_.end();

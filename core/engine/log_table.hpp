@@ -26,33 +26,36 @@ struct HostedLog {
   RemoteLog at_leader;  // for calls that are forwarded
   LocalLog local;
   std::unique_ptr<EndpointExchange> exchange;
-  std::unique_ptr<Log> handle;  // the application's
+  std::unique_ptr<Log> handle;    // the application's
+  std::atomic<bool> lent{false};  // the application has the handle, until its engine ends
 };
+using SharedLog = std::shared_ptr<HostedLog>;
 
-// Any thread. A log stays in memory as long as the table, also after remove(), because the
-// application's handles are valid until their engine ends.
+// Any thread. After remove(), a log stays in memory until take_unused() gives it away.
 class LogTable {
  public:
   // Precondition: no log of the table has its name or its id.
-  void add(std::unique_ptr<HostedLog> log);
+  void add(SharedLog log);
   void remove(const HostedLog& log);
+  // The removed logs that nothing refers to, except mail and events of their pollers.
+  std::vector<SharedLog> take_unused();
 
   // The logs of this moment, in the order of add().
-  std::vector<HostedLog*> all() const;
+  std::vector<SharedLog> all() const;
   std::vector<std::string> names() const;
   // Null: there is none.
-  HostedLog* find(std::string_view name) const;
-  HostedLog* find(uint64_t id) const;
+  SharedLog find(std::string_view name) const;
+  SharedLog find(uint64_t id) const;
   // The names, for a message.
   std::string listed() const;
 
  private:
   template <class Matches>
-  HostedLog* find_if(Matches matches) const;
+  SharedLog find_if(Matches matches) const;
 
   mutable std::mutex mutex_;  // guards both lists; pollers take it, so it is never held for long
-  std::vector<std::unique_ptr<HostedLog>> owned_;
-  std::vector<HostedLog*> present_;
+  std::vector<SharedLog> removed_;
+  std::vector<SharedLog> present_;
 };
 
 }  // namespace caisson::engine

@@ -60,7 +60,7 @@ Settings settings_of(const EngineOptions& options, const LogTable& logs, Replica
   }
   std::set<std::string> names;
   bool founding = false;
-  for (const HostedLog* const each : logs.all()) {
+  for (const auto& each : logs.all()) {
     const LogOptions& of = each->log.options();
     const std::string prefix = "log[" + of.name + "]";
     settings[formatted("log[id = {}].name", of.id)] = {in_quotes(of.name)};

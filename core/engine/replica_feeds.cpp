@@ -60,7 +60,7 @@ ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
       feeder_([this](uint64_t log) { return find(log); }) {}
 
 Result<const feed::Source*> ReplicaFeeds::find(uint64_t log) {
-  const HostedLog* const hosted = logs_.find(log);
+  const auto hosted = logs_.find(log);
   if (hosted == nullptr) {
     return fail(
         Code::not_found,

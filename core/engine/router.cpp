@@ -85,13 +85,16 @@ std::unique_ptr<EndpointExchange> Router::exchange_for(transport::Introducible& 
       [this](ReplicaId to, std::string frame) { send_by_link(to, std::move(frame)); });
 }
 
-LogImpl* Router::addressee(ReplicaId from, const control::Envelope& envelope) const {
+void Router::note_stray(ReplicaId from) {
+  if (!strays_expected_.load()) housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
+}
+
+SharedLog Router::addressee(ReplicaId from, const control::Envelope& envelope) const {
   if (envelope.from != from || envelope.to != options_.replica ||
       envelope.log.cluster != options_.cluster) {
     return nullptr;
   }
-  HostedLog* const found = logs_.find(envelope.log.log);
-  return found != nullptr ? &found->log : nullptr;
+  return logs_.find(envelope.log.log);
 }
 
 void Router::on_direct_message(ReplicaId from, const std::string& frame, Poller& here,
@@ -106,13 +109,15 @@ void Router::on_direct_message(ReplicaId from, const std::string& frame, Poller&
 void Router::take_direct_message(ReplicaId from, std::span<const std::byte> message, Poller& here,
                                  uint64_t now_ns) {
   const auto envelope = control::decode(message);
-  LogImpl* const log = envelope ? addressee(from, *envelope) : nullptr;
-  if (log == nullptr) {
+  const SharedLog hosted = envelope ? addressee(from, *envelope) : nullptr;
+  if (hosted == nullptr) {
+    if (strays_expected_.load()) return;
     Event event;
     event.kind = Event::Kind::stray;
     event.replica = from;
     return here.events().put(event);
   }
+  LogImpl* const log = &hosted->log;
   if (&log->poller() == &here) return log->on_message(from, envelope->message, now_ns);
   mail(*log, from, envelope->message);
 }
@@ -150,16 +155,15 @@ void Router::on_frame(ReplicaId from, std::string frame) {
 void Router::take(ReplicaId from, std::span<const std::byte> message) {
   auto envelope = control::decode(message);
   if (!envelope) return housekeeper_.problem(envelope.error());
-  LogImpl* const found = addressee(from, *envelope);
-  if (found == nullptr) return housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
-  mail(*found, from, std::move(envelope->message));
+  const SharedLog found = addressee(from, *envelope);
+  if (found == nullptr) return note_stray(from);
+  mail(found->log, from, std::move(envelope->message));
 }
 
 void Router::take_piece(ReplicaId from, std::string frame) {
   auto piece = archive::decode_piece(frame);
   if (!piece) return housekeeper_.problem(piece.error());
-  const HostedLog* const hosted =
-      piece->log.cluster == options_.cluster ? logs_.find(piece->log.log) : nullptr;
+  const auto hosted = piece->log.cluster == options_.cluster ? logs_.find(piece->log.log) : nullptr;
   if (hosted != nullptr && hosted->log.parts().archivist != nullptr)
     return hosted->log.parts().archivist->on_frame(from, std::move(frame));
   if (std::exchange(piece->kind, archive::Piece::Kind::lack) == archive::Piece::Kind::ask)
@@ -169,11 +173,11 @@ void Router::take_piece(ReplicaId from, std::string frame) {
 void Router::take_introduction(ReplicaId from, const std::string& frame) {
   const auto said = control::decode_introduction(std::as_bytes(std::span(frame)));
   if (!said) return housekeeper_.problem(said.error());
-  HostedLog* const hosted = logs_.find(said->log.log);
+  const auto hosted = logs_.find(said->log.log);
   const bool known = hosted != nullptr || said->log.log == kLogOfNode;
   if (!known || said->log.cluster != options_.cluster || said->from != from ||
       said->to != options_.replica) {
-    return housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
+    return note_stray(from);
   }
   if (introductions_waiting_.fetch_add(1, std::memory_order_relaxed) >= kFramesWaitingMax) {
     introductions_waiting_.fetch_sub(1, std::memory_order_relaxed);

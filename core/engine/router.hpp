@@ -47,6 +47,9 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   std::unique_ptr<control::Outbox> outbox_for(uint64_t log, Poller& poller) const;
   std::unique_ptr<EndpointExchange> exchange_for(transport::Introducible& part, uint64_t log) const;
 
+  // Logs come and go from now on, so a message for an unknown one is no mistake.
+  void expect_strays() { strays_expected_.store(true); }
+
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer
   // being called.
   void set_client_acceptor(ClientAcceptor* acceptor);
@@ -65,6 +68,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   void on_direct_message(ReplicaId from, const std::string& frame, Poller& here,
                          uint64_t now_ns) override;
 
+  void note_stray(ReplicaId from);
   void take(ReplicaId from, std::span<const std::byte> message);
   void take_introduction(ReplicaId from, const std::string& frame);
   void take_piece(ReplicaId from, std::string frame);
@@ -72,7 +76,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
                            uint64_t now_ns);
   // The log that a control message is for. Null if this node has no such log, or if the message
   // names another sender.
-  LogImpl* addressee(ReplicaId from, const control::Envelope& envelope) const;
+  SharedLog addressee(ReplicaId from, const control::Envelope& envelope) const;
   static void mail(LogImpl& log, ReplicaId from, control::Message message);  // to the log's poller
 
   const EngineOptions& options_;
@@ -86,6 +90,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   DirectMessages direct_messages_;
   const std::unique_ptr<EndpointExchange> node_exchange_;  // of the heartbeats
   std::atomic<uint32_t> introductions_waiting_{0};
+  std::atomic<bool> strays_expected_{false};
   std::mutex acceptor_mutex_;
   ClientAcceptor* acceptor_ = nullptr;  // guarded by acceptor_mutex_
 };

@@ -39,7 +39,7 @@ void add_times(const engine::LogImpl& log, LogReading& reading) {
 Reading reading_of(const engine::EngineImpl& engine) {
   Reading reading{engine.published_status()};
   for (monitoring::LogStatus& status : std::exchange(reading.node.logs, {})) {
-    const engine::HostedLog* const hosted = engine.logs().find(status.id);
+    const auto hosted = engine.logs().find(status.id);
     if (hosted == nullptr) continue;  // removed meanwhile
     reading.logs.push_back({std::move(status)});
     add_times(hosted->log, reading.logs.back());

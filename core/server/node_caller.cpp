@@ -22,7 +22,7 @@ LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) co
   static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
   static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
                                     "operators"};
-  if (HostedLog* const hosted = engine_.logs().find(log_id)) {
+  if (const auto hosted = engine_.logs().find(log_id)) {
     LogImpl* const log = &hosted->log;
     if (may(*log, right)) return log;
     const auto index = static_cast<size_t>(right);

@@ -89,7 +89,7 @@ bool ServerSession::check_watches() {
 }
 
 void ServerSession::handle(uint64_t id, const client::OpenLog& request) {
-  const HostedLog* const hosted = engine_.logs().find(request.name);
+  const auto hosted = engine_.logs().find(request.name);
   if (hosted == nullptr) {
     return caller_->fail(
         id, Code::not_found,
@@ -275,9 +275,8 @@ void ServerSession::handle(uint64_t id, const client::Tail& request) {
 }
 
 void ServerSession::handle(uint64_t id, const client::Status&) {
-  if (std::ranges::none_of(engine_.logs().all(), [&](const HostedLog* each) {
-        return caller_->may(each->log, Right::any);
-      })) {
+  if (std::ranges::none_of(engine_.logs().all(),
+                           [&](const auto& each) { return caller_->may(each->log, Right::any); })) {
     return caller_->fail(id, Code::denied,
                          "client " + caller_->name() +
                              " may use no log: add it to readers, appenders or operators of a "
