@@ -8,7 +8,7 @@
 #include <iterator>
 #include <sstream>
 
-#include "core/config/toml_writer.hpp"
+#include "core/config/keys.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
@@ -19,94 +19,6 @@ int hex_digit(char c) {
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;
   if (c >= 'A' && c <= 'F') return c - 'A' + 10;
   return -1;
-}
-
-void write_dpdk(std::ostream& out, const DpdkOptions& dpdk) {
-  out << "\n[dpdk]\n";
-  write_words(out, "ports", dpdk.ports);
-  write_text(out, "address", dpdk.address);
-  write_text(out, "gateway", dpdk.gateway);
-  out << "udp_port = " << dpdk.udp_port << "\nmtu = " << dpdk.mtu << "\n";
-  if (dpdk.traffic_class != 0) out << "traffic_class = " << dpdk.traffic_class << "\n";
-  if (!dpdk.huge_pages) out << "huge_pages = false\n";
-  write_words(out, "eal", dpdk.eal);
-  write_text(out, "module", dpdk.module);
-}
-
-void write_node(std::ostream& out, const EngineOptions& options) {
-  out << "[cluster]\n";
-  write_text(out, "uuid", to_hex(options.cluster));
-  out << "\n[node]\nreplica = " << int{options.replica.value} << "\n";
-  write_text(out, "directory", options.directory);
-  write_text(out, "listen_host", options.listen_host);
-  out << "listen_port = " << options.listen_port
-      << "\npersistence = " << toml_string(name(options.persistence))
-      << "\nfabric = " << toml_string(name(options.fabric)) << "\n";
-  if (options.fabric == FabricKind::dpdk) write_dpdk(out, options.dpdk);
-  if (options.fabric == FabricKind::verbs) write_verbs(out, options.verbs);
-  for (const PeerOptions& peer : options.peers) {
-    out << "\n[[peer]]\nid = " << int{peer.id.value} << "\n";
-    write_text(out, "host", peer.host);
-    out << "port = " << peer.port << "\n";
-    write_text(out, "directory", peer.directory);
-    if (peer.spare) out << "spare = true\n";
-    write_text(out, "site", peer.site);
-    if (peer.round_trip_us != 0) out << "round_trip_us = " << peer.round_trip_us << "\n";
-  }
-  write_tls(out, options.tls);
-}
-
-void write_logs(std::ostream& out, const EngineOptions& options) {
-  for (const LogOptions& log : options.logs) {
-    out << "\n[[log]]\n";
-    write_text(out, "name", log.name);
-    write_text(out, "device", log.device);
-    out << "id = " << log.id << "\nring_bytes = " << toml_bytes(log.ring_bytes) << "\n";
-    if (log.segment_bytes != 0) out << "segment_bytes = " << toml_bytes(log.segment_bytes) << "\n";
-    if (log.salvage_bytes != 0) out << "salvage_bytes = " << toml_bytes(log.salvage_bytes) << "\n";
-    if (log.entry_bytes_max != 0) {
-      out << "entry_bytes_max = " << toml_bytes(log.entry_bytes_max) << "\n";
-    }
-    out << "outstanding_max = " << log.outstanding_max
-        << "\nauto_apply = " << (log.auto_apply ? "true" : "false")
-        << "\nquorum = " << toml_string(name(log.quorum))
-        << "\nslow = " << toml_string(name(log.slow))
-        << "\nslow_patience_ms = " << log.slow_patience_ms
-        << "\ncatch_up_bytes_per_s = " << toml_bytes(log.catch_up_bytes_per_s)
-        << "\nscrub_bytes_per_s = " << toml_bytes(log.scrub_bytes_per_s) << "\n";
-    if (log.commit_quorum != 0) out << "commit_quorum = " << log.commit_quorum << "\n";
-    out << "standby_policy = " << toml_string(name(log.standby_policy)) << "\n";
-    const StandbyBounds& lag = log.standby_lag;
-    if (lag.bytes != 0) out << "standby_lag_bytes = " << toml_bytes(lag.bytes) << "\n";
-    if (lag.entries != 0) out << "standby_lag_entries = " << lag.entries << "\n";
-    if (lag.ms != 0) out << "standby_lag_ms = " << lag.ms << "\n";
-    // The releases 0.1.0 and 0.1.1 do not know this key.
-    if (log.absent != AbsentPolicy::wait)
-      out << "absent = " << toml_string(name(log.absent)) << "\n";
-    if (log.voters_min != 0) out << "voters_min = " << log.voters_min << "\n";
-    if (log.name_entries != 0) out << "name_entries = " << log.name_entries << "\n";
-    write_history(out, log);
-    write_words(out, "readers", log.rights.readers);
-    write_words(out, "appenders", log.rights.appenders);
-    write_words(out, "operators", log.rights.operators);
-  }
-}
-
-void write_poller(std::ostream& out, const EngineOptions& options) {
-  out << "\n[poller]\ninline = " << (options.inline_poller ? "true" : "false") << "\ncores = ";
-  if (options.poller_cores.empty()) {
-    out << "\"auto\"";
-  } else {
-    const char* separator = "[";
-    for (const int core : options.poller_cores) {
-      out << separator << core;
-      separator = ", ";
-    }
-    out << ']';
-  }
-  if (options.cross_numa) out << "\ncross_numa = true";
-  out << "\nidle = " << toml_string(name(options.idle)) << "\nspin_us = " << options.spin_us
-      << "\npriority = " << options.poller_priority << "\n";
 }
 
 }  // namespace
@@ -275,21 +187,22 @@ Result<std::string> read_config_file(const std::filesystem::path& path) try {
 
 std::string to_toml(const EngineOptions& options) {
   std::ostringstream out;
-  out << "# A caisson node. Every key is explained in docs/configuration.md.\n\n";
-  write_node(out, options);
-  write_logs(out, options);
-  write_poller(out, options);
+  out << "# A caisson node. Every key is explained in docs/configuration.md.\n";
+  keys::write(out, "[cluster]", keys::of_cluster, options);
+  keys::write(out, "[node]", keys::of_node, options);
+  if (options.fabric == FabricKind::dpdk) keys::write(out, "[dpdk]", keys::of_dpdk, options.dpdk);
+  if (options.fabric == FabricKind::verbs)
+    keys::write(out, "[verbs]", keys::of_verbs, options.verbs);
+  for (const PeerOptions& peer : options.peers) keys::write(out, "[[peer]]", keys::of_peer, peer);
+  keys::write(out, "[tls]", keys::of_tls, options.tls);
+  for (const LogOptions& log : options.logs) keys::write(out, "[[log]]", keys::of_log, log);
+  keys::write(out, "[poller]", keys::of_poller, options);
   // Release 0.1.0 does not know this table.
-  if (options.server.enabled || options.server.clients_max != ServerOptions{}.clients_max) {
-    out << "\n[server]\nenabled = " << (options.server.enabled ? "true" : "false")
-        << "\nclients_max = " << options.server.clients_max << "\n";
-  }
-  write_metrics(out, options.metrics);
-  out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us
-      << "\nlink_hint_us = " << options.link_hint_us
-      << "\nround_trip_us = " << options.round_trip_us << "\n\n[logging]\n";
-  write_text(out, "level", options.log_level);
-  write_text(out, "file", options.log_file);
+  if (options.server.enabled || options.server.clients_max != ServerOptions{}.clients_max)
+    keys::write(out, "[server]", keys::of_server, options.server);
+  if (options.metrics.port != 0) keys::write(out, "[metrics]", keys::of_metrics, options.metrics);
+  keys::write(out, "[failure_detection]", keys::of_failure_detection, options);
+  keys::write(out, "[logging]", keys::of_logging, options);
   return out.str();
 }
 

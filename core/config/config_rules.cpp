@@ -6,10 +6,11 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
-#include "core/config/duration.hpp"
+#include "core/config/keys.hpp"
 #include "core/config/sites.hpp"
 #include "core/log/entry_format.hpp"
 #include "transport/fabric_traits.hpp"
+#include "transport/ipv4.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -29,20 +30,10 @@ bool printable_word(std::string_view text) {
          std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c < 0x7f; });
 }
 
-Found check_replica_id(const std::string& key, ReplicaId id) {
-  if (id.value >= 1 && id.value <= kReplicaIdMax) return std::nullopt;
-  return violation(key, formatted("{} is no replica id: use 1 to {}", id, kReplicaIdMax));
-}
-
 Found check_host(const std::string& key, const std::string& host) {
   if (printable_word(host)) return std::nullopt;
   return violation(
       key, in_quotes(host) + " is no host: write a name or an address, for example \"127.0.0.1\"");
-}
-
-Found check_port(const std::string& key, uint16_t port) {
-  if (port != 0) return std::nullopt;
-  return violation(key, "0 is no port that others could reach: use 1 to 65535, for example 7711");
 }
 
 Found check_site(const EngineOptions& options, const PeerOptions& peer, const std::string& key) {
@@ -56,18 +47,13 @@ Found check_site(const EngineOptions& options, const PeerOptions& peer, const st
                      "is for the way to another site, and all peers are at one: give this one a "
                      "site, or set failure_detection.round_trip_us");
   }
-  if (peer.round_trip_us >= kFarRoundTripUsMin && peer.round_trip_us <= kRoundTripUsMax)
-    return std::nullopt;
-  return violation(key + "round_trip_us",
-                   formatted("{} is not allowed: use {} to {} microseconds", peer.round_trip_us,
-                             kFarRoundTripUsMin, kRoundTripUsMax));
+  return std::nullopt;
 }
 
 Found check_peer(const EngineOptions& options, size_t index) {
   const PeerOptions& peer = options.peers[index];
   const std::string key = formatted("peer[{}].", index);
   if (auto found = check_host(key + "host", peer.host)) return found;
-  if (auto found = check_port(key + "port", peer.port)) return found;
   if (auto found = check_site(options, peer, key)) return found;
   const bool near = !far_peers_of(options).has(peer.id);
   if (transport::traits_of(options.fabric).shared_memory && near && peer.directory.empty()) {
@@ -110,7 +96,7 @@ Found check_peers(const EngineOptions& options) {
                                        options.peers.size(), kPeersMax));
   }
   for (size_t i = 0; i < options.peers.size(); ++i) {
-    if (auto found = check_replica_id(formatted("peer[{}].id", i), options.peers[i].id))
+    if (auto found = keys::check(formatted("peer[{}].", i), keys::of_peer, options.peers[i]))
       return found;
   }
   for (size_t i = 0; i < options.peers.size(); ++i) {
@@ -137,7 +123,7 @@ Found check_node(const EngineOptions& options) {
     return violation("cluster.uuid",
                      "is missing or zero: write 32 hexadecimal digits, the same on every node");
   }
-  if (auto found = check_replica_id("node.replica", options.replica)) return found;
+  if (auto found = keys::check("node.", keys::of_node, options)) return found;
   if (options.directory.empty()) {
     return violation("node.directory", "is missing: name the directory that holds the node's data");
   }
@@ -157,28 +143,11 @@ Found check_node(const EngineOptions& options) {
   return std::nullopt;
 }
 
-// Checks enumerations, which a program may have set to any number. In a file they are words, and
-// already checked.
-Found check_kinds(const EngineOptions& options) {
-  if (!transport::is_fabric(options.fabric)) {
-    return violation("node.fabric", "is no fabric: use \"shm\", \"verbs\", \"dpdk\" or \"tcp\"");
-  }
-  if (options.persistence > PersistenceMode::disk) {
-    return violation("node.persistence",
-                     "is no persistence: use \"real\", \"disk\" or \"emulated\"");
-  }
-  if (options.verbs.persists_by > RemotePersistence::target_flush) {
-    return violation("verbs.persists_by", "is no way to persist: leave it out");
-  }
-  if (options.idle > Idle::adaptive) {
-    return violation("poller.idle", "is no such thing: use \"busy\", \"yield\" or \"adaptive\"");
-  }
-  return std::nullopt;
-}
-
 Found check_listen(const EngineOptions& options) {
   if (auto found = check_host("node.listen_host", options.listen_host)) return found;
-  return check_port("node.listen_port", options.listen_port);
+  if (options.listen_port != 0) return std::nullopt;
+  return violation("node.listen_port",
+                   "0 is no port that others could reach: use 1 to 65535, for example 7711");
 }
 
 Found check_tls(const TlsOptions& tls) {
@@ -210,6 +179,8 @@ Found check_verbs(const EngineOptions& options) {
   const VerbsOptions& verbs = options.verbs;
   const auto given = [](const std::string& text) { return !text.empty(); };
   if (options.fabric != FabricKind::verbs) {
+    if (verbs.persists_by > RemotePersistence::target_flush)
+      return violation("verbs.persists_by", "is no way to persist: leave it out");
     if (!given(verbs.address) && !given(verbs.device)) return std::nullopt;
     return violation("verbs",
                      "is for node.fabric = \"verbs\": leave it out, or choose that fabric");
@@ -225,31 +196,40 @@ Found check_verbs(const EngineOptions& options) {
     return violation(by_name ? "verbs.device" : "verbs.address",
                      "is no name or address: write it without blanks");
   }
-  if (verbs.port < 1 || verbs.port > kVerbsPortMax) {
-    return violation("verbs.port", formatted("{} is no port: use 1 to {}, most often 1", verbs.port,
-                                             kVerbsPortMax));
-  }
-  if (verbs.gid_index < -1 || verbs.gid_index > static_cast<int>(kGidIndexMax)) {
+  return keys::check("verbs.", keys::of_verbs, verbs);
+}
+
+Found check_dpdk_ports(const std::vector<std::string>& ports) {
+  if (ports.empty() || ports.size() > kPeersMax) {
     return violation(
-        "verbs.gid_index",
-        formatted("{} is no GID's index: use 0 to {}, or leave it out (show_gids lists them)",
-                  verbs.gid_index, kGidIndexMax));
+        "dpdk.ports",
+        "needs 1 to " + std::to_string(kPeersMax) +
+            R"( ports: write ["0000:3b:00.0"] for an adapter, or ["net_af_packet0,iface=eth1"] for an interface of the kernel)");
   }
-  if (verbs.service_level > kServiceLevelMax) {
-    return violation("verbs.service_level",
-                     formatted("{} is none: use 0 to {}", verbs.service_level, kServiceLevelMax));
-  }
-  if (verbs.pkey > kPartitionKeyMax) {
-    return violation(
-        "verbs.pkey",
-        formatted("{} is no key of a partition: use 0x1 to 0xffff, or leave it out", verbs.pkey));
-  }
-  if (verbs.traffic_class > kTrafficClassMax) {
-    return violation("verbs.traffic_class",
-                     formatted("{} is none: use 0 to {}, four times the DSCP", verbs.traffic_class,
-                               kTrafficClassMax));
+  for (const std::string& port : ports) {
+    if (port.empty() || !std::ranges::all_of(port, [](char c) { return c > ' ' && c < 0x7f; })) {
+      return violation(
+          "dpdk.ports",
+          "has an entry that is no port: write NAME or NAME,KEY=VALUE, without blanks");
+    }
   }
   return std::nullopt;
+}
+
+Found check_dpdk_addresses(const DpdkOptions& dpdk) {
+  const auto own = transport::parse_ipv4_interface(dpdk.address);
+  if (!own) {
+    return violation(
+        "dpdk.address",
+        R"(needs an IPv4 address that no other host and no kernel uses, such as "10.0.1.1/24")");
+  }
+  const auto gateway = transport::parse_ipv4(dpdk.gateway);
+  // The gateway may lie outside of the subnet, as it does for the /32 of a machine in a cloud.
+  if (dpdk.gateway.empty() || (gateway && own->mask != 0 && *gateway != own->address))
+    return std::nullopt;
+  return violation(
+      "dpdk.gateway",
+      R"(needs the address of a router, and a prefix length in dpdk.address: write for example address = "10.0.1.1/24" and gateway = "10.0.1.254")");
 }
 
 // A log's region may lie on a device of its own.
@@ -308,8 +288,7 @@ Found check_log_sizes(const LogOptions& log, const std::string& key) {
                          bytes_text(salvage_least) + " (room for one largest entry) to " +
                          bytes_text(kRingBytesMax));
   }
-  if (!std::has_single_bit(log.outstanding_max) || log.outstanding_max < kOutstandingMin ||
-      log.outstanding_max > kOutstandingMax) {
+  if (!std::has_single_bit(log.outstanding_max)) {
     return violation(key + "outstanding_max",
                      formatted("{} is not allowed: use a power of two from {} to {}",
                                log.outstanding_max, kOutstandingMin, kOutstandingMax));
@@ -318,9 +297,6 @@ Found check_log_sizes(const LogOptions& log, const std::string& key) {
 }
 
 Found check_standby_lag(const LogOptions& log, const std::string& key) {
-  if (log.standby_policy != StandbyPolicy::stall && log.standby_policy != StandbyPolicy::error) {
-    return violation(key + "standby_policy", "is no policy: use \"stall\" or \"error\"");
-  }
   const uint64_t least = log::entry_bytes(entry_bytes_max_of(log));
   const uint64_t bytes = standby_lag_bytes_of(log);
   if (bytes < least || bytes > log.ring_bytes) {
@@ -328,43 +304,6 @@ Found check_standby_lag(const LogOptions& log, const std::string& key) {
                                                     bytes_text(least) +
                                                     ", which the largest entry takes, to " +
                                                     bytes_text(log.ring_bytes) + ", the ring");
-  }
-  if (log.standby_lag.entries > kStandbyLagEntriesMax) {
-    return violation(key + "standby_lag_entries",
-                     formatted("{} is not allowed: use 1 to {}", log.standby_lag.entries,
-                               kStandbyLagEntriesMax));
-  }
-  if (log.standby_lag.ms > kStandbyLagMsMax) {
-    return violation(key + "standby_lag_ms", formatted("{} is not allowed: use 1 to {}",
-                                                       log.standby_lag.ms, kStandbyLagMsMax));
-  }
-  return std::nullopt;
-}
-
-Found check_log_pace(const LogOptions& log, const std::string& key) {
-  if (log.slow != SlowPolicy::back_pressure && log.slow != SlowPolicy::demote) {
-    return violation(key + "slow", "is no policy: use \"back_pressure\" or \"demote\"");
-  }
-  if (log.absent > AbsentPolicy::demote) {
-    return violation(key + "absent", "is no policy: use \"wait\" or \"demote\"");
-  }
-  if (log.slow_patience_ms < 1 || log.slow_patience_ms > kSlowPatienceMsMax) {
-    return violation(key + "slow_patience_ms", formatted("{} is not allowed: use 1 to {}",
-                                                         log.slow_patience_ms, kSlowPatienceMsMax));
-  }
-  if (log.voters_min > kVotersMax) {
-    return violation(key + "voters_min",
-                     formatted("{} is not allowed: use 1 to {}", log.voters_min, kVotersMax));
-  }
-  if (log.catch_up_bytes_per_s < kCatchUpRateMin || log.catch_up_bytes_per_s > kRingBytesMax) {
-    return violation(key + "catch_up_bytes_per_s",
-                     bytes_text(log.catch_up_bytes_per_s) + " is not allowed: use " +
-                         bytes_text(kCatchUpRateMin) + " to " + bytes_text(kRingBytesMax));
-  }
-  if (log.scrub_bytes_per_s > kRingBytesMax) {
-    return violation(key + "scrub_bytes_per_s", bytes_text(log.scrub_bytes_per_s) +
-                                                    " is not allowed: use 0 (never) to " +
-                                                    bytes_text(kRingBytesMax));
   }
   return std::nullopt;
 }
@@ -379,22 +318,10 @@ Found check_retention(const LogOptions& log, const std::string& key) {
                   bytes_text(kRetentionBytesMin), bytes_text(most),
                   log.archive.empty() ? ", half of the ring, or give the log an archive" : ""));
   }
-  if (log.retention_age_ms != 0 &&
-      (log.retention_age_ms < kRetentionAgeMsMin || log.retention_age_ms > kDurationMsMax)) {
-    return violation(key + "retention_age",
-                     duration_text(log.retention_age_ms) + " is not allowed: use 1s to 100y");
-  }
   return std::nullopt;
 }
 
 Found check_archive(const EngineOptions& options, const LogOptions& log, const std::string& key) {
-  if (log.archive_segment_bytes < kArchiveSegmentBytesMin ||
-      log.archive_segment_bytes > kArchiveSegmentBytesMax) {
-    return violation(
-        key + "archive_segment_bytes",
-        formatted("{} is not allowed: use {} to {}", bytes_text(log.archive_segment_bytes),
-                  bytes_text(kArchiveSegmentBytesMin), bytes_text(kArchiveSegmentBytesMax)));
-  }
   const auto place = [](const LogOptions& of) {
     return (std::filesystem::path(of.archive) / "").lexically_normal();
   };
@@ -420,10 +347,6 @@ Found check_log_quorum(const EngineOptions& options, const LogOptions& log,
         formatted("{} is not allowed with quorum = \"flexible\": use 2 to {}, the voters there are",
                   log.commit_quorum, founders));
   }
-  if (log.quorum != Quorums::majority && log.quorum != Quorums::all) {
-    return violation(key + "quorum",
-                     "is no quorum system: use \"majority\", \"all\" or \"flexible\"");
-  }
   if (log.commit_quorum == 0) return std::nullopt;
   return violation(key + "commit_quorum", "belongs to quorum = \"flexible\" only: leave it out");
 }
@@ -448,11 +371,7 @@ Found check_logs(const EngineOptions& options) {
       return violation(key + "name", in_quotes(log.name) +
                                          " is also the name of an earlier log: names are unique");
     }
-    if (log.id < 1 || log.id > UINT32_MAX) {
-      return violation(
-          key + "id",
-          formatted("{} is no log id: use 1 to 4294967295, the same on every node", log.id));
-    }
+    if (auto found = keys::check(key, keys::of_log, log)) return found;
     if (!ids.insert(log.id).second) {
       return violation(key + "id",
                        formatted("{} is also the id of an earlier log: ids are unique", log.id));
@@ -465,7 +384,6 @@ Found check_logs(const EngineOptions& options) {
                        "false, or leave the hook out");
     }
     if (auto found = check_log_quorum(options, log, key)) return found;
-    if (auto found = check_log_pace(log, key)) return found;
     if (auto found = check_standby_lag(log, key)) return found;
     if (auto found = check_archive(options, log, key)) return found;
   }
@@ -484,15 +402,7 @@ Found check_poller(const EngineOptions& options) {
                        formatted("names core {} twice: a poller has a core to itself", core));
     }
   }
-  if (options.spin_us > kSpinUsMax) {
-    return violation("poller.spin_us",
-                     formatted("{} is too long: use 0 to {}", options.spin_us, kSpinUsMax));
-  }
-  if (options.poller_priority > kPriorityMax) {
-    return violation("poller.priority",
-                     formatted("{} is none: use 1 to {}, or 0 for an ordinary thread",
-                               options.poller_priority, kPriorityMax));
-  }
+  if (auto found = keys::check("poller.", keys::of_poller, options)) return found;
   if (options.poller_priority != 0 && options.inline_poller) {
     return violation("poller.priority",
                      "is for poller threads, and an inline poller is the application's own: give "
@@ -502,22 +412,14 @@ Found check_poller(const EngineOptions& options) {
 }
 
 Found check_failure_detection(const EngineOptions& options) {
-  if (options.suspect_after_us < kSuspectUsMin || options.suspect_after_us > kSuspectUsMax) {
-    return violation("failure_detection.suspect_after_us",
-                     formatted("{} is not allowed: use {} to {} microseconds",
-                               options.suspect_after_us, kSuspectUsMin, kSuspectUsMax));
-  }
+  if (auto found = keys::check("failure_detection.", keys::of_failure_detection, options))
+    return found;
   if (options.link_hint_us > options.suspect_after_us) {
     return violation(
         "failure_detection.link_hint_us",
         formatted(
             "{} is longer than suspect_after_us = {}: a dropped link can only shorten the wait",
             options.link_hint_us, options.suspect_after_us));
-  }
-  if (options.round_trip_us < kRoundTripUsMin || options.round_trip_us > kRoundTripUsMax) {
-    return violation("failure_detection.round_trip_us",
-                     formatted("{} is not allowed: use {} to {} microseconds",
-                               options.round_trip_us, kRoundTripUsMin, kRoundTripUsMax));
   }
   return std::nullopt;
 }
@@ -548,16 +450,10 @@ Found check_metrics(const EngineOptions& options) {
 }
 
 Found check_service(const EngineOptions& options) {
-  if (options.server.clients_max == 0 || options.server.clients_max > kClientsMax) {
-    return violation("server.clients_max", formatted("{} is not allowed: use 1 to {}",
-                                                     options.server.clients_max, kClientsMax));
-  }
+  if (auto found = keys::check("server.", keys::of_server, options.server)) return found;
   for (size_t i = 0; i < options.logs.size(); ++i) {
     const LogOptions& log = options.logs[i];
     const std::string table = formatted("log[{}].", i);
-    if (log.name_entries > kNameEntriesMax)
-      return violation(table + "name_entries",
-                       formatted("is too large: use at most {}", kNameEntriesMax));
     for (const auto& [key, names] : {std::pair{"readers", &log.rights.readers},
                                      {"appenders", &log.rights.appenders},
                                      {"operators", &log.rights.operators}}) {
@@ -590,10 +486,21 @@ bool client_name_allowed(std::string_view name) {
          });
 }
 
+std::optional<Violation> find_dpdk_violation(const EngineOptions& options) {
+  const DpdkOptions& dpdk = options.dpdk;
+  if (options.fabric != FabricKind::dpdk) {
+    if (dpdk.ports.empty() && dpdk.address.empty()) return std::nullopt;
+    return Violation{"dpdk", R"(is for node.fabric = "dpdk": leave it out, or choose that fabric)",
+                     Code::invalid};
+  }
+  if (auto found = check_dpdk_ports(dpdk.ports)) return found;
+  if (auto found = check_dpdk_addresses(dpdk)) return found;
+  return keys::check("dpdk.", keys::of_dpdk, dpdk);
+}
+
 std::optional<Violation> find_tls_violation(const TlsOptions& tls) { return check_tls(tls); }
 
 std::optional<Violation> find_violation(const EngineOptions& options) {
-  if (auto found = check_kinds(options)) return found;
   if (auto found = check_node(options)) return found;
   if (auto found = check_peers(options)) return found;
   if (auto found = check_listen(options)) return found;

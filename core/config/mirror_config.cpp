@@ -6,8 +6,7 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/client_config.hpp"
-#include "core/config/toml_reader.hpp"
-#include "core/config/toml_writer.hpp"
+#include "core/config/keys.hpp"
 
 namespace caisson::engine {
 
@@ -20,25 +19,19 @@ bool has_adapter(const VerbsOptions& verbs) {
   return !verbs.address.empty() || !verbs.device.empty();
 }
 
-void read_mirror(Table& table, MirrorOptions& options) {
-  if (!table.text("name", options.name))
-    table.missing("name", "write the name that its certificate has");
-  table.words("sources", options.sources, R"(["10.0.0.1:7711"])");
-  if (options.sources.empty())
-    table.missing("sources", R"(list members or mirrors, as ["10.0.0.1:7711"])");
-  table.text("listen_host", options.listen_host);
-  options.listen_host = plain_host(options.listen_host);
-  table.number("listen_port", options.listen_port, 0, UINT16_MAX);
+keys::Rows mirror_rows(MirrorOptions& mirror) {
+  return {
+      keys::text("name", mirror.name).required("write the name that its certificate has"),
+      keys::words("sources", mirror.sources, R"(["10.0.0.1:7711"])")
+          .required(R"(list members or mirrors, as ["10.0.0.1:7711"])"),
+      keys::host("listen_host", mirror.listen_host).always(),
+      keys::number("listen_port", mirror.listen_port, 0, UINT16_MAX).always(),
+  };
 }
 
 void read_mirrored_log(Table& table, MirrorOptions& options) {
   LogOptions log;
-  if (!table.text("name", log.name)) table.missing("name", "name the log, for example \"main\"");
-  if (!table.number("id", log.id, 1, UINT32_MAX))
-    table.missing("id", "write the number that the log has at the members");
-  table.bytes("ring_bytes", log.ring_bytes);
-  table.words("readers", log.rights.readers, R"(["alice"])");
-  read_history(table, log);
+  keys::read(table, keys::of_mirrored_log(log));
   options.logs.push_back({log.name, log.id, log.ring_bytes, log.rights.readers, log.archive,
                           log.archive_segment_bytes, log.retention_bytes, log.retention_age_ms});
 }
@@ -54,7 +47,7 @@ void read_mirror_file(Table& root, MirrorOptions& options) {
   }
   EngineOptions shared;
   with_table(root, "cluster", [&](Table& table) { read_cluster(table, shared); });
-  with_table(root, "mirror", [&](Table& table) { read_mirror(table, options); });
+  with_table(root, "mirror", [&](Table& table) { keys::read(table, mirror_rows(options)); });
   with_table(root, "verbs", [&](Table& table) { read_verbs(table, options.verbs); });
   with_table(root, "tls", [&](Table& table) { read_tls(table, options.tls); });
   for_each_table(root, "log", kLogsMax, [&](Table& table) { read_mirrored_log(table, options); });
@@ -195,28 +188,17 @@ Result<MirrorOptions> load_mirror_config(const std::filesystem::path& path) {
 
 std::string to_toml(const MirrorOptions& options) {
   std::ostringstream out;
-  out << "# A caisson mirror. Every key is explained in docs/mirrors.md.\n\n[cluster]\n";
-  write_text(out, "uuid", to_hex(options.cluster));
-  out << "\n[mirror]\n";
-  write_text(out, "name", options.name);
-  write_words(out, "sources", options.sources);
-  write_text(out, "listen_host", options.listen_host);
-  out << "listen_port = " << options.listen_port << "\n";
-  if (has_adapter(options.verbs)) write_verbs(out, options.verbs);
-  write_tls(out, options.tls);
-  for (const LogOptions& log : as_node(options).logs) {
-    out << "\n[[log]]\n";
-    write_text(out, "name", log.name);
-    out << "id = " << log.id << "\nring_bytes = " << toml_bytes(log.ring_bytes) << "\n";
-    write_words(out, "readers", log.rights.readers);
-    write_history(out, log);
-  }
+  out << "# A caisson mirror. Every key is explained in docs/mirrors.md.\n";
+  const EngineOptions node = as_node(options);
+  keys::write(out, "[cluster]", keys::of_cluster, node);
+  keys::write(out, "[mirror]", mirror_rows, options);
+  if (has_adapter(node.verbs)) keys::write(out, "[verbs]", keys::of_verbs, node.verbs);
+  keys::write(out, "[tls]", keys::of_tls, node.tls);
+  for (const LogOptions& log : node.logs) keys::write(out, "[[log]]", keys::of_mirrored_log, log);
   out << "\n[server]\nclients_max = " << options.clients_max << "\n";
-  write_metrics(out, options.metrics);
-  out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us
-      << "\n\n[logging]\n";
-  write_text(out, "level", options.log_level);
-  write_text(out, "file", options.log_file);
+  if (node.metrics.port != 0) keys::write(out, "[metrics]", keys::of_metrics, node.metrics);
+  out << "\n[failure_detection]\nsuspect_after_us = " << options.suspect_after_us << "\n";
+  keys::write(out, "[logging]", keys::of_logging, node);
   return out.str();
 }
 

@@ -235,8 +235,6 @@ void Table::finish() {
   }
 }
 
-// "~" and "$HOME" mean something to a shell only. If such a path exists, it is accepted, because
-// earlier versions made directories of such names.
 void Table::words(std::string_view name, std::vector<std::string>& to, const std::string& such_as) {
   const toml::node* const node = find(name);
   if (node == nullptr) return;
@@ -254,7 +252,14 @@ void Table::words(std::string_view name, std::vector<std::string>& to, const std
 
 bool Table::path(std::string_view name, std::string& out) {
   std::string value;
-  if (!text(name, value)) return false;
+  if (!text(name, value) || !resolve(name, value)) return false;
+  out = value;
+  return true;
+}
+
+// "~" and "$HOME" mean something to a shell only. If such a path exists, it is accepted, because
+// earlier versions made directories of such names.
+bool Table::resolve(std::string_view name, std::string& value) {
   if (value.empty() || value.find('\0') != std::string::npos) {
     findings_.refuse(key(name), "is no path: write at least one character, and none that is zero");
     return false;
@@ -271,7 +276,7 @@ bool Table::path(std::string_view name, std::string& out) {
                                     " replaced by shells, not here: write the path itself");
     return false;
   }
-  out = path.string();
+  value = path.string();
   return true;
 }
 

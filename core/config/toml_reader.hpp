@@ -110,7 +110,7 @@ class Table {
     const toml::node* node = find(name);
     if (node == nullptr) return false;
     const auto value = node->value_exact<int64_t>();
-    if (!value || *value < 0 || static_cast<uint64_t>(*value) > std::numeric_limits<T>::max()) {
+    if (!value || *value < 0 || std::cmp_greater(*value, std::numeric_limits<T>::max())) {
       findings_.refuse(key(name), formatted("{} is not allowed: use a whole number from {} to {}",
                                             found_text(*node), least, most));
       return false;
@@ -132,10 +132,6 @@ class Table {
                                           value, least, most));
   }
 
-  bool replica(std::string_view name, ReplicaId& out) {
-    return number(name, out.value, 1, kReplicaIdMax);
-  }
-
   bool bytes(std::string_view name, uint64_t& out);  // a number, or "256 MiB"
   bool text(std::string_view name, std::string& out) {
     const toml::node* node = find(name);
@@ -150,6 +146,8 @@ class Table {
   }
 
   bool path(std::string_view name, std::string& out);
+  // Checks a path that the key `name` holds, and lets it start at the file's directory.
+  bool resolve(std::string_view name, std::string& value);
   // A list of at least one text. `such_as` is an example for the message.
   void words(std::string_view name, std::vector<std::string>& to, const std::string& such_as);
 
