@@ -86,10 +86,16 @@ Found check_peer(const EngineOptions& options, size_t index) {
 Found check_peers(const EngineOptions& options) {
   const auto voters = std::count_if(options.peers.begin(), options.peers.end(),
                                     [](const PeerOptions& peer) { return !peer.spare; });
+  if (voters == 0 && !options.peers.empty()) {
+    return violation("peer",
+                     "names only spares: keep the [[peer]] of at least one founding voter, also if "
+                     "that node was removed");
+  }
   if (voters == 0 || voters > static_cast<ptrdiff_t>(kVotersMax)) {
-    return violation("peer", formatted("names {} nodes: list 1 to {} voters as [[peer]], this node "
-                                       "included and spares not; 3 is usual",
-                                       voters, kVotersMax));
+    return violation("peer",
+                     formatted("names {} voters: list 1 to {} voters as [[peer]], this node "
+                               "included and spares not; 3 is usual",
+                               voters, kVotersMax));
   }
   if (options.peers.size() > kPeersMax) {
     return violation("peer", formatted("names {} nodes: list at most {}, spares included",

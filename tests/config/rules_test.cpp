@@ -155,5 +155,11 @@ TEST(Rules, BadValuesOfPollersAndTimesAreRefused) {
        {"logging.level", [](auto& o) { o.log_level = "loud"; }}});
 }
 
+TEST(Rules, PeersThatAreAllSparesAreCalledSo) {
+  EngineOptions options = sound();
+  for (PeerOptions& peer : options.peers) peer.spare = true;
+  EXPECT_TRUE(find_violation(options).value().sentence.starts_with("names only spares"));
+}
+
 }  // namespace
 }  // namespace caisson::engine
