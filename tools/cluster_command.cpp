@@ -14,6 +14,7 @@
 #include "tools/no_leader.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/cluster.hpp"
+#include "tools/shared/cluster_plan.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/health.hpp"
@@ -160,15 +161,7 @@ std::string bad_argument(const StartOptions& options) {
     return "--ring-bytes: " + engine::bytes_text(options.ring_bytes) +
            " is not the size of a ring: use a power of two from 1MiB to 1TiB";
   }
-  const bool word = options.quorum == "majority" || options.quorum == "all";
-  const bool digit = options.quorum.size() == 1 && options.quorum[0] >= '2' &&
-                     options.quorum[0] <= '7' &&
-                     static_cast<uint32_t>(options.quorum[0] - '0') <= options.replicas;
-  if (*options.quorum_given && !word && !digit) {
-    return "--quorum: '" + options.quorum +
-           "' is no quorum system: use majority, all, or how many copies commit, 2 to the number "
-           "of replicas";
-  }
+  if (auto bad = quorum_mistake(options.quorum, options.replicas); !bad.empty()) return bad;
   std::set<std::string> names;
   for (const std::string& name : options.logs) {
     if (!engine::log_name_allowed(name)) {
@@ -509,7 +502,7 @@ void add_start(Commands& commands, CLI::App& group) {
   CLI::App* command = commands.add(
       group, "start", "make a cluster if there is none, and start the replicas that do not run",
       "  caisson cluster start --dir D\n"
-      "  caisson cluster start --dir D --replicas 5 --logs orders audit --ring-bytes 256MiB\n"
+      "  caisson cluster start --dir D --replicas 5 --logs orders,audit --ring-bytes 256MiB\n"
       "  caisson cluster start --dir D --replica 2      start a killed replica again\n"
       "  caisson cluster start --dir D --replica 2 --join      the replica has lost its region\n\n"
       "Returns once every log has a leader. A replica whose region is missing is refused (exit "
@@ -530,11 +523,7 @@ void add_start(Commands& commands, CLI::App& group) {
   options->ring_given = add_bytes(command, "--ring-bytes", options->ring_bytes,
                                   "of each log: a power of two (64MiB)");
   options->quorum_given =
-      command
-          ->add_option(
-              "--quorum", options->quorum,
-              "how many copies commit: majority, all, or a number k; n + 1 - k votes then elect")
-          ->capture_default_str();
+      command->add_option("--quorum", options->quorum, kQuorumHelp)->capture_default_str();
   options->persistence_given =
       command
           ->add_option("--persistence", options->persistence,

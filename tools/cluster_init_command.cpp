@@ -16,7 +16,7 @@
 #include "core/links/certs.hpp"
 #include "tools/commands.hpp"
 #include "tools/init_files.hpp"
-#include "tools/shared/cluster.hpp"
+#include "tools/shared/cluster_plan.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
 
@@ -28,6 +28,7 @@ namespace fs = std::filesystem;
 
 struct InitOptions {
   std::vector<std::string> hosts;
+  std::vector<std::string> spares;
   std::string standby;
   uint64_t round_trip_ms = engine::kFarRoundTripUsDefault / 1000;
   std::string directory;
@@ -42,13 +43,48 @@ struct InitOptions {
   std::vector<std::string> fabric_addresses;
   std::vector<std::string> dpdk_ports;
   MetricsOptions metrics;
+  std::string quorum = "majority";
+  const CLI::App* command = nullptr;
 };
+
+// The host that directly follows the value of this option; empty: there is none.
+std::string host_after(const InitOptions& options, const std::string& option) {
+  size_t index = 0;
+  bool follows = false;
+  for (const CLI::Option* const each : options.command->parse_order()) {
+    if (each->get_positional() && index < options.hosts.size()) {
+      if (follows) return options.hosts[index];
+      ++index;
+    }
+    follows = each->check_name(option);
+  }
+  return "";
+}
+
+// `cluster start` takes "--logs a b" for two logs. Here, scripts rely on b being a host.
+void warn_of_logs_as_hosts(const InitOptions& options) {
+  const std::string host = host_after(options, "--logs");
+  if (options.logs.size() != 1 || !engine::log_name_allowed(host)) return;
+  std::fprintf(stderr,
+               "warning: '%s' is taken for a host. If it is a log, remove the new files, and write "
+               "commas: --logs %s,%s\n",
+               host.c_str(), options.logs.front().c_str(), host.c_str());
+}
 
 // The mistake in the arguments; empty: there is none.
 std::string init_mistake(const InitOptions& options) {
   if (options.hosts.size() > engine::kVotersMax)
     return formatted("{} hosts are too many: name 1 to {}", options.hosts.size(),
                      engine::kVotersMax);
+  const size_t near = options.hosts.size() + options.spares.size();
+  if (near + (options.standby.empty() ? 0 : 1) > engine::kPeersMax)
+    return formatted("--spares: a cluster has at most {} nodes", engine::kPeersMax);
+  if (!host_after(options, "--spares").empty())
+    return "--spares: write commas between the spares, and name the voters before this option";
+  for (const std::string& spare : options.spares) {
+    if (spare.find_first_not_of("0123456789") == std::string::npos)
+      return formatted("--spares: '{}' is no host: name the host of each spare", spare);
+  }
   if (options.fabric != "tcp" && options.persistence.empty()) {
     return formatted(
         "--fabric {} needs --persistence: {}real, on persistent memory, or emulated, "
@@ -61,46 +97,52 @@ std::string init_mistake(const InitOptions& options) {
     return "--fabric dpdk needs --dpdk-ports";
   if (options.fabric == "tcp" && !options.fabric_addresses.empty())
     return "--fabric-addresses is for --fabric verbs or dpdk: leave it out";
-  if (!options.fabric_addresses.empty() && options.fabric_addresses.size() != options.hosts.size())
-    return "--fabric-addresses: name one for each host";
-  return "";
+  if (!options.fabric_addresses.empty() && options.fabric_addresses.size() != near)
+    return "--fabric-addresses: name one for each host, spares included";
+  return quorum_mistake(options.quorum, options.hosts.size());
 }
 
-// The settings that all nodes have in common.
-Result<EngineOptions> common_options(const InitOptions& options) {
-  const auto uuid = random_uuid();
-  if (!uuid) return tl::unexpected(uuid.error());
-  EngineOptions node;
-  node.cluster = *uuid;
+Result<Cluster> plan_of_machines(const InitOptions& options) {
+  std::vector<std::string> names = options.hosts;
+  names.insert(names.end(), options.spares.begin(), options.spares.end());
+  if (!options.standby.empty()) names.push_back(options.standby);
+  std::vector<engine::NodeAddress> hosts;
+  for (const std::string& name : names) {
+    const auto address = host_named(name, options.port);
+    if (!address) return tl::unexpected(address.error());
+    hosts.push_back(*address);
+  }
+  ClusterShape shape;
+  shape.replicas = static_cast<uint32_t>(options.hosts.size());
+  shape.logs = options.logs;
+  shape.ring_bytes = options.ring_bytes;
+  shape.quorum = options.quorum;
+  shape.persistence =
+      engine::persistence_named(options.persistence).value_or(PersistenceMode::disk);
+  shape.fabric = engine::fabric_named(options.fabric).value_or(FabricKind::tcp);
+  return plan_cluster(shape, hosts);
+}
+
+EngineOptions node_of_machine(const InitOptions& options, const Cluster& cluster, size_t index) {
+  const fs::path archives =
+      options.archive.empty() ? fs::path(options.data) / "archive" : fs::path(options.archive);
+  EngineOptions node = plan_node(cluster, index, options.no_archive ? fs::path() : archives);
   node.directory = options.data;
   node.listen_host = "::";  // a host's name may stand for loopback there, or for a forwarded port
-  node.persistence = engine::persistence_named(options.persistence).value_or(PersistenceMode::disk);
-  node.choose_fabric(engine::fabric_named(options.fabric).value_or(FabricKind::tcp));
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
   node.dpdk.ports = options.dpdk_ports;
   node.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
-  std::vector<std::string> hosts = options.hosts;
-  if (!options.standby.empty()) hosts.push_back(options.standby);
-  for (const std::string& host : hosts) {
-    const auto address = host_named(host, options.port);
-    if (!address) return tl::unexpected(address.error());
-    node.peers.push_back(
-        {id_of(static_cast<unsigned>(node.peers.size()) + 1), address->host, address->port, ""});
-  }
   if (!options.standby.empty()) {
-    node.peers.back().spare = true;
     node.peers.back().site = "far";
     node.peers.back().round_trip_us = options.round_trip_ms * 1000;
   }
-  for (const std::string& name : options.logs) {
-    LogOptions& log = node.logs.emplace_back();
-    log.name = name;
-    log.id = node.logs.size();
-    log.ring_bytes = options.ring_bytes;
-    log.absent = AbsentPolicy::demote;
-    const fs::path archives =
-        options.archive.empty() ? fs::path(options.data) / "archive" : fs::path(options.archive);
-    if (!options.no_archive) log.archive = archives / name;
+  if (!node.peers[index].site.empty()) {
+    node.persistence = PersistenceMode::disk;
+    node.choose_fabric(FabricKind::tcp);
+    node.dpdk = {};
+  } else if (!options.fabric_addresses.empty()) {
+    (options.fabric == "dpdk" ? node.dpdk.address : node.verbs.address) =
+        options.fabric_addresses[index];
   }
   return node;
 }
@@ -109,49 +151,41 @@ fs::path node_home(const fs::path& directory, ReplicaId id) {
   return directory / formatted("node-{}", id);
 }
 
-Result<void> write_homes(const InitOptions& options, const EngineOptions& common) {
+Result<void> write_homes(const InitOptions& options, const Cluster& cluster) {
   const fs::path directory = options.directory;
   const engine::KeyPairFiles authority{directory / "authority/authority.crt",
                                        directory / "authority/authority.key"};
   auto made = make_directories(directory / "authority").and_then([&] {
-    return engine::make_authority(common.cluster, authority);
+    return engine::make_authority(cluster.uuid, authority);
   });
   std::vector<engine::NodeAddress> hosts;
-  hosts.reserve(common.peers.size());
-  for (const PeerOptions& peer : common.peers) hosts.push_back({peer.host, peer.port});
-  Cluster clients;
+  hosts.reserve(cluster.replicas.size());
+  for (const ClusterReplica& peer : cluster.replicas) hosts.push_back({peer.host, peer.port});
+  Cluster clients = cluster;
   clients.directory = directory / "client";
-  for (size_t i = 0; made && i < common.peers.size(); ++i) {
-    const PeerOptions& peer = common.peers[i];
-    clients.replicas.push_back({peer.id, peer.host, peer.port});
-    EngineOptions node = common;
-    node.replica = peer.id;
-    node.listen_port = peer.port;
+  for (size_t i = 0; made && i < cluster.replicas.size(); ++i) {
+    EngineOptions node = node_of_machine(options, cluster, i);
     avoid_collisions(hosts, i, node.listen_host, node.metrics);
-    if (peer.spare) {
-      node.persistence = PersistenceMode::disk;
-      node.choose_fabric(FabricKind::tcp);
-      node.dpdk = {};
-    } else if (!options.fabric_addresses.empty()) {
-      (options.fabric == "dpdk" ? node.dpdk.address : node.verbs.address) =
-          options.fabric_addresses[i];
-    }
-    const fs::path home = node_home(directory, peer.id);
+    if (node.metrics.port < options.metrics.port)
+      return fail(Code::invalid, "--metrics-port leaves no port for each node: use a lower one");
+    const fs::path home = node_home(directory, node.replica);
     made = engine::check(node);
     if (made)
-      made = make_home(authority, home, "node", engine::Identity::of_node(node.cluster, peer.id));
+      made =
+          make_home(authority, home, "node", engine::Identity::of_node(node.cluster, node.replica));
     if (made) made = write_text(home / "node.toml", engine::to_toml(node));
   }
   if (made) {
     made = make_home(authority, clients.directory, "client",
-                     engine::Identity::of_client(common.cluster, "cli"));
+                     engine::Identity::of_client(cluster.uuid, "cli"));
   }
   return made ? write_client_file(clients) : made;
 }
 
-void print_homes(const fs::path& directory, const EngineOptions& common, bool json) {
+void print_homes(const InitOptions& options, const Cluster& cluster, bool json) {
+  const fs::path directory = options.directory;
   Json nodes = Json::array();
-  for (const PeerOptions& peer : common.peers) {
+  for (const ClusterReplica& peer : cluster.replicas) {
     const std::string address = engine::address_text(peer.host, peer.port);
     const std::string home = node_home(directory, peer.id).string();
     nodes.push_back({{"id", peer.id.value}, {"address", address}, {"directory", home}});
@@ -163,20 +197,20 @@ void print_homes(const fs::path& directory, const EngineOptions& common, bool js
   const std::string authority = (directory / "authority").string();
   if (json) {
     return print_json({{"ok", true},
-                       {"cluster", engine::to_hex(common.cluster)},
-                       {"fabric", engine::name(common.fabric)},
-                       {"persistence", engine::name(common.persistence)},
+                       {"cluster", engine::to_hex(cluster.uuid)},
+                       {"fabric", engine::name(cluster.fabric)},
+                       {"persistence", engine::name(cluster.persistence)},
                        {"nodes", nodes},
                        {"client", client},
                        {"authority", authority}});
   }
   std::printf("later starts leave out --create\n");
-  for (const LogOptions& log : common.logs) {
-    if (!common.peers.back().spare) break;
+  for (const ClusterLog& log : cluster.logs) {
+    if (options.standby.empty()) break;
     std::printf(
         "admit the standby: caisson member add --config %s --log %s --replica %u --standby\n",
         shell_word(client + "/client.toml").c_str(), log.name.c_str(),
-        unsigned{common.peers.back().id.value});
+        unsigned{cluster.replicas.back().id.value});
   }
   std::printf("clients use: --config %s\nkeep %s secret: it admits nodes and clients\n",
               shell_word(client + "/client.toml").c_str(), shell_word(authority).c_str());
@@ -184,12 +218,13 @@ void print_homes(const fs::path& directory, const EngineOptions& common, bool js
 
 Exit run_init(const InitOptions& options, bool json) {
   if (const std::string bad = init_mistake(options); !bad.empty()) return report_usage(bad, json);
-  const auto common = common_options(options);
-  if (!common) return report(common.error(), json);
+  const auto cluster = plan_of_machines(options);
+  if (!cluster) return report(cluster.error(), json);
   const auto written =
-      fill_new_directory(options.directory, [&] { return write_homes(options, *common); });
+      fill_new_directory(options.directory, [&] { return write_homes(options, *cluster); });
   if (!written) return report(written.error(), json);
-  print_homes(options.directory, *common, json);
+  print_homes(options, *cluster, json);
+  warn_of_logs_as_hosts(options);
   return Exit::ok;
 }
 
@@ -209,6 +244,14 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
   command->add_option("hosts", options->hosts, "NAME or NAME:PORT, as all machines reach it")
       ->required();
   add_directory(command, options->directory, "a new directory for the files");
+  options->command = command;
+  command
+      ->add_option(
+          "--spares", options->spares,
+          "further hosts, with commas, which take part in nothing until caisson member add")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  command->add_option("--quorum", options->quorum, kQuorumHelp)->capture_default_str();
   CLI::Option* const standby = command->add_option("--standby", options->standby,
                                                    "a host at another site, with TCP and a disk");
   command->add_option("--round-trip-ms", options->round_trip_ms, "to that site, at most")

@@ -17,6 +17,7 @@
 #include "core/links/certs.hpp"
 #include "pmem/region_place.hpp"
 #include "tools/shared/cluster.hpp"
+#include "tools/shared/cluster_plan.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/lost_regions.hpp"
 #include "transport/fabric_traits.hpp"
@@ -216,14 +217,11 @@ Result<void> begin_making(const Cluster& cluster, const ClusterShape& shape, Sca
 
 EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, size_t index) {
   const ClusterReplica& self = cluster.replicas[index];
-  EngineOptions options;
-  options.cluster = cluster.uuid;
-  options.replica = self.id;
+  const fs::path archives = shape.archives_in.empty()
+                                ? cluster.home(self.id) / "archive"
+                                : fs::absolute(shape.archives_in) / std::to_string(self.id.value);
+  EngineOptions options = plan_node(cluster, index, shape.archive ? archives : fs::path());
   options.directory = cluster.data(self.id).string();
-  options.listen_host = self.host;
-  options.listen_port = self.port;
-  options.persistence = cluster.persistence;
-  options.choose_fabric(cluster.fabric);
   options.idle = shape.idle;
   if (shape.metrics_port != 0)
     options.metrics.port = static_cast<uint16_t>(shape.metrics_port + index);
@@ -233,28 +231,8 @@ EngineOptions node_options(const Cluster& cluster, const ClusterShape& shape, si
   options.tls = {true, (cluster.directory / "authority.crt").string(),
                  (cluster.home(self.id) / "node.crt").string(),
                  (cluster.home(self.id) / "node.key").string()};
-  const bool shared = transport::traits_of(cluster.fabric).shared_memory;
-  for (const ClusterReplica& peer : cluster.replicas) {
-    options.peers.push_back(
-        {peer.id, peer.host, peer.port, shared ? cluster.data(peer.id).string() : "", peer.spare});
-  }
-  for (const ClusterLog& log : cluster.logs) {
-    LogOptions log_options;
-    log_options.name = log.name;
-    log_options.id = log.id;
-    log_options.ring_bytes = log.ring_bytes;
-    log_options.absent = AbsentPolicy::demote;
-    const fs::path archives = shape.archives_in.empty()
-                                  ? cluster.home(self.id) / "archive"
-                                  : fs::absolute(shape.archives_in) / std::to_string(self.id.value);
-    if (shape.archive) log_options.archive = archives / log.name;
-    if (log.quorum == "all") {
-      log_options.quorum = Quorums::all;
-    } else if (log.quorum != "majority") {
-      log_options.quorum = Quorums::flexible;
-      log_options.commit_quorum = static_cast<uint32_t>(std::stoul(log.quorum));
-    }
-    options.logs.push_back(log_options);
+  if (transport::traits_of(cluster.fabric).shared_memory) {
+    for (PeerOptions& peer : options.peers) peer.directory = cluster.data(peer.id).string();
   }
   return options;
 }
@@ -330,28 +308,17 @@ Result<Cluster> plan(const ClusterShape& shape) {
     return fail(Code::exists,
                 "'" + shape.directory.string() + "' is not a directory: name another one");
   }
-  Cluster cluster;
-  cluster.directory = fs::absolute(shape.directory, error).lexically_normal();
+  const fs::path directory = fs::absolute(shape.directory, error).lexically_normal();
   if (error)
     return tl::unexpected(system_error("'" + shape.directory.string() + "'", error.value()));
-  const auto uuid = random_uuid();
-  if (!uuid) return tl::unexpected(uuid.error());
   const auto ports = free_ports(shape.replicas + shape.spares, shape.metrics_port);
   if (!ports) return tl::unexpected(ports.error());
-  cluster.uuid = *uuid;
-  cluster.persistence = shape.persistence;
-  cluster.fabric = shape.persistence == PersistenceMode::disk ? FabricKind::tcp : shape.fabric;
-  for (size_t i = 0; i < ports->size(); ++i) {
-    cluster.replicas.push_back(
-        {ReplicaId{static_cast<uint8_t>(i + 1)}, kHost, (*ports)[i], i >= shape.replicas});
-  }
-  for (size_t i = 0; i < shape.logs.size(); ++i) {
-    LogOptions log;
-    log.ring_bytes = shape.ring_bytes;
-    const auto own = shape.quorum_of.find(shape.logs[i]);
-    cluster.logs.push_back({shape.logs[i], i + 1, shape.ring_bytes, engine::entry_bytes_max_of(log),
-                            own != shape.quorum_of.end() ? own->second : shape.quorum});
-  }
+  std::vector<engine::NodeAddress> hosts;
+  for (const uint16_t port : *ports) hosts.push_back({kHost, port});
+  auto cluster = plan_cluster(shape, hosts);
+  if (!cluster) return cluster;
+  cluster->directory = directory;
+  if (shape.persistence == PersistenceMode::disk) cluster->fabric = FabricKind::tcp;
   return cluster;
 }
 
