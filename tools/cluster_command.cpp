@@ -16,6 +16,7 @@
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/cluster_plan.hpp"
 #include "tools/shared/command.hpp"
+#include "tools/shared/environment.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/health.hpp"
 #include "tools/shared/log_client.hpp"
@@ -511,6 +512,7 @@ void add_start(Commands& commands, CLI::App& group) {
       options, run_start);
   add_directory(command, options->directory,
                 "the cluster's directory, which holds all of its state");
+  require_cluster(command, LogsMeant::all);
   options->replicas_given =
       command->add_option("--replicas", options->replicas, "how many")->check(CLI::Range(1, 7));
   options->spares_given =
@@ -559,6 +561,7 @@ void add_kill(Commands& commands, CLI::App& group) {
                                    "  caisson cluster kill --dir D --replica 3 --signal STOP\n",
                                    options, run_kill);
   add_directory(command, options->directory);
+  require_cluster(command, LogsMeant::one);
   command->add_option("--replica", options->replica, "a number, or leader")
       ->required()
       ->check(CLI::Validator(expect_replica_or_leader, "", ""));
@@ -583,6 +586,7 @@ void add_cluster(Commands& commands) {
   CLI::App* command = commands.add(*group, "stop", "close every replica cleanly",
                                    "  caisson cluster stop --dir D\n", stop, run_stop);
   add_directory(command, stop->directory);
+  require_cluster(command, LogsMeant::all);
 
   auto status = std::make_shared<DirectoryOptions>();
   command = commands.add(*group, "status", "the state of each replica, by its own answer",
@@ -590,6 +594,7 @@ void add_cluster(Commands& commands) {
                          "  caisson cluster status --dir D --json | jq '.logs[0].leader'\n",
                          status, run_status);
   add_directory(command, status->directory);
+  require_cluster(command, LogsMeant::all);
   add_kill(commands, *group);
 }
 

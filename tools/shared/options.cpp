@@ -7,6 +7,7 @@
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/replication/term_jump.hpp"
+#include "tools/shared/environment.hpp"
 #include "tools/shared/mirror_file.hpp"
 
 namespace caisson::tools {
@@ -27,16 +28,13 @@ CLI::Option* add_directory(CLI::App* command, std::string& directory,
 }
 
 void add_cluster_choice(CLI::App* command, LogChoice& choice) {
-  CLI::Option* const directory = add_directory(command, choice.directory)->required(false);
+  CLI::Option* const directory = add_directory(command, choice.directory);
   command
       ->add_option("--config", choice.configuration,
                    "instead of --dir: the configuration file of a node or a client")
       ->type_name("FILE")
       ->excludes(directory);
-  command->parse_complete_callback([&choice] {
-    if (choice.given()) return;
-    throw CLI::RequiredError("--dir (or, of nodes made by hand, --config)");
-  });
+  require_cluster(command, LogsMeant::all);
 }
 
 std::string LogChoice::option() const {
@@ -119,6 +117,7 @@ void add_highest_token(CLI::App* command, Token& token) {
 void add_log_choice(CLI::App* command, LogChoice& choice) {
   add_cluster_choice(command, choice);
   command->add_option("--log", choice.log, "name; the cluster's first log if not given");
+  require_cluster(command, LogsMeant::one);
 }
 
 void add_framing(CLI::App* command, Framing& framing) {
