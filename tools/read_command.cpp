@@ -110,6 +110,12 @@ std::string take_times(const ReadOptions& options, ReadSessionOptions& session) 
                        option, **text);
     *ns = *moment;
   }
+  if (session.since_ns && session.since_ns == session.until_ns) {
+    std::fputs(
+        "--since and --until name the same moment, and a date means the start of its day: for a "
+        "whole day, give --until the next date\n",
+        stderr);
+  }
   const bool reversed =
       session.since_ns && session.until_ns && *session.since_ns > *session.until_ns;
   return reversed ? "--since names a later time than --until: exchange them" : "";

@@ -182,5 +182,21 @@ TEST(ExitCodes, EachIsThereOnce) {
   }
 }
 
+TEST(Arguments, TimeoutMayHaveAUnit) {
+  const Replicas replicas;
+  const uint64_t began_ms = now_ms();
+  EXPECT_EQ(replicas({"read", "--wait-for", "99", "--timeout", "1s500ms"}).exit,
+            code(Exit::timed_out));
+  EXPECT_GE(now_ms() - began_ms, 1500U);
+  for (const char* const bad : {"5x", "-5s", "1y"})
+    EXPECT_EQ(replicas({"read", "--timeout", bad}).exit, code(Exit::usage)) << bad;
+}
+
+TEST(Arguments, OneDateForSinceAndUntilGetsAHint) {
+  EXPECT_THAT(
+      run({"read", "--dir", "/nowhere", "--since", "2020-01-01", "--until", "2020-01-01"}).errors,
+      HasSubstr("give --until the next date"));
+}
+
 }  // namespace
 }  // namespace caisson::test

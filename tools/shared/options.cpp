@@ -6,6 +6,7 @@
 #include "base/name_hash.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
+#include "core/config/duration.hpp"
 #include "core/replication/term_jump.hpp"
 #include "tools/shared/environment.hpp"
 #include "tools/shared/mirror_file.hpp"
@@ -141,15 +142,18 @@ void add_history(CLI::App* command, std::string& file) {
 }
 
 CLI::Option* add_timeout(CLI::App* command, double& seconds, const std::string& description) {
-  const auto in_range = [](const std::string& text) {
+  const auto in_range = [](std::string& text) {
+    if (const auto ms = engine::duration_ms_of(text); ms && *ms <= 1'000'000'000)
+      text = formatted("{}.{:03}", *ms / 1000, *ms % 1000);
     double number = -1;
     const char* const end = text.data() + text.size();
     const auto [stop, error] = std::from_chars(text.data(), end, number);
     const bool good = error == std::errc() && stop == end && number >= 0 && number <= 1e6;
-    return good ? std::string() : "'" + text + "' is not a time: use 0 to 1000000 seconds";
+    return good ? std::string()
+                : "'" + text + "' is not a time: use 0 to 1000000 seconds, as in 5, 500ms or 2m";
   };
   return command->add_option("--timeout", seconds, description)
-      ->check(CLI::Validator(in_range, "", ""))
+      ->transform(CLI::Validator(in_range, "", ""))
       ->type_name("SECONDS")
       ->capture_default_str();
 }
