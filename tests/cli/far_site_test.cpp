@@ -37,7 +37,12 @@ class FarSite_S18 : public testing::TestWithParam<std::string> {
               0);
     for (int id = 1; id <= kFar; ++id) configure(id);
     for (int id = 1; id <= kFar; ++id) start(id, {"--create"});
+    const auto waits = [&] {
+      return ask({"status"}).output.find("4 is no standby yet") != std::string::npos;
+    };
+    ASSERT_TRUE(eventually(waits, kWithinMs));
     ASSERT_NO_FATAL_FAILURE(soon({"member", "add", "--replica", "4", "--standby"}));
+    EXPECT_FALSE(waits());
   }
   std::string file(int id) const { return directory / formatted("node-{}/node.toml", id); }
   void configure(int id) const {

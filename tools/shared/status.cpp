@@ -444,6 +444,24 @@ void print_place(const Cluster& cluster, const std::vector<ReplicaReport>& repor
   std::printf("  admit the new region:\n%s", command_lines(commands).c_str());
 }
 
+// A spare at another site is meant to be a standby, and protects nothing until it is admitted.
+void print_waiting_standby(const Cluster& cluster, const std::vector<ReplicaReport>& reports,
+                           const ReplicaReport& report, const LogStatus& status) {
+  const auto& peers = report.node.peers;
+  const auto self = std::ranges::find(peers, report.id, &monitoring::PeerStatus::id);
+  const auto leader =
+      std::ranges::find(peers, leader_of(reports, status.name), &monitoring::PeerStatus::id);
+  if (self == peers.end() || leader == peers.end() || !self->spare || self->site == leader->site)
+    return;
+  if (status.marks.committed > engine::kCommittedAtFounding ||
+      !goes_on_without(reports, status.name, report.id))
+    return;
+  const std::string admit =
+      formatted("{} --log {} --standby", command_on(cluster, "member add", report.id), status.name);
+  std::printf("  replica %u is no standby yet, and holds no entries; admit it:\n%s",
+              unsigned{report.id.value}, command_lines({admit}).c_str());
+}
+
 void print_archive(const ReplicaReport& report, const LogStatus& status) {
   if (!status.archive) return;
   const monitoring::ArchiveStatus& archive = *status.archive;
@@ -508,6 +526,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     for (const ReplicaReport& report : reports) {
       if (const LogStatus* status = report.log(log.name)) {
         print_place(cluster, reports, report, *status);
+        print_waiting_standby(cluster, reports, report, *status);
       }
     }
     for (const MemberStatus& member : view.members) {
