@@ -97,15 +97,28 @@ class WayJudge {
   void find_differences() {
     Pairs pairs(evidence_, {UINT64_MAX},
                 [](const PeerReport& peer) { return !peer.difference.empty(); });
-    pairs.blame(leaders_, [&](ReplicaId id, ReplicaSet others) {
+    // Nodes that are no members never outvote a leader.
+    ReplicaSet outsiders;
+    for_each(leaders_ & left_,
+             [&](ReplicaId id) { outsiders = outsiders | (pairs.of(id) - left_); });
+    const auto refuse = [&](ReplicaId id, ReplicaSet others) {
       std::string difference = said_of(id, &PeerReport::difference, others);
       if (difference.empty())
         difference = said_of(others.lowest(), &PeerReport::difference, just(id));
+      const auto names = [&](const char* key) { return difference.find(key) != std::string::npos; };
       add(kSettingsDiffer, id, "is refused, because " + difference,
-          control::difference_cure(difference.find(".backup is ") != std::string::npos));
+          outsiders.has(id) && names(".founders is ")
+              ? "the log was founded without it: give its [[peer]] spare = true in every file, "
+                "move its data away, and start it with --create --join"
+              : control::difference_cure(names(".backup is ")));
       ways_.no_entries.add(id);
       left_.remove(id);
+    };
+    for_each(outsiders, [&](ReplicaId id) {
+      refuse(id, pairs.of(id) & leaders_);
+      pairs.drop(id);
     });
+    pairs.blame(leaders_, refuse);
   }
 
   void find_silent_nodes() {

@@ -108,6 +108,17 @@ TEST(Health_R64, DifferentSettingsAndEqualAddressesExplainTheBrokenWays) {
   EXPECT_EQ(equal.verdict(), "amber 0 duplicate_address:2 duplicate_address:3");
 }
 
+TEST(Health_R64, NodesThatAreNoMembersAreBlamedForDifferingFromTheLeader) {
+  Reports grown;
+  grown.log(1) = Reports(1).log(1);
+  grown.log(2).leader = grown.log(3).leader = {};
+  grown.around(1, [](PeerReport& peer) {
+    peer = {.id = peer.id, .unheard = true, .difference = "log[main].founders is [1]"};
+  });
+  EXPECT_EQ(grown.verdict(), "amber 0 settings_differ:2 settings_differ:3");
+  EXPECT_THAT(judge(grown.evidence).troubles.at(0).cure, testing::HasSubstr("--create --join"));
+}
+
 TEST(Health_R64, NodeThatIsNoMemberMayBeDead) {
   Reports four(4);
   for (Report& report : four.evidence.reports) {
