@@ -96,6 +96,8 @@ std::span<std::byte> BufferedSocket::room_for(size_t bytes) {
 }
 
 bool BufferedSocket::read() {
+  // The kernel would still deliver the bytes that came before the shutdown.
+  if (socket_->leash != nullptr && socket_->leash->pulled()) end("its access was withdrawn");
   if (ended_) return false;
   const std::span into = cipher() == nullptr ? room_for(records_.size()) : std::span(records_);
   const ssize_t got = ::recv(fd(), into.data(), records_.size(), MSG_DONTWAIT);

@@ -2,10 +2,13 @@
 // A connection to a peer after its handshake, on the way from the control links to a fabric.
 #pragma once
 
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <string>
 #include <utility>
@@ -28,9 +31,34 @@ class Cipher {
   virtual void end(std::string& output) = 0;
 };
 
+// Lets any thread end a connection that another thread owns.
+class Leash {
+ public:
+  explicit Leash(int fd) : fd_(fd) {}
+  void pull() {
+    const std::lock_guard lock(mutex_);
+    pulled_.store(true);
+    if (fd_ >= 0) ::shutdown(fd_, SHUT_RDWR);
+  }
+  bool pulled() const { return pulled_.load(); }
+  // Precedes close(2), after which the number may belong to another file.
+  void detach() {
+    const std::lock_guard lock(mutex_);
+    fd_ = -1;
+  }
+
+ private:
+  std::mutex mutex_;
+  int fd_;  // guarded by mutex_
+  std::atomic<bool> pulled_{false};
+};
+
 struct OpenSocket {
   explicit OpenSocket(int descriptor) : fd(descriptor) {}
-  ~OpenSocket() { ::close(fd); }
+  ~OpenSocket() {
+    if (leash != nullptr) leash->detach();
+    ::close(fd);
+  }
   OpenSocket(const OpenSocket&) = delete;
   OpenSocket& operator=(const OpenSocket&) = delete;
 
@@ -38,6 +66,7 @@ struct OpenSocket {
   std::unique_ptr<Cipher> cipher;  // null: plain
   std::string input;               // plain bytes that have been read already
   std::string output;              // bytes that have to be sent first, as they are
+  std::shared_ptr<Leash> leash;    // may be null
 };
 
 }  // namespace caisson::transport

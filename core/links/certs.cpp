@@ -24,6 +24,7 @@
 
 #include "base/errors.hpp"
 #include "base/files.hpp"
+#include "core/links/fingerprint.hpp"
 #include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
 
@@ -436,6 +437,8 @@ Result<CertificateInfo> inspect_certificate(const std::filesystem::path& path) {
     }
   }
   info.uris = uris_of(x509);
+  info.key = key_fingerprint(x509);
+  if (info.key.empty()) return openssl_failed("reading the key of " + path.string());
   info.not_before = time_of(X509_get0_notBefore(x509));
   info.not_after = time_of(X509_get0_notAfter(x509));
   info.authority = X509_check_ca(x509) == 1;

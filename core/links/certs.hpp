@@ -67,6 +67,7 @@ struct CertificateInfo {
   std::chrono::system_clock::time_point not_before;
   std::chrono::system_clock::time_point not_after;
   bool authority = false;
+  std::string key;  // its fingerprint (core/config/bans.hpp)
 };
 
 // The first certificate of a PEM file.

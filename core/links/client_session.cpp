@@ -20,9 +20,11 @@ constexpr size_t kSentAtOnceBytes = size_t{256} << 10;  // if so many wait
 
 }  // namespace
 
-ClientSession::ClientSession(Links::Impl& links, std::string name, Seat seat, bool of_node)
+ClientSession::ClientSession(Links::Impl& links, std::string name, Holder holder, Seat seat,
+                             bool of_node)
     : links_(links),
       name_(std::move(name)),
+      holder_(std::move(holder)),
       of_node_(of_node),
       seat_(seat),
       queue_(links.options.client_queue_bytes_max, FrameQueue::Overflow::refuse),

@@ -20,11 +20,12 @@ enum class Seat : uint8_t { ordinary, of_command, of_node, spare, none };
 class ClientSession final : public ClientChannel,
                             public std::enable_shared_from_this<ClientSession> {
  public:
-  ClientSession(Links::Impl& links, std::string name, Seat seat, bool of_node);
+  ClientSession(Links::Impl& links, std::string name, Holder holder, Seat seat, bool of_node);
 
   Code send(std::string frame) override;
   size_t queued_bytes() const override { return queue_.bytes(); }
   bool of_node() const override { return of_node_; }
+  Holder holder() const override { return holder_; }
   void pause_reading(bool paused) override;
   void close() override { close_because("closed by this node"); }
   void close_because(const char* why);
@@ -51,6 +52,7 @@ class ClientSession final : public ClientChannel,
 
   Links::Impl& links_;
   const std::string name_;
+  const Holder holder_;
   const bool of_node_;
   Seat seat_;
   FrameQueue queue_;

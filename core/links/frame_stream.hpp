@@ -51,7 +51,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // Calls `done` at once without TLS, and never after close().
   void handshake(Side side, std::function<void(Result<void>)> done,
                  uint64_t records_per_key = TlsSession::kRecordsPerKey);
-  Result<Identity> proven() { return proven_identity(tls_->native()); }
+  Result<Proven> proven() { return proven_identity(tls_->native()); }
   // After the handshake. Nothing without TLS.
   std::optional<LinkKey> key() { return tls_ ? derive_key(tls_->native()) : std::nullopt; }
 

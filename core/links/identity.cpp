@@ -66,6 +66,12 @@ std::optional<Identity> parse_identity(std::string_view uri) {
   return Identity::of_node(*cluster, ReplicaId{id});
 }
 
+Holder holder_of(const Identity& identity, std::string key) {
+  if (identity.role == PeerRole::node) return {formatted("node:{}", identity.node), std::move(key)};
+  return {(identity.role == PeerRole::mirror ? "mirror:" : "client:") + identity.client,
+          std::move(key)};
+}
+
 std::string describe(const Identity& identity) {
   if (identity.role == PeerRole::node) return formatted("node {}", identity.node);
   return (identity.role == PeerRole::mirror ? "mirror " : "client ") + identity.client;

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "caisson/types.hpp"
+#include "core/config/bans.hpp"
 #include "core/config/config.hpp"
 
 namespace caisson::engine {
@@ -37,5 +38,7 @@ std::optional<Identity> parse_identity(std::string_view uri);
 
 // "node 2", "client ops" or "mirror west", for people.
 std::string describe(const Identity& identity);
+
+Holder holder_of(const Identity& identity, std::string key = {});
 
 }  // namespace caisson::engine

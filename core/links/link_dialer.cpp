@@ -27,6 +27,7 @@ struct Dial::Attempt final : FrameStream::Owner {
   const std::weak_ptr<Dial> dial;
   std::shared_ptr<FrameStream> stream;  // null: the attempt is over
   Stage stage = Stage::connecting;
+  std::optional<Holder> proven;
 };
 
 Dial::Dial(asio::io_context& io, DialOptions options, Done done)
@@ -132,17 +133,18 @@ void Dial::on_connected(const std::shared_ptr<Attempt>& attempt) {
   stream->configure(0);
   stream->handshake(FrameStream::Side::dialled,
                     [self = shared_from_this(), attempt](Result<void> shaken) {
-                      if (shaken) shaken = self->check_certificate(*attempt->stream);
+                      if (shaken) shaken = self->check_certificate(*attempt);
                       if (!shaken) return self->lose(*attempt, shaken.error());
                       attempt->stage = Stage::proven;
                       self->greet();
                     });
 }
 
-Result<void> Dial::check_certificate(FrameStream& stream) const {
-  if (!stream.tls()) return {};
-  const auto identity = stream.proven();
-  if (!identity) return fail(identity.error().code, who_ + ": " + identity.error().message);
+Result<void> Dial::check_certificate(Attempt& attempt) const {
+  if (!attempt.stream->tls()) return {};
+  const auto proven = attempt.stream->proven();
+  if (!proven) return fail(proven.error().code, who_ + ": " + proven.error().message);
+  const Identity* const identity = &proven->identity;
   if (identity->cluster != options_.self.cluster) {
     return fail(Code::wrong_cluster, who_ + " belongs to cluster " + to_hex(identity->cluster) +
                                          ", not to " + to_hex(options_.self.cluster) +
@@ -154,6 +156,14 @@ Result<void> Dial::check_certificate(FrameStream& stream) const {
                 formatted("{} is {}, not node {}: check the address and the certificate there",
                           who_, describe(*identity), options_.expected_node));
   }
+  attempt.proven = holder_of(*identity, proven->key);
+  return check_bans(*attempt.proven);
+}
+
+Result<void> Dial::check_bans(const Holder& holder) const {
+  if (options_.bans == nullptr) return {};
+  const auto allowed = options_.bans->check(holder);
+  if (!allowed) return fail(allowed.error().code, who_ + ": " + allowed.error().message);
   return {};
 }
 
@@ -218,8 +228,10 @@ void Dial::on_welcome(Attempt& attempt, const std::string& frame) {
   if (!attempt.stream) return;
   const auto welcome = check_welcome(frame);
   if (!welcome) return lose(attempt, welcome.error());
+  Holder holder = attempt.proven.value_or(holder_of(welcome->self));
+  if (const auto allowed = check_bans(holder); !allowed) return lose(attempt, allowed.error());
   finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->version,
-                 welcome->process});
+                 welcome->process, std::move(holder)});
 }
 
 // The caller keeps `attempt` alive.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/config/address.hpp"
+#include "core/links/ban_list.hpp"
 #include "core/links/frame_stream.hpp"
 #include "core/links/greeting.hpp"
 #include "core/links/name_lookup.hpp"
@@ -35,6 +36,7 @@ struct DialOptions {
   FindAddresses find = find_addresses;  // of a host that is not numeric
   // A mirror must not pass for a node, because it could then acknowledge appends.
   enum class Wanted : uint8_t { node, mirror, either } wanted = Wanted::node;
+  const BanList* bans = nullptr;  // outlives the dial
 };
 
 struct Dialled {
@@ -42,6 +44,7 @@ struct Dialled {
   ReplicaId node;
   uint32_t version = 0;  // that both speak
   uint64_t process = 0;  // as in the Welcome
+  Holder holder{};
 };
 
 // The object exists as long as the dial is under way. If a name has several addresses, the next one
@@ -69,7 +72,8 @@ class Dial : public std::enable_shared_from_this<Dial> {
   void connect_next();
   void await_next();
   void on_connected(const std::shared_ptr<Attempt>& attempt);
-  Result<void> check_certificate(FrameStream& stream) const;
+  Result<void> check_certificate(Attempt& attempt) const;
+  Result<void> check_bans(const Holder& holder) const;
   Result<void> check_role(const Identity& other) const;
   void greet();
   Result<Welcome> check_welcome(const std::string& frame) const;

@@ -15,6 +15,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/links/fingerprint.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
@@ -307,7 +308,7 @@ bool still_accepts_client(asio::ssl::context& context, SSL* ssl) {
                                       SSL_get_peer_cert_chain(ssl)) == X509_V_OK;
 }
 
-Result<Identity> proven_identity(SSL* ssl) {
+Result<Proven> proven_identity(SSL* ssl) {
   const transport::OpenSslUse use;
   if (!use) return openssl_has_ended();
   X509* certificate = SSL_get0_peer_certificate(ssl);
@@ -318,7 +319,9 @@ Result<Identity> proven_identity(SSL* ssl) {
     return fail(Code::denied,
                 "its certificate names no caisson identity: make one with `caisson cert make`");
   }
-  return *identity;
+  std::string key = key_fingerprint(certificate);
+  if (key.empty()) return fail(Code::io, "OpenSSL cannot hash its key: check the free memory");
+  return Proven{*identity, std::move(key), time_of(X509_get0_notAfter(certificate))};
 }
 
 std::optional<LinkKey> derive_key(SSL* ssl) {

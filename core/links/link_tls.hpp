@@ -37,8 +37,13 @@ Result<void> check_acceptable(const TlsOptions& options, asio::ssl::context& con
 // True if a handshake with `context` would accept the certificate that a client has shown on `ssl`.
 bool still_accepts_client(asio::ssl::context& context, SSL* ssl);
 
-// The identity that the other side's certificate proves. denied: it proves none.
-Result<Identity> proven_identity(SSL* ssl);
+struct Proven {
+  Identity identity;
+  std::string key;  // its fingerprint
+  std::chrono::system_clock::time_point ends;
+};
+// The certificate of the other side. denied: it proves no identity.
+Result<Proven> proven_identity(SSL* ssl);
 
 // A key of this session that its other end derives, too. Nothing before the end of the handshake.
 std::optional<LinkKey> derive_key(SSL* ssl);

@@ -215,24 +215,21 @@ TlsContext Links::Impl::tls() const {
 }
 
 transport::ReplicaSet Links::Impl::peers() const {
-  transport::ReplicaSet set;
   const std::lock_guard lock(mutex_);
-  for (const auto& peer_link : links_) {
-    if (peer_link) set.add(ReplicaId{static_cast<uint8_t>(&peer_link - links_.data())});
-  }
-  return set;
+  return peers_;
 }
 
 std::shared_ptr<PeerLink> Links::Impl::link(ReplicaId peer) const {
   if (peer.value > kReplicaIdMax) return nullptr;
   const std::lock_guard lock(mutex_);
-  return links_[peer.value];
+  return peers_.has(peer) ? links_[peer.value] : nullptr;
 }
 
 void Links::Impl::set_peer(const LinkPeer& peer) {
   if (peer.id.value == 0 || peer.id.value > kReplicaIdMax || peer.id == options.self) return;
   const std::lock_guard lock(mutex_);
   if (stopping_) return;
+  peers_.add(peer.id);
   auto& slot = links_[peer.id.value];
   if (slot) {
     asio::post(io, [known = slot, peer] { known->move_to(peer); });
@@ -242,13 +239,43 @@ void Links::Impl::set_peer(const LinkPeer& peer) {
   asio::post(io, [added = slot] { added->dial(); });
 }
 
-void Links::Impl::on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream,
-                                    uint32_t version) {
+void Links::Impl::remove_peer(ReplicaId peer) {
+  if (peer.value > kReplicaIdMax || peer == options.self) return;
+  const std::lock_guard lock(mutex_);
+  if (stopping_) return;
+  peers_.remove(peer);
+  asio::post(io, [this, peer, removed = links_[peer.value]] {
+    if (removed) removed->retire();
+    end_input(peer);
+    bans.end_sockets_of(holder_of(Identity::of_node(options.cluster, peer)).who);
+  });
+}
+
+void Links::Impl::end_banned() {
+  for (ReplicaId id{1}; id.value <= kReplicaIdMax; ++id.value) {
+    if (inputs_[id.value] && !bans.check(inputs_[id.value]->holder())) end_input(id);
+    if (const auto to = link(id)) to->end_if_banned();
+  }
+  // A session that has paused its reading does not notice the end of its socket.
+  for (const auto& session : sessions_) {
+    if (!bans.check(session->holder())) session->close_because("its certificate was withdrawn");
+  }
+}
+
+void Links::Impl::end_input(ReplicaId peer) {
+  const auto input = inputs_[peer.value];
+  if (!input) return;
+  input->stop();
+  on_peer_lost(input.get(), peer);
+}
+
+void Links::Impl::on_peer_connected(ReplicaId peer, const Holder& holder,
+                                    std::shared_ptr<FrameStream> stream, uint32_t version) {
   // The newest connection counts, because the peer may have restarted before the end of the old one
   // was seen.
   auto& input = inputs_[peer.value];
   if (input) input->stop();
-  input = std::make_shared<PeerInput>(*this, peer, stream);
+  input = std::make_shared<PeerInput>(*this, peer, holder, stream);
   handler.on_link_key(peer, LinkHalf::receiving, nullptr);
   set_differences(peer, {});
   if (version < kLinkVersionSettings) input->admit();
@@ -461,6 +488,11 @@ std::string Links::twin(ReplicaId peer) const {
 }
 monitoring::ClientsStatus Links::clients() const { return impl_->clients(); }
 void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
+void Links::remove_peer(ReplicaId peer) { impl_->remove_peer(peer); }
+void Links::set_bans(Bans bans) {
+  impl_->bans.set(std::move(bans));
+  asio::post(impl_->io, [&impl = *impl_] { impl.end_banned(); });
+}
 void Links::dial_socket(ReplicaId peer, SocketEnds ends) {
   if (const auto to = impl_->link(peer))
     asio::post(impl_->io, [to, ends] { to->sockets().want(ends); });
@@ -472,10 +504,11 @@ void Links::dial_source(const std::string& host, uint16_t port, OnSource done) {
   options.tls = impl_->tls();
   options.self = impl_->self();
   options.wanted = DialOptions::Wanted::either;
-  asio::post(impl_->io, [&io = impl_->io, options = std::move(options), done = std::move(done)] {
-    Dial::start(io, options, [done](Result<Dialled> dialled) {
+  options.bans = &impl_->bans;
+  asio::post(impl_->io, [&impl = *impl_, options = std::move(options), done = std::move(done)] {
+    Dial::start(impl.io, options, [&impl, done](Result<Dialled> dialled) {
       if (!dialled) return done(tl::unexpected(dialled.error()));
-      auto socket = dialled->stream->release();
+      auto socket = impl.bans.watch(dialled->stream->release(), dialled->holder);
       if (socket == nullptr) return done(fail(Code::closed, "it has hung up"));
       done(std::move(socket));
     });

@@ -69,6 +69,7 @@ struct LinksOptions {
   std::function<void(std::unique_ptr<transport::OpenSocket>)> on_mirror{};
   // Those that this node has to share with `peer`. Called on the links thread.
   std::function<Settings(ReplicaId peer)> settings = [](ReplicaId) { return Settings(); };
+  Bans bans{};  // until Links::set_bans()
 };
 
 LinksOptions links_options(const EngineOptions& options);
@@ -87,6 +88,8 @@ class ClientChannel {
   // True if the client has shown the certificate of a node or a mirror. Without TLS: if it has
   // named itself so.
   virtual bool of_node() const = 0;
+  // For a command that shows the certificate of a node or a mirror: that node or mirror.
+  virtual Holder holder() const = 0;
   // While paused no further frame is read, and the client's sends meet TCP's back-pressure. A frame
   // or two that had already been read may still arrive.
   virtual void pause_reading(bool paused) = 0;
@@ -157,6 +160,11 @@ class Links {
 
   // Adds a peer, or moves it to another address: dials it at once. Any thread.
   void set_peer(const LinkPeer& peer);
+  // Stops dialling a node, and ends all connections that have its certificate. Any thread.
+  void remove_peer(ReplicaId peer);
+  // Replaces the bans. Banned certificates are refused in both directions. Their control links end
+  // in the next turn of the links thread, and their other connections during this call. Any thread.
+  void set_bans(Bans bans);
 
   // Dials until the handler has got one such connection. Any thread.
   void dial_socket(ReplicaId peer, SocketEnds ends);

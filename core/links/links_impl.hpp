@@ -45,6 +45,8 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   void move_to(const LinkPeer& peer);
   void dial_now();  // if it is waiting for its back-off to pass
   void hang_up();
+  void end_if_banned();
+  void retire();  // until move_to()
   void stop();
   SocketDialer& sockets() { return sockets_; }
 
@@ -66,6 +68,7 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
   uint64_t process_ = 0;  // that the link has last reached
+  Holder holder_;         // likewise
   mutable std::mutex mutex_;
   std::string last_problem_;  // guarded by mutex_
   Twins twins_;               // guarded by mutex_
@@ -86,28 +89,32 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
   void await_greeting(int periods_left);
   void refuse_other_kind();
   void on_shaken(Result<void> shaken);
+  Welcome answer(const Greeting& greeting);
   void answer_node(const Greeting& greeting, Welcome& welcome);
   void answer_client(const Greeting& greeting, Welcome& welcome);
   bool take_client(const std::string& name, bool of_node, Seat seat, const Welcome& welcome);
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
   void refuse(const Error& why);
+  std::unique_ptr<transport::OpenSocket> release();
 
   Links::Impl& links_;
   const std::string who_;
   asio::steady_timer timer_;
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
-  std::optional<Identity> certificate_;
+  std::optional<Proven> certificate_;
+  Holder holder_;  // from the greeting on
 };
 
 // The receiving half of the link from one peer.
 class PeerInput : public FrameStream::Owner {
  public:
-  PeerInput(Links::Impl& links, ReplicaId peer, std::shared_ptr<FrameStream> stream)
-      : links_(links), peer_(peer), stream_(std::move(stream)) {}
+  PeerInput(Links::Impl& links, ReplicaId peer, Holder holder, std::shared_ptr<FrameStream> stream)
+      : links_(links), peer_(peer), holder_(std::move(holder)), stream_(std::move(stream)) {}
   void admit();  // from now on, the frames and direct messages of the peer count
   void stop() { stream_->close(); }
+  const Holder& holder() const { return holder_; }
 
  private:
   void on_stream_frame(std::string frame) override;
@@ -116,6 +123,7 @@ class PeerInput : public FrameStream::Owner {
 
   Links::Impl& links_;
   ReplicaId peer_;
+  const Holder holder_;
   std::shared_ptr<FrameStream> stream_;
   // A refused peer stays connected, so that the difference is known until that peer ends.
   enum class State : uint8_t { awaits_settings, admitted, refused } state_ = State::awaits_settings;
@@ -123,11 +131,14 @@ class PeerInput : public FrameStream::Owner {
 
 class Links::Impl {
  public:
-  Impl(const LinksOptions& given, LinksHandler& told) : options(given), handler(told) {}
+  Impl(const LinksOptions& given, LinksHandler& told)
+      : options(given), handler(told), bans(given.bans) {}
 
   Result<void> open();
   void stop();
   void set_peer(const LinkPeer& peer);
+  void remove_peer(ReplicaId peer);  // any thread
+  void end_banned();
   Result<void> load_certificates(bool acceptable);
 
   void later(uint64_t after_ns, std::function<void()> job) const;
@@ -141,7 +152,8 @@ class Links::Impl {
   std::shared_ptr<PeerLink> link(ReplicaId peer) const;  // any thread
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }
 
-  void on_peer_connected(ReplicaId peer, std::shared_ptr<FrameStream> stream, uint32_t version);
+  void on_peer_connected(ReplicaId peer, const Holder& holder, std::shared_ptr<FrameStream> stream,
+                         uint32_t version);
   void set_differences(ReplicaId peer, std::vector<Difference> differences);
   std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);
@@ -160,6 +172,7 @@ class Links::Impl {
 
   const LinksOptions options;
   LinksHandler& handler;
+  BanList bans;
   mutable asio::io_context io{1};
   const uint64_t process = random_word();
   uint16_t port = 0;
@@ -171,6 +184,7 @@ class Links::Impl {
   void accept();
   void on_accepted(asio::ip::tcp::socket socket);
   void begin_handshake();
+  void end_input(ReplicaId peer);
   void close_all();
   void sum_up_refusals();
 
@@ -192,6 +206,8 @@ class Links::Impl {
   mutable std::mutex mutex_;
   // Guarded by mutex_.
   TlsContext tls_;
+  transport::ReplicaSet peers_;
+  // The link to a removed peer stays, because its timers may still refer to it.
   std::array<std::shared_ptr<PeerLink>, kReplicaIdMax + 1> links_;
   std::map<ReplicaId, std::vector<Difference>> differences_;
   bool stopping_ = false;

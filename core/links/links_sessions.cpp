@@ -37,7 +37,8 @@ PeerLink::PeerLink(Links::Impl& links, LinkPeer peer)
       queue_(std::make_shared<FrameQueue>(links.options.peer_queue_bytes_max,
                                           FrameQueue::Overflow::drop_oldest)),
       sockets_(
-          links.io, links.handler, [this] { return dial_options(); }, kPeerLostAfterMs) {}
+          links.io, links.handler, links.bans, [this] { return dial_options(); },
+          kPeerLostAfterMs) {}
 
 void PeerLink::send(std::string frame) {
   if (queue_->push(std::move(frame)) != FrameQueue::Push::queued_wake) return;
@@ -59,6 +60,7 @@ DialOptions PeerLink::dial_options() const {
   options.self = links_.self();
   options.expected_node = peer_.id;
   options.process = links_.process;
+  options.bans = &links_.bans;
   options.timeout = std::chrono::milliseconds(links_.options.greeting_timeout_ms);
   return options;
 }
@@ -81,6 +83,7 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   stream_->configure(kPeerLostAfterMs);
   backoff_ms_ = links_.options.backoff_min_ms;
   process_ = dialled->process;
+  holder_ = std::move(dialled->holder);
   (void)note_problem("");
   // The waiting frames were made for the version that was agreed on before. A peer that now speaks
   // an older version could not read them.
@@ -147,6 +150,21 @@ void PeerLink::hang_up() {
   if (!stream_) return;
   stream_->close();
   lost({Code::timed_out, "its heartbeats have stopped, so it is dialled again"});
+}
+
+void PeerLink::end_if_banned() {
+  const auto allowed = links_.bans.check(holder_);
+  if (!stream_ || allowed) return;
+  stream_->close();
+  lost(allowed.error());
+}
+
+void PeerLink::retire() {
+  stop();
+  queue_->keep_newest(0);
+  version_.store(0, std::memory_order_release);
+  (void)note_problem("");
+  if (up_.exchange(false, std::memory_order_acq_rel)) tell_down();
 }
 
 void PeerLink::tell_down() {
@@ -255,16 +273,11 @@ void Incoming::on_stream_frame(std::string frame) {
   if (!greeting) {
     return refuse(Error{greeting.error().code, stream_->who() + ": " + greeting.error().message});
   }
-  Welcome welcome = judge(*greeting, certificate_, links_.self(), links_.peers());
+  holder_ = certificate_ ? holder_of(certificate_->identity, certificate_->key)
+                         : holder_of(greeting->self);
+  const Welcome welcome = answer(*greeting);
   const bool client = greeting->self.role == PeerRole::client;
-  welcome.process = links_.process;
   const bool mirror = greeting->self.role == PeerRole::mirror;
-  if (welcome.code == Code::ok && mirror && !links_.options.on_mirror) {
-    welcome.code = Code::denied;
-    welcome.message = "this node feeds no mirrors";
-  }
-  if (welcome.code == Code::ok && !mirror)
-    client ? answer_client(*greeting, welcome) : answer_node(*greeting, welcome);
   if (welcome.code != Code::ok) {
     queue_->push(encode(welcome));
     stream_->pump();
@@ -278,21 +291,42 @@ void Incoming::on_stream_frame(std::string frame) {
   queue_->push(encode(welcome));
   stream_->pump();
   if (mirror) {
-    if (auto socket = std::exchange(stream_, nullptr)->release())
-      links_.options.on_mirror(std::move(socket));
+    if (auto socket = release()) links_.options.on_mirror(std::move(socket));
     return;
   }
   if (const auto& ends = greeting->socket) {
-    if (auto socket = std::exchange(stream_, nullptr)->release())
+    if (auto socket = release())
       links_.handler.on_socket(greeting->self.node, {ends->there, ends->here}, std::move(socket));
     return;
   }
-  links_.on_peer_connected(greeting->self.node, std::move(stream_), welcome.version);
+  links_.on_peer_connected(greeting->self.node, holder_, std::move(stream_), welcome.version);
+}
+
+std::unique_ptr<transport::OpenSocket> Incoming::release() {
+  return links_.bans.watch(std::exchange(stream_, nullptr)->release(), holder_);
+}
+
+Welcome Incoming::answer(const Greeting& greeting) {
+  if (const auto allowed = links_.bans.check(holder_); !allowed)
+    return {allowed.error().code, kLinkVersion, links_.self(), allowed.error().message};
+  const auto proven = certificate_ ? std::optional(certificate_->identity) : std::nullopt;
+  Welcome welcome = judge(greeting, proven, links_.self(), links_.peers());
+  welcome.process = links_.process;
+  if (welcome.code != Code::ok) return welcome;
+  if (greeting.self.role == PeerRole::client) {
+    answer_client(greeting, welcome);
+  } else if (greeting.self.role == PeerRole::node) {
+    answer_node(greeting, welcome);
+  } else if (!links_.options.on_mirror) {
+    welcome.code = Code::denied;
+    welcome.message = "this node feeds no mirrors";
+  }
+  return welcome;
 }
 
 void Incoming::answer_node(const Greeting& greeting, Welcome& welcome) {
-  if (links_.link(greeting.self.node)->admit(greeting.process, who_.substr(0, who_.rfind(':'))))
-    return;
+  const auto link = links_.link(greeting.self.node);
+  if (!link || link->admit(greeting.process, who_.substr(0, who_.rfind(':')))) return;
   welcome.code = Code::exists;
   welcome.message = formatted(
       "another process runs as replica {}, at the address of its [[peer]]: stop this one for good",
@@ -302,7 +336,7 @@ void Incoming::answer_node(const Greeting& greeting, Welcome& welcome) {
 void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
   const std::string& name = greeting.self.client;
   const bool of_node = certificate_
-                           ? certificate_->role != PeerRole::client
+                           ? certificate_->identity.role != PeerRole::client
                            : name.starts_with("node-") || name == "mirror-" + links_.options.mirror;
   const auto seat = links_.seat_for(of_node, greeting.brief);
   if (!seat) {
@@ -326,14 +360,14 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
 bool Incoming::take_client(const std::string& name, bool of_node, Seat seat,
                            const Welcome& welcome) {
   if (!links_.crew().start()) return false;
-  const auto session = std::make_shared<ClientSession>(links_, name, seat, of_node);
+  const auto session = std::make_shared<ClientSession>(links_, name, holder_, seat, of_node);
   (void)session->send(encode(welcome));  // its queue is empty
   auto handler = links_.handler.on_client(name, session);
   if (!handler) {
     session->stop();
     return false;
   }
-  session->start(std::move(handler), std::exchange(stream_, nullptr)->release());
+  session->start(std::move(handler), release());
   return true;
 }
 

@@ -13,9 +13,13 @@ constexpr std::chrono::milliseconds kSocketDialEvery{100};
 
 }  // namespace
 
-SocketDialer::SocketDialer(asio::io_context& io, LinksHandler& handler,
+SocketDialer::SocketDialer(asio::io_context& io, LinksHandler& handler, BanList& bans,
                            std::function<DialOptions()> options, unsigned lost_after_ms)
-    : io_(io), handler_(handler), options_(std::move(options)), lost_after_ms_(lost_after_ms) {}
+    : io_(io),
+      handler_(handler),
+      bans_(bans),
+      options_(std::move(options)),
+      lost_after_ms_(lost_after_ms) {}
 
 void SocketDialer::want(SocketEnds ends) {
   const auto known = std::ranges::find(ways_, ends, &Way::ends);
@@ -58,7 +62,7 @@ void SocketDialer::dial(Way& way) {
 void SocketDialer::on_dialled(Way& way, Result<Dialled> dialled) {
   way.dial.reset();
   if (dialled) dialled->stream->configure(lost_after_ms_);
-  auto socket = dialled ? dialled->stream->release() : nullptr;
+  auto socket = dialled ? bans_.watch(dialled->stream->release(), dialled->holder) : nullptr;
   if (socket == nullptr) return dial(way);
   way.wanted = false;
   handler_.on_socket(dialled->node, way.ends, std::move(socket));

@@ -17,8 +17,8 @@ namespace caisson::engine {
 class SocketDialer {
  public:
   // `options` returns those of the control link. The dialer lives as long as `io` runs.
-  SocketDialer(asio::io_context& io, LinksHandler& handler, std::function<DialOptions()> options,
-               unsigned lost_after_ms);
+  SocketDialer(asio::io_context& io, LinksHandler& handler, BanList& bans,
+               std::function<DialOptions()> options, unsigned lost_after_ms);
 
   void want(SocketEnds ends);
   void set_link_up(bool up);
@@ -37,6 +37,7 @@ class SocketDialer {
 
   asio::io_context& io_;
   LinksHandler& handler_;
+  BanList& bans_;
   const std::function<DialOptions()> options_;
   const unsigned lost_after_ms_;
   std::list<Way> ways_;

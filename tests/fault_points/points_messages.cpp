@@ -90,6 +90,7 @@ class PointsChannel final : public ClientChannel {
   }
   size_t queued_bytes() const override { return under_->queued_bytes(); }
   bool of_node() const override { return under_->of_node(); }
+  engine::Holder holder() const override { return under_->holder(); }
   void pause_reading(bool paused) override { under_->pause_reading(paused); }
   void close() override { under_->close(); }
 
