@@ -55,6 +55,7 @@ std::string encode(const Greeting& greeting) {
   out.set_expected_node(greeting.expected_node.value);
   out.set_process(greeting.process);
   out.set_brief(greeting.brief);
+  out.set_catalogue_version(greeting.catalogue_version);
   if (greeting.socket) {
     out.mutable_socket()->set_from(greeting.socket->here);
     out.mutable_socket()->set_to(greeting.socket->there);
@@ -71,6 +72,7 @@ std::string encode(const Welcome& welcome) {
   out.set_identity(to_uri(welcome.self));
   out.set_no_clients(welcome.no_clients);
   out.set_process(welcome.process);
+  out.set_fresh(welcome.fresh);
   return out.SerializeAsString();
 }
 
@@ -115,7 +117,8 @@ Result<Greeting> decode_greeting(std::span<const std::byte> bytes) try {
                   ReplicaId{static_cast<uint8_t>(in.expected_node())},
                   in.has_socket() ? std::optional(ends) : std::nullopt,
                   in.process(),
-                  in.brief()};
+                  in.brief(),
+                  in.catalogue_version()};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }
@@ -129,7 +132,7 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   const bool no_clients =
       *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
   return Welcome{*code,      in.version(), *identity, plain_ascii(in.message()),
-                 no_clients, in.process()};
+                 no_clients, in.process(), in.fresh()};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }
@@ -150,8 +153,18 @@ bool is_command_of_node(const Greeting& greeting, const Identity& certificate, c
 
 }  // namespace
 
+Result<void> check_reads_catalogue(const Identity& other, uint32_t link_version,
+                                   uint64_t catalogue_version) {
+  if (catalogue_version == 0 || other.role != PeerRole::node ||
+      link_version >= kLinkVersionCatalogue)
+    return {};
+  return fail(Code::wrong_version, formatted("{} speaks protocol version {}, and a cluster with a "
+                                             "catalogue needs {}: upgrade that node",
+                                             describe(other), link_version, kLinkVersionCatalogue));
+}
+
 Welcome judge(const Greeting& greeting, const std::optional<Identity>& certificate,
-              const Identity& self, transport::ReplicaSet peers) {
+              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version) {
   const auto refused = [&self](Code code, std::string message) {
     return Welcome{code, kLinkVersion, self, std::move(message)};
   };
@@ -184,8 +197,14 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
                                       " is its own source, or two mirrors have one name: "
                                       "correct mirror.sources, or give each its own certificate");
   }
+  if (auto reads = check_reads_catalogue(greeting.self, greeting.version_max, catalogue_version);
+      !reads)
+    return refused(reads.error().code, reads.error().message);
+  // The caller may have been added while this node was away. It will send its catalogue.
+  const bool knows_more = self.role == PeerRole::node && !greeting.socket &&
+                          greeting.catalogue_version > catalogue_version;
   if (greeting.self.role == PeerRole::node &&
-      (greeting.self.node == self.node || !peers.has(greeting.self.node))) {
+      (greeting.self.node == self.node || !(peers.has(greeting.self.node) || knows_more))) {
     return refused(Code::denied, who + " is no peer of " + describe(self) +
                                      ": list it as [[peer]] in its configuration");
   }

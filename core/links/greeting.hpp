@@ -23,13 +23,15 @@ namespace caisson::engine {
 // 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
 //    Pieces of archives (core/archive/piece_format.hpp), and reports of health
 //    (core/health/report_format.hpp). Spare connections of clients take no seat.
-inline constexpr uint32_t kLinkVersion = 3;     // newest spoken
+// 4: frames of the catalogue. A node tells the version of its catalogue, and whether it is fresh.
+inline constexpr uint32_t kLinkVersion = 4;     // newest spoken
 inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
 inline constexpr uint32_t kLinkVersionBatches = 2;
 inline constexpr uint32_t kLinkVersionSettings = 3;
 inline constexpr uint32_t kLinkVersionArchives = 3;
 inline constexpr uint32_t kLinkVersionReports = 3;
 inline constexpr uint32_t kLinkVersionSpares = 3;
+inline constexpr uint32_t kLinkVersionCatalogue = 4;
 inline constexpr size_t kGreetingBytesMax = 4096;
 
 struct Greeting {
@@ -39,8 +41,9 @@ struct Greeting {
   ReplicaId expected_node;  // 0: any
   // As the caller sees them. Empty: a control link, or the connection of a client.
   std::optional<SocketEnds> socket{};
-  uint64_t process = 0;  // of a node: random, and new with each start; 0: not known
-  bool brief = false;    // a command that asks a few questions
+  uint64_t process = 0;            // of a node: random, and new with each start; 0: not known
+  bool brief = false;              // a command that asks a few questions
+  uint64_t catalogue_version = 0;  // of a node; 0: it has no catalogue
 };
 
 struct Welcome {
@@ -50,6 +53,7 @@ struct Welcome {
   std::string message;      // if code is not ok
   bool no_clients = false;  // it refuses because it serves no clients
   uint64_t process = 0;     // as in the Greeting
+  bool fresh = false;       // see LinksOptions::is_fresh
 };
 
 std::string encode(const Greeting& greeting);
@@ -62,6 +66,10 @@ Result<Settings> decode_settings(std::span<const std::byte> bytes);
 
 // How `self` answers a greeting. `certificate`: the identity that TLS has proven; none without TLS.
 Welcome judge(const Greeting& greeting, const std::optional<Identity>& certificate,
-              const Identity& self, transport::ReplicaSet peers);
+              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version = 0);
+
+// wrong_version: this node has a catalogue, and `other` is a node that would ignore it.
+Result<void> check_reads_catalogue(const Identity& other, uint32_t link_version,
+                                   uint64_t catalogue_version);
 
 }  // namespace caisson::engine

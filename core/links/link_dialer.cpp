@@ -192,7 +192,8 @@ void Dial::greet() {
   attempt->stage = Stage::greeted;
   auto queue = std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse);
   queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
-                              options_.socket, options_.process, options_.brief}));
+                              options_.socket, options_.process, options_.brief,
+                              options_.catalogue_version}));
   stream->open(attempt, std::move(queue), kGreetingBytesMax);
   stream->pump();
 }
@@ -221,6 +222,9 @@ Result<Welcome> Dial::check_welcome(const std::string& frame) const {
             "{} chooses protocol version {}, which this side did not offer: upgrade the older node",
             who_, welcome->version));
   }
+  if (auto reads = check_reads_catalogue(node, welcome->version, options_.catalogue_version);
+      !reads)
+    return tl::unexpected(reads.error());
   return welcome;
 }
 
@@ -231,7 +235,7 @@ void Dial::on_welcome(Attempt& attempt, const std::string& frame) {
   Holder holder = attempt.proven.value_or(holder_of(welcome->self));
   if (const auto allowed = check_bans(holder); !allowed) return lose(attempt, allowed.error());
   finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->version,
-                 welcome->process, std::move(holder)});
+                 welcome->process, welcome->fresh, std::move(holder)});
 }
 
 // The caller keeps `attempt` alive.

@@ -33,6 +33,7 @@ struct DialOptions {
   std::optional<SocketEnds> socket{};
   uint64_t process = 0;
   bool brief = false;
+  uint64_t catalogue_version = 0;
   FindAddresses find = find_addresses;  // of a host that is not numeric
   // A mirror must not pass for a node, because it could then acknowledge appends.
   enum class Wanted : uint8_t { node, mirror, either } wanted = Wanted::node;
@@ -44,6 +45,7 @@ struct Dialled {
   ReplicaId node;
   uint32_t version = 0;  // that both speak
   uint64_t process = 0;  // as in the Welcome
+  bool fresh = false;    // likewise
   Holder holder{};
 };
 

@@ -70,6 +70,12 @@ struct LinksOptions {
   // Those that this node has to share with `peer`. Called on the links thread.
   std::function<Settings(ReplicaId peer)> settings = [](ReplicaId) { return Settings(); };
   Bans bans{};  // until Links::set_bans()
+  // 0: there is no catalogue. A node with a higher version gets a control link to this node even if
+  // it is no peer, so `settings` and the handler may meet any id. Called on the links thread.
+  std::function<uint64_t()> catalogue_version = [] { return uint64_t{0}; };
+  // True: this node has no regions, or none of its logs has ever had a leader. A node with a
+  // catalogue never counts as fresh. Called on the links thread.
+  std::function<bool()> is_fresh = [] { return false; };
 };
 
 LinksOptions links_options(const EngineOptions& options);
@@ -115,6 +121,8 @@ class LinksHandler {
   virtual void on_frame(ReplicaId from, std::string frame) = 0;
   // up: frames sent to `peer` now leave; down: they wait, and the oldest are dropped.
   virtual void on_link(ReplicaId peer, bool up) = 0;
+  // A node has told whether it is fresh: by its Welcome, or by greeting with a catalogue.
+  virtual void on_freshness(ReplicaId /*node*/, bool /*fresh*/) {}
   // A half of the link to `peer` is up, with a key that both ends know; null: it is down. Only with
   // TLS.
   virtual void on_link_key(ReplicaId, LinkHalf, const LinkKey*) {}

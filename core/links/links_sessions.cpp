@@ -61,6 +61,7 @@ DialOptions PeerLink::dial_options() const {
   options.expected_node = peer_.id;
   options.process = links_.process;
   options.bans = &links_.bans;
+  options.catalogue_version = links_.options.catalogue_version();
   options.timeout = std::chrono::milliseconds(links_.options.greeting_timeout_ms);
   return options;
 }
@@ -98,6 +99,7 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
     links_.handler.on_link_key(peer_.id, LinkHalf::sending, &*key);
   }
   stream_->pump();
+  links_.handler.on_freshness(peer_.id, dialled->fresh);
   links_.handler.on_link(peer_.id, true);
   sockets_.set_link_up(true);
 }
@@ -310,7 +312,8 @@ Welcome Incoming::answer(const Greeting& greeting) {
   if (const auto allowed = links_.bans.check(holder_); !allowed)
     return {allowed.error().code, kLinkVersion, links_.self(), allowed.error().message};
   const auto proven = certificate_ ? std::optional(certificate_->identity) : std::nullopt;
-  Welcome welcome = judge(greeting, proven, links_.self(), links_.peers());
+  Welcome welcome =
+      judge(greeting, proven, links_.self(), links_.peers(), links_.options.catalogue_version());
   welcome.process = links_.process;
   if (welcome.code != Code::ok) return welcome;
   if (greeting.self.role == PeerRole::client) {
@@ -325,6 +328,8 @@ Welcome Incoming::answer(const Greeting& greeting) {
 }
 
 void Incoming::answer_node(const Greeting& greeting, Welcome& welcome) {
+  welcome.fresh = links_.options.catalogue_version() == 0 && links_.options.is_fresh();
+  if (greeting.catalogue_version != 0) links_.handler.on_freshness(greeting.self.node, false);
   const auto link = links_.link(greeting.self.node);
   if (!link || link->admit(greeting.process, who_.substr(0, who_.rfind(':')))) return;
   welcome.code = Code::exists;
