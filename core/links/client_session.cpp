@@ -112,9 +112,7 @@ void ClientSession::send_queued() {
   }
   socket_->flush();
   if (socket_->has_output() || frames_.empty()) return;
-  const bool was_full = queue_.written(frames_.size());
-  const size_t left = queue_.bytes(), half = links_.options.client_queue_bytes_max / 2;
-  const bool drained = was_full || (left <= half && left + frames_.size() > half);
+  const bool drained = queue_.written(frames_.size());
   frames_.clear();
   if (frames_.capacity() > 2 * kSentAtOnceBytes) frames_.shrink_to_fit();
   if (drained) handler_->on_drained();

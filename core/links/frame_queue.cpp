@@ -50,10 +50,10 @@ void FrameQueue::take(std::string& out, size_t enough_bytes) {
 
 bool FrameQueue::written(size_t bytes) {
   const std::lock_guard lock(mutex_);
+  const bool was_above_half = bytes_ > bytes_max_ / 2;
   bytes_ -= bytes;
-  if (!refused_ || bytes_ > bytes_max_ / 2) return false;
-  refused_ = false;
-  return true;
+  if (bytes_ > bytes_max_ / 2) return false;
+  return std::exchange(refused_, false) || was_above_half;
 }
 
 bool FrameQueue::waits_for_drain() const {

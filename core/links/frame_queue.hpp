@@ -31,8 +31,8 @@ class FrameQueue {
   // `enough_bytes` or nothing is left. The next push asks for a wake again.
   void take(std::string& out, size_t enough_bytes);
 
-  // `bytes` of the frames taken have left. Returns true once after a push was refused, when at most
-  // half of bytes_max is still queued.
+  // `bytes` of the frames taken have left. Returns true if at most half of bytes_max is still
+  // queued, and either more was queued before, or a push was refused since the last true.
   bool written(size_t bytes);
 
   bool waits_for_drain() const;  // a push was refused, and written() was not true since

@@ -116,11 +116,17 @@ TEST_F(ClientTest, ASlowReaderMeetsBackPressureAndLosesNothing) {
   ASSERT_NE(client, nullptr);
   size_t sent = 0;
   const std::string filler(10'000, 'x');
-  const auto until = std::chrono::steady_clock::now() + kPatience;
-  while (client->channel->send(std::to_string(sent) + filler) == Code::ok) {
-    ++sent;
-    ASSERT_LT(std::chrono::steady_clock::now(), until) << "the queue never filled";
+  // The task of the session fills the queue, so that no drain comes before the refusal.
+  {
+    const std::lock_guard lock(client->mutex);
+    client->on_next_frame = [&] {
+      while (sent < 1000 && client->channel->send(std::to_string(sent) + filler) == Code::ok)
+        ++sent;
+    };
   }
+  ASSERT_EQ(connection->send("fill"), Code::ok);
+  ASSERT_TRUE(client->wait([&] { return client->frames.size() == 1; }));
+  ASSERT_LE(sent * filler.size(), options_.client_queue_bytes_max);
   EXPECT_GT(sent, 20u);
   EXPECT_LE(client->channel->queued_bytes(), options_.client_queue_bytes_max);
   // While its answers pile up, its questions are left in the socket.
@@ -130,10 +136,10 @@ TEST_F(ClientTest, ASlowReaderMeetsBackPressureAndLosesNothing) {
     ASSERT_TRUE(frame.has_value()) << frame.error().message;
     ASSERT_EQ(*frame, std::to_string(i) + filler);
   }
-  ASSERT_TRUE(client->wait([&] { return client->drained != 0; }));
+  ASSERT_TRUE(client->wait([&] { return client->drained == 1; }));
   EXPECT_EQ(client->channel->send("after"), Code::ok);
   EXPECT_EQ(connection->receive(kPatience).value_or("nothing"), "after");
-  ASSERT_TRUE(client->wait([&] { return client->frames.size() == 1; }));
+  ASSERT_TRUE(client->wait([&] { return client->frames.size() == 2 && client->drained == 1; }));
 }
 
 TEST_F(ClientTest, TheHandshakesOfACrowdLetOtherWorkOfTheLinksGoBetween) {

@@ -56,6 +56,7 @@ class ClientRecorder : public engine::ClientHandler {
   void on_frame(std::string_view frame) override {
     const std::lock_guard lock(mutex);
     frames.emplace_back(frame);
+    if (on_next_frame) std::exchange(on_next_frame, nullptr)();
     changed.notify_all();
   }
   void on_drained() override {
@@ -79,6 +80,7 @@ class ClientRecorder : public engine::ClientHandler {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<std::string> frames;
+  std::function<void()> on_next_frame;
   int drained = 0;
   std::vector<Error> closed_because;
 };

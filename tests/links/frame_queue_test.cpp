@@ -38,6 +38,16 @@ TEST(FrameQueue, RefusesWhenFullAndReportsTheDrainOnce) {
   EXPECT_FALSE(queue.written(0));
 }
 
+TEST(FrameQueue, ReportsAFallToHalfWithoutARefusal) {
+  FrameQueue queue(100, FrameQueue::Overflow::refuse);
+  queue.push(std::string(76, 'x'));
+  std::string out;
+  queue.take(out, 1);
+  EXPECT_FALSE(queue.written(29));
+  EXPECT_TRUE(queue.written(1));
+  EXPECT_FALSE(queue.written(50));
+}
+
 TEST(FrameQueue, DropsTheOldestWhereThatIsAllowed) {
   FrameQueue queue(3 * (4 + 1), FrameQueue::Overflow::drop_oldest);
   for (const char* frame : {"1", "2", "3", "4", "5"}) queue.push(frame);
