@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/own_thread.hpp"
+#include "core/links/certificate_keeper.hpp"
 #include "core/links/links_impl.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/private_sockets.hpp"
@@ -303,6 +304,17 @@ std::vector<Difference> Links::Impl::differences() const {
 }
 
 // ---- Clients ----
+
+void Links::Impl::warn_of_end(const Proven& client) {
+  const auto now = std::chrono::system_clock::now();
+  const auto today = std::chrono::floor<std::chrono::days>(now);
+  if (std::exchange(warned_on_, today) != today) warned_of_.clear();
+  const std::string ending = ending_text(client.ends, now);
+  if (ending.empty() || !warned_of_.insert(client.identity.client).second) return;
+  handler.on_problem(
+      {Code::ok, formatted("the certificate of {} {}: renew it, see `caisson cert renew --help`",
+                           describe(client.identity), ending)});
+}
 
 std::optional<Seat> Links::Impl::seat_for(bool of_node, bool brief) {
   const auto free = [this](Seat seat, size_t limit) {

@@ -163,6 +163,8 @@ class Links::Impl {
   size_t incoming() const { return incoming_.size(); }
   // Reports a refused connection from `who`, or counts it.
   void on_refused(const std::string& who, const Error& why);
+  // Warns if this certificate ends soon, once for each name and day.
+  void warn_of_end(const Proven& client);
   // A free seat for a client; none: it has to be refused.
   std::optional<Seat> seat_for(bool of_node, bool brief);
   void add(const std::shared_ptr<ClientSession>& session);
@@ -198,6 +200,8 @@ class Links::Impl {
   std::set<std::shared_ptr<ClientSession>> sessions_;
   std::array<std::atomic<uint64_t>, 5> seated_{};  // by Seat
   std::atomic<uint64_t> clients_refused_{0};
+  std::chrono::sys_days warned_on_{};
+  std::set<std::string> warned_of_;  // on that day
   Refusals refusals_;
   asio::steady_timer refusals_timer_{io};
   bool refusals_counted_ = false;  // the timer runs

@@ -343,6 +343,7 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
   const bool of_node = certificate_
                            ? certificate_->identity.role != PeerRole::client
                            : name.starts_with("node-") || name == "mirror-" + links_.options.mirror;
+  if (certificate_ && !of_node) links_.warn_of_end(*certificate_);
   const auto seat = links_.seat_for(of_node, greeting.brief);
   if (!seat) {
     welcome.code = Code::again;
