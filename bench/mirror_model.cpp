@@ -35,7 +35,7 @@ struct MirrorModel::Wire {
 };
 
 struct MirrorModel::Host {
-  std::unique_ptr<ModelSource> source;
+  std::shared_ptr<ModelSource> source;
   Copier* copier = nullptr;  // null: it is a member
   Life life = Life::runs;
   uint64_t link_free_ns = 0;
@@ -233,7 +233,7 @@ void MirrorModel::connect(const std::shared_ptr<Wire>& wire) {
       return at(now_ns_ + (source.life == Life::silent ? kDialGivenUpNs : 0),
                 [this, wire] { lose(wire); });
     }
-    const auto find = [&source](uint64_t) { return source.source.get(); };
+    const auto find = [&source](uint64_t) { return source.source; };
     wire->feed = std::make_unique<feed::Feed>(find, now_ns_);
     source.fed.push_back(wire);
     hosts_[wire->mirror].copier->upstream.on_connected(wire->way, now_ns_);

@@ -76,7 +76,7 @@ void Feeder::stop() {
 void Feeder::admit(uint64_t now_ns) {
   if (!any_arrived_.exchange(false)) return;
   const uint64_t most = std::min(kFeedsMax, open_files().limit / 4);
-  const auto refuse = [most](uint64_t) -> Result<const feed::Source*> {
+  const auto refuse = [most](uint64_t) -> Result<std::shared_ptr<const feed::Source>> {
     return fail(Code::again, formatted("it has {} connections of mirrors, and takes no more: let "
                                        "some copy from other mirrors",
                                        most));
@@ -105,6 +105,8 @@ bool Feeder::serve(Fed& fed, uint64_t now_ns, uint64_t& due_ns) {
     if (!fed.feed.take(*frame, now_ns)) return false;
     fed.socket.pop(*frame);
   }
+  // A mirror that takes no frames must not keep a closed log in memory.
+  if (fed.socket.has_output()) fed.feed.check_source();
   for (int frames = 0; frames < kFramesInARowMax && !fed.socket.has_output(); ++frames) {
     const feed::Bytes frame = fed.feed.next(now_ns);
     if (frame.empty()) break;

@@ -59,16 +59,16 @@ ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
       adapter_(options.verbs),
       feeder_([this](uint64_t log) { return find(log); }) {}
 
-Result<const feed::Source*> ReplicaFeeds::find(uint64_t log) {
-  const auto hosted = logs_.find(log);
+Result<std::shared_ptr<const feed::Source>> ReplicaFeeds::find(uint64_t log) {
+  const HostedLog* const hosted = logs_.find(log);
   if (hosted == nullptr) {
     return fail(
         Code::not_found,
         formatted("it has no log with the id {}, only: {}; correct [[log]]", log, logs_.listed()));
   }
   auto& source = sources_[&hosted->log];
-  if (source == nullptr) source = std::make_unique<ReplicaSource>(hosted->log, health_, adapter_);
-  return source.get();
+  if (source == nullptr) source = std::make_shared<ReplicaSource>(hosted->log, health_, adapter_);
+  return source;
 }
 
 }  // namespace caisson::engine

@@ -18,13 +18,13 @@ class ReplicaFeeds {
   Feeder& feeder() { return feeder_; }
 
  private:
-  Result<const feed::Source*> find(uint64_t log);
+  Result<std::shared_ptr<const feed::Source>> find(uint64_t log);
 
   const LogTable& logs_;
   const HealthKeeper& health_;
   // For the thread of the feeder.
   FeedAdapter adapter_;
-  std::map<const LogImpl*, std::unique_ptr<feed::Source>> sources_;
+  std::map<const LogImpl*, std::shared_ptr<const feed::Source>> sources_;
 
   Feeder feeder_;
 };

@@ -34,6 +34,8 @@ void Feed::begin(uint64_t number, Ask ask) {
   exposure_.reset();
   exposing_ = false;
   exposed_.clear();
+  copies_.reset();
+  cluster_version_.reset();  // the mirror ignores the answers to its earlier Ask
   const auto found = find_(ask_.log);
   if (!found) return refuse(found.error());
   source_ = *found;
@@ -53,9 +55,9 @@ void Feed::begin(uint64_t number, Ask ask) {
 }
 
 void Feed::refuse(const Error& why) {
-  source_ = nullptr;
   copies_.reset();
   exposure_.reset();
+  source_.reset();  // last, because those two refer to it
   verdict_ = why.code;
   message_ = why.message;
   beat_at_ns_ = 0;
@@ -83,14 +85,23 @@ void Feed::try_exposure() {
   }
 }
 
+void Feed::check_source() {
+  if (source_ == nullptr) return;
+  if (const auto serving = source_->serves(); !serving) refuse(serving.error());
+}
+
+std::shared_ptr<const ClusterNews> Feed::unsent_cluster_news() const {
+  const auto news = source_->cluster_news();
+  return news != nullptr && news->version != cluster_version_ ? news : nullptr;
+}
+
 Bytes Feed::next(uint64_t now_ns) {
   more_ = false;
-  if (source_ != nullptr) {
-    if (const auto serving = source_->serves(); !serving) refuse(serving.error());
-  }
+  check_source();
   if (source_ != nullptr) {
     if (verdict_ == Code::not_yet) note(copies_->judge());
     if (exposing_) try_exposure();
+    if (unsent_cluster_news() != nullptr) beat_at_ns_ = 0;
     if (const uint64_t mark = source_->news_mark(); std::exchange(news_mark_, mark) != mark)
       beat_at_ns_ = 0;
   }
@@ -118,6 +129,10 @@ Bytes Feed::state(uint64_t now_ns) {
     state.leads = source_->leads();
     if (source_->exposable()) state.exposable_bytes = source_->state().ring().bytes();
     state.exposure = std::exchange(exposed_, {});
+    if (const auto news = unsent_cluster_news()) {
+      state.cluster = *news;
+      cluster_version_ = news->version;
+    }
   }
   more_ = sends();
   state_frame_ = encode(number_, state);

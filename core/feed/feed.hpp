@@ -11,8 +11,9 @@ namespace caisson::feed {
 
 class Feed {
  public:
-  // The log with this id. It outlives the feed. An error is passed on to the mirror.
-  using Find = std::function<Result<const Source*>(uint64_t log)>;
+  // The log with this id. The feed holds it as long as it serves. An error is passed on to the
+  // mirror.
+  using Find = std::function<Result<std::shared_ptr<const Source>>(uint64_t log)>;
   // A frame of entries has about this size, unless fewer are committed.
   static constexpr size_t kWantedBytes = size_t{64} << 10;
 
@@ -22,6 +23,8 @@ class Feed {
   Result<void> take(const Frame& frame, uint64_t now_ns);
   // The next frame for the mirror, valid until the next call; empty: there is none now.
   Bytes next(uint64_t now_ns);
+  // Drops a source that no longer serves. next() does so, too.
+  void check_source();
   bool more() const { return more_; }  // another frame would be worth sending at once
   bool sends() const { return ask_.want == Want::send && verdict_ == Code::ok; }
   uint64_t due_ns() const { return beat_at_ns_; }  // of the next State
@@ -35,6 +38,7 @@ class Feed {
   void refuse(const Error& why);
   void note(Code verdict);
   void try_exposure();
+  std::shared_ptr<const ClusterNews> unsent_cluster_news() const;
   uint64_t beat_ns() const;
   Bytes state(uint64_t now_ns);
   Bytes entries();
@@ -42,7 +46,7 @@ class Feed {
   const Find find_;
   uint64_t number_ = 0;  // of ask_
   Ask ask_;
-  const Source* source_ = nullptr;  // null: the mirror is refused, or has not asked yet
+  std::shared_ptr<const Source> source_;  // null: the mirror is refused, or has not asked yet
   std::optional<Copies> copies_;
   Code verdict_ = Code::not_yet;
   std::string message_;
@@ -50,6 +54,7 @@ class Feed {
   bool exposing_ = false;  // exposure_ is not connected yet
   std::string exposed_;    // for the next State
   uint64_t news_mark_ = 0;
+  std::optional<uint64_t> cluster_version_;  // the last one sent since ask_
   uint64_t beat_at_ns_ = UINT64_MAX;
   uint64_t heard_ns_;
   bool more_ = false;

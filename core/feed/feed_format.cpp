@@ -55,6 +55,26 @@ log::Cursor cursor_of(const pb::Cursor& in) {
   return {Position{in.position()}, Offset{in.end()}, Term{in.term()}, in.chain()};
 }
 
+void put(const ClusterNews& news, pb::ClusterNews& out) {
+  out.set_version(news.version);
+  for (const engine::Ban& ban : news.bans) {
+    pb::Ban& row = *out.add_bans();
+    row.set_who(ban.who);
+    row.set_spared_key(ban.spared_key);
+  }
+  for (const std::string& address : news.addresses) out.add_addresses(address);
+}
+
+std::optional<ClusterNews> cluster_news_of(const pb::State& in) {
+  if (!in.has_cluster()) return std::nullopt;
+  ClusterNews news;
+  news.version = in.cluster().version();
+  for (const pb::Ban& row : in.cluster().bans()) news.bans.push_back({row.who(), row.spared_key()});
+  for (const std::string& address : in.cluster().addresses())
+    news.addresses.push_back(plain_text(address, kAddressBytesMax));
+  return news;
+}
+
 }  // namespace
 
 Result<Frame> frame_at(Bytes bytes) {
@@ -101,6 +121,7 @@ std::string encode(uint64_t number, const State& state) {
   out.set_exposable_bytes(state.exposable_bytes);
   out.set_exposure(state.exposure);
   out.mutable_path()->Assign(state.news.path.begin(), state.news.path.end());
+  if (state.cluster) put(*state.cluster, *out.mutable_cluster());
   return framed(Kind::state, number, out);
 }
 
@@ -137,6 +158,7 @@ Result<State> decode_state(Bytes body) {
     return refuse("State");
   const auto verdict = control::code_from_wire(in.verdict());
   if (!verdict || static_cast<uint32_t>(in.path_size()) > kDepthMax) return refuse("State");
+  if (in.cluster().addresses_size() > int{kReplicaIdMax}) return refuse("State");
   News news{in.depth(), ReplicaId{static_cast<uint8_t>(in.leader())}, Position{in.log_committed()},
             Offset{in.log_end()}, std::nullopt};
   if (in.knows_readers()) news.readers.emplace(in.readers().begin(), in.readers().end());
@@ -148,7 +170,8 @@ Result<State> decode_state(Bytes body) {
                std::move(news),
                in.leads(),
                in.exposable_bytes(),
-               in.exposure()};
+               in.exposure(),
+               cluster_news_of(in)};
 }
 
 Result<Report> decode_report(Bytes body) {

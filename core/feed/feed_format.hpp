@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "caisson/mirror_status.hpp"
+#include "core/config/bans.hpp"
 #include "core/log/ring.hpp"
 
 namespace caisson::feed {
@@ -73,6 +74,14 @@ struct News {
   bool operator==(const News&) const = default;
 };
 
+// The part of the catalogue that mirrors need (R52). The highest version counts.
+struct ClusterNews {
+  uint64_t version = 0;
+  engine::Bans bans;
+  std::vector<std::string> addresses;  // "host:port" of all nodes
+  bool operator==(const ClusterNews&) const = default;
+};
+
 struct State {
   // About Ask::after. ok · not_yet: the source is behind it · trimmed: the source lacks the next
   // entry · set_back: the source has another history · any other: it serves nothing, see `message`.
@@ -82,8 +91,9 @@ struct State {
   log::Cursor newest;   // its last committed entry
   News news;
   bool leads = false;
-  uint64_t exposable_bytes = 0;  // its ring, if it has an RDMA adapter
-  std::string exposure;          // once after `expose`: the source's half, and its keys
+  uint64_t exposable_bytes = 0;          // its ring, if it has an RDMA adapter
+  std::string exposure;                  // once after `expose`: the source's half, and its keys
+  std::optional<ClusterNews> cluster{};  // once after each Ask, and once for each new version
   bool operator==(const State&) const = default;
 };
 

@@ -31,6 +31,8 @@ class Source {
   virtual News news() const = 0;
   // Changes whenever the news are worth a State ahead of the heartbeat. Cheap.
   virtual uint64_t news_mark() const = 0;
+  // Null: there are none. Called before each frame, so it has to be cheap.
+  virtual std::shared_ptr<const ClusterNews> cluster_news() const { return nullptr; }
   virtual bool leads() const = 0;
   virtual Roster& roster() const = 0;
   virtual bool exposable() const = 0;

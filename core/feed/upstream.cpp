@@ -61,6 +61,7 @@ bool Upstream::on_frame(size_t source, const Frame& frame, uint64_t now_ns) {
   if (frame.prefix.kind == Kind::entries) return take_entries(source, frame, now_ns);
   if (frame.prefix.kind != Kind::state) return true;
   if (const auto state = decode_state(frame.body)) {
+    if (state->cluster) options_.on_cluster_news(*state->cluster, state->news.path.empty());
     on_state(source, *state, now_ns);
   } else {
     leave(source, state.error().message, now_ns);
@@ -98,6 +99,17 @@ uint64_t Upstream::poll(uint64_t now_ns) {
 }
 
 // ---- The search ----
+
+void Upstream::set_sources(const std::vector<std::string>& sources) {
+  const auto kept =
+      static_cast<size_t>(std::ranges::mismatch(sources, options_.sources).in1 - sources.begin());
+  for (; ways_.size() > kept; ways_.pop_back()) release(ways_.size() - 1);
+  ways_.resize(sources.size());
+  options_.sources = sources;
+  // No entry is skipped before all sources were asked anew.
+  base_from_.reset();
+  for (Way& way : ways_) way.tried = false;
+}
 
 // A source that has lost its own finds another one within the time that is waited here.
 bool Upstream::needs_another(uint64_t now_ns) const {

@@ -41,6 +41,9 @@ struct UpstreamOptions {
   bool keeps_past = false;  // the mirror has an archive, which must have no gap
   std::function<void(bool warning, const std::string& text)> say = [](bool, const std::string&) {};
   std::function<void(Position base)> before_rebase = [](Position) {};
+  // Called before the rest of that State counts. It must not call Upstream back.
+  std::function<void(const ClusterNews&, bool from_node)> on_cluster_news = [](const ClusterNews&,
+                                                                               bool) {};
 };
 
 class Upstream {
@@ -56,6 +59,8 @@ class Upstream {
   [[nodiscard]] bool on_frame(size_t source, const Frame& frame, uint64_t now_ns);
   // Returns the time of the next call, unless something arrives before.
   uint64_t poll(uint64_t now_ns);
+  // Hangs up on all sources from the first place on at which the lists differ.
+  void set_sources(const std::vector<std::string>& sources);
 
   // For the mirrors that copy from this one.
   News news() const;
@@ -107,7 +112,7 @@ class Upstream {
   uint64_t report(uint64_t now_ns);
   monitoring::MirrorLag own_lag() const;
 
-  const UpstreamOptions options_;
+  UpstreamOptions options_;
   const uint64_t name_hash_;
   Store& store_;
   const Roster& followers_;

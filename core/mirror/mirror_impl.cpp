@@ -27,6 +27,7 @@ MirrorImpl::MirrorImpl(MirrorOptions options)
         const NodeAddress address = parse_address(source).value_or(NodeAddress{});
         links_->dial_source(address.host, address.port, std::move(done));
       }),
+      cluster_(options_.sources, [this](const Bans& bans) { links_->set_bans(bans); }),
       server_(std::make_shared<Server>(Server::Host{crew_})),
       feeder_([this](uint64_t log) { return source(log); }, this) {}
 
@@ -50,7 +51,7 @@ Result<void> MirrorImpl::start() {
   };
   for (const LogOptions& log : node.logs) {
     auto opened = MirroredLog::open(
-        log, {options_, adapter_, dials_, [this] { feeder_.wake(); }, say, crew_});
+        log, {options_, adapter_, dials_, cluster_, [this] { feeder_.wake(); }, say, crew_});
     if (!opened) return tl::unexpected(opened.error());
     logs_.push_back(std::move(*opened));
   }
@@ -122,9 +123,9 @@ void MirrorImpl::await(std::vector<pollfd>& polled) {
   for (const auto& log : logs_) log->await(polled);
 }
 
-Result<const feed::Source*> MirrorImpl::source(uint64_t log) const {
+Result<std::shared_ptr<const feed::Source>> MirrorImpl::source(uint64_t log) const {
   for (const auto& each : logs_) {
-    if (each->options().id == log) return each.get();
+    if (each->options().id == log) return each;
   }
   return fail(Code::not_found,
               formatted("it copies no log with the id {}: add that [[log]] to its file", log));

@@ -22,7 +22,7 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
 
   bool inherited() const { return process_.inherited(); }
   Result<MirroredLog*> log(std::string_view name) const;
-  const std::vector<std::unique_ptr<MirroredLog>>& logs() const { return logs_; }
+  const std::vector<std::shared_ptr<MirroredLog>>& logs() const { return logs_; }
   Code wait_ready(uint64_t timeout_ns) const;
   monitoring::MirrorStatus status() const;
   // Says for how long its thread has hung; empty: it is live.
@@ -33,7 +33,7 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
  private:
   Result<void> start();
   Result<void> start_links(const EngineOptions& node);
-  Result<const feed::Source*> source(uint64_t log) const;
+  Result<std::shared_ptr<const feed::Source>> source(uint64_t log) const;
 
   uint64_t turn(std::span<const pollfd> polled, uint64_t now_ns) override;
   void await(std::vector<pollfd>& polled) override;
@@ -50,7 +50,8 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   FeedAdapter adapter_;
   Crew crew_;
   DialQueue dials_;
-  std::vector<std::unique_ptr<MirroredLog>> logs_;
+  KnownCluster cluster_;
+  std::vector<std::shared_ptr<MirroredLog>> logs_;
   const std::shared_ptr<Server> server_;
   Feeder feeder_;
   std::unique_ptr<CertificateKeeper> certificates_;

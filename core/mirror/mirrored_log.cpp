@@ -23,7 +23,7 @@ Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
 MirroredLog::MirroredLog(LogOptions log, const Surroundings& with, std::unique_ptr<MemoryRing> ring,
                          std::unique_ptr<Archivist> archivist)
     : options_(std::move(log)),
-      sources_(with.mirror.sources.size()),
+      cluster_(with.cluster),
       adapter_(with.adapter),
       wake_([this, wake = with.wake] {
         woken_ = true;
@@ -50,7 +50,9 @@ feed::UpstreamOptions MirroredLog::upstream_options(const Surroundings& with) {
               [say = with.say, this](bool warning, const std::string& text) {
                 say(warning, formatted("log {}: {}", name(), text));
               },
-          .before_rebase = [this](Position base) { drop_through(base); }};
+          .before_rebase = [this](Position base) { drop_through(base); },
+          .on_cluster_news = [this](const feed::ClusterNews& news,
+                                    bool from_node) { cluster_.take(news, from_node); }};
 }
 
 Result<void> MirroredLog::start() {
@@ -68,7 +70,7 @@ void MirroredLog::close() {
   waiting_room_.wake_all();
   const std::lock_guard lock(mutex_);
   if (reader_ != nullptr) reader_->end();
-  for (size_t source = 0; source < sources_; ++source) wires_.hang_up(source);
+  for (size_t source = 0; source < wires_.addresses().size(); ++source) wires_.hang_up(source);
 }
 
 // ---- Copying ----
@@ -93,6 +95,10 @@ MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now
   store_.set_hold(archivist_ != nullptr ? archivist_->hold()
                                         : holds_.lowest(now_ns, state().trimmed()).anywhere);
   wires_.turn(upstream_, polled, now_ns);
+  if (cluster_.sources() != wires_.addresses()) {
+    upstream_.set_sources(cluster_.sources());
+    wires_.set_addresses(cluster_.sources());
+  }
   due_ns_ = upstream_.poll(now_ns);
   if (archivist_ != nullptr) drop_through(archivist_->expired());
   if (const auto& why = upstream_.stopped()) {

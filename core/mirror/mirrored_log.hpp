@@ -8,6 +8,7 @@
 #include "core/engine/archivist.hpp"
 #include "core/engine/fabrics/one_sided_feed.hpp"
 #include "core/engine/readable_log.hpp"
+#include "core/mirror/known_cluster.hpp"
 #include "core/mirror/memory_ring.hpp"
 #include "core/mirror/source_wires.hpp"
 #include "core/threads/waiting.hpp"
@@ -20,6 +21,7 @@ class MirroredLog final : public feed::Source, public ReadableLog {
     const MirrorOptions& mirror;
     FeedAdapter& adapter;
     DialQueue& dials;
+    KnownCluster& cluster;
     std::function<void()> wake;  // the Feeder
     std::function<void(bool warning, const std::string& text)> say;
     Crew& crew;
@@ -34,12 +36,13 @@ class MirroredLog final : public feed::Source, public ReadableLog {
 
   // ---- The thread of the Feeder ----
   void await(std::vector<pollfd>& polled) const;
-  size_t descriptors() const { return sources_ + 1; }  // that await() adds
+  size_t descriptors() const { return wires_.addresses().size() + 1; }  // that await() adds
   struct Turn {
     uint64_t due_ns;
     bool news;  // for readers
   };
   Turn turn(std::span<const pollfd> polled, uint64_t now_ns);
+  std::shared_ptr<const feed::ClusterNews> cluster_news() const override { return cluster_.news(); }
 
   // ---- [any thread] ----
   const LogOptions& options() const override { return options_; }
@@ -75,7 +78,7 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   void drop_through(Position p);
 
   const LogOptions options_;
-  const size_t sources_;
+  KnownCluster& cluster_;
   FeedAdapter& adapter_;
   std::atomic<bool> woken_{false};
   const std::function<void()> wake_;

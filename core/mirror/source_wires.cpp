@@ -28,6 +28,11 @@ void SourceWires::send(size_t source, const std::string& frame) {
 
 void SourceWires::hang_up(size_t source) { wires_[source] = {}; }
 
+void SourceWires::set_addresses(const std::vector<std::string>& addresses) {
+  addresses_ = addresses;
+  wires_.resize(addresses.size());
+}
+
 void SourceWires::await(std::vector<pollfd>& polled) const {
   for (const Wire& wire : wires_)
     polled.push_back(wire.socket != nullptr ? wire.socket->awaited(!wire.held) : pollfd{-1, 0, 0});
@@ -38,8 +43,8 @@ void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
   auto outcomes = std::exchange(dialled_, {});
   lock.unlock();
   for (Outcome& outcome : outcomes) {
-    Wire& wire = wires_[outcome.source];
     if (outcome.dial.expired()) continue;
+    Wire& wire = wires_[outcome.source];
     wire.dial.reset();
     if (outcome.socket) {
       wire.socket = std::make_shared<FeedSocket>(std::move(*outcome.socket));

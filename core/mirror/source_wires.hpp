@@ -19,6 +19,10 @@ class SourceWires final : public feed::Wires {
   void send(size_t source, const std::string& frame) override;
   void hang_up(size_t source) override;
 
+  const std::vector<std::string>& addresses() const { return addresses_; }
+  // Follows Upstream::set_sources(). The next turn() needs a new await().
+  void set_addresses(const std::vector<std::string>& addresses);
+
   // Adds one descriptor for each source.
   void await(std::vector<pollfd>& polled) const;
   // Tells `upstream` all that has happened. `polled` is what await() has added, or empty.
@@ -38,7 +42,7 @@ class SourceWires final : public feed::Wires {
   void take_dialled(feed::Upstream& upstream, uint64_t now_ns);
   void serve(size_t source, short ready, feed::Upstream& upstream, uint64_t now_ns);
 
-  const std::vector<std::string> addresses_;
+  std::vector<std::string> addresses_;
   DialQueue& dials_;
   const std::function<void()> wake_;
   std::vector<Wire> wires_;
