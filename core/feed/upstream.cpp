@@ -77,6 +77,8 @@ uint64_t Upstream::poll(uint64_t now_ns) {
   uint64_t due_ns = now_ns + options_.suspect_after_ns / (kBeatsInASilence - 1);
   for (size_t source = 0; source < ways_.size(); ++source) {
     Way& way = ways_[source];
+    // The problem of a source that is not asked again would grow stale.
+    if (!wants(source, now_ns)) way.problem.clear();
     if (way.phase != Way::Phase::asked && way.phase != Way::Phase::followed) continue;
     const bool followed = way.phase == Way::Phase::followed;
     if (paused || (followed && held_ns_ != 0 && reading_ != Reading::yes)) way.heard_ns = now_ns;

@@ -35,6 +35,19 @@ TEST(Sources_R57, AMirrorLeavesTheLeaderForAFollower) {
   EXPECT_EQ(all.source_of(0), "host-1");
 }
 
+TEST(Sources_R57, ASourceThatIsNoLongerAskedShowsNoOldProblem) {
+  Simulated all({.members = 2});
+  all->member(0).tell(true, true);
+  all->set_life(all->host_of_member(1), Life::refuses);
+  all->run_for(2000 * kMs);
+  EXPECT_NE(all->status(0).sources.at(1).problem, "");
+  all->member(0).tell(false, true);
+  all->run_for(500 * kMs);
+  all->set_life(all->host_of_member(1), Life::runs);
+  all->run_for(10'000 * kMs);
+  EXPECT_EQ(all->status(0).sources.at(1).problem, "");
+}
+
 TEST(Sources_R57, SilenceIsNotTakenForBeingUpToDate) {
   Simulated all({.members = 2, .mirrors = 3});
   all.load_for(1000);
