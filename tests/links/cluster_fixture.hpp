@@ -114,6 +114,12 @@ class NodeRecorder : public engine::LinksHandler {
     changed.notify_all();
     return client;
   }
+  void on_socket(ReplicaId, engine::SocketEnds,
+                 std::unique_ptr<transport::OpenSocket> socket) override {
+    const std::lock_guard lock(mutex);
+    sockets.push_back(std::move(socket));
+    changed.notify_all();
+  }
   void on_problem(const Error& problem) override {
     const std::lock_guard lock(mutex);
     problems.push_back(problem);
@@ -177,6 +183,7 @@ class NodeRecorder : public engine::LinksHandler {
   std::vector<std::pair<ReplicaId, std::string>> frames;
   std::vector<std::pair<ReplicaId, bool>> links;
   std::vector<std::pair<std::string, std::shared_ptr<ClientRecorder>>> clients;
+  std::vector<std::unique_ptr<transport::OpenSocket>> sockets;
   std::vector<Error> problems;
   bool take_clients = true;
 };
@@ -249,6 +256,11 @@ class LinksTest : public ::testing::Test {
     options.tls = tls(engine::Identity::of_client(cluster_, name));
     options.timeout = kPatience;
     return options;
+  }
+
+  uint16_t vacant_port() {
+    NodeRecorder ignored;
+    return start(node_options(one_), ignored)->port();
   }
 
   static void connect_both(engine::Links& a, ReplicaId a_id, engine::Links& b, ReplicaId b_id) {
