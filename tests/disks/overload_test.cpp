@@ -49,8 +49,6 @@ TEST(Overload_R73, NodeThatGetsNoCoreKeepsItsConnectionsForAWhile) {
   g_kernel.flush_us = 1;
   ServedCluster cluster(on_disks(1));
   const int leader = cluster.leader(), late = leader % 3 + 1;
-  // Until their first echo, heartbeats are large, and would soon fill the connection.
-  std::this_thread::sleep_for(test::patient(2s));
   const uint64_t before = g_kernel.connects;
   const auto began = std::chrono::steady_clock::now();
   const HeldPoller held(cluster.engine(late));

@@ -38,13 +38,16 @@ void TcpCarrier::lose(Way& way) {
   if (self_ < way.to.node) dial_(way.to);
 }
 
+// The probes of a closed window back off, too. An answer resets only their count, and a kernel does
+// not answer each one.
 bool TcpCarrier::reaches_machine(ReplicaId node) const {
   return std::ranges::any_of(ways_, [&](const Way& way) {
     tcp_info info{};
     socklen_t bytes = sizeof info;
     return way.to.node == node && way.socket != nullptr &&
            ::getsockopt(way.socket->socket().fd(), IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0 &&
-           info.tcpi_backoff == 0 && info.tcpi_retransmits == 0 && info.tcpi_probes == 0;
+           info.tcpi_retransmits == 0 &&
+           (info.tcpi_probes == 0 || info.tcpi_probes < info.tcpi_backoff);
   });
 }
 
