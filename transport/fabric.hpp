@@ -8,6 +8,7 @@
 // promises.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -87,6 +88,16 @@ struct Completion {
   Offset persisted_through;  // … and persisted there (P9: a prefix, never a range with holes)
 };
 
+// The other nodes that a fabric has to reach.
+struct Reach {
+  ReplicaSet peers;
+  ReplicaSet far{};                                             // those at other sites
+  std::array<uint64_t, kReplicaIdMax + 1> far_round_trip_ns{};  // 0 for a near peer
+
+  Reach near_part() const { return {peers - far}; }
+  Reach far_part() const { return {far, far, far_round_trip_ns}; }
+};
+
 // The interface of fabric objects (endpoints, heartbeats) that must exchange connection data with
 // their counterpart on a peer before they can connect. The engine carries the data without
 // interpreting them. A fabric that needs no such data does not override these functions.
@@ -103,6 +114,10 @@ class Introducible {
   [[nodiscard]] virtual Code meet(ReplicaId /*peer*/, std::span<const std::byte> /*introduction*/) {
     return Code::invalid;
   }
+
+  // Prepares for the peers that are new, and ends the connections and grants of those that are
+  // gone. All others notice nothing. After an error, another call tries the missing peers again.
+  virtual Result<void> set_peers(const Reach& /*reach*/) { return {}; }
 };
 
 class Endpoint : public Introducible {

@@ -5,6 +5,28 @@
 
 namespace caisson::transport {
 
+namespace {
+
+Result<void> set_peers_of_parts(Introducible& near, Introducible& far, const Reach& reach) {
+  const Result<void> of_near = near.set_peers(reach.near_part());
+  const Result<void> of_far = far.set_peers(reach.far_part());
+  return of_near ? of_far : of_near;
+}
+
+}  // namespace
+
+// A peer that is gone stays with its part, which still has to detach it.
+Result<void> MixedEndpoint::set_peers(const Reach& reach) {
+  far_peers_ = (far_peers_ - reach.peers) | reach.far;
+  return set_peers_of_parts(*near_, *far_, reach);
+}
+
+Result<void> MixedHeartbeats::set_peers(const Reach& reach) {
+  Result<void> set = set_peers_of_parts(near_, far_, reach);
+  far_peers_.store((far_peers_.load() - reach.peers) | reach.far);
+  return set;
+}
+
 // Each part is revoked also if the other one fails.
 Code MixedEndpoint::revoke_all() {
   const Code far = far_->revoke_all();

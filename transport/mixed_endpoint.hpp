@@ -4,6 +4,7 @@
 // far part sends from that ring.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "transport/fabric.hpp"
@@ -21,6 +22,8 @@ class MixedEndpoint final : public Endpoint {
   Code meet(ReplicaId peer, std::span<const std::byte> introduction) override {
     return of(peer).meet(peer, introduction);
   }
+
+  Result<void> set_peers(const Reach& reach) override;
 
   Code revoke_all() override;
   Result<Grant> grant(ReplicaId writer, Term term) override;
@@ -60,7 +63,7 @@ class MixedEndpoint final : public Endpoint {
 
   const std::unique_ptr<Endpoint> near_;
   const std::unique_ptr<Endpoint> far_;
-  const ReplicaSet far_peers_;
+  ReplicaSet far_peers_;
   const Endpoint* granting_ = nullptr;  // the part that has given a grant since the last revocation
 };
 
@@ -76,6 +79,7 @@ class MixedHeartbeats final : public Heartbeats {
   Code meet(ReplicaId peer, std::span<const std::byte> introduction) override {
     return of(peer).meet(peer, introduction);
   }
+  Result<void> set_peers(const Reach& reach) override;
   void beat() override {
     near_.beat();
     far_.beat();
@@ -86,11 +90,11 @@ class MixedHeartbeats final : public Heartbeats {
   }
 
  private:
-  Heartbeats& of(ReplicaId peer) const { return far_peers_.has(peer) ? far_ : near_; }
+  Heartbeats& of(ReplicaId peer) const { return far_peers_.load().has(peer) ? far_ : near_; }
 
   Heartbeats& near_;
   Heartbeats& far_;
-  const ReplicaSet far_peers_;
+  std::atomic<ReplicaSet> far_peers_;
 };
 
 }  // namespace caisson::transport

@@ -43,6 +43,9 @@ class PointsEndpoint final : public Endpoint {
   Code meet(ReplicaId peer, std::span<const std::byte> said) override {
     return under_->meet(peer, said);
   }
+  Result<void> set_peers(const transport::Reach& reach) override {
+    return under_->set_peers(reach);
+  }
 
   std::string_view persists_by() const override { return under_->persists_by(); }
   std::vector<std::pair<std::string_view, uint64_t>> counters() const override {
@@ -164,6 +167,9 @@ class PointsHeartbeats final : public Heartbeats {
   }
   Code meet(ReplicaId peer, std::span<const std::byte> said) override {
     return under_->meet(peer, said);
+  }
+  Result<void> set_peers(const transport::Reach& reach) override {
+    return under_->set_peers(reach);
   }
   void beat() override {
     (void)pass(at("node.beat"));

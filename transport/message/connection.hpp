@@ -25,9 +25,13 @@ class Connection {
       : dispatcher_(dispatcher),
         self_(options.self),
         peer_(peer),
-        far_(options.far_round_trip_ns[peer.value] != 0),
-        round_trip_ns_(far_ ? options.far_round_trip_ns[peer.value] : options.round_trip_ns),
-        ordered_(dispatcher.carrier().ordered()) {}
+        ordered_(dispatcher.carrier().ordered()) {
+    set_round_trip(options);
+  }
+  void set_round_trip(const MessageOptions& options) {
+    far_ = options.far_round_trip_ns[peer_.value] != 0;
+    round_trip_ns_ = far_ ? options.far_round_trip_ns[peer_.value] : options.round_trip_ns;
+  }
 
   // Comes before all other calls. io: the platform has no random bytes.
   Result<void> open(uint32_t channel, uint64_t ring_bytes);
@@ -37,6 +41,11 @@ class Connection {
   // answers.
   std::vector<std::byte> introduction(uint64_t now_ns);
   [[nodiscard]] Code meet(Bytes introduction);
+  // The peer counts as not met.
+  void forget() {
+    theirs_ = {};
+    confirmed_ = owes_answer_ = false;
+  }
 
   ReplicaId peer() const { return peer_; }
   bool far() const { return far_; }
@@ -59,8 +68,8 @@ class Connection {
   Dispatcher& dispatcher_;
   const ReplicaId self_;
   const ReplicaId peer_;
-  const bool far_;
-  const uint64_t round_trip_ns_;
+  bool far_ = false;
+  uint64_t round_trip_ns_ = 0;
   const bool ordered_;
   Introduction ours_;
   Introduction theirs_;

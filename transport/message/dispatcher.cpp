@@ -14,9 +14,13 @@ constexpr size_t kOrderedBytesMax = size_t{1} << 20;
 }  // namespace
 
 uint32_t Dispatcher::add(Channel& channel) {
-  channels_.push_back(&channel);
-  awaiting_room_.reserve(channels_.capacity());
-  return static_cast<uint32_t>(channels_.size() - 1);
+  if (const auto free = std::ranges::find(slots_, nullptr, &Slot::channel); free != slots_.end()) {
+    *free = {&channel, free->number + kSlotsMax};
+    return free->number;
+  }
+  slots_.push_back({&channel, static_cast<uint32_t>(slots_.size())});
+  awaiting_room_.reserve(slots_.capacity());
+  return slots_.back().number;
 }
 
 void Dispatcher::await_room(uint32_t number) {
@@ -28,8 +32,8 @@ void Dispatcher::wake_channels() {
     if (channel != nullptr) channel->wake();
   };
   if (const uint64_t now = carrier_.changes(); std::exchange(changes_, now) != now)
-    std::ranges::for_each(channels_, wake);
-  for (const uint32_t number : awaiting_room_) wake(channels_[number]);
+    std::ranges::for_each(slots_, wake, &Slot::channel);
+  for (const uint32_t number : awaiting_room_) wake(find(number));
   awaiting_room_.clear();
 }
 
@@ -47,8 +51,8 @@ uint32_t Dispatcher::serve() {
     for (const Bytes bytes : std::span(burst_).first(count)) {
       received_bytes += bytes.size();
       const auto frame = decode_frame(bytes);
-      if (!frame || frame->header.channel >= channels_.size()) continue;
-      Channel* const channel = channels_[frame->header.channel];
+      if (!frame) continue;
+      Channel* const channel = find(frame->header.channel);
       if (channel == nullptr || !channel->take(*frame)) continue;
       ++work;
       if (busy_count == 0 || busy[busy_count - 1] != channel) busy[busy_count++] = channel;

@@ -28,9 +28,11 @@ class Dispatcher {
  public:
   Dispatcher(Carrier& carrier, Platform& platform) : carrier_(carrier), platform_(platform) {}
 
-  // Returns the number of the channel. No number is used twice.
+  // Returns the number of the channel. A number returns only after 65,536 further channels.
   uint32_t add(Channel& channel);
-  void remove(uint32_t number) { channels_[number] = nullptr; }
+  void remove(uint32_t number) {
+    if (find(number) != nullptr) slots_[number % kSlotsMax].channel = nullptr;
+  }
 
   // Serves the frames that have arrived. Returns how many of them were work.
   uint32_t serve();
@@ -56,11 +58,22 @@ class Dispatcher {
   uint64_t look_at_clock() { return now_ns_ = std::max(now_ns_, platform_.now_ns()); }
 
  private:
+  static constexpr uint32_t kSlotsMax = 1 << 16;
+  struct Slot {
+    Channel* channel;  // null: free
+    uint32_t number;   // its index, plus kSlotsMax for each earlier channel here
+  };
+
+  Channel* find(uint32_t number) const {
+    const uint32_t index = number % kSlotsMax;
+    return index < slots_.size() && slots_[index].number == number ? slots_[index].channel
+                                                                   : nullptr;
+  }
   void wake_channels();
 
   Carrier& carrier_;
   Platform& platform_;
-  std::vector<Channel*> channels_;
+  std::vector<Slot> slots_;
   std::vector<uint32_t> awaiting_room_;
   uint64_t changes_ = 0;  // of the carrier
   bool gathers_ = false;

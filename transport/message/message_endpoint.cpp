@@ -19,14 +19,27 @@ MessageEndpoint::~MessageEndpoint() { close(); }
 Result<void> MessageEndpoint::open() {
   Result<void> opened;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
+    if (peer_of(id) != nullptr) return peer_of(id)->connection.set_round_trip(options_);
+    auto peer = std::make_unique<Peer>(dispatcher_, options_, id);
+    if (opened) opened = peer->connection.open(channel_, ring_bytes_);
     if (!opened) return;
-    peers_[id.value] = std::make_unique<Peer>(dispatcher_, options_, id);
-    Connection& connection = peers_[id.value]->connection;
-    opened = connection.open(channel_, ring_bytes_);
     // The high half is random, so that the generations of an earlier process are not repeated.
-    generation_ = connection.own_instance() >> 33 << 32;
+    if (generation_ == 0) generation_ = peer->connection.own_instance() >> 33 << 32;
+    peers_[id.value] = std::move(peer);
   });
   return opened;
+}
+
+Result<void> MessageEndpoint::set_peers(const Reach& reach) {
+  for_each(options_.peers - reach.peers, [&](ReplicaId id) {
+    Peer* const peer = peer_of(id);
+    if (peer == nullptr) return;
+    peer->connection.forget();
+    fence(*peer, counts_.unreachable);
+  });
+  options_.peers = reach.peers;
+  options_.far_round_trip_ns = reach.far_round_trip_ns;
+  return open();
 }
 
 std::vector<std::byte> MessageEndpoint::introduction(ReplicaId id, uint64_t now_ns) {

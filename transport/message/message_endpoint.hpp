@@ -34,6 +34,7 @@ class MessageEndpoint : public Endpoint, private Channel {
 
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, Bytes introduction) override;
+  Result<void> set_peers(const Reach& reach) override;
 
   Code revoke_all() override;
   Result<Grant> grant(ReplicaId writer, Term term) override;
@@ -155,7 +156,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   void take_cell(Peer& peer, const TargetCellWords& cell, uint64_t number);
 
   Dispatcher& dispatcher_;
-  const MessageOptions options_;
+  MessageOptions options_;
   const std::unique_ptr<OwnRing> ring_;
   pmem::Region& region_;
   const std::byte* const ring_data_;

@@ -24,10 +24,22 @@ MessageHeartbeats::~MessageHeartbeats() { dispatcher_.remove(channel_); }
 Result<void> MessageHeartbeats::open() {
   Result<void> opened;
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
-    peers_[id.value] = std::make_unique<Peer>(dispatcher_, options_, id);
-    if (opened) opened = peers_[id.value]->connection.open(channel_, 0);
+    if (peer_of(id) != nullptr) return peer_of(id)->connection.set_round_trip(options_);
+    auto peer = std::make_unique<Peer>(dispatcher_, options_, id);
+    if (opened) opened = peer->connection.open(channel_, 0);
+    if (!opened) return options_.peers.remove(id);
+    peers_[id.value] = std::move(peer);
   });
   return opened;
+}
+
+// A Peer is never freed, because other pollers may be reading it.
+Result<void> MessageHeartbeats::set_peers(const Reach& reach) {
+  for_each(options_.peers - reach.peers - just(options_.self),
+           [&](ReplicaId id) { peer_of(id)->connection.forget(); });
+  options_.peers = reach.peers;
+  options_.far_round_trip_ns = reach.far_round_trip_ns;
+  return open();
 }
 
 std::vector<std::byte> MessageHeartbeats::introduction(ReplicaId id, uint64_t now_ns) {

@@ -24,6 +24,7 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
 
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, Bytes introduction) override;
+  Result<void> set_peers(const Reach& reach) override;
   void beat() override;
   Beat read(ReplicaId peer) const override;
   uint64_t due_ns() const { return beat_at_ns_; }
@@ -47,7 +48,7 @@ class MessageHeartbeats final : public Heartbeats, private Channel {
   bool take(const Frame& frame) override;
 
   Dispatcher& dispatcher_;
-  const MessageOptions options_;
+  MessageOptions options_;
   const uint64_t pause_ns_;
   const uint32_t channel_;
   const std::vector<std::byte> padding_;

@@ -57,6 +57,10 @@ void TcpCarrier::hang_up(ReplicaId node) {
   }
 }
 
+void TcpCarrier::keep_only(ReplicaSet nodes) {
+  changes_ += std::erase_if(ways_, [&](const Way& way) { return !nodes.has(way.to.node); });
+}
+
 void TcpCarrier::close() {
   ways_.clear();
   const std::lock_guard lock(mutex_);

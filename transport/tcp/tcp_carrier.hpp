@@ -50,6 +50,8 @@ class TcpCarrier final : public message::Carrier {
   bool reaches_machine(ReplicaId node) const;
   // Ends the connections to a node, so that new ones are made.
   void hang_up(ReplicaId node);
+  // Ends the connections to all other nodes than these, and dials them no more.
+  void keep_only(ReplicaSet nodes);
   // Ends all connections for good.
   void close();
 

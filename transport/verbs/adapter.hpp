@@ -33,6 +33,10 @@ class Adapter {
   void add(uint32_t poller, DeviceUser& user);
   // [any thread]
   void remove(uint32_t poller, const DeviceUser& user);
+  // [any thread] While the result lives, no user of this poller leaves or gets a device.
+  std::unique_lock<std::mutex> hold_users(uint32_t poller) {
+    return std::unique_lock(seats_.at(poller).users_mutex);
+  }
 
   // ---- One thread, never a poller's ----
   // Returns the news since the last call. Calls `wake` for each poller that has work in serve().

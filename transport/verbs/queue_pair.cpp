@@ -222,4 +222,13 @@ bool tried_to_connect_once(const Device& device) {
   return half->reset() != Code::ok || half->begin(0) != Code::ok;
 }
 
+Result<void> grow_queue(const Device& device, ibv_cq& queue, uint32_t entries) {
+  if (std::cmp_less_equal(entries, queue.cqe) ||
+      ::ibv_resize_cq(&queue, static_cast<int>(entries)) == 0)
+    return {};
+  return fail(
+      Code::unsupported,
+      device.name() + " cannot enlarge a completion queue for a new node: restart this node");
+}
+
 }  // namespace caisson::transport::verbs

@@ -110,4 +110,7 @@ inline constexpr uint32_t kPsnMask = (1u << 24) - 1;
 // Tries on a temporary half whether one that was reset cannot be connected again (irdma).
 bool tried_to_connect_once(const Device& device);
 
+// Makes room for so many completions. unsupported: the adapter cannot do that to a queue in use.
+Result<void> grow_queue(const Device& device, ibv_cq& queue, uint32_t entries);
+
 }  // namespace caisson::transport::verbs

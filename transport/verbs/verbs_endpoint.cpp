@@ -30,6 +30,15 @@ VerbsOptions fitted_to_device(VerbsOptions options) {
   return options;
 }
 
+// Room for the completions of all work requests, because all of them may fail.
+uint32_t sent_entries(const VerbsOptions& options) {
+  return static_cast<uint32_t>(options.peers.count() + 1) * (options.queue_depth + kBatchesMax);
+}
+
+uint32_t fetched_entries(const VerbsOptions& options) {
+  return static_cast<uint32_t>(options.peers.count() + 1) * 2 * kReadDepth;
+}
+
 }  // namespace
 
 // A connection of the adapter with itself: two halves that are connected to each other. A read by
@@ -72,24 +81,26 @@ Code VerbsEndpoint::close() {
   return left_open_ ? Code::io : Code::ok;
 }
 
+void VerbsEndpoint::close_peer(Peer& peer) {
+  peer.out.fenced = true;
+  for (QueuePair* const half : {&peer.in, &peer.read, &peer.out.pair}) {
+    if (half->get() != nullptr && half->close() != Code::ok) left_open_ = true;
+    *half = QueuePair{};
+  }
+  peer.spare = QueuePair{};
+  for (Owned<ibv_mr>* const memory : {&peer.own, &peer.slot, &peer.told, &peer.relaxed, &peer.ring})
+    memory->reset();
+  peer.domain.reset();
+  peer.handshake = Handshake(random_word());
+  peer.forget_reads();
+}
+
 // Keeps the writer and its window, and the memory that the adapter writes to.
 void VerbsEndpoint::leave_device() {
   (void)close_grant();  // after a failure, its half is still there, and is closed below
   service_ = {};
   for (const auto& peer : peers_) {
-    if (peer == nullptr) continue;
-    peer->out.fenced = true;
-    for (QueuePair* const half : {&peer->in, &peer->read, &peer->out.pair}) {
-      if (half->get() != nullptr && half->close() != Code::ok) left_open_ = true;
-      *half = QueuePair{};
-    }
-    peer->spare = QueuePair{};
-    for (Owned<ibv_mr>* const memory :
-         {&peer->own, &peer->slot, &peer->told, &peer->relaxed, &peer->ring})
-      memory->reset();
-    peer->domain.reset();
-    peer->handshake = Handshake(random_word());
-    peer->forget_reads();
+    if (peer != nullptr) close_peer(*peer);
   }
   loop_.reset();
   if (served_ && options_.wake_channel) options_.wake_channel->remove(*served_);
@@ -169,14 +180,12 @@ bool VerbsEndpoint::registers() const {
 }
 
 Result<void> VerbsEndpoint::open_queues() {
-  const auto peers = static_cast<uint32_t>(options_.peers.count()) + 1;
   const auto queue = [&](uint32_t entries, ibv_comp_channel* channel = nullptr) {
     return Owned<ibv_cq>(
         ::ibv_create_cq(device_->context(), static_cast<int>(entries), nullptr, channel, 0));
   };
-  // Room for the completions of all work requests, because all of them may fail.
-  sent_ = queue(peers * (options_.queue_depth + kBatchesMax));
-  fetched_ = queue(2 * peers * kReadDepth);
+  sent_ = queue(sent_entries(options_));
+  fetched_ = queue(fetched_entries(options_));
   WakeChannel* const wakes = options_.wake_channel.get();
   served_ = queue(2 * kBatchesMax, wakes != nullptr ? wakes->get() : nullptr);
   if (served_ && wakes != nullptr) wakes->add(*served_, memory_->told.access.asleep);
@@ -282,9 +291,37 @@ void VerbsEndpoint::renew(Peer& peer) {
 
 // ---- Connecting ---------------------------------------------------------------------------------
 
+Result<void> VerbsEndpoint::set_peers(const Reach& reach) {
+  for_each(options_.peers - reach.peers - just(options_.self), [&](ReplicaId id) {
+    if (writer_ == id) (void)close_grant();  // after a failure, close_peer() closes its half
+    close_peer(*peers_[id.value]);
+    options_.peers.remove(id);
+  });
+  Result<void> added;
+  for_each(reach.peers - options_.peers, [&](ReplicaId id) {
+    if (added) added = add_peer(id);
+  });
+  return added;
+}
+
+Result<void> VerbsEndpoint::add_peer(ReplicaId id) {
+  std::unique_ptr<Peer>& peer = peers_[id.value];
+  if (peer == nullptr) peer = std::make_unique<Peer>(id, life_);
+  options_.peers.add(id);
+  if (device_ == nullptr) return {};  // resume_on() opens it
+  auto opened =
+      grow_queue(*device_, *sent_, sent_entries(options_))
+          .and_then([&] { return grow_queue(*device_, *fetched_, fetched_entries(options_)); })
+          .and_then([&] { return open_peer(*peer); });
+  if (opened) return {};
+  close_peer(*peer);
+  options_.peers.remove(id);
+  return opened;
+}
+
 std::vector<std::byte> VerbsEndpoint::introduction(ReplicaId id, uint64_t now) {
   Peer* const peer = peer_of(id);
-  if (peer == nullptr || device_ == nullptr) return {};
+  if (peer == nullptr || peer->domain == nullptr) return {};
   if (peer->out.pair.spent() && !attached_.has(id)) renew(*peer);
   if (!peer->handshake.due(now)) return {};
   Introduction ours;
@@ -301,7 +338,7 @@ std::vector<std::byte> VerbsEndpoint::introduction(ReplicaId id, uint64_t now) {
 
 Code VerbsEndpoint::meet(ReplicaId id, std::span<const std::byte> introduction) {
   Peer* const peer = peer_of(id);
-  if (peer == nullptr) return Code::not_found;
+  if (peer == nullptr || !options_.peers.has(id)) return Code::not_found;
   const auto theirs = decode_introduction(introduction);
   if (!theirs) return theirs.error().code;
   if (theirs->ring_bytes != ring_bytes_) return Code::invalid;
@@ -432,7 +469,7 @@ Result<QueuePair> VerbsEndpoint::half_for_grant(Peer& peer) {
 
 void VerbsEndpoint::prepare_grants() {
   for (const auto& peer : peers_) {
-    if (device_ == nullptr || peer == nullptr || peer->spare.get() != nullptr) continue;
+    if (peer == nullptr || peer->domain == nullptr || peer->spare.get() != nullptr) continue;
     auto half = half_for_grant(*peer);
     if (half && half->prepare(writer_access_) == Code::ok) peer->spare = std::move(*half);
   }

@@ -13,9 +13,9 @@
 // its own, so no other key or connection of ours is of use to it (R41).
 //
 // Thread: the poller's, for everything. Allocation, system calls and waiting happen only in
-// create(), introduction(), meet(), attach(), detach(), revoke_all(), grant(), revoke_claims(), the
-// first claim() after that, read(), standing_of(), prepare_grants(), leave_device() and
-// resume_on(); if the provider enters the kernel to post, also in every post.
+// create(), set_peers(), introduction(), meet(), attach(), detach(), revoke_all(), grant(),
+// revoke_claims(), the first claim() after that, read(), standing_of(), prepare_grants(),
+// leave_device() and resume_on(); if the provider enters the kernel to post, also in every post.
 #pragma once
 
 #include <array>
@@ -98,6 +98,7 @@ class VerbsEndpoint final : public Endpoint, public DeviceUser {
 
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, std::span<const std::byte> introduction) override;
+  Result<void> set_peers(const Reach& reach) override;
 
   Code revoke_all() override;
   Result<Grant> grant(ReplicaId writer, Term term) override;
@@ -159,7 +160,9 @@ class VerbsEndpoint final : public Endpoint, public DeviceUser {
   bool registers() const;
   Result<void> open_queues();
   Result<void> open_loop();
+  Result<void> add_peer(ReplicaId id);
   Result<void> open_peer(Peer& peer);
+  void close_peer(Peer& peer);
   Result<void> open_halves(Peer& peer);
   Result<QueuePair> half_for_grant(Peer& peer);
   void renew(Peer& peer);
@@ -206,7 +209,7 @@ class VerbsEndpoint final : public Endpoint, public DeviceUser {
 
   pmem::MappableRegion& region_;
   const std::string path_;
-  const VerbsOptions options_;      // without its device
+  VerbsOptions options_;            // without its device
   std::shared_ptr<Device> device_;  // null: between leave_device() and resume_on()
   const Persistence persistence_;
   std::byte* const own_ring_;

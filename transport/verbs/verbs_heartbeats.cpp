@@ -26,6 +26,10 @@ constexpr std::byte kProbeMark{'P'};
 // Names the connection and the session of a completion.
 uint64_t work_id(size_t slot, uint32_t session) { return uint64_t{slot} << 32 | session; }
 
+uint32_t beat_entries(ReplicaSet peers) {
+  return 2 * static_cast<uint32_t>(peers.count()) * kReadDepth + 1;
+}
+
 }  // namespace
 
 struct VerbsHeartbeats::Own {
@@ -35,6 +39,7 @@ struct VerbsHeartbeats::Own {
 
 struct VerbsHeartbeats::Peer {
   explicit Peer(size_t at) : slot(at), handshake(random_word()) {}
+  ReplicaId id() const { return ReplicaId{static_cast<uint8_t>(slot % kFirstProbe)}; }
   bool probes() const { return slot >= kFirstProbe; }
 
   const size_t slot;
@@ -56,9 +61,15 @@ struct VerbsHeartbeats::Peer {
 
 VerbsHeartbeats::VerbsHeartbeats(const VerbsHeartbeatOptions& options)
     : options_(options), own_(std::make_unique<Own>()) {
+  make_peers();
+}
+
+// A Peer is never freed, because other pollers may be reading it.
+void VerbsHeartbeats::make_peers() {
   for_each(options_.peers - just(options_.self), [&](ReplicaId id) {
-    for (const size_t slot : {size_t{id.value}, kFirstProbe + id.value})
-      peers_[slot] = std::make_unique<Peer>(slot);
+    for (const size_t slot : {size_t{id.value}, kFirstProbe + id.value}) {
+      if (peers_[slot] == nullptr) peers_[slot] = std::make_unique<Peer>(slot);
+    }
   });
 }
 
@@ -73,31 +84,53 @@ Result<std::unique_ptr<VerbsHeartbeats>> VerbsHeartbeats::open(
 
 Result<void> VerbsHeartbeats::open_all() {
   const Device& device = *options_.device;
-  const auto peers = 2 * options_.peers.count();
-  fetched_.reset(::ibv_create_cq(device.context(), peers * static_cast<int>(kReadDepth) + 1,
+  fetched_.reset(::ibv_create_cq(device.context(), static_cast<int>(beat_entries(options_.peers)),
                                  nullptr, nullptr, 0));
   if (!fetched_) {
     return fail(Code::no_space,
                 device.name() + " gives no completion queue: " + std::strerror(errno));
   }
-  Result<void> opened;
+  return open_missing();
+}
+
+Result<void> VerbsHeartbeats::open_missing() {
   for (const auto& peer : peers_) {
-    if (opened && peer != nullptr) opened = open_peer(*peer);
+    if (peer == nullptr || peer->domain != nullptr || !options_.peers.has(peer->id())) continue;
+    if (auto opened = open_peer(*peer); !opened) {
+      close_peer(*peer);
+      return opened;
+    }
   }
-  return opened;
+  return {};
+}
+
+Result<void> VerbsHeartbeats::set_peers(const Reach& reach) {
+  const std::lock_guard lock(mutex_);
+  options_.peers = reach.peers;
+  make_peers();
+  for (const auto& peer : peers_) {
+    if (peer != nullptr && !reach.peers.has(peer->id())) close_peer(*peer);
+  }
+  if (options_.device == nullptr) return {};  // resume_on() opens the new ones
+  return grow_queue(*options_.device, *fetched_, beat_entries(reach.peers)).and_then([this] {
+    return open_missing();
+  });
+}
+
+void VerbsHeartbeats::close_peer(Peer& peer) {
+  if (peer.half.get() != nullptr) (void)peer.half.close();  // it allows no writes
+  peer.half = QueuePair{};
+  peer.own.reset();
+  peer.told.reset();
+  peer.domain.reset();
+  peer.handshake = Handshake(random_word());
+  peer.under_way = 0;
 }
 
 void VerbsHeartbeats::leave_device() {
   const std::lock_guard lock(mutex_);
   for (const auto& peer : peers_) {
-    if (peer == nullptr) continue;
-    if (peer->half.get() != nullptr) (void)peer->half.close();  // it allows no writes
-    peer->half = QueuePair{};
-    peer->own.reset();
-    peer->told.reset();
-    peer->domain.reset();
-    peer->handshake = Handshake(random_word());
-    peer->under_way = 0;
+    if (peer != nullptr) close_peer(*peer);
   }
   fetched_.reset();
   options_.device.reset();
@@ -153,7 +186,7 @@ std::vector<std::byte> VerbsHeartbeats::introduction(ReplicaId id, uint64_t now)
 
 // With mutex_ held.
 std::vector<std::byte> VerbsHeartbeats::introduce(Peer& peer, uint64_t now) {
-  if (options_.device == nullptr || !peer.handshake.due(now)) return {};
+  if (peer.domain == nullptr || !peer.handshake.due(now)) return {};
   Introduction ours;
   ours.acquaintance = peer.handshake.say(now);
   ours.address = options_.device->address();
@@ -173,7 +206,7 @@ Code VerbsHeartbeats::meet(ReplicaId id, std::span<const std::byte> introduction
   if (!theirs) return theirs.error().code;
   if (theirs->ring_bytes != 0) return Code::invalid;  // sent by an endpoint
   const std::lock_guard lock(mutex_);
-  if (options_.device == nullptr) return Code::ok;  // like a lost introduction
+  if (peer.domain == nullptr) return Code::ok;  // like a lost introduction
   switch (peer.handshake.hear(theirs->acquaintance)) {
     case Handshake::Step::nothing: return Code::ok;
     case Handshake::Step::connect: peer.under_way = 0; return connect(peer);

@@ -42,6 +42,7 @@ class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
   void beat() override;
   std::vector<std::byte> introduction(ReplicaId peer, uint64_t now_ns) override;
   Code meet(ReplicaId peer, std::span<const std::byte> introduction) override;
+  Result<void> set_peers(const Reach& reach) override;
   // Without a device, all peers are silent.
   void leave_device() override;
   Result<void> resume_on(std::shared_ptr<Device> device) override;
@@ -51,7 +52,10 @@ class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
   struct Peer;
   explicit VerbsHeartbeats(const VerbsHeartbeatOptions& options);
   Result<void> open_all();
+  Result<void> open_missing();
   Result<void> open_peer(Peer& peer);
+  static void close_peer(Peer& peer);
+  void make_peers();
   Result<void> open_half(Peer& peer) const;
   void renew(Peer& peer) const;
   [[nodiscard]] Code connect(Peer& peer);
@@ -60,7 +64,7 @@ class VerbsHeartbeats final : public Heartbeats, public DeviceUser {
   void reap() const;
   void look_at(Peer& peer) const;
 
-  VerbsHeartbeatOptions options_;  // only its device changes, with mutex_ held; null: none
+  VerbsHeartbeatOptions options_;  // its device and peers change with mutex_ held
   std::unique_ptr<Own> own_;       // fetched by the peers
   uint64_t counter_ = 0;           // the poller's
   mutable std::mutex mutex_;       // guards each peer, except its atomic members

@@ -210,6 +210,12 @@ ibv_cq* ibv_create_cq(ibv_context* context, int entries, void* /*own*/, ibv_comp
   if (channel != nullptr) ++channel->refcnt;
   return queue;
 }
+int ibv_resize_cq(ibv_cq* queue, int entries) {
+  const std::lock_guard lock(adapter().mutex);
+  if (refuses(queue->context)) return EIO;
+  queue->cqe = entries;
+  return 0;
+}
 int ibv_destroy_cq(ibv_cq* queue) {
   const std::lock_guard lock(adapter().mutex);
   if (queue->channel != nullptr) std::erase(static_cast<Channel*>(queue->channel)->events, queue);
