@@ -109,6 +109,12 @@ Archive::Turn Archive::poll(const log::LogState& log, Dropped dropped, uint64_t 
   return turn;
 }
 
+void Archive::reconfigure(uint64_t bytes, uint64_t age_ns, const Cuts& cuts) {
+  options_.retention = {bytes, age_ns, retention_.by_segments};
+  keeper_.set_cuts(cuts);
+  expiry_ = {};
+}
+
 void Archive::retain(uint64_t bytes, uint64_t age_ns) {
   retention_ = {bytes, age_ns, retention_.by_segments};
   expired_by_ = Position{UINT64_MAX};

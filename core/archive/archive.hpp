@@ -53,6 +53,9 @@ class Archive {
   Turn poll(const log::LogState& log, Dropped dropped, uint64_t now_ns);
   void take(ReplicaId from, const Piece& piece, const log::LogState& log, uint64_t now_ns);
 
+  void set_peers(ReplicaSet peers) { mender_.set_peers(peers); }
+  // Changes these options. Call retain() next.
+  void reconfigure(uint64_t bytes, uint64_t age_ns, const Cuts& cuts);
   // In place of the limits of the options. expiry() follows in the next poll().
   void retain(uint64_t bytes, uint64_t age_ns);
 
@@ -71,7 +74,7 @@ class Archive {
   Turn keep(const log::LogState& log, uint64_t now_ns);
   void move_hold(const log::LogState& log);
 
-  const ArchiveOptions options_;
+  ArchiveOptions options_;
   const Hooks hooks_;
   Catalog catalog_;
   Shelf shelf_;

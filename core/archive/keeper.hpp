@@ -16,6 +16,10 @@ class Keeper {
 
   // Returns the bytes that it has copied. After an error, a later call goes on from the last flush.
   Result<uint64_t> poll(const log::LogState& log, uint64_t now_ns);
+  void set_cuts(const Cuts& cuts) {
+    cuts_ = cuts;
+    if (writer_ != nullptr) writer_->set_cuts(cuts);
+  }
 
   // The entries through here are durable in segments, or have left the ring already.
   Position durable() const { return durable_; }
@@ -31,7 +35,7 @@ class Keeper {
   void abandon();
 
   Shelf& shelf_;
-  const Cuts cuts_;
+  Cuts cuts_;
   const uint64_t flush_after_ns_;
   std::optional<log::Cursor> tail_;   // the last entry that was copied; nothing: not known yet
   std::optional<Position> compared_;  // while the archive is ahead of the ring

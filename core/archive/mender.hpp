@@ -27,6 +27,7 @@ class Mender {
   // Entries through `floor` are not wanted. Returns when it is due again.
   uint64_t poll(Position floor, uint64_t now_ns);
   void take(ReplicaId from, const Piece& piece, uint64_t now_ns);
+  void set_peers(ReplicaSet peers) { options_.peers = peers; }  // from the next segment on
 
   // Why the latest gap stays. Empty: there is none, or it is being filled.
   std::string trouble() const { return failed_rounds_ >= kRoundsOfPatience ? trouble_ : ""; }
@@ -53,7 +54,7 @@ class Mender {
   Result<bool> store(const Piece& piece);
 
   Shelf& shelf_;
-  const MenderOptions options_;
+  MenderOptions options_;
   const Send send_;
   uint64_t nonce_;
   std::optional<Job> job_;

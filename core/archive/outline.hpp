@@ -54,6 +54,7 @@ class Outline {
 
   // Takes the entries after last(). Precondition: `stretch` begins there, or earlier.
   Stop take(const log::Stretch& stretch);
+  void set_cuts(const Cuts& cuts) { cuts_ = cuts; }
 
   const Summary& summary() const { return summary_; }
   const log::Cursor& last() const { return summary_.last; }
@@ -63,7 +64,7 @@ class Outline {
   bool take_mark(const log::TimeMark& mark);  // true: the segment ends after it
 
   Summary summary_;
-  const std::optional<Cuts> cuts_;
+  std::optional<Cuts> cuts_;
   Points points_;
   Offset pointed_;  // by the last point
 };

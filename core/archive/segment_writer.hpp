@@ -24,6 +24,7 @@ class SegmentWriter {
   Result<void> flush();
   // Flushes the entries, and then adds and flushes the index and the last label.
   Result<Segment> finish();
+  void set_cuts(const Cuts& cuts) { outline_.set_cuts(cuts); }
 
   const Outline& outline() const { return outline_; }
   const log::Cursor& last() const { return outline_.last(); }

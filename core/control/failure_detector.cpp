@@ -66,8 +66,22 @@ uint32_t FailureDetector::poll(uint64_t now_ns) {
 }
 
 bool FailureDetector::hint_pending() const {
-  return std::ranges::any_of(peers_,
-                             [](const Peer& one) { return one.link_down && !one.suspected; });
+  bool pending = false;
+  for_each(members_,
+           [&](ReplicaId id) { pending |= peers_[id.value].link_down && !suspected(id); });
+  return pending;
+}
+
+void FailureDetector::set_peers(const FailureDetectorOptions& options,
+                                transport::ReplicaSet peers) {
+  for_each(peers - members_, [&](ReplicaId id) { peers_[id.value] = {.heard_ns = polled_ns_}; });
+  for_each(members_ - peers, [&](ReplicaId id) {
+    peers_[id.value] = {.suspected = true, .evidence = Evidence::silence};
+  });
+  options_ = options;
+  members_ = peers;
+  unreachable_ = unreachable_ & peers;
+  due_ns_ = 0;
 }
 
 void FailureDetector::on_link(ReplicaId peer, bool up) {

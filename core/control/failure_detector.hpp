@@ -38,6 +38,9 @@ class FailureDetector {
   // Without a further heartbeat, a suspicion begins then.
   uint64_t due_ns() const { return due_ns_; }
 
+  // A new peer has its full time for a first heartbeat. One that is gone stays suspected, so that
+  // no replica waits for it.
+  void set_peers(const FailureDetectorOptions& options, transport::ReplicaSet peers);
   void on_link(ReplicaId peer, bool up);
   // The link to a peer is down, and the peer still beats. A short silence of either node would make
   // the other one suspect it.

@@ -34,7 +34,7 @@ class SplitMix {
 };
 
 struct Context {
-  const ReplicaOptions options;
+  ReplicaOptions options;  // only Replica::set_peers() and set_retention() change them
   pmem::Region& region;
   transport::Endpoint& endpoint;
   control::FailureDetector& detector;

@@ -450,6 +450,20 @@ log::RetentionLimits ReplicaImpl::retention() const {
   return limits;
 }
 
+void ReplicaImpl::set_retention(const ReplicaOptions& now) {
+  c_.options.retention = now.retention;
+  c_.options.marks_time = now.marks_time;
+  c_.options.mark_after_bytes = now.mark_after_bytes;
+  c_.options.idle_mark_after_ns = now.idle_mark_after_ns;
+  retentions_ = {};
+}
+
+void ReplicaImpl::set_peers(const ReplicaOptions& now) {
+  c_.options.peers = now.peers;
+  c_.options.far = now.far;
+  c_.options.stretch = now.stretch;
+}
+
 void ReplicaImpl::close(uint64_t now_ns) {
   if (closed_) return;
   step_down(steady(now_ns));
@@ -461,6 +475,17 @@ void ReplicaImpl::close(uint64_t now_ns) {
     (void)(withdrawn_ ? c_.region.await_superblock() : follower_.save_progress());
   }
   closed_ = true;
+}
+
+void ReplicaImpl::leave() {
+  (void)c_.endpoint.revoke_all();  // a failure leaves no grant open that outlasts the endpoint
+  c_.endpoint.publish_promise(Term{}, 0);
+  if (owner(promised()) != c_.options.self) return;
+  // The node's heartbeat goes on, so only a Hello tells the followers that the lead has ended.
+  const log::Superblock& saved = c_.durable.saved();
+  const control::Hello last{saved.promised, saved.incarnation, c_.birth(), saved.region_id};
+  for_each(c_.membership().members() - just(c_.options.self),
+           [&](ReplicaId id) { c_.outbox.send_past(id, last); });
 }
 
 Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, pmem::Region& region,

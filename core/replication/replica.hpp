@@ -273,8 +273,17 @@ class Replica {
   virtual void scrub(uint32_t turns, uint64_t now_ns) = 0;
   virtual const log::LogState& log() const = 0;  // committed entries: see its [any thread] part
 
+  // Takes `peers`, `far` and `stretch` from `now`.
+  virtual void set_peers(const ReplicaOptions& now) = 0;
+  // Takes the retention and the pace of time marks, and forgets the limits that peers have told.
+  virtual void set_retention(const ReplicaOptions& now) = 0;
+  // Each peer counts as reading named requests, until it says otherwise.
+  virtual void assume_names_read() = 0;
+
   // Stops leading, ends unresolved appends as `closed` or `indefinite`, persists the cursor.
   virtual void close(uint64_t now_ns) = 0;
+  // After close(), if the node lives on: no peer counts this region, or follows it, any more.
+  virtual void leave() = 0;
 };
 
 // Turns a new region into replica `self` of a new log. Entry 1 is the first view, with `voters`

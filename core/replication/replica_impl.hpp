@@ -132,7 +132,11 @@ class ReplicaImpl final : public Replica {
     if (!closed_ && !poisoned() && !c_.waits_for_disk()) scrubber_.make_up(steady(now_ns), turns);
   }
   const log::LogState& log() const override { return c_.state; }
+  void set_peers(const ReplicaOptions& now) override;
+  void set_retention(const ReplicaOptions& now) override;
+  void assume_names_read() override { c_.reads_names = {UINT64_MAX}; }
   void close(uint64_t now_ns) override;
+  void leave() override;
 
  private:
   void handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns);

@@ -20,7 +20,6 @@ TimeMarker::TimeMarker(Context& context, RingRoom& room, Writer& writer, const H
       writer_(writer),
       hand_over_(hand_over),
       archived_(c_.options.archives || c_.state.time_marks().latest().mark.archived != 0),
-      enabled_(archived_ || c_.options.marks_time),
       age_ns_(c_.state.time_marks().latest().mark.age_ns),
       marked_ns_(now_ns) {}
 

@@ -13,7 +13,7 @@ class TimeMarker {
   TimeMarker(Context& context, RingRoom& room, Writer& writer, const HandOver& hand_over,
              uint64_t now_ns);
 
-  bool enabled() const { return enabled_; }
+  bool enabled() const { return archived_ || c_.options.marks_time; }
   // The entries of this log leave the rings for archives, or will once every voter has one.
   bool archived() const { return archived_; }
   // The user has dropped the entries through here, by the latest mark, committed or not.
@@ -35,7 +35,6 @@ class TimeMarker {
   Writer& writer_;
   const HandOver& hand_over_;
   const bool archived_;
-  const bool enabled_;
   uint64_t age_ns_;  // of the log at marked_ns_
   uint64_t marked_ns_;
 };
