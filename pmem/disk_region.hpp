@@ -13,7 +13,7 @@
 #include "pmem/block_memory.hpp"
 #include "pmem/disk.hpp"
 #include "pmem/region.hpp"
-#include "pmem/ring_mapping.hpp"
+#include "pmem/ring_image.hpp"
 
 namespace caisson::pmem {
 
@@ -28,10 +28,11 @@ struct DiskLayout {
 class DiskRegion final : public MappableRegion {
  public:
   // Reads the region into memory. `name` is for errors. Codes: amnesia, wrong_version: of the
-  // superblock · no_space: too little memory · io.
+  // superblock · no_space: too little memory · io. An `image` of the file spares most of that.
   static Result<std::unique_ptr<DiskRegion>> open(std::unique_ptr<Disk> disk, DiskLayout layout,
-                                                  const std::string& name);
-  ~DiskRegion() override;
+                                                  const std::string& name,
+                                                  std::unique_ptr<RingImage> image = nullptr);
+  ~DiskRegion() override = default;
   DiskRegion(const DiskRegion&) = delete;
   DiskRegion& operator=(const DiskRegion&) = delete;
 
@@ -96,12 +97,11 @@ class DiskRegion final : public MappableRegion {
     BlockMemory memory_{(2 + kCopies) * kBlockBytes};
   };
 
-  DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout);
-  Result<void> reserve_memory(const std::string& name);
+  DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout, std::unique_ptr<RingImage> image);
   uint64_t place_of(Offset at) const;  // on the disk
   int read_around_faults(uint64_t at, std::span<std::byte> out);
   int read_all();
-  int read_salvage();
+  int read_salvage(uint64_t bytes);
   void adopt_unnamed(Offset at, uint64_t n);
   Code queue_superblock(std::span<const std::byte> payload, Slots slots);
   void advance();
@@ -120,8 +120,8 @@ class DiskRegion final : public MappableRegion {
   BlockMemory compared_{kComparedBytesMax};
   bool comparing_ = false;
   std::vector<uint64_t> unreadable_;  // the places of blocks
-  SlotFile memory_;                   // of the ring
-  RingMapping ring_;
+  const std::unique_ptr<RingImage> image_;
+  const RingMapping& ring_ = image_->ring;
   BlockMemory salvage_{layout_.geometry.salvage_bytes};
 
   std::vector<Dirty> dirty_;  // oldest first

@@ -26,8 +26,9 @@ constexpr std::array<uint32_t, 1> kOnlySlot{0};
 
 }  // namespace
 
-DiskRegion::DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout)
-    : layout_(std::move(layout)), disk_(std::move(disk)) {
+DiskRegion::DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout,
+                       std::unique_ptr<RingImage> image)
+    : layout_(std::move(layout)), image_(std::move(image)), disk_(std::move(disk)) {
   // So that appends allocate nothing.
   dirty_.reserve(64);
   writes_.reserve(64);
@@ -35,16 +36,16 @@ DiskRegion::DiskRegion(std::unique_ptr<Disk> disk, DiskLayout layout)
   spare_superblock_.reserve(kSuperblockPayloadBytesMax);
 }
 
-DiskRegion::~DiskRegion() {
-  disk_.reset();
-  if (memory_.fd >= 0) ::close(memory_.fd);
-}
-
 Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk, DiskLayout layout,
-                                                     const std::string& name) try {
-  std::unique_ptr<DiskRegion> region(new DiskRegion(std::move(disk), std::move(layout)));
-  if (const auto reserved = region->reserve_memory(name); !reserved)
-    return tl::unexpected(reserved.error());
+                                                     const std::string& name,
+                                                     std::unique_ptr<RingImage> image) try {
+  if (image == nullptr || image->memory.segment_bytes != layout.geometry.ring_bytes) {
+    auto reserved = RingImage::reserve(layout.geometry.ring_bytes, name);
+    if (!reserved) return tl::unexpected(reserved.error());
+    image = std::move(*reserved);
+  }
+  std::unique_ptr<DiskRegion> region(
+      new DiskRegion(std::move(disk), std::move(layout), std::move(image)));
   const auto failed = [&](const char* what, int error) {
     return fail(Code::io,
                 formatted("region {} cannot be {}: {}; look after the disk, and start the "
@@ -65,17 +66,23 @@ Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk,
   return fail(Code::no_space, "region " + name + " does not fit into memory: give the node more");
 }
 
-Result<void> DiskRegion::reserve_memory(const std::string& name) {
-  const uint64_t ring_bytes = geometry().ring_bytes;
-  memory_ = {::memfd_create("caisson-ring", MFD_CLOEXEC), 0, ring_bytes, PROT_READ | PROT_WRITE,
-             MAP_SHARED};
+RingImage::~RingImage() {
+  if (memory.fd >= 0) ::close(memory.fd);
+}
+
+Result<std::unique_ptr<RingImage>> RingImage::reserve(uint64_t ring_bytes,
+                                                      const std::string& name) {
+  auto image = std::make_unique<RingImage>();
+  SlotFile& file = image->memory;
+  file = {::memfd_create("caisson-ring", MFD_CLOEXEC), 0, ring_bytes, PROT_READ | PROT_WRITE,
+          MAP_SHARED};
   const auto machine_bytes =
       static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
   errno = ENOMEM;
-  const bool reserved = memory_.fd >= 0 && ring_bytes < machine_bytes &&
-                        ::fallocate(memory_.fd, 0, 0, static_cast<off_t>(ring_bytes)) == 0 &&
-                        ring_.map(memory_, kOnlySlot, RingMapping::Pages::gathered) == Code::ok;
-  if (reserved) return {};
+  const bool reserved = file.fd >= 0 && ring_bytes < machine_bytes &&
+                        ::fallocate(file.fd, 0, 0, static_cast<off_t>(ring_bytes)) == 0 &&
+                        image->ring.map(file, kOnlySlot, RingMapping::Pages::gathered) == Code::ok;
+  if (reserved) return image;
   return fail(
       Code::no_space,
       formatted("region {}: its ring of {} bytes has to fit into memory ({}): give the node "
@@ -102,18 +109,19 @@ int DiskRegion::read_all() {
   int error = read_around_faults(layout_.superblock_at, {front_.block(0).data(), 2 * kBlockBytes});
   if (unreadable_.size() == 2) return EIO;  // the fault may pass, so this is no amnesia
   const uint64_t segment_bytes = geometry().segment_bytes;
+  const bool known = !image_->superblock.empty() && read_superblock() == image_->superblock;
   std::vector<Disk::Write> memory{{layout_.salvage_at, salvage()}};
   for (size_t i = 0; i < layout_.segments_at.size() && error == 0; ++i) {
     const std::span segment(ring_.data() + i * segment_bytes, segment_bytes);
-    error = read_around_faults(layout_.segments_at[i], segment);
+    if (!known) error = read_around_faults(layout_.segments_at[i], segment);
     memory.push_back({layout_.segments_at[i], segment});
   }
   disk_->keep_copy_of(memory);
-  return error == 0 ? read_salvage() : error;
+  return error == 0 ? read_salvage(known ? image_->salvage_used_bytes : geometry().salvage_bytes)
+                    : error;
 }
 
-int DiskRegion::read_salvage() {
-  const uint64_t bytes = geometry().salvage_bytes;
+int DiskRegion::read_salvage(uint64_t bytes) {
   for (uint64_t at = 0; at < bytes; at += kReadBytes) {
     const std::span piece = salvage_.bytes().subspan(at, std::min(kReadBytes, bytes - at));
     if (const int error = read_around_faults(layout_.salvage_at + at, piece); error != 0)
@@ -124,7 +132,7 @@ int DiskRegion::read_salvage() {
 }
 
 Code DiskRegion::map_again(RingMapping& mapping) const {
-  return mapping.map(memory_, kOnlySlot, RingMapping::Pages::as_needed);
+  return mapping.map(image_->memory, kOnlySlot, RingMapping::Pages::as_needed);
 }
 
 }  // namespace caisson::pmem
