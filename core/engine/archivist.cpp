@@ -64,6 +64,7 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   wanted.seed = random_word();
   auto made = std::make_unique<Archivist>(log, std::move(hooks));
   Archivist* const self = made.get();
+  self->set_peers(wanted.mending.peers);
   auto opened = self->lock_directory().and_then([&] {
     return archive::Archive::open(
         wanted,
@@ -112,13 +113,37 @@ void Archivist::tell(archive::Dropped dropped, Position committed) {
 }
 
 bool Archivist::retains(const log::RetentionLimits& limits) {
-  if (limits == log::RetentionLimits{kept_bytes_.load(), kept_ms_.load()})
-    return limits_taken_.load() == limits_told_.load();
-  kept_bytes_.store(limits.bytes);
-  kept_ms_.store(limits.age_ms);
+  if (limits == kept_) return limits_taken_.load() == limits_told_.load();
+  {
+    const std::lock_guard lock(mutex_);
+    kept_ = limits;
+  }
   ++limits_told_;
   ring();
   return false;
+}
+
+void Archivist::set_retention(const log::RetentionLimits& limits) {
+  {
+    const std::lock_guard lock(mutex_);
+    own_ = kept_ = limits;
+  }
+  ++limits_told_;
+  ring();
+}
+
+log::RetentionLimits Archivist::kept() const {
+  const std::lock_guard lock(mutex_);
+  return kept_;
+}
+
+void Archivist::take_limits() {
+  LogOptions now = log_;
+  const std::lock_guard lock(mutex_);
+  now.retention_bytes = own_.bytes;
+  now.retention_age_ms = own_.age_ms;
+  archive_->reconfigure(own_.bytes, own_.age_ms * kMsNs, cuts_of(now));
+  archive_->retain(kept_.bytes, std::min(kept_.age_ms, UINT64_MAX / kMsNs) * kMsNs);
 }
 
 void Archivist::on_frame(ReplicaId from, std::string frame) {
@@ -151,8 +176,8 @@ uint64_t Archivist::turn() {
   const uint64_t dropped = dropped_.load();
   say_trim(Position{dropped / 2}, clock.now_ns());
   const uint64_t limits = limits_told_.load();
-  if (limits != limits_taken_.load())
-    archive_->retain(kept_bytes_.load(), std::min(kept_ms_.load(), UINT64_MAX / kMsNs) * kMsNs);
+  if (limits != limits_taken_.load()) take_limits();
+  archive_->set_peers(peers_.load());
   const auto turn =
       archive_->poll(state, {Position{dropped / 2}, dropped % 2 != 0}, clock.now_ns());
   const uint64_t hold = archive_->hold().value;
@@ -222,8 +247,8 @@ void Archivist::describe(monitoring::LogStatus& status) const {
       status.archive->fault =
           "its archive takes no entries: the disk of " + log_.archive + " hangs; look after it";
   }
-  if (log_.retention_bytes != 0 || log_.retention_age_ms != 0)
-    status.retention = {limit(log_.retention_bytes), limit(log_.retention_age_ms), refused_};
+  if (own_ != log::RetentionLimits{})
+    status.retention = {limit(own_.bytes), limit(own_.age_ms), refused_};
 }
 
 }  // namespace caisson::engine

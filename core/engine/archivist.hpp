@@ -49,19 +49,25 @@ class Archivist {
   Position hold() const { return Position{hold_.load(std::memory_order_acquire)}; }
   // Sets the limits of the retention. False: expired() does not go by them yet.
   bool retains(const log::RetentionLimits& limits);
+  // Replaces the limits of this replica's configuration.
+  void set_retention(const log::RetentionLimits& limits);
   replication::Past past() const { return past_.load(); }
   Position expired() const { return Position{expired_.load(std::memory_order_acquire)}; }
 
   // ---- [any thread] ----
   const archive::Catalog& catalog() const { return archive_->catalog(); }
   const FlushTimer& flushes() const { return *flushes_; }
-  void on_frame(ReplicaId from, std::string frame);  // does not block
+  void on_frame(ReplicaId from, std::string frame);          // does not block
+  void set_peers(ReplicaSet peers) { peers_.store(peers); }  // which it asks for missing entries
+  // The limits that it goes by. At a leader, other voters may make them more generous than its own.
+  log::RetentionLimits kept() const;
   void describe(monitoring::LogStatus& status) const;
 
  private:
   Result<void> lock_directory();
   uint64_t turn();  // returns the pause after it
   void take_frames(const log::LogState& state);
+  void take_limits();
   void say_trim(Position dropped, uint64_t now_ns);
   void report();
   void ring() { task_.ring(); }
@@ -82,9 +88,8 @@ class Archivist {
   std::atomic<replication::Past> past_{replication::Past::whole};
   std::atomic<uint64_t> turn_began_ns_{0};  // 0: it is in no turn
   std::atomic<uint64_t> expired_{0};
-  std::atomic<uint64_t> kept_bytes_{log_.retention_bytes};
-  std::atomic<uint64_t> kept_ms_{log_.retention_age_ms};
-  std::atomic<uint64_t> limits_told_{0};   // counts the changes of these two
+  std::atomic<ReplicaSet> peers_{ReplicaSet{}};
+  std::atomic<uint64_t> limits_told_{0};   // counts the changes of own_ and kept_
   std::atomic<uint64_t> limits_taken_{0};  // and those that expired_ goes by
   Position said_trimmed_;                  // these three are for the task
   uint64_t say_trim_ns_ = 0;
@@ -93,6 +98,9 @@ class Archivist {
   std::deque<std::pair<ReplicaId, std::string>> arrived_;
   monitoring::ArchiveStatus status_;
   std::string refused_;
+  log::RetentionLimits own_{log_.retention_bytes, log_.retention_age_ms};
+  log::RetentionLimits kept_ =
+      own_;  // only the poller writes it, and so reads it without the mutex
   Crew::Task task_{hooks_.crew, Crew::Kind::archive, [this](SocketEvents) { return turn(); }};
 };
 

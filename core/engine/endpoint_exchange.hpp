@@ -23,6 +23,7 @@ class EndpointExchange {
                    ReplicaSet peers, Carry carry);
 
   const LogIdentity& identity() const { return identity_; }
+  void set_peers(ReplicaSet peers) { peers_ = peers; }
 
   // Sends the data that the part has for its peers now.
   void tell(uint64_t now_ns);
@@ -34,7 +35,7 @@ class EndpointExchange {
   transport::Introducible& part_;
   const LogIdentity identity_;
   const ReplicaId self_;
-  const ReplicaSet peers_;
+  ReplicaSet peers_;
   const Carry carry_;
   std::array<Code, kReplicaIdMax + 1> taken_{};
 };

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/text.hpp"
-#include "core/config/address.hpp"
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/archivist.hpp"
@@ -24,9 +23,6 @@ namespace {
 constexpr uint64_t kFilesForClients = 64;
 // New certificate files are in force within five seconds, because a look may come a second late.
 constexpr auto kCertificatesPeriod = std::chrono::seconds(4);
-
-// A control link that is down for so long has not just been dialled again (R63).
-constexpr uint64_t kUnreachableAfterNs = 2'000'000'000;
 
 }  // namespace
 
@@ -149,15 +145,10 @@ Result<void> EngineImpl::make_pollers() {
     poller.idle = options_.idle;
     poller.spin_ns = options_.spin_us * 1000;
     poller.priority = options_.poller_priority;
-    poller.detection = {options_.suspect_after_us * 1000, options_.link_hint_us * 1000,
-                        std::max(kUnreachableAfterNs, 2 * options_.suspect_after_us * 1000)};
+    poller.detection = detection_of(options_);
     poller.self = options_.replica;
     poller.peers = others_of(options_);
     poller.far = far_peers_of(options_);
-    for_each(poller.far, [&](ReplicaId peer) {
-      poller.detection.far_suspect_after_ns[peer.value] =
-          suspect_after_us_of(options_, peer) * 1000;
-    });
     pollers_.push_back(std::make_unique<Poller>(
         poller, *fabric_, crew_,
         std::make_unique<BeatGate>(fabric_->heartbeats(), beats_arrived_, i, count)));
@@ -196,7 +187,9 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
 
 Result<void> EngineImpl::start_links() {
   LinksOptions options = links_options(options_);
-  options.settings = [this](ReplicaId peer) { return settings_of(options_, logs_, peer); };
+  options.settings = [this](ReplicaId peer) {
+    return settings_of(with_present_peers(), logs_, peer);
+  };
   feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_);
   feeds_->feeder().hear_pollers([this] { return pollers_silent(); });
   for (const auto& poller : pollers_)
@@ -222,27 +215,8 @@ void EngineImpl::look_after_certificates() {
 
 void EngineImpl::refresh() {
   refresh_.store(true);
-  const std::lock_guard lock(changing_);
+  const std::lock_guard lock(closing_);
   if (housekeeper_ != nullptr) housekeeper_->reopen_log();
-}
-
-std::vector<PeerOptions> EngineImpl::peers() const {
-  const std::lock_guard lock(peers_mutex_);
-  return peers_;
-}
-
-void EngineImpl::move_peers(const std::vector<PeerOptions>& now) {
-  const std::scoped_lock lock(changing_, peers_mutex_);
-  for (PeerOptions& peer : peers_) {
-    const auto found = std::ranges::find(now, peer.id, &PeerOptions::id);
-    if (closed() || found == now.end() || (found->host == peer.host && found->port == peer.port))
-      continue;
-    peer.host = found->host;
-    peer.port = found->port;
-    links_->set_peer({peer.id, peer.host, peer.port});
-    housekeeper_->say(
-        false, formatted("replica {} is at {} now", peer.id, address_text(peer.host, peer.port)));
-  }
 }
 
 // ---- Closing ----
@@ -251,6 +225,7 @@ EngineImpl::~EngineImpl() { close(); }
 
 void EngineImpl::close() {
   const std::lock_guard lock(changing_);
+  const std::lock_guard closing(closing_);
   if (closed_.exchange(true, std::memory_order_acq_rel)) return;
   if (forwarding_ != nullptr) forwarding_->close();
   server_.reset();

@@ -26,8 +26,10 @@ namespace caisson::engine {
 
 class HealthKeeper;
 class ReplicaFeeds;
+struct HeadStart;
 
 using Creation = Engine::Creation;
+enum class Leaving : bool { unless_leading, at_once };
 
 class EngineImpl {
  public:
@@ -54,13 +56,24 @@ class EngineImpl {
   std::vector<PeerOptions> peers() const;  // with those addresses
   void close();
 
-  // Opens a log whose region exists, and serves it from now on. Its poller sends no heartbeat while
-  // it scans the ring. Codes of Engine::open().
-  Result<void> add_log(const LogOptions& log);
+  // ---- Changes. The caller is no poller, and not the thread that turns an inline one ----
+  // Adds, moves and removes nodes. `all` includes this one. closed · invalid: nothing has changed.
+  // After other errors, the rest is done, and the call may be repeated. unsupported: this node has
+  // to restart to reach a new one.
+  Result<void> set_peers(const std::vector<PeerOptions>& all);
+  // Opens a log whose region exists, and serves it from now on. `hosts`: the nodes that have it;
+  // empty: all, also later ones. `head_start`: see enlargement.hpp. Codes of Engine::open().
+  Result<void> add_log(const LogOptions& log, ReplicaSet hosts = {},
+                       HeadStart* head_start = nullptr);
+  void set_hosts(std::string_view log, ReplicaSet hosts);
+  // The log's options() keep the limits of its opening. not_found · closed · invalid · unsupported:
+  // the log has no Archivist, so it has to be opened again.
+  Result<void> set_retention(std::string_view log, log::RetentionLimits limits);
+  // In all open and later logs, each peer counts as reading named requests.
+  void assume_names_read();
   // Closes a log, and releases its region. Its handles answer `closed` from now on. not_found ·
-  // closed · io: its peers may still write to it · again: this replica may lead it. Its followers
-  // would wait for it as long as this node lives, so hand the lead over first.
-  Result<void> remove_log(std::string_view name);
+  // closed · io: its peers may still write to it · again: this replica may lead it.
+  Result<void> remove_log(std::string_view name, Leaving how = Leaving::unless_leading);
   // Frees the removed logs that nothing uses any more.
   void free_unused_logs();
 
@@ -93,11 +106,26 @@ class EngineImpl {
 
   monitoring::NodeStatus status_with(std::vector<monitoring::LogStatus> logs) const;
 
+  // engine_peers.cpp
+  EngineOptions with_present_peers() const;
+  // The same with only this node, and those of `hosts` that the fabric can reach.
+  EngineOptions among(ReplicaSet hosts) const;
+  transport::Reach reach() const;
+  static control::FailureDetectorOptions detection_of(const EngineOptions& options);
+  Result<void> tell_peers_to_pollers();
+  void tell_peers_to_links(const std::vector<PeerOptions>& before,
+                           const std::vector<PeerOptions>& now);
+
   // engine_logs.cpp
-  Result<void> host(const LogOptions& log);
+  Result<void> check_logs(std::vector<LogOptions> logs) const;
+  void tell_hosts(HostedLog& hosted);
+  Result<void> host(const LogOptions& log, ReplicaSet hosts = {}, HeadStart* head_start = nullptr);
   Result<std::unique_ptr<Archivist>> open_archivist(const LogOptions& log);
   Poller& poller_for_next_log() const;
-  Result<LogParts> open_parts(const LogOptions& log, Poller& poller, const Archivist* archivist);
+  Result<void> open_backend(const LogOptions& log, Poller& poller, HeadStart* head_start,
+                            const std::shared_ptr<const bool>& polled, LogParts& parts);
+  Result<void> open_replica(const EngineOptions& node, const LogOptions& log, Poller& poller,
+                            LogParts& parts);
   Result<void> expect_near(const LogOptions& log, int ring_node, const Poller& poller);
 
   // Called by the housekeeper.
@@ -133,8 +161,10 @@ class EngineImpl {
   mutable std::mutex peers_mutex_;
   std::vector<PeerOptions> peers_;  // guarded by peers_mutex_
   std::atomic<bool> refresh_{false};
-  std::mutex marks_mutex_;        // held while the mark of a log is written
-  std::mutex changing_;           // held while a log comes or goes, or the engine closes
+  std::mutex marks_mutex_;   // held while the mark of a log is written
+  std::mutex changing_;      // held while a log comes or goes, or the engine closes
+  std::mutex closing_;       // held by close(). Its holder waits for no turn of an inline poller
+  bool names_read_ = false;  // guarded by changing_
   bool peers_may_write_ = false;  // to a log that is closed; guarded by changing_
   std::atomic<bool> closed_{false};
 };

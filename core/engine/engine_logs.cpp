@@ -14,6 +14,7 @@
 #include "core/engine/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/engine_recovery.hpp"
+#include "core/engine/enlargement.hpp"
 #include "core/engine/memory_limit.hpp"
 #include "core/engine/peer_regions.hpp"
 #include "core/links/greeting.hpp"
@@ -126,27 +127,47 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   return replica;
 }
 
+void name_other_hosts(HostedLog& hosted, ReplicaSet others) {
+  hosted.exchange->set_peers(others);
+  hosted.log.other_hosts.store(others);
+  if (const auto& archivist = hosted.log.parts().archivist) archivist->set_peers(others);
+}
+
 }  // namespace
 
-Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
-                                        const Archivist* archivist) {
+// `polled` becomes true when the poller takes the log over.
+Result<void> EngineImpl::open_backend(const LogOptions& log, Poller& poller, HeadStart* head_start,
+                                      const std::shared_ptr<const bool>& polled, LogParts& parts) {
   const uint32_t index = poller.options().index;
   const uint32_t place = poller.agenda() != nullptr ? poller.agenda()->free_place() : 0;
-  // A poller waits for a disk while it opens, closes or mends a log. If that hangs, it falls silent
+  // A poller waits for a disk while it closes or mends a log. If that hangs, it falls silent
   // in the end, so that the others go on. It stays live, because a restart would mend no disk.
-  const auto while_waiting = [this, index, &poller](uint64_t waited_ns) {
-    if (poller.still_ns() != 0) poller.note_alive(poller.clock().now_ns());  // 0: during a scan
+  const auto while_waiting = [this, index, &poller, polled](uint64_t waited_ns) {
+    if (!*polled) return;
+    poller.note_alive(poller.clock().now_ns());
     if (waited_ns < options_.suspect_after_us * 1000) fabric_->beat_only(index);
   };
   const auto warn = [keeper = housekeeper_.get()](const auto& text) { keeper->say(true, text); };
   const bool on_disk = options_.persistence == PersistenceMode::disk;
   const auto flushes = on_disk ? std::make_shared<FlushTimer>() : nullptr;
-  auto backend = on_disk ? open_disk_backend(options_, log, *fabric_, index,
-                                             {[&poller, place] { poller.hint(place); },
-                                              while_waiting, flushes, warn, &crew_})
-                         : open_log_backend(options_, log, fabric_.get(), index);
+  const auto on_poller = [&](const std::function<void()>& job) {
+    // Such an endpoint shares nothing with its poller, and takes long to map its peers.
+    if (fabric_->traits().shared_memory && far_peers_of(options_).empty()) return job();
+    poller.call_from_outside([&](uint64_t) {
+      poller.note_alive(kNever);  // an adapter may take long to register a ring
+      job();
+      poller.note_alive(poller.clock().now_ns());
+    });
+  };
+  auto backend =
+      on_disk
+          ? open_disk_backend(
+                options_, log, *fabric_, index,
+                {[&poller, place] { poller.hint(place); }, while_waiting, flushes, warn, &crew_},
+                on_poller, head_start != nullptr ? std::move(head_start->finished) : nullptr)
+          : open_log_backend(options_, log, fabric_.get(), index, pmem::UnsafeShutdown::refused,
+                             on_poller);
   if (!backend) return tl::unexpected(backend.error());
-  LogParts parts;
   parts.region = std::move(backend->region);
   parts.endpoint = std::move(backend->endpoint);
   parts.upkeep = std::move(backend->upkeep);
@@ -154,9 +175,20 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
   parts.place = place;
   const LogIdentity identity{options_.cluster, log.id};
   parts.outbox = router_->outbox_for(log.id, poller);
-  replication::ReplicaOptions replica = replica_options(options_, log, poller);
   parts.mark = std::make_unique<MemoryMark>(mark_path(options_.directory, log.name), identity,
                                             backend->region_file, parts.region->persistence());
+  const transport::Reach peers = reach();
+  Result<void> reached;
+  on_poller([&] { reached = parts.endpoint->set_peers(peers); });
+  return reached;
+}
+
+// The calling thread scans the ring, so that the poller's heartbeat and its other logs go on.
+Result<void> EngineImpl::open_replica(const EngineOptions& node, const LogOptions& log,
+                                      Poller& poller, LogParts& parts) {
+  const auto alone = parts.upkeep->keep_poller_off();
+  const Archivist* const archivist = parts.archivist.get();
+  replication::ReplicaOptions replica = replica_options(node, log, poller);
   replica.remembered = parts.mark->recall();
   if (replica.archives) {
     replica.own_archive = [archivist](Offset at, std::span<std::byte> out) {
@@ -165,7 +197,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
   }
   auto opened =
       replication::Replica::open(replica, *parts.region, *parts.endpoint, poller.detector(),
-                                 *parts.outbox, poller.look_at_clock());
+                                 *parts.outbox, poller.clock().now_ns());
   if (!opened) {
     const Code code = opened.error().code;
     std::string message =
@@ -178,6 +210,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
     return fail(code, message);
   }
   parts.replica = std::move(*opened);
+  if (names_read_) parts.replica->assume_names_read();
   parts.committed_at_open = parts.replica->log().committed();
   parts.committed_end_at_open = parts.replica->log().committed_end();
   if (const auto bytes = parts.region->read_superblock(); bytes) {
@@ -186,7 +219,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
     if (superblock) parts.founded_at = superblock->founded_at;
   }
   const replication::ReplicaStatus status = parts.replica->status();
-  const auto [peers, unseen] = peer_regions(options_, log);
+  const auto [peers, unseen] = peer_regions(node, log);
   for (const UnseenRegion& peer : unseen) {
     if (peer.reason.code == Code::amnesia) continue;  // not created yet
     // The disk of one peer must not keep the others from serving.
@@ -206,9 +239,7 @@ Result<LogParts> EngineImpl::open_parts(const LogOptions& log, Poller& poller,
   }
   parts.numa_node = topology_->node_of(
       parts.region->ring_data(), std::min(parts.region->geometry().ring_bytes, kNodeSampleBytes));
-  if (const auto near = expect_near(log, parts.numa_node, poller); !near)
-    return tl::unexpected(near.error());
-  return parts;
+  return expect_near(log, parts.numa_node, poller);
 }
 
 // A ring on another NUMA node than its poller's core is slow.
@@ -235,16 +266,34 @@ Poller& EngineImpl::poller_for_next_log() const {
   return *pollers_[static_cast<size_t>(std::ranges::min_element(counts) - counts.begin())];
 }
 
-Result<void> EngineImpl::add_log(const LogOptions& log) {
+// The `spare` flags of the node do not say which nodes have founded a later log.
+Result<void> EngineImpl::check_logs(std::vector<LogOptions> logs) const {
+  EngineOptions node = options_;
+  for (PeerOptions& peer : node.peers) peer.spare = peer.id != node.replica;
+  node.logs = std::move(logs);
+  for (LogOptions& log : node.logs) {
+    if (log.quorum != Quorums::flexible) continue;
+    if (log.commit_quorum < 2 || log.commit_quorum > kVotersMax) {
+      return fail(Code::invalid,
+                  formatted("log '{}': commit_quorum = {} is not allowed: use 2 to {}", log.name,
+                            log.commit_quorum, kVotersMax));
+    }
+    log.quorum = Quorums::majority;
+    log.commit_quorum = 0;
+  }
+  return check(node);
+}
+
+Result<void> EngineImpl::add_log(const LogOptions& log, ReplicaSet hosts, HeadStart* head_start) {
   const std::lock_guard lock(changing_);
   if (closed()) return fail(Code::closed, "the engine is closed");
   EngineOptions with_it = options_;
   with_it.logs.clear();
   for (const auto& each : logs_.all()) with_it.logs.push_back(each->log.options());
   with_it.logs.push_back(log);
-  if (auto checked = check(with_it); !checked) return checked;
+  if (auto checked = check_logs(with_it.logs); !checked) return checked;
   if (auto fit = expect_rings_to_fit(with_it); !fit) return fit;
-  return host(completed(std::move(with_it)).logs.back());
+  return host(completed(std::move(with_it)).logs.back(), hosts, head_start);
 }
 
 Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& log) {
@@ -268,30 +317,36 @@ Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& 
   });
 }
 
-Result<void> EngineImpl::host(const LogOptions& log) {
+Result<void> EngineImpl::host(const LogOptions& log, ReplicaSet hosts, HeadStart* head_start) {
   auto opened = open_archivist(log);
   if (!opened) return tl::unexpected(opened.error());
   const std::shared_ptr<Archivist> archivist = std::move(*opened);
   Poller& poller = poller_for_next_log();
-  Result<void> hosted = fail(Code::closed, "the engine is closed");
-  poller.call([&](uint64_t) {
-    poller.note_alive(kNever);  // the scan of a ring takes as long as it takes
-    auto parts = open_parts(log, poller, archivist.get());
-    poller.note_alive(poller.clock().now_ns());
-    if (!parts) {
-      hosted = tl::unexpected(parts.error());
+  const EngineOptions node = among(hosts);
+  const auto polled = std::make_shared<bool>(false);
+  LogParts parts;
+  parts.archivist = archivist;
+  parts.fabric = options_.fabric;
+  parts.configured_voters = voters_of(node);
+  Result<void> hosted = open_backend(log, poller, head_start, polled, parts).and_then([&] {
+    return open_replica(node, log, poller, parts);
+  });
+  poller.call_from_outside([&](uint64_t) {
+    if (!hosted) {
+      parts.replica.reset();
+      parts.upkeep.reset();
+      parts.endpoint.reset();
       return;
     }
-    parts->archivist = archivist;
-    parts->fabric = options_.fabric;
-    parts->configured_voters = voters_of(options_);
-    auto made = std::make_unique<HostedLog>(log, poller, std::move(*parts), *forwarding_);
+    *polled = true;
+    auto made = std::make_unique<HostedLog>(log, poller, std::move(parts), *forwarding_);
     made->exchange = router_->exchange_for(made->log.endpoint(), log.id);
+    made->hosts = hosts;
+    name_other_hosts(*made, others_of(node));
     made->handle.reset(new Log(&made->local, &made->at_leader));
     made->log.set_state_status([this, &of = made->log] { return courier_->status(of); });
     poller.add(made->log, *made->exchange);
     logs_.add(std::move(made));
-    hosted = {};
   });
   if (hosted) note_archive(options_, log);
   if (hosted && archivist != nullptr) {
@@ -301,16 +356,71 @@ Result<void> EngineImpl::host(const LogOptions& log) {
   return hosted.and_then([&] { return courier_->add(logs_.find(log.id)->log); });
 }
 
-Result<void> EngineImpl::remove_log(std::string_view name) {
+void EngineImpl::tell_hosts(HostedLog& hosted) {
+  LogImpl& log = hosted.log;
+  const auto now = replica_options(among(hosted.hosts), log.options(), log.poller());
+  log.poller().call_from_outside([&](uint64_t) {
+    log.replica().set_peers(now);
+    name_other_hosts(hosted, now.peers);
+  });
+}
+
+void EngineImpl::set_hosts(std::string_view log, ReplicaSet hosts) {
+  const std::lock_guard lock(changing_);
+  const auto hosted = logs_.find(log);
+  if (closed() || hosted == nullptr) return;
+  if (std::exchange(hosted->hosts, hosts) != hosts) tell_hosts(*hosted);
+}
+
+Result<void> EngineImpl::set_retention(std::string_view log, log::RetentionLimits limits) {
+  const std::lock_guard lock(changing_);
+  if (closed()) return fail(Code::closed, "the engine is closed");
+  const auto hosted = logs_.find(log);
+  if (hosted == nullptr) return no_such_log(log);
+  LogOptions changed = hosted->log.options();
+  changed.retention_bytes = limits.bytes;
+  changed.retention_age_ms = limits.age_ms;
+  if (auto checked = check_logs({changed}); !checked) return checked;
+  Archivist* const archivist = hosted->log.parts().archivist.get();
+  if (archivist == nullptr) {
+    if (limits == log::RetentionLimits{}) return {};
+    return fail(
+        Code::unsupported,
+        formatted(
+            "log '{}' has neither an archive nor a retention: open it again with the new limits",
+            log));
+  }
+  replication::ReplicaOptions now;
+  set_marks(now, changed);
+  hosted->log.poller().call_from_outside([&](uint64_t) {
+    hosted->log.replica().set_retention(now);
+    hosted->log.forget_retention_trim();
+    archivist->set_retention(limits);
+  });
+  return {};
+}
+
+void EngineImpl::assume_names_read() {
+  const std::lock_guard lock(changing_);
+  if (closed() || std::exchange(names_read_, true)) return;
+  for (const auto& each : logs_.all()) {
+    each->log.poller().call_from_outside(
+        [&](uint64_t) { each->log.replica().assume_names_read(); });
+  }
+}
+
+Result<void> EngineImpl::remove_log(std::string_view name, Leaving how) {
   const std::lock_guard lock(changing_);
   if (closed()) return fail(Code::closed, "the engine is closed");
   const auto hosted = logs_.find(name);
   if (hosted == nullptr) return no_such_log(name);
   LogImpl& log = hosted->log;
-  log.poller().call([&](uint64_t now_ns) {
+  const bool may_lead = how == Leaving::at_once || log.other_hosts.load().empty();
+  log.poller().call_from_outside([&](uint64_t now_ns) {
     const replication::ReplicaStatus now = log.replica().status();
-    if (replication::owner(now.promised) == options_.replica && options_.peers.size() > 1) return;
+    if (replication::owner(now.promised) == options_.replica && !may_lead) return;
     log.close(now_ns);
+    log.replica().leave();
     log.poller().remove(log, *hosted->exchange);
     log.poller().waiting_room().wake_all();
   });
@@ -326,7 +436,7 @@ Result<void> EngineImpl::remove_log(std::string_view name) {
     (void)log.keep_mark(true);
   }
   bool released = false;
-  log.poller().call([&](uint64_t) { released = log.release(); });
+  log.poller().call_from_outside([&](uint64_t) { released = log.release(); });
   if (released) return {};
   peers_may_write_ = true;
   hosted->lent.store(true);  // its memory has to stay
@@ -342,7 +452,7 @@ void EngineImpl::free_unused_logs() {
     housekeeper_->forget(unused->log.options());
     // The call comes after all mail for that log. Its region may take long to unmap.
     std::unique_ptr<pmem::Region> region;
-    unused->log.poller().call([&](uint64_t) {
+    unused->log.poller().call_from_outside([&](uint64_t) {
       region = unused->log.take_region();
       unused.reset();
     });

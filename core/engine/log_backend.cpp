@@ -208,7 +208,8 @@ Result<void> create_log_backend(const EngineOptions& options, const LogOptions& 
 }
 
 Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptions& log,
-                                    Fabric* fabric, uint32_t poller, pmem::UnsafeShutdown unsafe) {
+                                    Fabric* fabric, uint32_t poller, pmem::UnsafeShutdown unsafe,
+                                    const OnPoller& on_poller) {
   if (const auto there = expect_device_as_created(options, log); !there)
     return tl::unexpected(there.error());
   // Segments are re-homed only if writers share memory with the ring's owner.
@@ -219,15 +220,20 @@ Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptio
   if (!region) return tl::unexpected(region.error());
   if (const auto alike = expect_geometry_as_created(log, (*region)->geometry()); !alike)
     return tl::unexpected(alike.error());
-  auto access = fabric != nullptr ? fabric->connect(log, **region, poller)
-                                  : Result<RegionAccess>(connect_by_memory(options, log, **region));
+  Result<RegionAccess> access;
+  on_poller([&] {
+    access = fabric != nullptr ? fabric->connect(log, **region, poller)
+                               : Result<RegionAccess>(connect_by_memory(options, log, **region));
+  });
   if (!access) return tl::unexpected(access.error());
   const pmem::FileRegion& file = **region;
   return backend_of(std::move(*region), file, std::move(*access));
 }
 
 Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOptions& log,
-                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks) {
+                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks,
+                                     const OnPoller& on_poller,
+                                     std::unique_ptr<pmem::RingImage> image) {
   const std::string path = region_path(options.directory, log.name);
   const auto warn = hooks.warn;
   auto opened = pmem::DiskFile::open(path, std::move(hooks), {});
@@ -235,12 +241,14 @@ Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOpti
   pmem::DiskFile& disk = **opened;
   if (const auto alike = expect_geometry_as_created(log, disk.file().geometry()); !alike)
     return tl::unexpected(alike.error());
-  auto region = pmem::DiskRegion::open(fault_hooks().disk(std::move(*opened)), disk.layout(), path);
+  auto region = pmem::DiskRegion::open(fault_hooks().disk(std::move(*opened)), disk.layout(), path,
+                                       std::move(image));
   if (!region) return tl::unexpected(region.error());
   if (const size_t blocks = (*region)->unreadable_blocks(); blocks != 0)
     warn(formatted("{} blocks of {} cannot be read, and count as corrupt: look after the disk",
                    blocks, path));
-  auto access = fabric.connect_disk(**region, disk, poller);
+  Result<RegionAccess> access;
+  on_poller([&] { access = fabric.connect_disk(**region, disk, poller); });
   if (!access) return tl::unexpected(access.error());
   return backend_of(std::move(*region), disk.file(), std::move(*access));
 }

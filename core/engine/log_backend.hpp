@@ -35,13 +35,19 @@ Result<void> create_log_backend(const EngineOptions& options, const LogOptions& 
 // The same, with the content that `fill` writes.
 Result<void> create_log_backend_with(const EngineOptions& options, const LogOptions& log,
                                      const std::function<Result<void>(pmem::Region&)>& fill);
+// Runs a job that needs the fabric on the thread of the log's poller, and waits for it.
+using OnPoller = std::function<void(const std::function<void()>&)>;
+inline void on_this_thread(const std::function<void()>& job) { job(); }
 // Opens the region of a log, and its endpoint. Without a fabric: see connect_by_memory().
 Result<LogBackend> open_log_backend(const EngineOptions& options, const LogOptions& log,
                                     Fabric* fabric = nullptr, uint32_t poller = 0,
-                                    pmem::UnsafeShutdown unsafe = pmem::UnsafeShutdown::refused);
-// The same for a replica that is to run on a disk.
+                                    pmem::UnsafeShutdown unsafe = pmem::UnsafeShutdown::refused,
+                                    const OnPoller& on_poller = on_this_thread);
+// The same for a replica that is to run on a disk. `image`: see DiskRegion::open().
 Result<LogBackend> open_disk_backend(const EngineOptions& options, const LogOptions& log,
-                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks);
+                                     Fabric& fabric, uint32_t poller, pmem::DiskFile::Hooks hooks,
+                                     const OnPoller& on_poller,
+                                     std::unique_ptr<pmem::RingImage> image);
 // Lets the region be opened again after an unsafe shutdown of the memory modules. The operator has
 // accepted the losses that it may have caused.
 Result<void> forgive_unsafe_shutdown(const EngineOptions& options, const LogOptions& log);

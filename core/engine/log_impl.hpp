@@ -194,6 +194,7 @@ class LogImpl final : public ReadableLog {
   Code push_holds_and_wait();
   // Control messages posted to the poller and not yet handed to the replica.
   std::atomic<uint32_t> messages_waiting{0};
+  std::atomic<ReplicaSet> other_hosts{ReplicaSet{}};  // the peers that have this log
 
   // ---- Poller ----
   uint32_t turn(uint64_t now_ns);
@@ -221,6 +222,7 @@ class LogImpl final : public ReadableLog {
   bool holds_appends_back() const { return intake_.held_back(); }
   bool has_one_appender() const { return intake_.lanes() == 1; }
   SealEchoes& seal_echoes() { return seal_echoes_; }
+  void forget_retention_trim() { retention_trim_.reset(); }  // its limits have changed
   void note_condition() { reporter_.note_condition(); }
   void on_message(ReplicaId from, const control::Message& message, uint64_t now_ns);
   void close(uint64_t now_ns);

@@ -28,6 +28,7 @@ struct HostedLog {
   std::unique_ptr<EndpointExchange> exchange;
   std::unique_ptr<Log> handle;    // the application's
   std::atomic<bool> lent{false};  // the application has the handle, until its engine ends
+  ReplicaSet hosts;               // empty: all nodes. Only for the thread that changes the engine
 };
 using SharedLog = std::shared_ptr<HostedLog>;
 

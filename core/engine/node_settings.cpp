@@ -48,8 +48,11 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
 
 Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer) {
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
-  const bool far = far_peers_of(options).has(peer);
+  // The site of a node is compared once it is a peer, because its link is dialled anew then.
+  const bool known = others_of(options).has(peer);
+  const bool far = !known || far_peers_of(options).has(peer);
   Settings settings{{"peer.site", {far ? "not that of the other node" : "that of the other node"}}};
+  if (!known) settings.clear();
   if (!far) settings["node.fabric"] = {in_quotes(name(options.fabric))};
   // One copy in memory would count for a quorum whose entries have to be on disks. A spare at
   // another site has no vote, unless an operator gives it one.

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <future>
 #include <string>
 #include <system_error>
 
@@ -96,7 +97,10 @@ Poller::~Poller() {
 
 Result<void> Poller::start() {
   note_alive(clock_.now_ns());
-  if (options_.runs_inline) return {};
+  if (options_.runs_inline) {
+    started_.store(true, std::memory_order_release);
+    return {};
+  }
   if (task_) {
     return crew_.start().map([this] {
       has_thread_ = true;
@@ -148,6 +152,32 @@ void Poller::remove(LogImpl& log, EndpointExchange& exchange) {
   std::erase(logs_, &log);
   std::erase(exchanges_, &exchange);
   if (sockets_) agenda_.remove(log.parts().place);
+}
+
+bool Poller::call_from_outside(const std::function<void(uint64_t)>& job) {
+  if (!options_.runs_inline || !started_.load(std::memory_order_acquire)) return call(job);
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> end = done->get_future();
+  const bool posted = mailbox_.post_function([&job, done](uint64_t now_ns) {
+    job(now_ns);
+    done->set_value();
+  });
+  if (posted) end.wait();
+  return posted;
+}
+
+void Poller::set_peers(const transport::Reach& reach,
+                       const control::FailureDetectorOptions& detection) {
+  for_each(options_.peers - reach.peers,
+           [&](ReplicaId gone) { suspects_since_ns_[gone.value].store(0); });
+  suspected_bits_ &= reach.peers.bits;
+  silent_ = silent_ & reach.peers;
+  options_.peers = reach.peers;
+  options_.far = reach.far;
+  detector_.set_peers(detection, reach.peers);
+  fabric_.set_peers(options_.index, reach);
+  detect_at_ns_ = introduce_at_ns_ = 0;
+  for (LogImpl* const log : logs_) log->note_condition();
 }
 
 void Poller::on_link(ReplicaId peer, bool up) {
@@ -238,7 +268,7 @@ bool Poller::leads() const {
 void Poller::tell_exchanges(uint64_t now_ns) {
   introduce_at_ns_ = now_ns + kIntroductionIntervalNs;
   for (EndpointExchange* const each : exchanges_) each->tell(now_ns);
-  if (options_.index == 0) fabric_.look_at_probes();
+  if (options_.index == 0) fabric_.look_at_probes(options_.peers);
 }
 
 uint32_t Poller::take_direct_messages(uint64_t now_ns) {

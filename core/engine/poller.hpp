@@ -206,11 +206,14 @@ class Poller {
     return true;
   }
 
+  // The same for a thread that never turns an inline poller, and so waits for its next turn.
+  bool call_from_outside(const std::function<void(uint64_t now_ns)>& job);
   // Closes every log and ends the thread. Any thread but the poller's; idempotent.
   void stop();
 
   // ---- Poller's thread ----
   uint32_t turn();
+  void set_peers(const transport::Reach& reach, const control::FailureDetectorOptions& detection);
   // The poller drives each of these from add() until remove().
   void add(LogImpl& log, EndpointExchange& exchange);
   void add(EndpointExchange& of_node) { exchanges_.push_back(&of_node); }
@@ -265,7 +268,7 @@ class Poller {
   void run_with_sockets(RealTimeShare& share);
   void await_news(uint64_t ns);
 
-  const PollerOptions options_;
+  PollerOptions options_;  // only the poller may use `peers` and `far`, which change
   Fabric& fabric_;
   const bool lender_;  // it lends its turn, at least at times
   const bool thrifty_;

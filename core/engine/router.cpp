@@ -196,7 +196,8 @@ void Router::take_introduction(ReplicaId from, const std::string& frame) {
         event.replica = from;
         event.log = hosted != nullptr ? &hosted->log.options() : nullptr;
         EndpointExchange& exchange = hosted != nullptr ? *hosted->exchange : *node_exchange_;
-        if (exchange.hear(from, bytes, event.code) && event.code != Code::ok)
+        if (exchange.hear(from, bytes, event.code) && event.code != Code::ok &&
+            (event.code != Code::not_found || !strays_expected_.load()))
           poller.events().put(event);
         if (hosted == nullptr && poller.agenda() != nullptr) exchange.tell(poller.now_ns());
       });

@@ -46,6 +46,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   // The parts by which the log with this id reaches its peers.
   std::unique_ptr<control::Outbox> outbox_for(uint64_t log, Poller& poller) const;
   std::unique_ptr<EndpointExchange> exchange_for(transport::Introducible& part, uint64_t log) const;
+  EndpointExchange& node_exchange() const { return *node_exchange_; }  // for the first poller
 
   // Logs come and go from now on, so a message for an unknown one is no mistake.
   void expect_strays() { strays_expected_.store(true); }

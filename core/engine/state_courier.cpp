@@ -9,7 +9,6 @@
 #include "base/chance.hpp"
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
-#include "core/engine/log_backend.hpp"
 #include "core/engine/poller.hpp"
 #include "core/engine/state_source.hpp"
 #include "core/engine/state_target.hpp"
@@ -26,8 +25,8 @@ constexpr size_t kArrivalsMax = 64;
 
 class LogOfCourier final : public StateLog {
  public:
-  LogOfCourier(LogImpl& log, LogIdentity identity, ReplicaId self, ReplicaSet peers)
-      : log_(log), identity_(identity), self_(self), peers_(peers) {}
+  LogOfCourier(LogImpl& log, LogIdentity identity, ReplicaId self)
+      : log_(log), identity_(identity), self_(self) {}
   ~LogOfCourier() override { hold(std::nullopt); }
 
   LogIdentity identity() const override { return identity_; }
@@ -42,7 +41,7 @@ class LogOfCourier final : public StateLog {
     return !log_.closed() && now.role != replication::Role::damaged && view.voters.has(self_) &&
            view.births[self_.value] == now.birth;
   }
-  ReplicaSet peers() const override { return peers_; }
+  ReplicaSet peers() const override { return log_.other_hosts.load(); }
   ReplicaSet suspected() const override { return log_.poller().suspected_by_node(); }
   // The owner of the promised term, whose number is in the term (P3). It may not write here yet.
   ReplicaId leader() const override { return replication::owner(log_.published().promised); }
@@ -63,7 +62,6 @@ class LogOfCourier final : public StateLog {
   LogImpl& log_;
   const LogIdentity identity_;
   const ReplicaId self_;
-  const ReplicaSet peers_;
   ReaderHolds::Seat* hold_ = nullptr;
 };
 
@@ -85,7 +83,7 @@ struct StateCourier::Post {
   Post(StateCourier& courier, LogImpl& log, const EngineOptions& options, uint64_t seed)
       : of(log),
         hook(log.options().state),
-        state_log(log, {options.cluster, log.options().id}, options.replica, others_of(options)),
+        state_log(log, {options.cluster, log.options().id}, options.replica),
         send([&courier](ReplicaId to, const control::StateFrame& frame) {
           courier.send_(to, control::encode_state(frame));
         }),

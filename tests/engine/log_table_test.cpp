@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A log comes to a running engine, and leaves it, while the other logs go on.
+#include <future>
+
 #include "core/engine/engine_impl.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
@@ -13,7 +15,11 @@ class LogTable : public testing::TestWithParam<bool> {
     ASSERT_NE(cluster_.leader("stays"), 0);
   }
   engine::EngineImpl& node(int id) { return engine::EngineAccess::of(cluster_.engine(id)); }
-  static Code code_of(const Result<void>& result) {
+  // A change waits for the turns of an inline poller.
+  Code outside(const std::function<Result<void>()>& change) {
+    auto done = std::async(std::launch::async, change);
+    while (done.wait_for(std::chrono::seconds(0)) != std::future_status::ready) cluster_.turn();
+    const Result<void> result = done.get();
     return result ? Code::ok : result.error().code;
   }
   // `absent` has no replica of this log now.
@@ -38,36 +44,36 @@ TEST_P(LogTable, RemovedFollowerComesBackAndCatchesUp) {
   ASSERT_TRUE(appends("moves", "before"));
   const int id = cluster_.leader("moves") % 3 + 1;
   Log& old_handle = cluster_.log(id, "moves");
-  ASSERT_EQ(code_of(node(id).remove_log("moves")), Code::ok);
+  ASSERT_EQ(outside([&] { return node(id).remove_log("moves"); }), Code::ok);
   EXPECT_EQ(old_handle.wait_for(Position{1000}, kPatienceNs), Code::closed);
   EXPECT_EQ(old_handle.status()->role, "closed");
   EXPECT_FALSE(cluster_.engine(id).open_log("moves"));
   EXPECT_EQ(cluster_.engine(id).status()->logs.size(), 1u);
   ASSERT_TRUE(appends("moves", "meanwhile", id));
   ASSERT_TRUE(appends("stays", "undisturbed"));
-  const auto added = node(id).add_log(cluster_.options(id).logs[1]);
-  ASSERT_TRUE(added) << added.error().message;
+  ASSERT_EQ(outside([&] { return node(id).add_log(cluster_.options(id).logs[1]); }), Code::ok);
   const std::vector<std::string> all{"before", "meanwhile"};
   EXPECT_TRUE(cluster_.until([&] { return cluster_.contents(id, "moves") == all; }));
 }
 
 TEST_P(LogTable, LeaderIsNotRemoved) {
   ASSERT_TRUE(appends("moves", "before"));
-  EXPECT_EQ(code_of(node(cluster_.leader("moves")).remove_log("moves")), Code::again);
+  const int id = cluster_.leader("moves");
+  EXPECT_EQ(outside([&] { return node(id).remove_log("moves"); }), Code::again);
   EXPECT_TRUE(appends("moves", "after"));
 }
 
 TEST_P(LogTable, RefusesWhatItCannotDo) {
   LogOptions log = cluster_.options(1).logs[1];
-  EXPECT_EQ(code_of(node(1).add_log(log)), Code::invalid) << "it is there already";
+  EXPECT_EQ(outside([&] { return node(1).add_log(log); }), Code::invalid) << "it is there already";
   log.name = "never-created";
   log.id = 3;
   log.archive.clear();  // the other log has locked it
-  EXPECT_EQ(code_of(node(1).add_log(log)), Code::amnesia);
-  EXPECT_EQ(code_of(node(1).remove_log(log.name)), Code::not_found);
+  EXPECT_EQ(outside([&] { return node(1).add_log(log); }), Code::amnesia);
+  EXPECT_EQ(outside([&] { return node(1).remove_log(log.name); }), Code::not_found);
   EXPECT_TRUE(appends("moves", "undisturbed"));
   cluster_.engine(1).close();
-  EXPECT_EQ(code_of(node(1).remove_log("moves")), Code::closed);
+  EXPECT_EQ(outside([&] { return node(1).remove_log("moves"); }), Code::closed);
 }
 
 INSTANTIATE_TEST_SUITE_P(Pollers, LogTable, testing::Bool(), poller_kind);

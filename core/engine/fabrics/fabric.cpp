@@ -74,10 +74,10 @@ void Fabric::look_after() {
   look(at_home_);
 }
 
-void Fabric::look_at_probes() {
+void Fabric::look_at_probes(ReplicaSet peers) {
   if (traits_.shared_memory) return;
   ReplicaSet losing;
-  for_each(others_of(setup_.options), [&](ReplicaId peer) {
+  for_each(peers, [&](ReplicaId peer) {
     if (heartbeats_->read(peer).loses_full_frames) losing.add(peer);
   });
   loses_full_frames_.store(losing.bits, std::memory_order_relaxed);

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,9 @@ class Upkeep {
   virtual bool run() { return true; }
   // True if a change at a peer has made work for run(). Makes no system call.
   virtual bool outdated() const { return false; }
+  // While the result lives, another thread than the poller may open a replica on the endpoint.
+  // Precondition: the endpoint has met no peer.
+  virtual std::unique_lock<std::mutex> keep_poller_off() { return {}; }
   // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
   // longer counts (R44). A file on a disk that was cut short is written anew.
   void look_at_file() {
@@ -99,7 +103,9 @@ class Fabric {
   // Called in every turn, for the work that peers need of this poller. Returns how much there was.
   virtual uint32_t serve(uint32_t /*poller*/) { return 0; }
   // Only the first poller, now and then: brings loses_full_frames() up to date.
-  void look_at_probes();
+  void look_at_probes(ReplicaSet peers);
+  // For the connections that all logs of this poller share.
+  virtual void set_peers(uint32_t /*poller*/, const transport::Reach& /*reach*/) {}
   // The fabric calls `beat` again and again while it makes this poller wait for a peer.
   void keep_alive(uint32_t poller, const std::function<void()>& beat) { beat_.at(poller) = beat; }
 
@@ -131,6 +137,8 @@ class Fabric {
   void look_after();
 
   // ---- [any thread] ----
+  // False: only a restart of this node brings that peer within reach.
+  virtual bool can_reach(ReplicaId /*peer*/, bool far) const { return !far; }
   // Why this process cannot use its adapter; empty: it can.
   virtual std::string fault() const { return {}; }
   // The peers that get small frames, but no full-sized ones, as of the last look.

@@ -17,6 +17,7 @@ class MixedUpkeep final : public Upkeep {
       : Upkeep(near->region_, near->disk_), near_(std::move(near)), far_(std::move(far)) {}
   bool run() override { return near_->run(); }
   bool outdated() const override { return near_->outdated(); }
+  std::unique_lock<std::mutex> keep_poller_off() override { return near_->keep_poller_off(); }
 
  private:
   bool disconnect() override {
@@ -49,7 +50,7 @@ class MixedFabric final : public Fabric {
       far_->keep_alive(i, [this, i] { serve_near_while_waiting(i); });
     }
     adopt(std::make_unique<transport::MixedHeartbeats>(near_->heartbeats(), far_->heartbeats(),
-                                                       far_peers_));
+                                                       far_peers_.load()));
     return {};
   }
 
@@ -80,13 +81,20 @@ class MixedFabric final : public Fabric {
     far_->beat_only(poller);
     looks_[poller].waits_for_far = true;
   }
+  bool can_reach(ReplicaId peer, bool far) const override {
+    return far || near_->can_reach(peer, false);
+  }
+  void set_peers(uint32_t poller, const transport::Reach& reach) override {
+    far_peers_.store(reach.far);
+    far_->set_peers(poller, reach.far_part());
+  }
   bool reaches_machine(uint32_t poller, ReplicaId peer) override {
     return far_->reaches_machine(poller, peer);
   }
   void hang_up(uint32_t poller, ReplicaId peer) override { far_->hang_up(poller, peer); }
   void take_socket(ReplicaId peer, SocketEnds ends,
                    std::unique_ptr<transport::OpenSocket> socket) override {
-    if (far_peers_.has(peer)) far_->take_socket(peer, ends, std::move(socket));
+    if (far_peers_.load().has(peer)) far_->take_socket(peer, ends, std::move(socket));
   }
   std::string fault() const override { return near_->fault(); }
   std::vector<std::string> problems() const override { return near_->problems(); }
@@ -117,7 +125,7 @@ class MixedFabric final : public Fabric {
     if (!far) return far;
     return RegionAccess{
         std::make_unique<transport::MixedEndpoint>(std::move(near->endpoint),
-                                                   std::move(far->endpoint), far_peers_),
+                                                   std::move(far->endpoint), far_peers_.load()),
         std::make_unique<MixedUpkeep>(std::move(near->upkeep), std::move(far->upkeep))};
   }
   void look(bool at_home) override { near_->look(at_home); }
@@ -127,7 +135,7 @@ class MixedFabric final : public Fabric {
   }
 
   const Clock& clock_ = Clock::instance();
-  const ReplicaSet far_peers_;
+  std::atomic<ReplicaSet> far_peers_;
   const EngineOptions near_options_;
   const EngineOptions far_options_;
   std::vector<Look> looks_;  // one for each poller

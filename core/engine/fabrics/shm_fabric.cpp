@@ -62,6 +62,9 @@ class ShmFabric final : public Fabric {
                                uint32_t /*poller*/) override {
     return connect_by_memory(setup().options, log, region);
   }
+  bool can_reach(ReplicaId peer, bool far) const override {
+    return !far && others_of(setup().options).has(peer);
+  }
   std::vector<std::string> problems() const override { return neighbours_.problems(); }
 
  private:

@@ -134,6 +134,10 @@ class TcpFabric final : public Fabric {
     }
     Fabric::beat_only(poller);
   }
+  bool can_reach(ReplicaId /*peer*/, bool /*far*/) const override { return true; }
+  void set_peers(uint32_t poller, const transport::Reach& reach) override {
+    for (TcpCarrier* const carrier : seats_[poller]->awaited()) carrier->keep_only(reach.peers);
+  }
   bool reaches_machine(uint32_t poller, ReplicaId peer) override {
     if (poller == 0) unreached_[peer.value] = !beats_.carrier().reaches_machine(peer);
     return !unreached_[peer.value];

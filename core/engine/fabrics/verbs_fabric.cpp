@@ -33,6 +33,7 @@ class VerbsUpkeep final : public Upkeep {
   ~VerbsUpkeep() override { adapter_->remove(poller_, endpoint_); }
   VerbsUpkeep(const VerbsUpkeep&) = delete;
   VerbsUpkeep& operator=(const VerbsUpkeep&) = delete;
+  std::unique_lock<std::mutex> keep_poller_off() override { return adapter_->hold_users(poller_); }
   bool run() override {
     endpoint_.prepare_grants();
     return true;
