@@ -7,7 +7,7 @@ file(GLOB engine_messages CONFIGURE_DEPENDS client/*.proto health/*.proto links/
 caisson_add_messages(caisson_engine_messages ${engine_messages})
 
 # All that a program needs which runs no replica. It links no library for RDMA, persistent memory or hwloc.
-file(GLOB client_sources CONFIGURE_DEPENDS api/*.cpp client/*.cpp config/*.cpp links/*.cpp threads/*.cpp)
+file(GLOB client_sources CONFIGURE_DEPENDS api/*.cpp catalogue/*.cpp client/*.cpp config/*.cpp links/*.cpp threads/*.cpp)
 set(of_the_engine api/engine_api.cpp api/mirror_api.cpp threads/placement.cpp)
 list(FILTER client_sources EXCLUDE REGEX "/(engine_api|mirror_api|placement)\\.cpp$")
 list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the installed archives have it
@@ -36,7 +36,7 @@ file(GLOB archive_sources CONFIGURE_DEPENDS archive/*.cpp feed/*.cpp)
 caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_core PRIVATE caisson_messages)
 
 # Everything else around the core.
-file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/fabrics/*.cpp health/*.cpp metrics/*.cpp server/*.cpp
+file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/*/*.cpp health/*.cpp metrics/*.cpp server/*.cpp
   mirror/*.cpp)
 caisson_add_library(caisson_engine SOURCES ${engine_sources} ${of_the_engine}
   PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric PkgConfig::hwloc

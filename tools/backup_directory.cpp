@@ -7,6 +7,8 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/catalogue/node_options.hpp"
+#include "core/engine/engine_directory.hpp"
 #include "recipes/rocksdb/checkpoint_copy.hpp"
 #include "tools/backup_cut.hpp"
 #include "tools/shared/files.hpp"
@@ -200,6 +202,7 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
     whole["format"] = kBackupFormat;
     whole["archives"][log.name] = log.archive->before().position.value;
   }
+  if (engine::may_exist(engine::record_path(backup))) whole["catalogue"] = true;
   return write_text(backup_list(backup), whole.dump(2) + "\n");
 }
 
@@ -250,6 +253,23 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
     }
   }
   judge_cut(ties, made_as_a_cut, found);
+  if ((*list)["catalogue"] != true) return found;
+  const auto record = engine::read_record(backup);
+  if (!record) return tl::unexpected(record.error());
+  found.catalogue = record->catalogue;
+  if (found.catalogue.version == 0)
+    return fail(Code::damaged,
+                engine::record_path(backup) +
+                    " is missing, and with it the rights of the logs: use another backup");
+  std::string lacking;
+  for (const catalogue::Log& log : found.catalogue.logs) {
+    if (log.phase == LogPhase::ready &&
+        std::ranges::count(found.logs, log.name, &BackedUpLog::name) == 0)
+      lacking += " " + log.name;
+  }
+  if (!lacking.empty())
+    found.warnings.push_back("this backup lacks the logs" + lacking +
+                             ": copy them at a node that has them");
   return found;
 }
 

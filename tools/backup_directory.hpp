@@ -5,6 +5,7 @@
 //   LOG/backup      the entries
 //   LOG/archive/    the segments with the entries before them
 //   LOG/rocksdb/    the checkpoint of a RocksDB on that log
+//   catalogue.record  if the cluster has a catalogue
 //   restored-term   the term of the last restore, if that could write here
 #pragma once
 
@@ -13,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "core/catalogue/catalogue.hpp"
 #include "core/engine/engine_backup.hpp"
 #include "recipes/rocksdb/rocksdb_format.hpp"
 #include "tools/shared/command.hpp"
@@ -34,6 +36,7 @@ struct Backup {
   std::vector<BackedUpLog> logs;      // in the order of the original's configuration
   std::optional<bool> cut;            // no entry lacks its cause in another log; nothing: unknown
   std::vector<std::string> warnings;  // what a cluster that is restored from it would lack
+  catalogue::Catalogue catalogue{};   // version 0: the original had none
 };
 
 std::filesystem::path backup_list(const std::filesystem::path& backup);

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "core/config/config.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/log_backend.hpp"
@@ -48,7 +49,7 @@ Result<log::Superblock> superblock_of(const EngineOptions& node, const LogOption
 Result<std::vector<EngineOptions>> nodes_of(const BackupSource& source) {
   const auto alone = [](const EngineOptions& node) { return std::vector{node}; };
   if (!source.choice.configuration.empty())
-    return engine::load_config(source.choice.configuration).map(alone);
+    return engine::load_node(source.choice.configuration).map(alone);
   if (source.choice.directory.empty()) {
     return fail(Code::invalid, "name what to copy: --dir, or --config");
   }
@@ -57,12 +58,14 @@ Result<std::vector<EngineOptions>> nodes_of(const BackupSource& source) {
   if (source.replica != 0) {
     const auto replica = cluster->replica(id_of(source.replica));
     if (!replica) return tl::unexpected(replica.error());
-    return engine::load_config(cluster->configuration((*replica)->id)).map(alone);
+    return engine::load_node(cluster->configuration((*replica)->id)).map(alone);
   }
   std::vector<EngineOptions> nodes;
   Error why{Code::not_found, "the cluster has no replica"};
   for (const ClusterReplica& replica : cluster->replicas) {
     auto node = engine::load_config(cluster->configuration(replica.id));
+    if (node && cluster->catalogue != nullptr)
+      node = engine::options_under(*node, *cluster->catalogue);
     if (node) nodes.push_back(std::move(*node));
     if (!node) why = node.error();
   }
@@ -106,12 +109,22 @@ const EngineOptions& with_longest_archive(const std::vector<EngineOptions>& node
       });
 }
 
+std::vector<LogOptions> logs_of(const std::vector<EngineOptions>& nodes) {
+  std::vector<LogOptions> all;
+  for (const EngineOptions& node : nodes) {
+    for (const LogOptions& log : node.logs) {
+      if (std::ranges::count(all, log.name, &LogOptions::name) == 0) all.push_back(log);
+    }
+  }
+  return all;
+}
+
 Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vector<LostLog>& lost) {
   std::vector<CopyJob> jobs;
   const auto nodes = nodes_of(source);
   // The configurations may be lost, too.
   if (!nodes && lost.empty()) return tl::unexpected(nodes.error());
-  for (const LogOptions& log : nodes ? nodes->front().logs : std::vector<LogOptions>()) {
+  for (const LogOptions& log : nodes ? logs_of(*nodes) : std::vector<LogOptions>()) {
     CopyJob& job = jobs.emplace_back();
     job.name = log.name;
     job.from_archive = source.from_archive;
@@ -261,6 +274,17 @@ Result<std::vector<Position>> copy_to_a_cut(std::vector<CopyJob>& jobs,
   }
 }
 
+Result<void> copy_catalogue(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
+  catalogue::Record newest;
+  for (const CopyJob& job : jobs) {
+    if (job.node.directory.empty()) continue;
+    const auto record = engine::read_record(job.node.directory);
+    if (!record) return tl::unexpected(record.error());
+    if (record->catalogue.version > newest.catalogue.version) newest.catalogue = record->catalogue;
+  }
+  return newest.catalogue.version != 0 ? engine::write_record(to, newest) : Result<void>();
+}
+
 Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>& ends,
                         const std::filesystem::path& to) {
   std::vector<BackedUpLog> logs;
@@ -283,11 +307,11 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
     if (auto finished = job.rocksdb->finish(report->original); !finished) return finished;
     logs.back().rocksdb = job.rocksdb->listing();
   }
-  return write_backup_list(to, logs);
+  return copy_catalogue(jobs, to).and_then([&] { return write_backup_list(to, logs); });
 }
 
 Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
-  std::vector<std::filesystem::path> parts{backup_list(to)};
+  std::vector<std::filesystem::path> parts{backup_list(to), engine::record_path(to)};
   for (const CopyJob& job : jobs) {
     const std::filesystem::path file = backup_file(to, job.name);
     parts.insert(parts.end(), {file, engine::archive_beside(file), backup_rocksdb(to, job.name)});
@@ -301,6 +325,7 @@ Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::files
 
 void remove_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
   std::error_code ignored;
+  std::filesystem::remove(engine::record_path(to), ignored);
   for (const CopyJob& job : jobs) {
     std::filesystem::remove(backup_file(to, job.name), ignored);
     std::filesystem::remove_all(engine::archive_beside(backup_file(to, job.name)), ignored);
@@ -353,7 +378,7 @@ std::vector<LostLog> lost_of(const BackupSource& source) {
     const auto cluster = load_cluster(choice.directory);
     return cluster ? lost_logs(*cluster) : lost_logs(choice.directory);
   }
-  const auto node = engine::load_config(choice.configuration);
+  const auto node = engine::load_node(choice.configuration);
   return node ? lost_logs(node->directory, &*node) : std::vector<LostLog>();
 }
 

@@ -21,6 +21,12 @@ void add_recover(Commands& commands);   // member recover; call add_member first
 void add_may_stop(Commands& commands);  // member may-stop; the same
 void add_leader(Commands& commands);
 void add_log_files(Commands& commands);  // log verify, log dump
+void add_log_changes(Commands& commands, CLI::App& group);
+void add_access(Commands& commands);
+// These add to the groups above.
+void add_member_init(Commands& commands);
+void add_cluster_recover(Commands& commands);
+void add_spread(Commands& commands);  // leader spread, standby return
 void add_salvage(Commands& commands);
 void add_backup(Commands& commands);  // backup make, backup verify
 void add_restore(Commands& commands);

@@ -249,8 +249,9 @@ Exit run_dump(const DumpOptions& options, bool json) {
 
 void add_log_files(Commands& commands) {
   CLI::App* group =
-      commands.app.add_subcommand("log", "look at a stopped replica's files, read-only");
+      commands.app.add_subcommand("log", "create, change and remove logs, and look at their files");
   group->require_subcommand(1);
+  add_log_changes(commands, *group);
   auto verify = std::make_shared<LogVerifyOptions>();
   CLI::App* command = commands.add(
       *group, "verify",

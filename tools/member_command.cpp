@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 #include "tools/commands.hpp"
-#include "tools/member_view.hpp"
+#include "tools/member_change.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/log_client.hpp"
@@ -25,16 +25,6 @@ constexpr std::chrono::milliseconds kLookEveryMax{500};
 // A request is repeated after this time, because a leader may die before it has acted on it.
 constexpr std::chrono::milliseconds kAskEvery{500};
 constexpr std::chrono::milliseconds kHelloWithin{2'000};
-
-struct ChangeOptions {
-  LogChoice choice;
-  unsigned replica = 0;
-  unsigned by = 0;
-  bool learner = false;
-  bool standby = false;
-  bool accept_loss = false;
-  double timeout_s = 60;
-};
 
 struct TransferOptions {
   LogChoice choice;
@@ -74,10 +64,10 @@ struct Goal {
 
 Error unheard(const Cluster& cluster, const std::string& log, ReplicaId id) {
   return {Code::not_found,
-          "log '" + log +
-              "': the leader has not heard from the replica to admit. List it as [[peer]] of every "
-              "node, and start its node:\n" +
-              command_lines({start_command(cluster, id)}) +
+          "log '" + log + "': the leader has not heard from the replica to admit. " +
+              (cluster.catalogue != nullptr ? "Start"
+                                            : "List it as [[peer]] of every node, and start") +
+              " its node:\n" + command_lines({start_command(cluster, id)}) +
               "  If it has lost its region, or was a member before, start it with an empty one:\n" +
               command_lines({start_command(cluster, id, Memory::empty)})};
 }
@@ -193,7 +183,8 @@ Result<void> expect_known(const Cluster& cluster, const std::vector<Goal>& goals
   Result<void> known;
   for_each(named, [&](ReplicaId id) {
     const auto found = cluster.replica(id);
-    if (!found && known) known = tl::unexpected(found.error());
+    if (!found && known)
+      known = fail(Code::not_found, found.error().message + ". caisson member init adds a node");
   });
   return known;
 }
@@ -221,14 +212,14 @@ void warn_of_past(const Cluster& cluster, const std::string& log, ReplicaSet add
                log.c_str(), what.c_str());
 }
 
-// A takeover keeps only what the standby has.
-Result<void> await_past(const Cluster& cluster, const std::string& log, ReplicaSet standbys,
-                        Clock::time_point deadline, Progress& progress) {
+// A takeover keeps only what the standby has, and a voter is a whole copy only with the past.
+Result<void> await_past(const Cluster& cluster, const std::string& log, ReplicaSet members,
+                        const char* part, Clock::time_point deadline, Progress& progress) {
   for (uint64_t left = 0;; std::this_thread::sleep_for(kLookEveryMax)) {
-    left = entries_to_fetch(cluster, log, standbys).value_or(left);
+    left = entries_to_fetch(cluster, log, members).value_or(left);
     if (left == 0) return {};
     const std::string text =
-        formatted("log '{}': the standby has {} old entries to fetch", log, left);
+        formatted("log '{}': the {} has {} old entries to fetch", log, part, left);
     if (Clock::now() >= deadline)
       return fail(Code::timed_out,
                   text + ", and goes on with that. Repeat the command to wait for it");
@@ -243,7 +234,7 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
   for (const Goal& goal : goals) {
     view = reach(cluster, log, goal, deadline, progress);
     if (view)
-      view = await_past(cluster, log, goal.change.standby, deadline, progress).map([&] {
+      view = await_past(cluster, log, goal.change.standby, "standby", deadline, progress).map([&] {
         return *view;
       });
     progress.clear();
@@ -288,49 +279,73 @@ Result<void> expect_history_to_stay(const Cluster& cluster, const std::string& l
                 log, command_on(cluster, "status")));
 }
 
-// Reaches every goal in turn, in every chosen log; `only`, unless null, names the logs to change.
-Exit change(const LogChoice& choice, double timeout_s, const std::vector<Goal>& goals, bool json,
-            const std::set<std::string>* only = nullptr) {
-  const auto deadline = Clock::now() + milliseconds_of(timeout_s);
-  Progress progress(json);
-  return over_logs(
-      choice, json, [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-        if (const auto sound = check_client_files(cluster); !sound)
-          return tl::unexpected(sound.error());
-        if (const auto known = expect_known(cluster, goals); !known) {
-          return tl::unexpected(known.error());
-        }
-        const bool chosen = only == nullptr || only->contains(log);
-        if (const auto safe = expect_history_to_stay(cluster, log, goals); chosen && !safe)
-          return tl::unexpected(safe.error());
-        const auto view =
-            reach_in_turn(cluster, log, chosen ? goals : std::vector<Goal>(1), deadline, progress);
-        if (!view) return tl::unexpected(view.error());
-        if (!json) print_view(log, *view);
-        warn_of_past(cluster, log, goals.back().change.add | goals.back().change.standby);
-        return view->json;
-      });
+struct MemberPlan {
+  const ChangeOptions& options;
+  std::vector<Goal> goals;                      // in turn
+  const std::set<std::string>* only = nullptr;  // unless null: the logs to change
+  Clock::time_point deadline = Clock::now() + milliseconds_of(options.timeout_s);
+};
+
+// Adds the view of each chosen log to `views`, unless it is there.
+Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, bool quiet, Json& views) {
+  const MemberChange& last = plan.goals.back().change;
+  const auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline);
+  if (!logs) return tl::unexpected(logs.error());
+  Progress progress(quiet);
+  for (const std::string& log : *logs) {
+    if (std::any_of(views.begin(), views.end(),
+                    [&](const Json& view) { return view["log"] == log; }))
+      continue;
+    const bool chosen = plan.only == nullptr || plan.only->contains(log);
+    if (auto safe = expect_history_to_stay(cluster, log, plan.goals); chosen && !safe) return safe;
+    const auto view = reach_in_turn(cluster, log, chosen ? plan.goals : std::vector<Goal>(1),
+                                    plan.deadline, progress);
+    if (!view) return tl::unexpected(view.error());
+    if (!quiet) print_view(log, *view);
+    if (cluster.catalogue == nullptr) warn_of_past(cluster, log, last.add | last.standby);
+    views.emplace_back(view->json)["log"] = log;
+  }
+  return {};
+}
+
+Result<Json> carry_out(const MemberPlan& plan, bool quiet) {
+  const LogChoice& choice = plan.options.choice;
+  const MemberChange& last = plan.goals.back().change;
+  const auto cluster = chosen_cluster(choice);
+  if (!cluster) return tl::unexpected(cluster.error());
+  const bool listed = cluster->catalogue != nullptr;
+  Json views = Json::array();
+  auto done = check_client_files(*cluster);
+  if (done) done = expect_known(*cluster, plan.goals);
+  if (done) done = change_each_log(*cluster, plan, quiet, views);
+  if (done && choice.log.empty()) done = record_parts(*cluster, last, false, plan.deadline);
+  if (done && listed) {  // for logs that were created meanwhile
+    done = chosen_cluster(choice).and_then(
+        [&](const Cluster& now) { return change_each_log(now, plan, quiet, views); });
+  }
+  Progress progress(quiet);
+  for (const Json& view : views) {
+    if (done && listed)
+      done = await_past(*cluster, view["log"], last.add, "new voter", plan.deadline, progress);
+  }
+  const bool replaces = listed && choice.log.empty() && plan.options.by != 0;
+  if (done && (plan.options.for_good || replaces))
+    done = record_parts(*cluster, {.remove = last.remove - last.add}, true, plan.deadline);
+  return done.map([&] { return views; });
+}
+
+Exit report_views(const Result<Json>& views, bool json) {
+  if (!views) return report(views.error(), json);
+  if (json) print_json({{"ok", true}, {"logs", *views}});
+  return Exit::ok;
 }
 
 Exit run_add(const ChangeOptions& options, bool json) {
-  const ReplicaSet who = just(id_of(options.replica));
-  Goal goal;
-  if (!options.standby) {
-    (options.learner ? goal.change.learn : goal.change.add) = who;
-    return change(options.choice, options.timeout_s, {goal}, json);
-  }
-  // Appends wait for a standby that is far behind, so the replica first catches up as a learner.
-  Goal bounded;
-  goal.change.learn = bounded.change.standby = who;
-  goal.or_standby = true;
-  return change(options.choice, options.timeout_s, {goal, bounded}, json);
+  return report_views(add_to_logs(options, json), json);
 }
 
 Exit run_remove(const ChangeOptions& options, bool json) {
-  Goal goal;
-  goal.accepts_loss = options.accept_loss;
-  goal.change.remove = just(id_of(options.replica));
-  return change(options.choice, options.timeout_s, {goal}, json);
+  return report_views(remove_from_logs(options, json), json);
 }
 
 Error made_as_founder(const std::string& log, ReplicaId id) {
@@ -345,13 +360,14 @@ Error made_as_founder(const std::string& log, ReplicaId id) {
 // The logs whose region `id` has lost: the node itself reports that its present region was never a
 // member. Empty: the views say that all lost regions were replaced already. not_found: the node
 // does not answer · exists: no region is lost.
-Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id) {
+Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
+                                        Clock::time_point deadline) {
   const auto cluster = chosen_cluster(choice);
   if (!cluster) return tl::unexpected(cluster.error());
-  const auto logs = chosen_logs(*cluster, choice.log);
-  if (!logs) return tl::unexpected(logs.error());
   if (const auto sound = check_client_files(*cluster); !sound) return tl::unexpected(sound.error());
   if (const auto known = cluster->replica(id); !known) return tl::unexpected(known.error());
+  const auto logs = prepare_members(*cluster, choice.log, {.add = just(id)}, deadline);
+  if (!logs) return tl::unexpected(logs.error());
   std::set<std::string> lost;
   bool replaced = false;
   for (const std::string& log : *logs) {
@@ -382,11 +398,12 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   goal.change.remove = just(id_of(options.replica));
   goal.change.add = just(id_of(options.by));
   if (options.by != options.replica) {
-    return change(options.choice, options.timeout_s, {goal}, json);
+    return report_views(carry_out({options, {goal}}, json), json);
   }
-  const auto lost = lost_logs(options.choice, id_of(options.replica));
+  const auto lost = lost_logs(options.choice, id_of(options.replica),
+                              Clock::now() + milliseconds_of(options.timeout_s));
   if (!lost) return report(lost.error(), json);
-  return change(options.choice, options.timeout_s, {goal}, json, &*lost);
+  return report_views(carry_out({options, {goal}, &*lost}, json), json);
 }
 
 Exit run_show(const LogChoice& choice, bool json) {
@@ -405,7 +422,56 @@ Error no_vote(const Cluster& cluster, const std::string& log, ReplicaId id) {
                                      command_on(cluster, "member list"))};
 }
 
-// Repeats the request until `to` leads.
+// Checks every chosen log first, so that no lead moves if another one cannot.
+Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::duration patience) {
+  const auto cluster = chosen_cluster(choice);
+  if (!cluster) return tl::unexpected(cluster.error());
+  const auto logs = chosen_logs(*cluster, choice.log);
+  if (!logs) return tl::unexpected(logs.error());
+  for (const std::string& log : *logs) {
+    if (choice.log.empty() && !(*cluster->log(log))->lives_on(id)) continue;
+    LogClient client(*cluster, log);
+    const auto view = client.reach(patience).and_then([&](auto) { return view_of(client, log); });
+    if (!view) return tl::unexpected(view.error());
+    const std::string part = view->part(id);
+    if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));
+  }
+  return {};
+}
+
+Exit run_transfer(const TransferOptions& options, bool json) {
+  const ReplicaId to = id_of(options.to);
+  const auto patience = milliseconds_of(options.timeout_s);
+  if (const auto votes = expect_votes(options.choice, to, patience); !votes) {
+    return report(votes.error(), json);
+  }
+  return over_logs(options.choice, json,
+                   [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
+                     if (!(*cluster.log(log))->lives_on(to)) return Json{{"leader", nullptr}};
+                     const auto moved = transfer_lead(cluster, log, to, Clock::now() + patience);
+                     if (!moved) return tl::unexpected(moved.error());
+                     if (!json)
+                       std::printf("log %s: replica %u leads\n", log.c_str(), unsigned{to.value});
+                     return Json{{"leader", to.value}};
+                   });
+}
+
+void add_choice(CLI::App* command, LogChoice& choice) {
+  add_cluster_choice(command, choice);
+  command->add_option("--log", choice.log, "only this one; else every log");
+}
+
+void add_accept_loss(CLI::App* command, ChangeOptions& options) {
+  command->add_flag("--i-accept-loss", options.accept_loss,
+                    "also if only the removed replica may have some old entries");
+}
+
+void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what) {
+  command->add_option(option, replica, what)->required()->check(CLI::Range(1, 63));
+}
+
+}  // namespace
+
 Result<void> transfer_lead(const Cluster& cluster, const std::string& log, ReplicaId to,
                            Clock::time_point deadline) {
   Error last{Code::timed_out, formatted("log '{}': the lead was not taken over. If replica {} is "
@@ -430,53 +496,26 @@ Result<void> transfer_lead(const Cluster& cluster, const std::string& log, Repli
   return tl::unexpected(last);
 }
 
-// Checks every chosen log first, so that no lead moves if another one cannot.
-Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::duration patience) {
-  const auto cluster = chosen_cluster(choice);
-  if (!cluster) return tl::unexpected(cluster.error());
-  const auto logs = chosen_logs(*cluster, choice.log);
-  if (!logs) return tl::unexpected(logs.error());
-  for (const std::string& log : *logs) {
-    LogClient client(*cluster, log);
-    const auto view = client.reach(patience).and_then([&](auto) { return view_of(client, log); });
-    if (!view) return tl::unexpected(view.error());
-    const std::string part = view->part(id);
-    if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));
+Result<Json> add_to_logs(const ChangeOptions& options, bool quiet) {
+  const ReplicaSet who = just(id_of(options.replica));
+  Goal goal;
+  if (!options.standby) {
+    (options.learner ? goal.change.learn : goal.change.add) = who;
+    return carry_out({options, {goal}}, quiet);
   }
-  return {};
+  // Appends wait for a standby that is far behind, so the replica first catches up as a learner.
+  Goal bounded;
+  goal.change.learn = bounded.change.standby = who;
+  goal.or_standby = true;
+  return carry_out({options, {goal, bounded}}, quiet);
 }
 
-Exit run_transfer(const TransferOptions& options, bool json) {
-  const ReplicaId to = id_of(options.to);
-  const auto patience = milliseconds_of(options.timeout_s);
-  if (const auto votes = expect_votes(options.choice, to, patience); !votes) {
-    return report(votes.error(), json);
-  }
-  return over_logs(options.choice, json,
-                   [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     const auto moved = transfer_lead(cluster, log, to, Clock::now() + patience);
-                     if (!moved) return tl::unexpected(moved.error());
-                     if (!json)
-                       std::printf("log %s: replica %u leads\n", log.c_str(), unsigned{to.value});
-                     return Json{{"leader", to.value}};
-                   });
+Result<Json> remove_from_logs(const ChangeOptions& options, bool quiet) {
+  Goal goal;
+  goal.accepts_loss = options.accept_loss;
+  goal.change.remove = just(id_of(options.replica));
+  return carry_out({options, {goal}}, quiet);
 }
-
-void add_choice(CLI::App* command, LogChoice& choice) {
-  add_cluster_choice(command, choice);
-  command->add_option("--log", choice.log, "only this one; else every log");
-}
-
-void add_accept_loss(CLI::App* command, ChangeOptions& options) {
-  command->add_flag("--i-accept-loss", options.accept_loss,
-                    "also if only the removed replica may have some old entries");
-}
-
-void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what) {
-  command->add_option(option, replica, what)->required()->check(CLI::Range(1, 63));
-}
-
-}  // namespace
 
 void add_member(Commands& commands) {
   CLI::App* group = commands.app.add_subcommand("member", "the members of the logs");
@@ -517,6 +556,10 @@ void add_member(Commands& commands) {
   add_choice(command, dismiss->choice);
   add_replica(command, "--replica", dismiss->replica, "the replica to remove");
   add_accept_loss(command, *dismiss);
+  command
+      ->add_flag("--for-good", dismiss->for_good,
+                 "it also leaves the cluster, and its certificate is refused")
+      ->excludes("--log");
   add_timeout(command, dismiss->timeout_s, "how long to wait until it is removed");
 
   auto swap = std::make_shared<ChangeOptions>();

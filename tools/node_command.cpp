@@ -5,12 +5,18 @@
 
 #include <cstdio>
 
+#include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/catalogue/node_options.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/engine_rescue.hpp"
+#include "core/links/founding.hpp"
 #include "core/links/links.hpp"
 #include "core/links/open_files.hpp"
+#include "tools/catalogue_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/node_monitor.hpp"
 #include "tools/shared/command.hpp"
@@ -28,6 +34,8 @@ constexpr uint64_t kHandOverWithinNs = 2'000'000'000;
 struct NodeOptions {
   std::string configuration;
   bool create = false;
+  bool create_if_empty = false;
+  bool readmit = false;
   bool join = false;
   bool no_start = false;
   bool check = false;
@@ -69,7 +77,20 @@ Exit say_created(const std::filesystem::path& data, bool json) {
 }
 
 // Only reads files, and changes nothing.
-Exit check_node(const EngineOptions& options, bool json) {
+Exit check_node(const EngineOptions& file, bool json) {
+  const auto in_force = engine::options_in_force(file);
+  if (!in_force) return report(in_force.error(), json);
+  const EngineOptions& options = *in_force;
+  for (const LogOptions& log : options.logs) {
+    const auto own = engine::superblock_at(engine::region_path(options.directory, log.name));
+    if (!own || own->ring_bytes == log.ring_bytes ||
+        engine::read_record(file.directory).value_or(catalogue::Record{}).catalogue.version != 0)
+      continue;
+    return report({Code::invalid, formatted("log '{}' has a ring of {}: write that as ring_bytes, "
+                                            "and enlarge it by caisson log resize",
+                                            log.name, engine::bytes_text(own->ring_bytes))},
+                  json);
+  }
   if (const auto sound = engine::check_certificates(options); !sound) {
     return report(sound.error(), json);
   }
@@ -82,12 +103,58 @@ Exit check_node(const EngineOptions& options, bool json) {
   return Exit::ok;
 }
 
-void refresh(engine::EngineImpl& node, const std::string& file) {
+// The engine would warn that it does not serve the port of the metrics.
+EngineOptions as_node(EngineOptions options) {
+  options.server.enabled = true;
+  options.metrics.port = 0;
+  return options;
+}
+
+// closed: a signal has ended the wait for the other founders.
+Result<void> create_if_empty(const EngineOptions& options) {
+  const auto has_region = [&](const LogOptions& log) {
+    return engine::may_exist(engine::region_path(options.directory, log.name));
+  };
+  if (engine::may_exist(engine::heartbeat_path(options.directory)) ||
+      engine::may_exist(engine::record_path(options.directory)) ||
+      (std::ranges::all_of(options.logs, has_region) &&
+       !engine::may_exist(engine::creation_mark_path(options.directory))))
+    return {};
+  constexpr int kLooksUntilSaid = 40;
+  int looks = 0;
+  ReplicaSet said;
+  const auto go_on = [&](ReplicaSet awaited) {
+    if (++looks > kLooksUntilSaid && std::exchange(said, awaited) != awaited && !awaited.empty())
+      std::fprintf(
+          stderr,
+          "caisson: this node is empty, and waits for %s, to learn whether the cluster is new\n",
+          catalogue::text_of(awaited).c_str());
+    sigset_t pending;
+    sigpending(&pending);
+    return sigismember(&pending, SIGTERM) == 0 && sigismember(&pending, SIGINT) == 0;
+  };
+  const auto say = [](const Error& why) {
+    std::fprintf(stderr, "caisson: %s\n", why.message.c_str());
+  };
+  return engine::ask_how_to_begin(options, go_on, say).and_then([&](engine::Beginning how) {
+    const bool founds = how == engine::Beginning::found;
+    std::fprintf(stderr, "caisson: %s\n",
+                 founds ? "all founders are empty, so this node founds the cluster with them"
+                        : "this empty node joins without a vote: admit it (caisson member add, or "
+                          "member replace)");
+    return Engine::create(options, founds ? Engine::Creation::founding : Engine::Creation::joining);
+  });
+}
+
+void refresh(engine::EngineImpl& node, const std::string& file, uint16_t metrics_port) {
   node.refresh();
   if (const auto now = engine::load_config(file)) {
-    node.move_peers(now->peers);
+    if (now->metrics.port != metrics_port)
+      node.say(true, "the reload has not applied metrics.port: that needs a restart");
+    node.steward().reload(as_node(*now));
   } else {
-    std::fprintf(stderr, "the peers keep their addresses: %s\n", now.error().message.c_str());
+    std::fprintf(stderr, "the file is not reloaded, and the peers keep their addresses: %s\n",
+                 now.error().message.c_str());
   }
 }
 
@@ -101,11 +168,11 @@ Exit run_node(const NodeOptions& options, bool json) {
     return report({Code::unsupported,
                    "an inline poller needs an application that runs it: set poller.inline = false"},
                   json);
-  engine_options->server.enabled = true;
   if (options.no_start) engine_options->metrics.port = 0;
   const auto monitor = NodeMonitor::start(*engine_options);
   if (!monitor) return report(monitor.error(), json);
-  engine_options->metrics.port = 0;  // the engine would warn that it does not serve this port
+  const uint16_t metrics_port = engine_options->metrics.port;
+  engine_options = as_node(*engine_options);
   const std::filesystem::path data = engine_options->directory;
   if (options.create) {
     // Checked before anything is made, because --create is refused once regions exist.
@@ -117,15 +184,20 @@ Exit run_node(const NodeOptions& options, bool json) {
       return report(with_missing_right(created.error(), data, Right::write), json);
     }
   }
+  const auto prepared = options.readmit           ? readmit_node(options.configuration)
+                        : options.create_if_empty ? create_if_empty(*engine_options)
+                                                  : Result<void>();
+  if (!prepared && prepared.error().code == Code::closed && !options.readmit) return Exit::ok;
+  if (!prepared) return report(with_missing_right(prepared.error(), data, Right::write), json);
   if (options.no_start) return say_created(data, json);
   auto engine = Engine::open(*engine_options);
   if (!engine && options.create)
     engine.error().message += ". The regions are made: start the node again without --create";
   if (!engine) return report(with_missing_right(engine.error(), data, Right::write), json);
   auto watch = std::make_optional<NodeMonitor::Watch>(**monitor, **engine);
-  say_ready(*engine_options, json);
+  say_ready(engine::EngineAccess::of(**engine).options(), json);
   const bool hands_over = await_end(signals, options.with_parent, [&] {
-    refresh(engine::EngineAccess::of(**engine), options.configuration);
+    refresh(engine::EngineAccess::of(**engine), options.configuration, metrics_port);
   });
   if (hands_over) engine::EngineAccess::of(**engine).hand_over_all(kHandOverWithinNs);
   watch.reset();
@@ -140,6 +212,7 @@ void add_node(Commands& commands) {
   CLI::App* command = commands.add(
       commands.app, "node", "run one replica in the foreground",
       "  caisson node --config D/replica-1/node.toml\n"
+      "  caisson node --config node.toml --create-if-empty    the same line for each start\n"
       "  caisson node --config node.toml --check       only read the file\n"
       "  caisson node --config node.toml --create      first make its regions, once, "
       "with the cluster\n"
@@ -148,7 +221,7 @@ void add_node(Commands& commands) {
       "Prints one line once the replica takes part; with --json an object.\n"
       "SIGTERM and SIGINT close the replica cleanly; after SIGTERM a leader hands over first. "
       "After SIGHUP it reopens its log "
-      "file, and takes new certificates and new addresses of its peers at once.\n"
+      "file, takes new certificates, peers and rights, and logs each change that needs a restart.\n"
       "After --join, admit the replica with caisson member replace, or without a vote with "
       "caisson member add.\n",
       options, run_node);
@@ -167,6 +240,15 @@ void add_node(Commands& commands) {
   command
       ->add_flag("--check", options->check,
                  "start nothing; print the configuration with every default")
+      ->excludes("--create");
+  command
+      ->add_flag("--create-if-empty", options->create_if_empty,
+                 "without regions: found the cluster once all founders have said that they are "
+                 "empty, or else join it without a vote")
+      ->excludes("--create");
+  command
+      ->add_flag("--readmit", options->readmit,
+                 "after a takeover or a recovery: first do what caisson member readmit does")
       ->excludes("--create");
   command->add_flag("--with-parent", options->with_parent,
                     "also close when the process that started this one has ended");

@@ -46,6 +46,10 @@ void add_commands(Commands& commands, const std::vector<std::string>& program) {
   add_may_stop(commands);
   add_recover(commands);
   add_leader(commands);
+  add_member_init(commands);
+  add_cluster_recover(commands);
+  add_spread(commands);
+  add_access(commands);
   add_node(commands);
   add_mirror(commands);
   add_log_files(commands);

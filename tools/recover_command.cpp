@@ -8,12 +8,14 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/stopped_log.hpp"
 #include "core/health/report.hpp"
 #include "core/health/ways.hpp"
+#include "tools/catalogue_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/cluster.hpp"
@@ -57,7 +59,7 @@ Result<Subject> subject_of(const RecoverOptions& options) {
   if (!cluster) return tl::unexpected(cluster.error());
   const auto replica = cluster->replica(ReplicaId{static_cast<uint8_t>(options.replica)});
   if (!replica) return tl::unexpected(replica.error());
-  auto node = engine::load_config(cluster->configuration((*replica)->id));
+  auto node = engine::load_node(cluster->configuration((*replica)->id));
   if (!node) return tl::unexpected(node.error());
   return Subject{std::move(*cluster), std::move(*node)};
 }
@@ -162,6 +164,19 @@ void print_recovery_way_on(const Subject& subject) {
       empty.empty() ? "then " : "and ", command_lines(back).c_str());
 }
 
+// True if the log was created without this replica, which was not admitted since.
+bool missed_creation(const Subject& subject, const LogOptions& log, engine::Trial trial) {
+  const auto& known = subject.cluster.catalogue;
+  const catalogue::Log* const listed = known != nullptr ? known->log(log.id) : nullptr;
+  if (listed == nullptr || !listed->awaited.has(subject.id())) return false;
+  if (trial == engine::Trial::no)
+    std::fprintf(
+        stderr,
+        "caisson: log '%s' is left as it is, because this replica was not admitted to it yet\n",
+        log.name.c_str());
+  return true;
+}
+
 // For each chosen log, one(options, log, trial) returns the text to print, or an error that ends
 // the loop. Every log is tried before any is changed. way_on(subject) then prints the next steps
 // for people.
@@ -179,6 +194,7 @@ Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way
     for (const LogOptions& log : engine_options->logs) {
       if (!options.choice.log.empty() && log.name != options.choice.log) continue;
       Result<Json> said = one(*engine_options, log, trial);
+      if (!said && options.choice.log.empty() && missed_creation(*subject, log, trial)) continue;
       if (!said) return report(said.error(), json);
       (*said)["log"] = log.name;
       logs.push_back(std::move(*said));
@@ -186,6 +202,12 @@ Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way
   }
   if (logs.empty()) {
     return report({Code::not_found, "there is no log '" + options.choice.log + "'"}, json);
+  }
+  // Only the commands that let a replica go on alone ask for consent.
+  if (options.accept_loss && options.choice.log.empty() && subject->cluster.catalogue != nullptr) {
+    if (const auto done = recover_catalogue(subject->cluster, subject->options); !done)
+      std::fprintf(stderr, "caisson: the catalogue is left as it is: %s\n",
+                   done.error().message.c_str());
   }
   if (json) {
     print_json({{"ok", true}, {"replica", engine_options->replica.value}, {"logs", logs}});
@@ -453,6 +475,35 @@ CLI::App* add_offline(CLI::App* command, RecoverOptions& options, const char* wh
 }
 
 }  // namespace
+
+Result<void> readmit_node(const std::string& configuration) {
+  RecoverOptions options;
+  options.configuration = configuration;
+  const auto subject = subject_of(options);
+  if (!subject) return tl::unexpected(subject.error());
+  const EngineOptions& node = subject->options;
+  UnseenPeers peers(options, true);
+  if (std::ranges::all_of(node.logs,
+                          [&](const LogOptions& log) { return peers.of(log.name).empty(); }))
+    return fail(Code::no_quorum,
+                "no node answers that could say where the logs have gone on: start the one that "
+                "has taken over");
+  for (const LogOptions& log : node.logs) {
+    const auto answers = peers.of(log.name);
+    if (std::ranges::any_of(answers, [&](const auto& it) { return it.second.id != log.id; }))
+      continue;
+    const auto agreed = ways_gone(options, peers, node, log).and_then([&](const auto& told) {
+      return engine::readmit_log(node, log, engine::Trial::no, told);
+    });
+    if (!agreed && agreed.error().code != Code::not_found) return tl::unexpected(agreed.error());
+    if (agreed)
+      std::fprintf(stderr,
+                   "caisson: log %s agrees through position %" PRIu64
+                   "; later entries are in the salvage area\n",
+                   log.name.c_str(), agreed->value);
+  }
+  return {};
+}
 
 void add_recover(Commands& commands) {
   CLI::App& member = *commands.app.get_subcommand("member");

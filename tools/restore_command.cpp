@@ -8,6 +8,7 @@
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_recovery.hpp"
 #include "core/engine/engine_restore.hpp"
 #include "core/replication/term_jump.hpp"
@@ -16,6 +17,7 @@
 #include "recipes/rocksdb/whereabouts.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/backup_making.hpp"
+#include "tools/catalogue_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
@@ -54,7 +56,7 @@ class Restorer {
   Restorer& operator=(const Restorer&) = delete;
 
   Term term() const { return term_; }  // every leader of the new cluster has a higher one
-  Result<void> restore(const EngineOptions& node);
+  Result<void> restore(const EngineOptions& file);
   void complete() {
     copies_.clear();
     // If the backup is read-only, the next restore goes by its clock.
@@ -69,6 +71,7 @@ class Restorer {
   const BackedUpLog* find(const std::string& log) const;
   std::string rocksdb_of(const EngineOptions& node, const std::string& log) const;
   Result<void> expect_restorable(const EngineOptions& node) const;
+  Result<void> restore_logs(const EngineOptions& node);
   Result<void> restore_rocksdb(const EngineOptions& node, const LogOptions& log);
 
   const RestoreOptions& options_;
@@ -111,9 +114,9 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
                           node.replica, shell_word(options_.configuration)));
   }
   if (node.logs.size() != backup_.logs.size()) {
-    return fail(Code::invalid,
-                formatted("the backup has {} logs, the configuration {}: list the same ones",
-                          backup_.logs.size(), node.logs.size()));
+    return fail(Code::invalid, formatted("the backup has {} logs, the configuration {}: list the "
+                                         "same ones, and add others later (caisson log create)",
+                                         backup_.logs.size(), node.logs.size()));
   }
   for (const LogOptions& log : node.logs) {
     const BackedUpLog* const found = find(log.name);
@@ -145,9 +148,27 @@ Result<void> Restorer::restore_rocksdb(const EngineOptions& node, const LogOptio
   return fail(Code::no_space, done.error().message + ", or name another place with --rocksdb");
 }
 
-// The regions come last, so that no node starts without its RocksDB.
-Result<void> Restorer::restore(const EngineOptions& node) {
+// The catalogue comes first, so that no node starts without its rights.
+Result<void> Restorer::restore(const EngineOptions& file) {
+  if (backup_.catalogue.version == 0)
+    return expect_restorable(file).and_then([&] { return restore_logs(file); });
+  const bool file_sizes = options_.directory.empty() || options_.ring_bytes != 0;
+  const catalogue::Record record = restored_record(file, backup_, file_sizes);
+  const EngineOptions node = engine::options_under(file, record.catalogue);
+  if (engine::may_exist(engine::heartbeat_path(file.directory)))
+    return fail(Code::exists,
+                "a node has run in " + file.directory + ": restore to a new directory");
   if (auto may = expect_restorable(node); !may) return may;
+  auto done = make_directories(file.directory)
+                  .and_then([&] { return engine::write_record(file.directory, record); })
+                  .and_then([&] { return restore_logs(node); });
+  if (std::error_code ignored; !done)
+    std::filesystem::remove(engine::record_path(file.directory), ignored);
+  return done;
+}
+
+// The regions come last, so that no node starts without its RocksDB.
+Result<void> Restorer::restore_logs(const EngineOptions& node) {
   for (const LogOptions& log : node.logs) {
     if (auto restored = restore_rocksdb(node, log); !restored) return restored;
   }

@@ -195,6 +195,7 @@ Result<Json> list_log(const Cluster& cluster, const std::string& log, const Salv
   bool answered = false;
   for (const ClusterReplica& replica : cluster.replicas) {
     if (options.replica != 0 && replica.id != id_of(options.replica)) continue;
+    if (!(*cluster.log(log))->lives_on(replica.id)) continue;
     const auto source = orphans_of_node(cluster, log, replica.id);
     auto one = source ? list_source(**source, options, json)
                       : Result<Json>(tl::unexpected(source.error()));

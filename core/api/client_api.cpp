@@ -5,6 +5,7 @@
 #include "base/text.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
+#include "core/client/catalogue_calls.hpp"
 #include "core/client/remote_log.hpp"
 #include "core/client/resubmission.hpp"
 
@@ -17,11 +18,14 @@ struct Client::Impl {
   };
   explicit Impl(const ClientOptions& options) : context(options) {}
   Result<Log*> open(std::string_view name, ReplicaId only);
+  Result<Changed> change(std::string_view log, catalogue::Request request);
 
   engine::ClientContext context;
+  engine::RemoteLog nodes{context, ""};
   std::mutex mutex;                                  // guards the rest
   std::unique_ptr<engine::RemoteLog> first_contact;  // of connect(), until a log is open
   std::map<std::pair<std::string, ReplicaId>, Opened> logs;
+  std::vector<decltype(logs)::node_type> replaced;  // their handles stay valid
 };
 
 Client::Client(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -67,7 +71,10 @@ Result<Log*> Client::Impl::open(std::string_view name, ReplicaId only) {
     return fail(Code::not_found, "no log has such a name: use 1 to 64 of a-z 0-9 - _");
   const std::pair key(std::string(name), only);
   std::unique_lock lock(mutex);
-  if (const auto known = logs.find(key); known != logs.end()) return &known->second.log;
+  if (const auto known = logs.find(key); known != logs.end()) {
+    if (!known->second.remote->known_leader().replaced()) return &known->second.log;
+    replaced.push_back(logs.extract(known));
+  }
   first_contact.reset();
   lock.unlock();
   auto remote = std::make_unique<engine::RemoteLog>(context, key.first, only);
@@ -106,6 +113,57 @@ Result<Resubmitted> Client::resubmit_orphans(std::string_view log, ReplicaId rep
         {again, impl_->context.timeout_ns(),
          ": discard the record, or append the others, or all of them a second time with `again`"});
   });
+}
+
+Result<std::vector<LogListing>> Client::list_logs() {
+  if (impl_->context.inherited()) return engine::refuse_inherited();
+  return guarded([&] {
+    return engine::ask_catalogue(impl_->nodes).map([](const catalogue::Catalogue& known) {
+      std::vector<LogListing> all;
+      all.reserve(known.logs.size());
+      for (const catalogue::Log& log : known.logs)
+        all.push_back({log.name, log.id, log.phase, log.settings});
+      return all;
+    });
+  });
+}
+
+using Asked = catalogue::Request::Kind;
+
+Result<Changed> Client::Impl::change(std::string_view log, catalogue::Request request) {
+  if (context.inherited()) return engine::refuse_inherited();
+  return guarded([&] {
+    request.log = log;
+    auto changed = engine::change_catalogue(nodes, request, nodes.usual_deadline_ns());
+    if (!changed || request.kind == Asked::set_retention || request.kind == Asked::resize_log)
+      return changed;
+    const std::lock_guard lock(mutex);
+    for (const auto& [key, opened] : logs) {
+      if (key.first == log) opened.remote->let_go();
+    }
+    return changed;
+  });
+}
+
+Result<Changed> Client::create_log(std::string_view name, const LogSettings& settings) {
+  return impl_->change(name, {.kind = Asked::create_log, .settings = settings});
+}
+
+Result<Changed> Client::set_retention(std::string_view log, const RetentionChange& change) {
+  return impl_->change(log, {.kind = Asked::set_retention, .retention = change});
+}
+
+Result<Changed> Client::resize_log(std::string_view name, uint64_t ring_bytes, bool reopen) {
+  return impl_->change(name,
+                       {.kind = Asked::resize_log, .settings = {ring_bytes}, .forced = reopen});
+}
+
+Result<Changed> Client::remove_log(std::string_view name, bool for_good) {
+  return impl_->change(name, {.kind = Asked::remove_log, .forced = for_good});
+}
+
+Result<Changed> Client::restore_log(std::string_view name) {
+  return impl_->change(name, {.kind = Asked::restore_log});
 }
 
 ClientState Client::state() const {

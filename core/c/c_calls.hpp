@@ -23,6 +23,8 @@ struct ThreadBuffers {
   std::vector<Completion> completions;
   ClientState state;
   std::vector<caisson_connection> connections;
+  std::vector<LogListing> logs;
+  std::vector<caisson_log_listing> listings;
 };
 
 ThreadBuffers& buffers();

@@ -163,6 +163,9 @@ struct DiscardOrphans {
   bool operator==(const DiscardOrphans&) const = default;
 };
 struct Status {
+  // A catalogue::Request, which StatusIs answers with a catalogue::Answer. Releases up to 0.1.2
+  // ignore this field, but would stop listening after a request of another kind.
+  std::string catalogue{};
   bool operator==(const Status&) const = default;
 };
 struct Cancel {  // ends the Read, WaitFor or Tail request of the same id

@@ -118,7 +118,9 @@ void put(const Tail& body, pb::Request& out) {
   to.set_path(body.path);
   to.set_timeout_us(body.timeout_us);
 }
-void put(const Status&, pb::Request& out) { out.mutable_status(); }
+void put(const Status& body, pb::Request& out) {
+  out.mutable_status()->set_catalogue(body.catalogue);
+}
 void put(const Cancel&, pb::Request& out) { out.mutable_cancel(); }
 
 // ---- Protobuf to values ------------------------------------------------------------------------
@@ -223,6 +225,12 @@ Result<RequestBody> get(const pb::DiscardOrphans& in) {
   return RequestBody{DiscardOrphans{in.log(), in.record()}};
 }
 
+Result<RequestBody> get(const pb::Status& in) {
+  constexpr size_t kBytesMax = 4096;
+  if (in.catalogue().size() > kBytesMax) return refuse("Status.catalogue exceeds 4096 bytes");
+  return RequestBody{Status{in.catalogue()}};
+}
+
 Result<RequestBody> get(const pb::Tail& in) {
   if (in.path() > static_cast<uint32_t>(ReadPath::proof)) return refuse("Tail.path is unknown");
   const auto wall_ns = in.by_time() ? std::optional(in.wall_ns()) : std::nullopt;
@@ -241,7 +249,7 @@ Result<RequestBody> body_of(pb::Request& in) {
       return RequestBody{WaitFor{in.wait_for().log(), Position{in.wait_for().position()},
                                  in.wait_for().timeout_us()}};
     case pb::Request::kTail: return get(in.tail());
-    case pb::Request::kStatus: return RequestBody{Status{}};
+    case pb::Request::kStatus: return get(in.status());
     case pb::Request::kCancel: return RequestBody{Cancel{}};
     case pb::Request::kChangeMembers: return get(in.change_members());
     case pb::Request::kHandOver: return get(in.hand_over());

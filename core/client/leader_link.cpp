@@ -113,6 +113,7 @@ void LeaderLink::Impl::adopt(Node& node) {
   if (current != nullptr) hang_up(*current);
   current = nodes[node.place];
   used_ = node.known.id;
+  known.keep_to(node.said->log);
   replies.clear();
   replies_bytes = 0;
   node.heard_ns = monotonic_ns();
@@ -130,6 +131,13 @@ bool LeaderLink::Impl::replaces_current(const Node& node) {
 }
 
 void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
+  if (known.is_other(opened.log)) {
+    known.note_replaced();
+    return lose(node,
+                {Code::not_found,
+                 formatted("{}: log '{}' was removed, and another one has its name: open it again",
+                           node.who(), log)});
+  }
   for (const client::LeaderHint& each : opened.details.nodes)
     context.learn({{each.host, each.port}, each.leader});
   list_nodes();
@@ -178,6 +186,11 @@ void LeaderLink::Impl::on_frame(Node& node, const std::string& frame) {
   } else if (auto* const opened = std::get_if<client::LogOpened>(&reply->body)) {
     on_opened(node, std::move(*opened));
   } else if (const auto* const failed = std::get_if<client::Failed>(&reply->body)) {
+    // A node without this log names one that has it.
+    if (!failed->hint.host.empty()) {
+      context.learn({{failed->hint.host, failed->hint.port}, failed->hint.leader});
+      list_nodes();
+    }
     lose(node, {failed->code, node.who() + ": " + failed->message});
   }
 }

@@ -21,9 +21,19 @@ class KnownLeader {
   // As a node has named them last; empty: not known.
   void note(ReplicaSet voters) { voters_.store(voters.bits); }
   ReplicaSet voters() const { return {voters_.load()}; }
+  // A name may pass to another log, so all connections keep to the id that the first one has used.
+  void keep_to(uint64_t log) {
+    uint64_t none = 0;
+    log_.compare_exchange_strong(none, log);
+  }
+  bool is_other(uint64_t log) const { return log_.load() != 0 && log_.load() != log; }
+  void note_replaced() { replaced_.store(true); }
+  bool replaced() const { return replaced_.load(); }
 
  private:
   std::atomic<uint64_t> term_{0};
+  std::atomic<uint64_t> log_{0};
+  std::atomic<bool> replaced_{false};
   std::atomic<uint64_t> voters_{0};
 };
 

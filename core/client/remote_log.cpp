@@ -65,6 +65,12 @@ void RemoteLog::give_back(std::unique_ptr<LeaderLink> link) {
   if (idle_.size() < kIdleLinksMax) idle_.push_back(std::move(link));
 }
 
+void RemoteLog::let_go() {
+  known_leader_.note_replaced();
+  const std::lock_guard lock(mutex_);
+  idle_.clear();
+}
+
 Result<void> RemoteLog::reach() {
   const uint64_t deadline_ns = usual_deadline_ns();
   auto link = take_link();

@@ -19,6 +19,8 @@ class RemoteLog final : public AnyLog {
   KnownLeader& known_leader() { return known_leader_; }
   // A link that no call uses now, or a new one.
   std::unique_ptr<LeaderLink> take_link();
+  // The name no longer stands for this log. Closes the idle links.
+  void let_go();
 
   // Waits until a node has accepted this client for this log.
   Result<void> reach();

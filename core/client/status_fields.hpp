@@ -85,6 +85,18 @@ void fields(Of<ClientsStatus> /*type*/, Visit&& field) {
 }
 
 template <class Visit>
+void fields(Of<CatalogueStatus> /*type*/, Visit&& field) {
+  using S = CatalogueStatus;
+  field("version", &S::version, kAlways,
+        "the newest one that the node knows. Its rights are in force");
+  field("applied", &S::applied, kAlways,
+        "the version that its logs and peers have been made to match");
+  field("has_quorum", &S::has_quorum, kAlways,
+        "true: it reaches a majority, so the cluster can change");
+  field("problems", &S::problems, kAlways, "each with its cure");
+}
+
+template <class Visit>
 void fields(Of<Trouble> /*type*/, Visit&& field) {
   using S = Trouble;
   field("cause", &S::cause, kAlways, "one of [these words](health.md#causes)");
@@ -150,6 +162,7 @@ void fields(Of<NodeStatus> /*type*/, Visit&& field) {
   field(
       "ready", &S::ready, kIfSet,
       "true: each log has a leader, and this node is in step in each log of which it is a member");
+  field("catalogue", &S::catalogue, kIfSet, "once the cluster has one");
   field("logs", &S::logs, kAlways, "its replicas");
 }
 

@@ -133,7 +133,6 @@ std::optional<Violation> find_tls_violation(const TlsOptions& tls);
 // The same for the parts that mirrors have, too.
 void read_cluster(Table& table, EngineOptions& options);
 void read_verbs(Table& table, VerbsOptions& verbs);
-void read_history(Table& table, LogOptions& log);
 void read_metrics(Table& table, MetricsOptions& metrics);
 void read_logging(Table& table, EngineOptions& options);
 Result<void> check(const EngineOptions& options);

@@ -90,6 +90,7 @@ Rows of_node(EngineOptions& node) {
       choice("fabric", node.fabric, FabricKind::shm, FabricKind::verbs, FabricKind::dpdk,
              FabricKind::tcp)
           .always(),
+      paths("devices", node.devices, R"(["/dev/dax0.1"])"),
   };
 }
 

@@ -8,6 +8,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/archive_place.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
@@ -69,7 +70,11 @@ Result<void> create_to_join(const EngineOptions& options) {
 
 Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) {
   if (const auto checked = check(wanted); !checked) return checked;
-  const EngineOptions options = completed(wanted);
+  const auto record = read_own_record(wanted);
+  if (!record && file_exists(record_path(wanted.directory))) return tl::unexpected(record.error());
+  const catalogue::Catalogue known = record ? record->catalogue : catalogue::Catalogue{};
+  const EngineOptions options = completed(options_under(wanted, known));
+  if (known.version != 0) creation = Creation::joining;  // its cluster has begun long ago
   if (const auto made = make_directory(options.directory); !made) return made;
   if (options.persistence == PersistenceMode::disk) {
     if (auto local = pmem::expect_local_disk(options.directory); !local) return local;

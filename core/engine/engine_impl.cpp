@@ -7,6 +7,9 @@
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/archivist.hpp"
+#include "core/engine/catalogue/applier.hpp"
+#include "core/engine/catalogue/node_options.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/health_keeper.hpp"
 #include "core/engine/memory_limit.hpp"
@@ -34,13 +37,30 @@ EngineImpl::EngineImpl(const EngineOptions& options)
 Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& options) {
   if (const auto checked = check(options); !checked) return tl::unexpected(checked.error());
   std::unique_ptr<EngineImpl> engine(new EngineImpl(options));
-  if (const auto started = engine->start(); !started) return tl::unexpected(started.error());
+  if (const auto started = engine->start(options); !started) return tl::unexpected(started.error());
   return engine;
 }
 
-Result<void> EngineImpl::start() {
-  if (const auto enough = expect_open_files(options_); !enough) return enough;
-  if (const auto fit = expect_rings_to_fit(options_); !fit) return fit;
+// The directory is locked.
+Result<void> EngineImpl::take_catalogue(const EngineOptions& file) {
+  auto record = read_own_record(file);
+  if (!record) return tl::unexpected(record.error());
+  if (record->catalogue.version != 0) {
+    options_.peers = peers_of(file, record->catalogue);
+    options_.logs = Applier::logs_at_start(file, *record);
+    options_ = completed(std::move(options_));
+    peers_ = options_.peers;
+    names_read_ = true;
+  }
+  steward_ = std::make_unique<Steward>(*this, file, std::move(*record));
+  return {};
+}
+
+Result<void> EngineImpl::start(const EngineOptions& file) {
+  const auto fits = options_in_force(file).and_then([](const EngineOptions& in_force) {
+    return expect_open_files(in_force).and_then([&] { return expect_rings_to_fit(in_force); });
+  });
+  if (!fits) return tl::unexpected(fits.error());
   auto lock = NodeLock::take(options_.directory);
   if (!lock) {
     if (lock.error().code != Code::not_found) return tl::unexpected(lock.error());
@@ -54,6 +74,7 @@ Result<void> EngineImpl::start() {
             pmem::kLostMemoryCure);
   }
   lock_ = std::move(*lock);
+  if (auto taken = take_catalogue(file); !taken) return taken;
   auto housekeeper = Housekeeper::start(options_);
   if (!housekeeper) return tl::unexpected(housekeeper.error());
   housekeeper_ = std::move(*housekeeper);
@@ -62,9 +83,10 @@ Result<void> EngineImpl::start() {
       options_,
       [this](ReplicaId to, std::string frame) { router_->send_by_link(to, std::move(frame)); },
       [this](const Error& error) { housekeeper_->problem(error); });
-  health_ = std::make_unique<HealthKeeper>([this] { return published_status(); }, *housekeeper_);
+  health_ = std::make_unique<HealthKeeper>([this] { return published_status(); }, *steward_,
+                                           *housekeeper_);
   router_ = std::make_unique<Router>(options_, *fabric_, pollers_, logs_, *courier_, *health_,
-                                     *housekeeper_);
+                                     *steward_, *housekeeper_);
   const std::function<void()> turn = [this] {
     if (poll() == 0) give_way();
   };
@@ -94,6 +116,7 @@ Result<void> EngineImpl::start() {
     if (const auto started = poller->start(); !started) return started;
   }
   health_->start(*links_);
+  steward_->start();
   if (const OpenFiles files = open_files(); files.left < kFilesForClients) {
     housekeeper_->say(true, formatted("this process may have {} open files, but only {} more can "
                                       "be opened, so clients may be refused; {}",
@@ -188,9 +211,16 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
 Result<void> EngineImpl::start_links() {
   LinksOptions options = links_options(options_);
   options.settings = [this](ReplicaId peer) {
-    return settings_of(with_present_peers(), logs_, peer);
+    return settings_of(with_present_peers(), logs_, peer, steward_->has_catalogue());
   };
-  feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_);
+  options.bans = steward_->catalogue()->bans();
+  options.catalogue_version = [this] { return steward_->catalogue()->version; };
+  options.is_fresh = [this] {
+    return std::ranges::all_of(logs_.all(), [](const SharedLog& each) {
+      return each->log.parts().founded_at == Position{1} && each->log.tail() == Position{1};
+    });
+  };
+  feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_, *steward_);
   feeds_->feeder().hear_pollers([this] { return pollers_silent(); });
   for (const auto& poller : pollers_)
     poller->waiting_room().on_end_of_silence([this] { feeds_->feeder().on_news(); });
@@ -224,6 +254,11 @@ void EngineImpl::refresh() {
 EngineImpl::~EngineImpl() { close(); }
 
 void EngineImpl::close() {
+  if (steward_ != nullptr) {
+    steward_->stop([this] {
+      if (poll() == 0) std::this_thread::sleep_for(std::chrono::microseconds(200));
+    });
+  }
   const std::lock_guard lock(changing_);
   const std::lock_guard closing(closing_);
   if (closed_.exchange(true, std::memory_order_acq_rel)) return;
@@ -259,10 +294,27 @@ tl::unexpected<Error> EngineImpl::no_such_log(std::string_view name) const {
 Result<Log*> EngineImpl::open_log(std::string_view name) {
   if (closed()) return fail(Code::closed, "the engine is closed");
   const auto hosted = logs_.find(name);
-  if (hosted == nullptr) return no_such_log(name);
+  const auto known = steward_->catalogue();
+  const catalogue::Log* const listed = known->version != 0 ? known->log(name) : nullptr;
+  if (listed != nullptr && listed->lives_on(options_.replica) &&
+      (hosted == nullptr || !steward_->is_ready(hosted->log.options().id)))
+    return fail(
+        Code::again,
+        formatted(
+            "log '{}' is being created or enlarged: try again, and see the status if that lasts",
+            name));
+  if (hosted == nullptr || !steward_->is_ready(hosted->log.options().id)) return no_such_log(name);
   hosted->lent.store(true);
   return hosted->handle.get();
 }
+
+void EngineImpl::tell_clients() {
+  ++changes_for_clients_;
+  router_->tell_acceptor();
+  feeds_->feeder().wake();
+}
+
+void EngineImpl::report_health() { health_->report_now(); }
 
 bool EngineImpl::pollers_silent() const {
   return std::ranges::all_of(pollers_,

@@ -26,6 +26,7 @@ namespace caisson::engine {
 
 class HealthKeeper;
 class ReplicaFeeds;
+class Steward;
 struct HeadStart;
 
 using Creation = Engine::Creation;
@@ -51,9 +52,7 @@ class EngineImpl {
   // Takes new certificate files at once, and reopens the log file, which may have been moved away.
   // Any thread.
   void refresh();
-  // Takes the new addresses of known peers from `now`. Any thread.
-  void move_peers(const std::vector<PeerOptions>& now);
-  std::vector<PeerOptions> peers() const;  // with those addresses
+  std::vector<PeerOptions> peers() const;  // of this moment
   void close();
 
   // ---- Changes. The caller is no poller, and not the thread that turns an inline one ----
@@ -80,6 +79,12 @@ class EngineImpl {
   // Its `logs` and `peers` are those of the start.
   const EngineOptions& options() const { return options_; }
   const LogTable& logs() const { return logs_; }
+  Steward& steward() const { return *steward_; }
+  Links& links() const { return *links_; }
+  // A log was closed, or rights have changed. The count grows with each call.
+  void tell_clients();
+  uint64_t changes_for_clients() const { return changes_for_clients_.load(); }
+  void report_health();  // to the peers, now
   const HealthKeeper& health_keeper() const { return *health_; }
   ClientContext& forwarding() const { return *forwarding_; }
   Fabric& fabric() const { return *fabric_; }
@@ -93,13 +98,15 @@ class EngineImpl {
   const std::vector<std::unique_ptr<Poller>>& pollers() const { return pollers_; }
   Poller& first_poller() const { return *pollers_.front(); }
   ReplicaSet suspected() const { return first_poller().suspected_by_node(); }
+  void say(bool warning, const std::string& text) { housekeeper_->say(warning, text); }
   void report(const Error& error) {
     if (housekeeper_ != nullptr) housekeeper_->problem(error);
   }
 
  private:
   explicit EngineImpl(const EngineOptions& options);
-  Result<void> start();
+  Result<void> start(const EngineOptions& file);
+  Result<void> take_catalogue(const EngineOptions& file);
   Result<void> make_pollers();
   Result<void> start_links();
   tl::unexpected<Error> no_such_log(std::string_view name) const;
@@ -138,6 +145,7 @@ class EngineImpl {
   NodeLock lock_;
   Crew crew_{ask_for_prompt_turns};
   std::unique_ptr<Housekeeper> housekeeper_;
+  std::unique_ptr<Steward> steward_;
   std::unique_ptr<Topology> topology_;
   AdapterSite adapter_site_;
   Placement placement_;
@@ -161,6 +169,7 @@ class EngineImpl {
   mutable std::mutex peers_mutex_;
   std::vector<PeerOptions> peers_;  // guarded by peers_mutex_
   std::atomic<bool> refresh_{false};
+  std::atomic<uint64_t> changes_for_clients_{0};
   std::mutex marks_mutex_;   // held while the mark of a log is written
   std::mutex changing_;      // held while a log comes or goes, or the engine closes
   std::mutex closing_;       // held by close(). Its holder waits for no turn of an inline poller

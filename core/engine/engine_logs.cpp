@@ -429,6 +429,7 @@ Result<void> EngineImpl::remove_log(std::string_view name, Leaving how) {
                                  "', or has tried to: move the lead to another one first");
   }
   logs_.remove(*hosted);
+  tell_clients();
   courier_->remove(log);
   if (const auto& archivist = log.parts().archivist) archivist->stop();
   {

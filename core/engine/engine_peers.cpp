@@ -104,22 +104,9 @@ void EngineImpl::tell_peers_to_links(const std::vector<PeerOptions>& before,
   }
   for (const PeerOptions& peer : before) {
     if (std::ranges::count(now, peer.id, &PeerOptions::id) != 0) continue;
-    // TODO: links_->remove_peer(peer.id);
+    links_->remove_peer(peer.id);
     housekeeper_->say(false, formatted("replica {} is no node of this cluster any more", peer.id));
   }
-}
-
-void EngineImpl::move_peers(const std::vector<PeerOptions>& now) {
-  const std::scoped_lock lock(closing_, peers_mutex_);
-  if (closed()) return;
-  const std::vector<PeerOptions> before = peers_;
-  for (PeerOptions& peer : peers_) {
-    const auto found = std::ranges::find(now, peer.id, &PeerOptions::id);
-    if (found == now.end()) continue;
-    peer.host = found->host;
-    peer.port = found->port;
-  }
-  tell_peers_to_links(before, peers_);
 }
 
 Result<void> EngineImpl::set_peers(const std::vector<PeerOptions>& all) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The status of a node.
 #include "core/config/config.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/health_keeper.hpp"
 
@@ -65,7 +66,9 @@ void describe_way(const Links& links, const Fabric& fabric, const Poller& poller
 
 monitoring::NodeStatus EngineImpl::status() const {
   std::vector<monitoring::LogStatus> logs;
-  for (const auto& each : logs_.all()) logs.push_back(*each->log.status());
+  for (const auto& each : logs_.all()) {
+    if (steward_->is_ready(each->log.options().id)) logs.push_back(*each->log.status());
+  }
   return status_with(std::move(logs));
 }
 
@@ -111,6 +114,7 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   // Only frames that bypass the kernel need an address of their own.
   if (fabric_->traits().needs_peers_poller && !fabric_->traits().sockets)
     status.fabric_address = options_.dpdk.address.substr(0, options_.dpdk.address.find('/'));
+  status.catalogue = steward_->status();
   health_->describe(status);
   return status;
 }

@@ -2,6 +2,7 @@
 #include "core/engine/health_keeper.hpp"
 
 #include "base/clock.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/health/report_format.hpp"
 #include "core/links/greeting.hpp"
 
@@ -15,8 +16,9 @@ uint64_t monotonic_ms() { return monotonic_ns() / kNsInAMs; }
 
 }  // namespace
 
-HealthKeeper::HealthKeeper(std::function<monitoring::NodeStatus()> status, Housekeeper& housekeeper)
-    : status_(std::move(status)), housekeeper_(housekeeper) {}
+HealthKeeper::HealthKeeper(std::function<monitoring::NodeStatus()> status, const Steward& steward,
+                           Housekeeper& housekeeper)
+    : status_(std::move(status)), steward_(steward), housekeeper_(housekeeper) {}
 
 void HealthKeeper::start(Links& links) {
   for (auto& heard_ms : heard_ms_) heard_ms.store(monotonic_ms());
@@ -64,10 +66,18 @@ void HealthKeeper::send(const std::string& frame, ReplicaId to) {
   if (links.up(to) && !is_mute(to)) links.send(to, frame);
 }
 
-void HealthKeeper::tick() {
+void HealthKeeper::report_now() {
+  links_.load()->later(0, [this] { report(); });
+}
+
+void HealthKeeper::report() {
   const health::Report own = look();
   const std::string frame = health::encode(own);
   for (const health::PeerReport& peer : own.peers) send(frame, peer.id);
+}
+
+void HealthKeeper::tick() {
+  report();
   links_.load()->later(health::kReportEveryMs * kNsInAMs, [this] { tick(); });
 }
 
@@ -76,7 +86,12 @@ health::Report HealthKeeper::look() {
   health::Report own = health::report_of(status);
   if (status.closed) return own;
   health::Evidence evidence{{}, {own}};
-  for (const health::LogReport& log : own.logs) evidence.logs.push_back(log.name);
+  for (const monitoring::LogStatus& log : status.logs) {
+    if (log.role != "closed" && steward_.is_ready(log.id)) evidence.logs.push_back(log.name);
+  }
+  std::erase_if(reports_, [&](const auto& each) {
+    return std::ranges::count(own.peers, each.first, &health::PeerReport::id) == 0;
+  });
   for (const health::PeerReport& peer : own.peers) {
     if (is_mute(peer.id)) evidence.mute.add(peer.id);
     if (peer.unheard || is_mute(peer.id)) reports_.erase(peer.id);
@@ -100,6 +115,7 @@ health::Report HealthKeeper::look() {
     standings[log.name] =
         lead != nullptr ? Standing{still, lead->leader, lead->term} : Standing{still};
   }
+  std::erase_if(standstills_, [&](const auto& each) { return !standings.contains(each.first); });
   const std::lock_guard lock(mutex_);
   health_ = std::move(health);
   ready_ = ready;

@@ -17,6 +17,8 @@
 
 namespace caisson::engine {
 
+class Steward;
+
 class HealthKeeper {
  public:
   // Of this node in one log; see core/health/standstill.hpp.
@@ -27,10 +29,12 @@ class HealthKeeper {
   };
 
   // `housekeeper` stays until the links have stopped.
-  HealthKeeper(std::function<monitoring::NodeStatus()> status, Housekeeper& housekeeper);
+  HealthKeeper(std::function<monitoring::NodeStatus()> status, const Steward& steward,
+               Housekeeper& housekeeper);
 
   // ---- [any thread] ----
   void start(Links& links);
+  void report_now();
   // Adds the judgement, and when each peer was last heard.
   void describe(monitoring::NodeStatus& status) const;
   Standing standing(const std::string& log) const;
@@ -41,12 +45,14 @@ class HealthKeeper {
 
  private:
   void tick();
+  void report();
   // Returns the node's own report.
   health::Report look();
   void send(const std::string& frame, ReplicaId to);
   bool is_mute(ReplicaId peer) const;
 
   const std::function<monitoring::NodeStatus()> status_;
+  const Steward& steward_;
   Housekeeper& housekeeper_;
   std::atomic<Links*> links_{nullptr};
   std::array<std::atomic<uint64_t>, kReplicaIdMax + 1> heard_ms_{};

@@ -84,7 +84,8 @@ Result<void> expect_geometry_as_created(const LogOptions& log, const pmem::Geome
   return fail(
       Code::invalid,
       formatted("log '{}': the configuration says ring_bytes = {} and segment_bytes = {}, its "
-                "region was created with {} and {}; correct the configuration, they never change",
+                "region was created with {} and {}; correct the configuration. Only caisson log "
+                "resize changes them",
                 log.name, log.ring_bytes, log.segment_bytes, geometry.ring_bytes,
                 geometry.segment_bytes));
 }

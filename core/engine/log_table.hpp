@@ -20,7 +20,9 @@ struct HostedLog {
   HostedLog(const LogOptions& options, Poller& poller, LogParts parts, ClientContext& forwarding)
       : log(options, poller, std::move(parts)),
         at_leader(forwarding, options.name),
-        local(log, at_leader) {}
+        local(log, at_leader) {
+    at_leader.known_leader().keep_to(options.id);
+  }
 
   LogImpl log;
   RemoteLog at_leader;  // for calls that are forwarded

@@ -46,17 +46,16 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
 
 }  // namespace
 
-Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer) {
+Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer,
+                     bool has_catalogue) {
+  if (!others_of(options).has(peer)) return {};  // it brings a catalogue that names it
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
-  // The site of a node is compared once it is a peer, because its link is dialled anew then.
-  const bool known = others_of(options).has(peer);
-  const bool far = !known || far_peers_of(options).has(peer);
+  const bool far = far_peers_of(options).has(peer);
   Settings settings{{"peer.site", {far ? "not that of the other node" : "that of the other node"}}};
-  if (!known) settings.clear();
   if (!far) settings["node.fabric"] = {in_quotes(name(options.fabric))};
   // One copy in memory would count for a quorum whose entries have to be on disks. A spare at
   // another site has no vote, unless an operator gives it one.
-  const ReplicaSet founders = voters_of(options);
+  const ReplicaSet founders = has_catalogue ? ReplicaSet{} : voters_of(options);
   if (!far || (founders.has(peer) && founders.has(options.replica))) {
     settings["node.persistence"] = {in_quotes(name(options.persistence)),
                                     options.persistence == PersistenceMode::disk};
@@ -65,6 +64,14 @@ Settings settings_of(const EngineOptions& options, const LogTable& logs, Replica
   bool founding = false;
   for (const auto& each : logs.all()) {
     const LogOptions& of = each->log.options();
+    // The two nodes may know different versions, and need this link to learn the newer one.
+    if (has_catalogue) {
+      Settings own;
+      add_founding(options, each->log, "", own);
+      if (const auto backup = own.find(std::string(kBackupKeyEnd)); backup != own.end())
+        settings[formatted("log[id = {}]{}", of.id, kBackupKeyEnd)] = backup->second;
+      continue;
+    }
     const std::string prefix = "log[" + of.name + "]";
     settings[formatted("log[id = {}].name", of.id)] = {in_quotes(of.name)};
     settings[prefix + ".id"] = {std::to_string(of.id)};

@@ -2,16 +2,16 @@
 #include "core/engine/replica_feeds.hpp"
 
 #include "base/text.hpp"
+#include "core/config/address.hpp"
 #include "core/engine/archivist.hpp"
+#include "core/engine/catalogue/steward.hpp"
 
 namespace caisson::engine {
 
-namespace {
-
-class ReplicaSource final : public feed::Source {
+class ReplicaFeeds::ReplicaSource final : public feed::Source {
  public:
-  ReplicaSource(const LogImpl& log, const HealthKeeper& health, FeedAdapter& adapter)
-      : log_(log), health_(health), adapter_(adapter) {}
+  ReplicaSource(SharedLog hosted, ReplicaFeeds& feeds)
+      : hosted_(std::move(hosted)), feeds_(feeds) {}
 
   const std::string& name() const override { return log_.name(); }
   const log::LogState& state() const override { return log_.state(); }
@@ -29,14 +29,18 @@ class ReplicaSource final : public feed::Source {
   feed::News news() const override {
     const ReplicaId leader =
         health_.standing(name()).still ? ReplicaId{} : log_.conditions().present().leader;
-    const LogRights& rights = log_.options().rights;
+    const LogRights rights = feeds_.steward_.rights(log_.options());
     std::vector<std::string> readers = rights.readers;
     readers.insert(readers.end(), rights.operators.begin(), rights.operators.end());
-    if (rights == LogRights{}) readers = {"*"};
     return {leader != ReplicaId{} ? 1U : 0U, leader, state().committed(), state().committed_end(),
             std::move(readers)};
   }
-  uint64_t news_mark() const override { return log_.conditions().latest(); }
+  uint64_t news_mark() const override {
+    return log_.conditions().latest() + feeds_.steward_.changes();
+  }
+  std::shared_ptr<const feed::ClusterNews> cluster_news() const override {
+    return feeds_.cluster_news();
+  }
   bool leads() const override { return log_.leading() != Term{}; }
   feed::Roster& roster() const override { return *log_.parts().mirrors; }
   bool exposable() const override { return adapter_.configured(); }
@@ -45,30 +49,42 @@ class ReplicaSource final : public feed::Source {
   }
 
  private:
-  const LogImpl& log_;
-  const HealthKeeper& health_;
-  FeedAdapter& adapter_;
+  const SharedLog hosted_;
+  ReplicaFeeds& feeds_;
+  const LogImpl& log_ = hosted_->log;
+  const HealthKeeper& health_ = feeds_.health_;
+  FeedAdapter& adapter_ = feeds_.adapter_;
 };
 
-}  // namespace
-
 ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
-                           const HealthKeeper& health)
+                           const HealthKeeper& health, const Steward& steward)
     : logs_(logs),
       health_(health),
+      steward_(steward),
       adapter_(options.verbs),
       feeder_([this](uint64_t log) { return find(log); }) {}
 
 Result<std::shared_ptr<const feed::Source>> ReplicaFeeds::find(uint64_t log) {
-  const HostedLog* const hosted = logs_.find(log);
+  const SharedLog hosted = logs_.find(log);
   if (hosted == nullptr) {
     return fail(
         Code::not_found,
         formatted("it has no log with the id {}, only: {}; correct [[log]]", log, logs_.listed()));
   }
-  auto& source = sources_[&hosted->log];
-  if (source == nullptr) source = std::make_shared<ReplicaSource>(hosted->log, health_, adapter_);
-  return source;
+  return std::make_shared<ReplicaSource>(hosted, *this);
+}
+
+std::shared_ptr<const feed::ClusterNews> ReplicaFeeds::cluster_news() {
+  if (const uint64_t now = steward_.changes(); std::exchange(changes_seen_, now) == now)
+    return news_;
+  const auto known = steward_.catalogue();
+  if (known->version == 0) return nullptr;
+  feed::ClusterNews news{known->version, known->bans(), {}};
+  for (const catalogue::Node& node : known->nodes) {
+    if (node.part != catalogue::Part::removed)
+      news.addresses.push_back(address_text(node.host, node.port));
+  }
+  return news_ = std::make_shared<feed::ClusterNews>(std::move(news));
 }
 
 }  // namespace caisson::engine

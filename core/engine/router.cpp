@@ -3,9 +3,11 @@
 
 #include <utility>
 
+#include "core/catalogue/catalogue_format.hpp"
 #include "core/control/batch_format.hpp"
 #include "core/control/introduction_format.hpp"
 #include "core/engine/archivist.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/health_keeper.hpp"
 #include "core/engine/log_backend.hpp"
@@ -43,13 +45,15 @@ class LinkOutbox final : public control::Outbox {
 
 Router::Router(const EngineOptions& options, Fabric& fabric,
                const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
-               StateCourier& courier, HealthKeeper& health, Housekeeper& housekeeper)
+               StateCourier& courier, HealthKeeper& health, Steward& steward,
+               Housekeeper& housekeeper)
     : options_(options),
       fabric_(fabric),
       pollers_(pollers),
       logs_(logs),
       courier_(courier),
       health_(health),
+      steward_(steward),
       housekeeper_(housekeeper),
       direct_messages_(fabric.postbox()),
       node_exchange_(exchange_for(fabric.heartbeats(), kLogOfNode)) {
@@ -85,8 +89,9 @@ std::unique_ptr<EndpointExchange> Router::exchange_for(transport::Introducible& 
       [this](ReplicaId to, std::string frame) { send_by_link(to, std::move(frame)); });
 }
 
+// With a catalogue, logs come and go, and not on all nodes at once.
 void Router::note_stray(ReplicaId from) {
-  if (!strays_expected_.load()) housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
+  if (!steward_.has_catalogue()) housekeeper_.problem({Code::wrong_cluster, stray_message(from)});
 }
 
 SharedLog Router::addressee(ReplicaId from, const control::Envelope& envelope) const {
@@ -111,7 +116,7 @@ void Router::take_direct_message(ReplicaId from, std::span<const std::byte> mess
   const auto envelope = control::decode(message);
   const SharedLog hosted = envelope ? addressee(from, *envelope) : nullptr;
   if (hosted == nullptr) {
-    if (strays_expected_.load()) return;
+    if (steward_.has_catalogue()) return;
     Event event;
     event.kind = Event::Kind::stray;
     event.replica = from;
@@ -143,6 +148,7 @@ void Router::on_frame(ReplicaId from, std::string frame) {
     return courier_.on_frame(from, std::move(frame));
   }
   if (health::is_report_frame(frame)) return health_.on_frame(from, frame);
+  if (catalogue::is_catalogue_frame(frame)) return steward_.on_frame(from, std::move(frame));
   if (archive::is_piece_frame(frame)) return take_piece(from, std::move(frame));
   const auto bytes = std::as_bytes(std::span(frame));
   if (control::is_introduction_frame(bytes)) return take_introduction(from, frame);
@@ -197,7 +203,7 @@ void Router::take_introduction(ReplicaId from, const std::string& frame) {
         event.log = hosted != nullptr ? &hosted->log.options() : nullptr;
         EndpointExchange& exchange = hosted != nullptr ? *hosted->exchange : *node_exchange_;
         if (exchange.hear(from, bytes, event.code) && event.code != Code::ok &&
-            (event.code != Code::not_found || !strays_expected_.load()))
+            (event.code != Code::not_found || !steward_.has_catalogue()))
           poller.events().put(event);
         if (hosted == nullptr && poller.agenda() != nullptr) exchange.tell(poller.now_ns());
       });
@@ -210,6 +216,7 @@ void Router::on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) {
 void Router::on_link(ReplicaId peer, bool up) {
   for (const auto& poller : pollers_) poller->on_link(peer, up);
   if (up) health_.on_link_up(peer);
+  steward_.on_link();
 }
 
 std::shared_ptr<ClientHandler> Router::on_client(const std::string& name,
@@ -221,6 +228,11 @@ std::shared_ptr<ClientHandler> Router::on_client(const std::string& name,
 void Router::set_client_acceptor(ClientAcceptor* acceptor) {
   const std::lock_guard lock(acceptor_mutex_);
   acceptor_ = acceptor;
+}
+
+void Router::tell_acceptor() {
+  const std::lock_guard lock(acceptor_mutex_);
+  if (acceptor_ != nullptr) acceptor_->on_change();
 }
 
 }  // namespace caisson::engine

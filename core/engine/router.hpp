@@ -20,6 +20,7 @@
 namespace caisson::engine {
 
 class HealthKeeper;
+class Steward;
 
 // Serves clients that connect to the engine's port; see NodeServer.
 class ClientAcceptor {
@@ -28,6 +29,7 @@ class ClientAcceptor {
   // Called on the thread of the links. Null: the client is refused.
   virtual std::shared_ptr<ClientHandler> on_client(const std::string& name,
                                                    std::shared_ptr<ClientChannel> channel) = 0;
+  virtual void on_change() {}  // see EngineImpl::tell_clients(). Any thread but a poller's
 };
 
 class Router final : public LinksHandler, private DirectMessageHandler {
@@ -35,7 +37,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   // The pollers do not run yet. All arguments stay until pollers and links have stopped.
   Router(const EngineOptions& options, Fabric& fabric,
          const std::vector<std::unique_ptr<Poller>>& pollers, const LogTable& logs,
-         StateCourier& courier, HealthKeeper& health, Housekeeper& housekeeper);
+         StateCourier& courier, HealthKeeper& health, Steward& steward, Housekeeper& housekeeper);
 
   // Without links, the messages that would go by them are dropped.
   void send_by(Links* links) { links_.store(links, std::memory_order_release); }
@@ -48,12 +50,10 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   std::unique_ptr<EndpointExchange> exchange_for(transport::Introducible& part, uint64_t log) const;
   EndpointExchange& node_exchange() const { return *node_exchange_; }  // for the first poller
 
-  // Logs come and go from now on, so a message for an unknown one is no mistake.
-  void expect_strays() { strays_expected_.store(true); }
-
   // Clients are refused while there is no acceptor. Returns only once the old one is no longer
   // being called.
   void set_client_acceptor(ClientAcceptor* acceptor);
+  void tell_acceptor();
 
  private:
   void on_frame(ReplicaId from, std::string frame) override;
@@ -86,12 +86,12 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   const LogTable& logs_;
   StateCourier& courier_;
   HealthKeeper& health_;
+  Steward& steward_;
   Housekeeper& housekeeper_;
   std::atomic<Links*> links_{nullptr};
   DirectMessages direct_messages_;
   const std::unique_ptr<EndpointExchange> node_exchange_;  // of the heartbeats
   std::atomic<uint32_t> introductions_waiting_{0};
-  std::atomic<bool> strays_expected_{false};
   std::mutex acceptor_mutex_;
   ClientAcceptor* acceptor_ = nullptr;  // guarded by acceptor_mutex_
 };

@@ -46,6 +46,7 @@ inline constexpr Cause kAdapter{"adapter", "a-network-fails", Cause::Kind::own};
 inline constexpr Cause kCertificate{"certificate", "certificates-end", Cause::Kind::own};
 inline constexpr Cause kClientsFull{"clients_full", "a-node-takes-no-more-clients",
                                     Cause::Kind::own};
+inline constexpr Cause kCatalogue{"catalogue", "the-catalogue-has-trouble", Cause::Kind::own};
 // Of a member, as its leader sees it.
 inline constexpr Cause kBehind{"behind", "a-replica-is-behind"};
 inline constexpr Cause kAway{"away", "a-replica-is-behind"};
@@ -84,7 +85,7 @@ inline constexpr std::array kCauses{
     kDiverged,       kSalvageFull,       kDamaged,          kStuck,
     kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
     kGivenUp,        kTwoLeaders,        kRetentionDiffers, kFetching,
-    kState};
+    kState,          kCatalogue};
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;

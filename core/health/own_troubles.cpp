@@ -161,6 +161,8 @@ std::vector<Trouble> own_troubles(const monitoring::NodeStatus& status) {
       adapter += (adapter.empty() ? "" : "; ") + problem;
   }
   troubles.add_text(kAdapter, "", adapter);
+  if (status.catalogue && !status.catalogue->problems.empty())
+    troubles.add_text(kCatalogue, "", status.catalogue->problems.front());
   if (status.certificates) add_certificates(*status.certificates, troubles);
   if (status.clients && status.clients->connected >= status.clients->max) {
     troubles.add(kClientsFull, "",

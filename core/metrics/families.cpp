@@ -128,6 +128,11 @@ class Families {
     of_node("caisson_certificate_remaining_seconds",
             "The time until the certificate of the node or of its authority ends.",
             node_.certificates ? node_.certificates->left_s : std::nullopt);
+    const auto catalogue = node_.catalogue.value_or(monitoring::CatalogueStatus{});
+    of_node("caisson_catalogue_version",
+            "The version of the catalogue that the node knows. 0: none.", catalogue.version);
+    of_node("caisson_catalogue_applied_version", "The version that its logs and peers match.",
+            catalogue.applied);
   }
 
   void judgement() {

@@ -111,6 +111,16 @@ void AppendService::forget(const NodeCaller& caller) {
   senders_.erase(found);
 }
 
+void AppendService::forget_closed_logs() {
+  const std::lock_guard lock(mutex_);
+  if (stopped_) return;
+  std::erase_if(feeds_, [&](const auto& each) {
+    const bool closed = each.second.log->closed();
+    if (closed) std::erase(busy_, &each.second);
+    return closed;
+  });
+}
+
 void AppendService::stop() {
   task_.stop();
   const std::lock_guard lock(mutex_);
@@ -159,6 +169,7 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
 // Pushes the oldest request of `sender`, or a part of it.
 bool AppendService::push(Sender& sender) {
   Arriving& arriving = sender.arriving.front();
+  if (arriving.log->closed()) return false;  // no lane may outlive its log
   const client::Append& request = arriving.request;
   if (request.durability == Durability::all && !sender.apart) {
     if (sender.pending != 0) return false;  // it would overtake the entries in the shared lane

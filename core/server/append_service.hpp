@@ -31,6 +31,8 @@ class AppendService {
             size_t held_bytes);
   // The connection has ended. Appends that are in a lane go on.
   void forget(const NodeCaller& caller);
+  // The connections that have used them end, so their appends need no answers.
+  void forget_closed_logs();
   // A poller may have outcomes. Any thread.
   void on_news();
   // Any thread. After it, this object no longer touches the engine.

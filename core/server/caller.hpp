@@ -21,6 +21,10 @@ class Caller {
 
   const std::string& name() const { return name_; }
   bool of_node() const { return channel_->of_node(); }
+  // Without TLS, the command of a node has only greeted as a client.
+  Holder holder() const {
+    return of_node() && channel_->holder().key.empty() ? Holder{name_, ""} : channel_->holder();
+  }
 
   void reply(uint64_t id, client::ReplyBody body) const;
   void fail(uint64_t id, Code code, std::string message, client::LeaderHint hint = {}) const;

@@ -2,45 +2,118 @@
 #include "core/server/node_caller.hpp"
 
 #include "base/text.hpp"
+#include "core/engine/catalogue/steward.hpp"
 
 namespace caisson::engine {
 
-bool NodeCaller::may(const LogImpl& log, Right right) const {
-  const LogRights& rights = log.options().rights;
+bool NodeCaller::allows(const LogRights& rights, Right right) const {
+  const auto listed = [&](const auto& names) { return catalogue::names(names, name()); };
   // A node can write to every ring, so limits on its commands would protect nothing.
-  if (rights == LogRights{} || of_node()) return true;
-  const auto listed = [&](const std::vector<std::string>& names) {
-    return std::ranges::any_of(
-        names, [&](const std::string& each) { return each == name() || each == "*"; });
-  };
-  return listed(rights.operators) ||
+  return of_node() || listed(rights.operators) ||
          ((right == Right::any || right == Right::read) && listed(rights.readers)) ||
          ((right == Right::any || right == Right::append) && listed(rights.appenders));
+}
+
+const NodeCaller::Used& NodeCaller::renewed(Used& used) const {
+  const Steward& steward = engine_.steward();
+  if (const uint64_t now = steward.changes(); std::exchange(used.changes, now) == now) return used;
+  const LogRights rights = steward.rights(used.hosted->log.options());
+  used.ready = steward.is_ready(used.hosted->log.options().id);
+  for (const Right each : {Right::any, Right::read, Right::append, Right::operate})
+    used.rights[static_cast<size_t>(each)] = allows(rights, each);
+  return used;
+}
+
+bool NodeCaller::may(const LogImpl& log, Right right) const {
+  const std::lock_guard lock(used_mutex_);
+  return renewed(used_.at(log.options().id)).rights[static_cast<size_t>(right)];
+}
+
+bool NodeCaller::may_use_a_log() const {
+  const auto now = engine_.steward().catalogue();
+  return std::ranges::any_of(now->logs, [&](const catalogue::Log& log) {
+    return log.phase != LogPhase::removed && allows(catalogue::rights_in(*now, log), Right::any);
+  });
+}
+
+bool NodeCaller::may_change_the_cluster() const {
+  return of_node() || catalogue::may_change(*engine_.steward().catalogue(), name());
+}
+
+bool NodeCaller::outdated() const {
+  const std::lock_guard lock(used_mutex_);
+  return std::ranges::any_of(used_, [&](auto& each) {
+    const Used& used = renewed(each.second);
+    return used.hosted->log.closed() ||
+           !used.rights[static_cast<size_t>(used.read ? Right::read : Right::any)];
+  });
 }
 
 LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) const {
   static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
   static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
                                     "operators"};
-  if (const auto hosted = engine_.logs().find(log_id)) {
-    LogImpl* const log = &hosted->log;
-    if (may(*log, right)) return log;
-    const auto index = static_cast<size_t>(right);
+  const auto index = static_cast<size_t>(right);
+  const std::lock_guard lock(used_mutex_);
+  const auto known = used_.find(log_id);
+  Used fresh{known == used_.end() ? engine_.logs().find(log_id) : nullptr};
+  Used& used = known == used_.end() ? fresh : known->second;
+  const bool open = used.hosted != nullptr && renewed(used).ready && !used.hosted->log.closed();
+  if (open && used.rights[index]) {
+    used.read |= right == Right::read;
+    if (known == used_.end()) used_[log_id] = used;
+    return &used.hosted->log;
+  }
+  const bool by_files = engine_.steward().catalogue()->version == 0;
+  if (open) {
     fail(request, Code::denied,
-         "client " + name() + " may not " + kVerbs.at(index) + " log '" + log->name() +
-             "': add it to " + kKeys.at(index) + " of that [[log]] on every node");
+         formatted(
+             "client {} may not {} log '{}': {}", name(), kVerbs.at(index), used.hosted->log.name(),
+             by_files ? formatted("add it to {} of that [[log]] on every node", kKeys.at(index))
+                      : "grant that right (caisson access grant)"));
+  } else if (by_files && used.hosted == nullptr) {
+    fail(request, Code::not_found,
+         formatted("this node has no log with the number {}: open it by name first", log_id));
+  } else {
+    fail(request, Code::closed,
+         "the log is not open at this node now: try again, or see caisson log list");
+  }
+  return nullptr;
+}
+
+LogImpl* NodeCaller::find_log(uint64_t request, const std::string& log) const {
+  const auto now = engine_.steward().catalogue();
+  const catalogue::Log* const listed = now->version != 0 ? now->log(log) : nullptr;
+  const SharedLog hosted = now->version == 0 ? engine_.logs().find(log) : nullptr;
+  if (hosted != nullptr) return find_log(request, hosted->log.options().id, Right::any);
+  if (listed == nullptr) {
+    fail(request, Code::not_found,
+         formatted("there is no log '{}'; this cluster has: {}", log, now->listed()));
     return nullptr;
   }
-  fail(request, Code::not_found,
-       formatted("this node has no log with the number {}: open it by name first", log_id));
+  if (listed->lives_on(engine_.options().replica)) return find_log(request, listed->id, Right::any);
+  const ReplicaSet hosts = now->hosts_of(*listed);
+  if (allows(catalogue::rights_in(*now, *listed), Right::any)) {
+    fail(request, Code::not_leader,
+         formatted("log '{}' is only at {}", log, catalogue::text_of(hosts)),
+         hint_at((hosts - engine_.suspected()).lowest(), {}));
+  } else {
+    fail(request, Code::denied,
+         formatted("client {} may not use log '{}': grant a right (caisson access grant)", name(),
+                   log));
+  }
   return nullptr;
 }
 
 client::LeaderHint NodeCaller::hint_of(const LogImpl& log) const {
   const LogCondition known = log.conditions().present();
-  client::LeaderHint hint{known.leader, known.term, {}, 0};
+  return hint_at(known.leader, known.term);
+}
+
+client::LeaderHint NodeCaller::hint_at(ReplicaId node, Term term) const {
+  client::LeaderHint hint{node, term, {}, 0};
   for (const PeerOptions& peer : engine_.peers()) {
-    if (peer.id != known.leader) continue;
+    if (peer.id != node) continue;
     hint.host = peer.host;
     hint.port = peer.port;
   }

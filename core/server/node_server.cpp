@@ -50,4 +50,9 @@ std::shared_ptr<ClientHandler> NodeServer::on_client(const std::string& name,
       std::make_shared<NodeCaller>(engine_, name, std::move(channel))));
 }
 
+void NodeServer::on_change() {
+  appends_->forget_closed_logs();
+  server_->ring();
+}
+
 }  // namespace caisson::engine

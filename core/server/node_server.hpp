@@ -25,6 +25,7 @@ class NodeServer final : public ClientAcceptor {
 
   std::shared_ptr<ClientHandler> on_client(const std::string& name,
                                            std::shared_ptr<ClientChannel> channel) override;
+  void on_change() override;
 
  private:
   explicit NodeServer(EngineImpl& engine);

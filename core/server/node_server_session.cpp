@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/catalogue/catalogue_format.hpp"
 #include "core/client/advice.hpp"
 #include "core/client/status_json.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/health_keeper.hpp"
 
 namespace caisson::engine {
@@ -44,6 +46,12 @@ void ServerSession::handle_other(const client::Request& request) {
           handle(request.id, body);
       },
       request.body);
+}
+
+// The client connects again, and then learns the reason.
+bool ServerSession::outdated() {
+  const uint64_t now = engine_.changes_for_clients();
+  return std::exchange(changes_seen_, now) != now && caller_->outdated();
 }
 
 bool ServerSession::check_others() {
@@ -89,14 +97,8 @@ bool ServerSession::check_watches() {
 }
 
 void ServerSession::handle(uint64_t id, const client::OpenLog& request) {
-  const auto hosted = engine_.logs().find(request.name);
-  if (hosted == nullptr) {
-    return caller_->fail(
-        id, Code::not_found,
-        "there is no log '" + request.name + "'; this cluster has: " + engine_.logs().listed());
-  }
-  const LogImpl* const log = &hosted->log;
-  if (caller_->find_log(id, log->options().id, Right::any) == nullptr) return;
+  const LogImpl* const log = caller_->find_log(id, request.name);
+  if (log == nullptr) return;
   if (!request.watch) return caller_->reply(id, describe(*log));
   if (!crowded(id)) watches_.push_back({id, log, log->conditions().latest()});
 }
@@ -274,13 +276,21 @@ void ServerSession::handle(uint64_t id, const client::Tail& request) {
       id, client::TailIs{request.log, log->state().committed(), log->leadership().term, false});
 }
 
-void ServerSession::handle(uint64_t id, const client::Status&) {
-  if (std::ranges::none_of(engine_.logs().all(),
-                           [&](const auto& each) { return caller_->may(each->log, Right::any); })) {
-    return caller_->fail(id, Code::denied,
-                         "client " + caller_->name() +
-                             " may use no log: add it to readers, appenders or operators of a "
-                             "[[log]] on every node");
+void ServerSession::handle(uint64_t id, const client::Status& request) {
+  if (!caller_->may_use_a_log()) {
+    return caller_->fail(
+        id, Code::denied,
+        "client " + caller_->name() + " may use no log: " +
+            (engine_.steward().catalogue()->version != 0
+                 ? "grant a right (caisson access grant)"
+                 : "add it to readers, appenders or operators of a [[log]] on every node"));
+  }
+  if (!request.catalogue.empty()) {
+    const auto asked = catalogue::decode_request(request.catalogue);
+    if (!asked) return caller_->fail(id, asked.error().code, asked.error().message);
+    const auto answer =
+        engine_.steward().ask(*asked, caller_->holder(), caller_->may_change_the_cluster());
+    return caller_->reply(id, client::StatusIs{catalogue::encode(answer)});
   }
   if (engine_.options().inline_poller)
     return caller_->reply(id, client::StatusIs{json_of(engine_.status())});

@@ -62,6 +62,7 @@ class ServerSession final : public Session {
   }
   void handle_other(const client::Request& request) override;
   bool check_others() override;
+  bool outdated() override;
   Others others() const override;
 
   client::LogOpened describe(const LogImpl& log) const;
@@ -91,6 +92,7 @@ class ServerSession final : public Session {
   const std::shared_ptr<AppendService> appends_;
   StatusWriter& status_;  // it outlives the turns of the server
   const std::shared_ptr<NodeCaller> caller_;
+  uint64_t changes_seen_ = 0;
   std::vector<Watch> watches_;
   std::vector<Opening> openings_;
   std::vector<Trimming> trims_;  // each waits for a checkpoint

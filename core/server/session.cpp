@@ -56,7 +56,7 @@ void Session::on_closed(const Error& /*why*/) {
 
 bool Session::turn() {
   if (over_ || away_.load()) return false;
-  if (hung_up_.load(std::memory_order_acquire)) {
+  if (hung_up_.load(std::memory_order_acquire) || outdated()) {
     end();
     return true;
   }

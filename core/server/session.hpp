@@ -41,6 +41,7 @@ class Session : public ClientHandler {
   virtual ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const = 0;
   // A right may end while a read waits.
   virtual Result<void> may_read(const ReadableLog& /*log*/) const { return {}; }
+  virtual bool outdated() { return false; }  // true: the connection has to end
   // The requests that this class does not answer, and each Cancel.
   virtual void handle_other(const client::Request& request) = 0;
   virtual bool check_others() { return false; }  // true: one has got its answer

@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "caisson/catalogue.hpp"
 #include "caisson/interrupt.hpp"
 #include "caisson/log.hpp"
 #include "caisson/options.hpp"
@@ -107,6 +108,24 @@ class Client {
   // them again, or may have, and `again` is false · damaged · not_found · the errors of an append.
   Result<Resubmitted> resubmit_orphans(std::string_view log, ReplicaId replica, uint64_t record,
                                        bool again = false);
+
+  // The logs of the cluster, with the removed ones that can be brought back.
+  Result<std::vector<LogListing>> list_logs();
+  // These need an administrator, or the certificate of a node, and a majority of the nodes. They
+  // return once each node that runs has carried out the change. denied · no_quorum · timed_out: the
+  // change may go on · invalid · not_found · wrong_version: a node has to be upgraded first.
+  //
+  // The new log takes appends. exists · no_space: it does not fit on a node · too_large: there are
+  // 256 logs.
+  Result<Changed> create_log(std::string_view name, const LogSettings& settings = {});
+  Result<Changed> set_retention(std::string_view log, const RetentionChange& change);  // held
+  // A ring can only grow. Clients wait for a moment. But the handles of an Engine answer `closed`,
+  // and its application has to open the log again. busy: one has it open, and `reopen` is false.
+  Result<Changed> resize_log(std::string_view name, uint64_t ring_bytes, bool reopen = false);
+  // The log can be brought back for a day, unless `for_good`. Its handles answer not_found, or
+  // `closed` at an Engine. They never lead to a later log of the same name: open that anew.
+  Result<Changed> remove_log(std::string_view name, bool for_good = false);
+  Result<Changed> restore_log(std::string_view name);  // exists: another log has its name
 
   ClientState state() const;  // does not wait
 

@@ -260,6 +260,8 @@ struct EngineOptions {
   DpdkOptions dpdk{};  // with FabricKind::dpdk
   ServerOptions server{};
   MetricsOptions metrics{};
+  // Blank devdax devices, for logs that are created while the cluster runs.
+  std::vector<std::string> devices{};
 
   // Sets `fabric`, and the three times of failure detection to the defaults of that fabric and of
   // `persistence`. With TCP one lost packet may cost 200 ms, and a seal waits for disks.

@@ -293,6 +293,13 @@ struct ClientsStatus {
   uint64_t refused = 0;
 };
 
+struct CatalogueStatus {
+  uint64_t version = 0;
+  uint64_t applied = 0;
+  bool has_quorum = false;
+  std::vector<std::string> problems;
+};
+
 // One node, with its replicas.
 struct NodeStatus {
   std::string version;
@@ -323,6 +330,7 @@ struct NodeStatus {
   std::optional<ClientsStatus> clients;
   std::optional<Health> health;
   std::optional<bool> ready;
+  std::optional<CatalogueStatus> catalogue;
 };
 
 }  // namespace monitoring

@@ -94,6 +94,15 @@ groups:
           description: "After its end, new connections are refused. Renew it with caisson cert renew."
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#certificates-end
 
+      - alert: CaissonCatalogueTrouble
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="catalogue"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replica {{ $labels.replica }} cannot follow or change the catalogue"
+          description: "The logs go on. caisson status has the reason and the cure."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-catalogue-has-trouble
+
       - alert: CaissonClientsFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="clients_full"})
         for: 1m

@@ -47,6 +47,7 @@ int main(int argc, char** argv) {
       {"config_fuzz", caisson::fuzz::config_seeds},
       {"hosts_fuzz", caisson::fuzz::hosts_seeds},
       {"mark_fuzz", caisson::fuzz::mark_seeds},
+      {"catalogue_fuzz", caisson::fuzz::catalogue_seeds},
       {"report_fuzz", caisson::fuzz::report_seeds},
       {"status_fuzz", caisson::fuzz::status_seeds},
       {"direct_messages_fuzz", caisson::fuzz::direct_messages_seeds},

@@ -22,6 +22,7 @@ void batch_seeds(const AddSeed& add);
 void config_seeds(const AddSeed& add);
 void hosts_seeds(const AddSeed& add);
 void mark_seeds(const AddSeed& add);
+void catalogue_seeds(const AddSeed& add);
 void report_seeds(const AddSeed& add);
 void status_seeds(const AddSeed& add);
 void direct_messages_seeds(const AddSeed& add);

@@ -22,15 +22,16 @@ allowed() {
     core/archive/* | core/health/* | core/config/* | core/threads/*)
       local folder=${1#core/}
       echo "^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
-    core/feed/*) echo '^(caisson|base|core/(log|control|archive|feed))/' ;;
+    core/feed/*) echo '^(caisson|base|core/(log|control|archive|feed))/|^core/config/bans.hpp$' ;;
+    core/catalogue/*) echo '^(caisson|base|core/(control|config|catalogue))/' ;;
     core/links/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
-      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|client))/|transport/[^/]+$)' ;;
+      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|catalogue|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/* | core/engine/peer_regions.cpp)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|client|engine))/|^transport/[^/]+$' ;;
+      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine))/|^transport/[^/]+$' ;;
     core/metrics/*) echo '^(caisson|base|core/(health|config|engine|metrics))/' ;;
     core/server/* | core/mirror/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
     recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;

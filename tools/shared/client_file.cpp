@@ -3,8 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.hpp"
+#include "core/client/catalogue_calls.hpp"
 #include "core/client/remote_log.hpp"
 #include "core/config/address.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "tools/shared/cluster.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/mirror_file.hpp"
@@ -14,7 +16,8 @@ namespace caisson::tools {
 namespace {
 
 // The answers of the cluster take the place of a node's file.
-Result<void> take_shape(const Result<monitoring::NodeStatus>& status, Cluster& cluster) {
+Result<void> take_shape(engine::RemoteLog& nodes, Cluster& cluster) {
+  const auto status = nodes.node_status();
   if (!status) return tl::unexpected(status.error());
   if (status->peers.empty()) {
     return fail(Code::wrong_version,
@@ -25,6 +28,13 @@ Result<void> take_shape(const Result<monitoring::NodeStatus>& status, Cluster& c
   cluster.fabric = engine::fabric_named(status->fabric).value_or(cluster.fabric);
   cluster.persistence =
       engine::persistence_named(status->persistence).value_or(cluster.persistence);
+  if (status->catalogue) {
+    return engine::ask_catalogue(nodes).map([&](const catalogue::Catalogue& known) {
+      for (const PeerOptions& peer : engine::peers_of({}, known))
+        cluster.replicas.push_back({peer.id, peer.host, peer.port, peer.spare});
+      take_logs(known, cluster);
+    });
+  }
   for (const auto& peer : status->peers)
     cluster.replicas.push_back({peer.id, peer.host, peer.port, peer.spare});
   std::ranges::sort(cluster.replicas, {}, &ClusterReplica::id);
@@ -57,9 +67,8 @@ Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
   cluster.node.emplace().tls = options->tls;
   cluster.node->cluster = cluster.uuid = credentials->self.cluster;
   cluster.client_name = options->name;
-  return take_shape(engine::RemoteLog(context, {}).node_status(), cluster).map([&] {
-    return cluster;
-  });
+  engine::RemoteLog nodes(context, {});
+  return take_shape(nodes, cluster).map([&] { return cluster; });
 }
 
 Result<void> write_client_file(const Cluster& cluster) {

@@ -16,6 +16,7 @@
 #include "base/text.hpp"
 #include "core/config/client_config.hpp"
 #include "core/control/wire_code.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
 #include "tools/shared/lost_regions.hpp"
@@ -62,6 +63,12 @@ Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nloh
                 "'" + cluster_file(directory).string() +
                     "' names no replica or no log: the file is incomplete; restore it");
   }
+  catalogue::Catalogue newest;
+  for (const ClusterReplica& replica : cluster.replicas) {
+    auto record = engine::read_record(cluster.data(replica.id));  // its node reports a fault
+    if (record && record->catalogue.version > newest.version) newest = std::move(record->catalogue);
+  }
+  take_logs(std::move(newest), cluster);
   return cluster;
 }
 
@@ -134,6 +141,8 @@ Result<const ClusterReplica*> Cluster::replica(ReplicaId id) const {
 }
 
 Result<const ClusterLog*> Cluster::log(const std::string& wanted) const {
+  if (wanted.empty() && catalogue != nullptr && !catalogue->usual_log.empty())
+    return log(catalogue->usual_log);
   if (wanted.empty()) return &logs.front();
   for (const ClusterLog& candidate : logs) {
     if (candidate.name == wanted) return &candidate;
@@ -147,6 +156,26 @@ TlsOptions Cluster::client_tls() const {
   if (node) return node->tls;
   return {true, (directory / "authority.crt").string(), (directory / "client.crt").string(),
           (directory / "client.key").string()};
+}
+
+std::string quorum_text(const LogSettings& log) {
+  return log.quorum == Quorums::flexible ? std::to_string(log.commit_quorum)
+         : log.quorum == Quorums::all    ? "all"
+                                         : "majority";
+}
+
+void take_logs(catalogue::Catalogue known, Cluster& cluster) {
+  if (known.version == 0) return;
+  cluster.logs.clear();
+  for (const catalogue::Log& log : known.logs) {
+    if (log.phase != LogPhase::ready) continue;
+    LogOptions sizes;
+    sizes.ring_bytes = log.settings.ring_bytes;
+    sizes.entry_bytes_max = log.entry_bytes_max;
+    cluster.logs.push_back({log.name, log.id, sizes.ring_bytes, engine::entry_bytes_max_of(sizes),
+                            quorum_text(log.settings), log.settings.nodes});
+  }
+  cluster.catalogue = std::make_shared<catalogue::Catalogue>(std::move(known));
 }
 
 bool cluster_exists(const std::filesystem::path& directory) {
@@ -181,12 +210,6 @@ Result<Cluster> load_cluster(const std::filesystem::path& directory) {
 
 namespace {
 
-std::string quorum_text(const LogOptions& log) {
-  return log.quorum == Quorums::flexible ? std::to_string(log.commit_quorum)
-         : log.quorum == Quorums::all    ? "all"
-                                         : "majority";
-}
-
 // The process that has locked a data directory.
 std::optional<ProcessId> owner_of(const std::filesystem::path& data) {
   if (data.empty()) return std::nullopt;
@@ -204,7 +227,7 @@ std::optional<ProcessId> owner_of(const std::filesystem::path& data) {
 }  // namespace
 
 Result<Cluster> load_cluster_of_node(const std::filesystem::path& file) {
-  auto node = engine::load_config(file);
+  auto node = engine::load_node(file);
   if (!node) return tl::unexpected(node.error());
   Cluster cluster;
   std::error_code error;
@@ -222,8 +245,10 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file) {
             [](const ClusterReplica& a, const ClusterReplica& b) { return a.id < b.id; });
   for (const LogOptions& log : node->logs) {
     cluster.logs.push_back(
-        {log.name, log.id, log.ring_bytes, engine::entry_bytes_max_of(log), quorum_text(log)});
+        {log.name, log.id, log.ring_bytes, engine::entry_bytes_max_of(log),
+         quorum_text({.quorum = log.quorum, .commit_quorum = log.commit_quorum})});
   }
+  take_logs(engine::read_own_record(*node).value_or(catalogue::Record{}).catalogue, cluster);
   cluster.node = std::move(*node);
   return cluster;
 }

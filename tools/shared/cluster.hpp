@@ -21,6 +21,7 @@
 
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
+#include "core/catalogue/catalogue.hpp"
 #include "core/config/config.hpp"
 #include "tools/shared/process.hpp"
 
@@ -39,6 +40,8 @@ struct ClusterLog {
   uint64_t ring_bytes = 0;
   uint32_t entry_bytes_max = 0;
   std::string quorum = "majority";  // or all, or the number of copies that commit (R17)
+  ReplicaSet nodes{};               // that have it; empty: all
+  bool lives_on(ReplicaId node) const { return nodes.empty() || nodes.has(node); }
 };
 
 struct Cluster {
@@ -53,8 +56,9 @@ struct Cluster {
   engine::ClusterUuid uuid{};
   FabricKind fabric = FabricKind::shm;
   PersistenceMode persistence = PersistenceMode::emulated;
-  std::vector<ClusterReplica> replicas;  // ascending by id
-  std::vector<ClusterLog> logs;          // the first one is the default
+  std::vector<ClusterReplica> replicas;                   // ascending by id
+  std::vector<ClusterLog> logs;                           // the first one is the default
+  std::shared_ptr<const catalogue::Catalogue> catalogue;  // null: it has none
 
   // The option that names this cluster, for commands in messages: "--dir D" or "--config FILE".
   std::string option() const;
@@ -100,6 +104,9 @@ Result<Cluster> load_cluster(const std::filesystem::path& directory);
 Result<Cluster> load_cluster_of_node(const std::filesystem::path& file);
 // The same from the file of a node or of a client. For a client, a node has to answer.
 Result<Cluster> load_cluster_of_file(const std::filesystem::path& file);
+// Takes the logs of the catalogue, unless it is of version 0.
+void take_logs(catalogue::Catalogue known, Cluster& cluster);
+std::string quorum_text(const LogSettings& log);  // as ClusterLog::quorum
 Result<void> write_client_file(const Cluster& cluster);
 Result<engine::ClusterUuid> random_uuid();
 // The first of `count` ports in a row that are free on 127.0.0.1 just now. busy: none were found.

@@ -19,7 +19,11 @@ void take_variable(CLI::Option* option, const char* variable) {
 
 // A forgotten variable must not choose the entries that are deleted.
 bool deletes_entries(CLI::App& command) {
-  return command.get_name() == "trim" || command.get_parent()->get_name() == "salvage";
+  const std::string& group = command.get_parent()->get_name();
+  const CLI::Option* const consent = command.get_option_no_throw("--i-accept-loss");
+  return command.get_name() == "trim" || group == "salvage" ||
+         (group == "log" &&
+          (command.get_name() == "purge" || (consent != nullptr && !consent->empty())));
 }
 
 void settle_cluster(CLI::App& command) {

@@ -153,6 +153,7 @@ std::string lost_replica_advice(const Cluster& cluster, ReplicaId id) {
   const auto reports = ask_cluster(cluster);
   std::string moved;
   for (const ClusterLog& log : cluster.logs) {
+    if (!log.lives_on(id)) continue;
     if (!sound_quorum(cluster, reports, log.name)) {
       return "\n  too few other replicas are sound: remove no region file, and stop no process. "
              "The next steps are in the output of\n    " +

@@ -11,6 +11,7 @@
 
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
+#include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "pmem/backing_file.hpp"
@@ -164,7 +165,7 @@ std::vector<LostLog> lost_logs(const std::string& directory, const EngineOptions
 }
 
 std::vector<LostLog> lost_logs(const Cluster& cluster) {
-  const auto node = engine::load_config(cluster.configuration(cluster.replicas.front().id));
+  const auto node = engine::load_node(cluster.configuration(cluster.replicas.front().id));
   return lost_logs(cluster.directory.string(), node ? &*node : nullptr);
 }
 

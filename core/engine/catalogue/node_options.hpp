@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The options that a node runs with: those of its file, and in their place those of the catalogue.
+#pragma once
+
+#include <filesystem>
+
+#include "core/catalogue/messages.hpp"
+
+namespace caisson::engine {
+
+std::string record_path(const std::string& directory);
+// The record in a data directory, or in a backup. Its id is 0 if there is none. damaged ·
+// wrong_version · denied · io.
+Result<catalogue::Record> read_record(const std::string& directory);
+// That of this node. Of a copy from another node only the catalogue counts. wrong_cluster.
+Result<catalogue::Record> read_own_record(const EngineOptions& file);
+Result<void> write_record(const std::string& directory, const catalogue::Record& record);
+
+// NAME.ID. No log has such a name, and no later log has that id.
+std::string unique_name(const catalogue::Log& log);
+// The options of this log at this node. Their defaults are not filled in.
+LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& catalogue,
+                      const catalogue::Log& log);
+std::vector<PeerOptions> peers_of(const EngineOptions& file, const catalogue::Catalogue& catalogue);
+// With the ready logs that this node has. There may be none.
+EngineOptions options_under(const EngineOptions& file, const catalogue::Catalogue& catalogue);
+// The same by the node's own record, for commands that work on its files.
+Result<EngineOptions> options_in_force(const EngineOptions& file);
+Result<EngineOptions> load_node(const std::filesystem::path& file);
+
+}  // namespace caisson::engine

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Each version of the catalogue is the same at all nodes.
+#include <gmock/gmock.h>
+
+#include "tests/catalogue/nodes.hpp"
+
+namespace caisson::catalogue {
+namespace {
+
+using testing::ElementsAre;
+
+TEST(Agreement_R52, FirstChangeAdoptsTheFilesAndNamesTheNodeThatIsAway) {
+  Nodes nodes;
+  nodes.apart = just(id_of(1));
+  const Request request = nodes.refusal("a");
+  EXPECT_EQ(nodes.ask(4, request).changed, (Changed{1, true, just(id_of(1))}));
+  EXPECT_EQ(nodes.ask(2, request).changed.version, 1U) << "a repetition changes nothing";
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("b")).verdict.code, Code::no_quorum);
+  nodes.apart = {};
+  nodes.run(200);
+  nodes.apart = just(id_of(2));
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("c")).verdict.code, Code::ok) << "it votes by now";
+  EXPECT_THAT(nodes[1].known().refused, ElementsAre("client:a", "client:c"));
+}
+
+TEST(Agreement_R52, OtherFileOlderReleaseAndObjectionEachChangeNothing) {
+  Nodes nodes;
+  nodes[3].file.logs[0].settings.retention_bytes = 1 << 20;
+  EXPECT_THAT(nodes.ask(1, nodes.refusal("a")).verdict.message,
+              testing::HasSubstr("retention_bytes of log 'main'"));
+  nodes[3].file = usual_draft();
+  nodes.older = just(id_of(3));
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::wrong_version);
+  nodes.older = {};
+  nodes[5].objection = {Code::no_space};
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::no_space);
+  nodes.run(300);
+  EXPECT_TRUE(nodes.agreed.empty());
+  EXPECT_TRUE(nodes.flying.empty());
+}
+
+TEST(Agreement_R52, OnlyAdministratorsChangeItAndNoneLocksItselfOut) {
+  Nodes nodes;
+  ASSERT_EQ(nodes.ask(1, nodes.refusal("a"), "client:boss").verdict.code, Code::ok);
+  EXPECT_THAT(nodes[2].known().administrators, ElementsAre("boss", "cli"));
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("boss"), "client:boss").verdict.code, Code::denied);
+  const Request coup{
+      .kind = Request::Kind::grant, .id = 1, .who = "eve", .right = Request::Right::administer};
+  EXPECT_EQ(nodes.ask(1, coup, "client:eve").verdict.code, Code::denied);
+}
+
+// Nodes 1 and 2 agree on version 2, and only node 1 learns that. Then it is cut off.
+void agree_in_secret(Nodes& nodes) {
+  ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);
+  nodes.apart = {0b110};
+  nodes.fate = [](const Nodes::Frame& frame) { return frame.message.version < 2 ? 1 : 0; };
+  nodes[1].clerk->request(nodes.refusal("b"), {}, nodes.now_ms);
+  nodes.run(20);
+  nodes.fate = [](const Nodes::Frame&) { return 1; };
+  nodes.apart = {0b10};
+}
+
+TEST(Agreement_R52, AcceptedProposalSurvivesARestartAndARival) {
+  Nodes nodes;
+  agree_in_secret(nodes);
+  nodes[2].restart();
+  nodes.fate = [](const Nodes::Frame& frame) {
+    return frame.from == id_of(2) && frame.message.kind == Message::Kind::prepare ? 0 : 1;
+  };
+  EXPECT_EQ(nodes.ask(3, nodes.refusal("c")).verdict.code, Code::ok);
+  EXPECT_THAT(nodes[3].known().refused, ElementsAre("client:a", "client:b", "client:c"));
+}
+
+TEST(Agreement_R52, AcceptedProposalIsFinishedWithoutItsProposer) {
+  Nodes nodes;
+  agree_in_secret(nodes);
+  nodes.run(200);
+  EXPECT_EQ(nodes[3].known().version, 2U);
+}
+
+TEST(Agreement_R52, NodeThatHasLostItsRecordHasNoVote) {
+  Nodes nodes;
+  agree_in_secret(nodes);
+  nodes[2].wipe();
+  EXPECT_EQ(nodes.ask(3, nodes.refusal("c")).verdict.code, Code::no_quorum);
+}
+
+TEST(Agreement_R52, VoteThatCannotBeSavedDoesNotCount) {
+  Nodes nodes;
+  nodes[2].full = true;
+  agree_in_secret(nodes);
+  EXPECT_EQ(nodes[1].known().version, 1U);
+}
+
+TEST(Agreement_R52, RivalsUnderRandomFaultsAgreeAndRecover) {
+  size_t versions = 0;
+  for (uint64_t seed = 1; seed <= 12 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Nodes nodes(seed);
+    const auto below = [&](uint64_t end) { return nodes.chance() % end; };
+    nodes.fate = [&](const Nodes::Frame&) {
+      return std::array{-1, -1, -1, 0, 1, 1, 1, 1, 1, 1, 1, 2}.at(below(12));
+    };
+    for (int i = 0; i < 1500; ++i) {
+      Nodes::Machine& node = nodes[1 + below(5)];
+      Request request = nodes.refusal(std::to_string(below(4)));
+      if (below(2) == 0)
+        request = {
+            .kind = Request::Kind::set_part,
+            .id = request.id,
+            .node = {.id = id_of(1 + below(5)), .part = below(3) == 0 ? Part::spare : Part::voter}};
+      if (below(15) == 0) node.clerk->request(request, {}, nodes.now_ms);
+      if (below(60) == 0) node.restart();
+      if (below(30) == 0) node.full = below(8) == 0;
+      if (below(60) == 0) nodes.apart = {below(32) << 1};
+      nodes.step();
+    }
+    nodes.fate = [](const Nodes::Frame&) { return 1; };
+    nodes.apart = {};
+    for (uint64_t id = 1; id <= 5; ++id) nodes[id].full = false;
+    nodes.run(300);
+    const Answer last = nodes.ask(1 + below(5), nodes.refusal("last"));
+    EXPECT_EQ(last.verdict, Verdict{}) << last.verdict.message;
+    EXPECT_TRUE(last.changed.unconfirmed.empty());
+    versions += nodes.agreed.size();
+  }
+  EXPECT_GT(versions, 200U);
+}
+
+}  // namespace
+}  // namespace caisson::catalogue

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Nodes, logs and rights of a cluster of `cluster init` change while it runs.
+#include <gmock/gmock.h>
+
+#include <csignal>
+
+#include "tests/support/program.hpp"
+#include "tools/shared/cluster.hpp"
+
+namespace caisson::test {
+namespace {
+
+class Changes_R52 : public testing::Test {
+ protected:
+  std::string host(int id) const { return "127.0.0.1:" + std::to_string(port_ + id); }
+  std::filesystem::path home(int id) const { return files_ / ("node-" + std::to_string(id)); }
+  std::filesystem::path file(int id) const { return home(id) / "node.toml"; }
+  void init(int voters, Arguments words = {}) {
+    words.insert(words.begin(), {"cluster", "init", "--dir", files_, "--ring-bytes", "1MiB"});
+    for (int id = 1; id <= voters; ++id) words.push_back(host(id));
+    ASSERT_EQ(run(words).exit, 0);
+  }
+  void start(int id, const std::string& flag = "--create-if-empty") {
+    nodes_.erase(id);
+    nodes_.try_emplace(id, Arguments{"node", "--config", file(id), flag}, "", output(id));
+  }
+  std::filesystem::path output(int id) const { return scratch_.path() / std::to_string(id); }
+  Outcome ask(Arguments words, const std::string& input = "") const {
+    words.insert(words.end(), {"--config", files_ / "client/client.toml"});
+    return run(words, input);
+  }
+  static std::string succeeded(const Outcome& done) {
+    if (done.exit != 0) throw std::runtime_error(done.errors);
+    return done.output;
+  }
+  std::string tell(const Arguments& words, const std::string& input = "") const {
+    return succeeded(ask(words, input));
+  }
+  void await_green() const {
+    if (!eventually([&] { return ask({"status", "--strict"}).exit == 0; }))
+      throw std::runtime_error(ask({"status"}).output);
+  }
+  void found(int voters) {
+    for (int id = 1; id <= voters; ++id) start(id);
+    await_green();
+    tell({"append"}, "first\n");
+    tell({"log", "create", "later", "--ring-bytes", "1MiB"});
+    tell({"append", "--log", "later"}, "second\n");
+  }
+  void grow(int id) {
+    succeeded(run({"member", "init", "--dir", files_, host(id)}));
+    start(id);
+    tell({"member", "add", "--replica", std::to_string(id)});
+  }
+  void expect_both_logs_at(int id) const {
+    EXPECT_TRUE(eventually([&] {
+      return ask({"read", "--replica", std::to_string(id)}).output +
+                 ask({"read", "--log", "later", "--replica", std::to_string(id)}).output ==
+             "first\nsecond\n";
+    })) << id;
+  }
+
+  const Scratch scratch_{true};
+  std::filesystem::path files_ = scratch_.path() / "files";
+  const uint16_t port_ = tools::free_ports_in_a_row(8).value();
+  std::map<int, Background> nodes_;
+};
+
+TEST_F(Changes_R52, ClusterGrowsAndShrinksAndANodeThatKnowsNoPeerComesBack) {
+  init(1);
+  found(1);
+  grow(2);
+  grow(3);
+  nodes_.erase(3);
+  grow(4);
+  grow(5);
+  tell({"member", "remove", "--replica", "1", "--for-good"});
+  tell({"member", "remove", "--replica", "2", "--for-good"});
+  start(3);
+  await_green();
+  expect_both_logs_at(3);
+  for (const int id : {1, 2, 4}) nodes_.erase(id);
+  EXPECT_EQ(ask({"log", "create", "last", "--ring-bytes", "1MiB", "--json"}).json()["unconfirmed"],
+            Json{4});
+}
+
+TEST_F(Changes_R52, KeyOfAReplacedMachineIsRefused) {
+  init(3);
+  found(3);
+  tell({"log", "resize", "main", "--ring-bytes", "2MiB"});
+  nodes_.erase(3);
+  const std::filesystem::path old = scratch_.path() / "old";
+  std::filesystem::rename(home(3), old);
+  succeeded(run({"member", "init", "--dir", files_, host(6), "--replaces", "3"}));
+  start(3);
+  tell({"member", "replace", "--replica", "3", "--by", "3"});
+  expect_both_logs_at(3);
+  EXPECT_THAT(run({"append", "--config", old / "node.toml"}, "x\n").errors,
+              testing::HasSubstr("withdrawn"));
+  start(1);  // its file has the old address
+  await_green();
+}
+
+TEST_F(Changes_R52, EmptyFounderWaitsForAllAndLaterJoinsWithoutAVote) {
+  init(3);
+  start(1);
+  start(2);
+  pause_ms(2'000);
+  EXPECT_FALSE(std::filesystem::exists(home(1) / "data/logs"));
+  found(3);
+  nodes_.erase(2);
+  std::filesystem::remove_all(home(2) / "data");
+  start(2);
+  tell({"member", "replace", "--replica", "2", "--by", "2"});
+  expect_both_logs_at(2);
+}
+
+TEST_F(Changes_R52, StandbyGetsNewLogsTakesOverAndReturns) {
+  init(2, {"--standby", host(3), "--round-trip-ms", "50"});
+  for (const int id : {1, 2, 3}) start(id);
+  ASSERT_TRUE(eventually([&] {
+    return ask({"member", "add", "--replica", "3", "--standby"}).exit == 0;
+  }));
+  found(0);
+  ASSERT_TRUE(eventually([&] {
+    return ask({"log", "list", "--json"}).json()["logs"][1]["awaited"].empty();
+  }));
+  tell({"append", "--log", "later"});  // the standby then holds the view that names it
+  expect_both_logs_at(3);
+  nodes_.clear();
+  succeeded(run({"standby", "promote", "--config", file(3), "--i-accept-loss"}));
+  start(3);
+  tell({"log", "create", "meanwhile", "--ring-bytes", "1MiB"});
+  for (const int id : {1, 2}) start(id, "--readmit");
+  tell({"standby", "return", "--replica", "3"});
+  await_green();
+  nodes_.erase(3);
+  tell({"append", "--log", "meanwhile"}, "x\n");
+  tell({"log", "remove", "meanwhile"});
+  expect_both_logs_at(1);
+}
+
+TEST_F(Changes_R52, RestoreHasTheLogsAndRightsThatNoFileNames) {
+  init(2);
+  found(2);
+  tell({"access", "withdraw", "*"});
+  tell({"access", "grant", "alice", "--right", "read", "--log", "later"});
+  const std::string rights = tell({"access", "list"});
+  const std::string backup = scratch_.path() / "backup";
+  succeeded(run({"backup", "make", "--config", file(1), "--to", backup}));
+  nodes_.clear();
+  files_ = scratch_.path() / "restored";
+  init(3);
+  for (const int id : {1, 2, 3}) {
+    succeeded(run({"restore", "--from", backup, "--config", file(id)}));
+    start(id);
+  }
+  await_green();
+  expect_both_logs_at(3);
+  EXPECT_EQ(tell({"access", "list"}), rights);
+  tell({"log", "remove", "later"});
+  std::filesystem::remove(backup + "/catalogue.record");
+  EXPECT_NE(run({"backup", "verify", backup}).exit, 0);
+}
+
+TEST_F(Changes_R52, DamagedRecordsAreCuredAsPrinted) {
+  init(2);
+  found(2);
+  nodes_.clear();
+  const std::filesystem::path record = "data/catalogue.record";
+  write_file(home(2) / record, "{}");
+  EXPECT_THAT(run({"node", "--config", file(2)}).errors, testing::HasSubstr("another node"));
+  write_file(home(2) / record, read_file(home(1) / record));
+  for (const int id : {1, 2}) start(id);
+  ASSERT_TRUE(eventually(
+      [&] { return ask({"status"}).output.find("cluster recover") != std::string::npos; }));
+  expect_both_logs_at(2);
+  nodes_.erase(1);
+  succeeded(run({"cluster", "recover", "--config", file(1), "--i-accept-loss"}));
+  start(1);
+  await_green();
+  tell({"member", "add", "--replica", "2"});
+}
+
+TEST_F(Changes_R52, ReloadAppliesRightsAndNamesTheRest) {
+  init(1);
+  std::string text = read_file(file(1)) + "file = \"lines\"\n";
+  write_file(file(1), text);
+  start(1, "--create");
+  await_green();
+  text.replace(text.find("\"1 MiB\""), 7, "\"2 MiB\"\nreaders = [\"cli\"]");
+  write_file(file(1), text);
+  EXPECT_THAT(run({"node", "--config", file(1), "--check"}).errors,
+              testing::HasSubstr("log resize"));
+  nodes_.at(1).signal(SIGHUP);
+  EXPECT_TRUE(eventually(
+      [&] { return ask({"append"}, "x\n").errors.find("may not append") != std::string::npos; }));
+  EXPECT_TRUE(eventually([&] {
+    return read_file(home(1) / "lines").find("not applied log[id = 1].ring_bytes") !=
+           std::string::npos;
+  }));
+}
+
+TEST_F(Changes_R52, LeadersSpread) {
+  init(3);
+  found(3);
+  tell({"log", "create", "third", "--ring-bytes", "1MiB"});
+  tell({"leader", "transfer", "--to", "1"});
+  await_green();
+  tell({"leader", "spread"});
+  const std::string leaders = tell({"leader", "show"});
+  for (const char* const each : {"replica 1", "replica 2", "replica 3"})
+    EXPECT_THAT(leaders, testing::HasSubstr(each));
+}
+
+}  // namespace
+}  // namespace caisson::test
