@@ -10,6 +10,7 @@ are bytes; keys and names may also be str, which stands for its UTF-8. After for
 may use an object. caisson.aio has the same calls for asyncio.
 """
 from . import _native
+from .catalogue import Changed, LogListing
 from .client import Client, connect
 from .coordination import Coordinator, Lock, Session
 from .errors import (Busy, Closed, Code, Denied, Error, Held, Invalid, LeaseLost, NameReused,
@@ -23,9 +24,10 @@ from .values import (Change, ClientState, Connection, Durability, Entry, Event, 
 
 __version__ = _native.version()
 __all__ = [
-    "Busy", "Change", "Client", "ClientState", "Closed", "Code", "Connection", "Coordinator",
-    "Denied", "Durability", "Entry", "Error", "Event", "EventKind", "Events", "Held", "Invalid",
-    "Leader", "LeaseLost", "Lock", "Log", "Map", "Marks", "NameReused", "NoQuorum", "NoSpace",
-    "NotFound", "NotYet", "Outcome", "Session", "SetBack", "Subscription", "TimedOut", "Token",
-    "TooLarge", "Transaction", "Trimmed", "Unsupported", "Value", "Watch", "connect",
+    "Busy", "Change", "Changed", "Client", "ClientState", "Closed", "Code", "Connection",
+    "Coordinator", "Denied", "Durability", "Entry", "Error", "Event", "EventKind", "Events", "Held",
+    "Invalid", "Leader", "LeaseLost", "Lock", "Log", "LogListing", "Map", "Marks", "NameReused",
+    "NoQuorum", "NoSpace", "NotFound", "NotYet", "Outcome", "Session", "SetBack", "Subscription",
+    "TimedOut", "Token", "TooLarge", "Transaction", "Trimmed", "Unsupported", "Value", "Watch",
+    "connect",
 ]

@@ -8,6 +8,8 @@ from . import _native
 from ._basics import Closable, nanoseconds
 from ._lease import close_leases
 from ._logging import log_pipe
+from .catalogue import (UNCHANGED, Changed, LogListing, Quorum, bits_of, changed_of, consent,
+                        listing_of, milliseconds, number_of)
 from .errors import Code, Invalid
 from .log import Log
 from .values import ClientState, Connection
@@ -31,10 +33,49 @@ class Client(Closable):
     def log(self, name: str = "main") -> Log:
         """Open a log. It belongs to the client. NotFound lists the logs that exist."""
         self._handle.check()
-        if name not in self._logs:
-            opened = _native.log_open(self._handle, name)
-            self._logs.setdefault(name, Log(name, opened, self._handle, self._timeout_ns))
-        return self._logs[name]
+        known = self._logs.get(name)
+        if known is not None and not _native.log_replaced(known._handle):
+            return known
+        log = Log(name, _native.log_open(self._handle, name), self._handle, self._timeout_ns)
+        if known is not None:
+            self._logs[name] = log
+        return self._logs.setdefault(name, log)
+
+    def logs(self) -> list[LogListing]:
+        """List the logs, with the removed ones that can be brought back."""
+        return [listing_of(each) for each in _native.list_logs(self._handle)]
+
+    def create_log(self, name: str, *, ring_bytes: int = 64 << 20,
+                   quorum: Quorum = "majority", retention_bytes: int = 0,
+                   retention_age: float = 0, archive: bool | None = None,
+                   nodes: Iterable[int] = ()) -> Changed:
+        """Create a log, and return once it takes appends. Each change needs an administrator."""
+        return changed_of(_native.create_log(
+            self._handle, name, ring_bytes, number_of(quorum), retention_bytes,
+            milliseconds(retention_age), 0 if archive is None else 1 if archive else 2,
+            bits_of(nodes)))
+
+    def set_retention(self, name: str, *, retention_bytes: int | None = None,
+                      retention_age: float | None = None, accept_loss: bool = False,
+                      reopen: bool = False) -> Changed:
+        """Change the limits that are given; 0 is none. Held: a lower one needs accept_loss."""
+        return changed_of(_native.set_retention(
+            self._handle, name, UNCHANGED if retention_bytes is None else retention_bytes,
+            UNCHANGED if retention_age is None else milliseconds(retention_age),
+            consent(accept_loss, reopen)))
+
+    def resize_log(self, name: str, ring_bytes: int, *, reopen: bool = False) -> Changed:
+        """Enlarge a ring. Busy: an application that embeds a replica would have to reopen it."""
+        return changed_of(
+            _native.resize_log(self._handle, name, ring_bytes, consent(False, reopen)))
+
+    def remove_log(self, name: str, *, for_good: bool = False) -> Changed:
+        """Remove a log. restore_log() brings it back within a day, unless for_good."""
+        return changed_of(_native.remove_log(self._handle, name, consent(for_good, False)))
+
+    def restore_log(self, name: str) -> Changed:
+        """Bring back the log of this name that was removed last."""
+        return changed_of(_native.restore_log(self._handle, name))
 
     def state(self) -> ClientState:
         """Say which nodes the client is connected to. It asks no node, and does not wait."""

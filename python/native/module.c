@@ -68,6 +68,7 @@ PyMODINIT_FUNC PyInit__native(void) {
   if (module != NULL && add_handle_types(module) &&
       PyModule_AddFunctions(module, handle_functions) == 0 &&
       PyModule_AddFunctions(module, client_functions) == 0 &&
+      PyModule_AddFunctions(module, catalogue_functions) == 0 &&
       PyModule_AddFunctions(module, stream_functions) == 0 &&
       PyModule_AddFunctions(module, recipe_functions) == 0)
     return module;

@@ -88,6 +88,7 @@ static inline caisson_code unless_quiet(caisson_code code) {
 
 #define FUNCTION(name) \
   { #name, name, METH_VARARGS, NULL }
-extern PyMethodDef handle_functions[], client_functions[], stream_functions[], recipe_functions[];
+extern PyMethodDef handle_functions[], client_functions[], stream_functions[], recipe_functions[],
+    catalogue_functions[];
 
 #endif

@@ -7,7 +7,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$CAISSON_SOURCE_DIR"
 tests/python/readme_lines >"$work/readme.py"
-/usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/python tests/python examples \
+/usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/{python,changes} tests/python examples \
   scripts/lint-plan tests/operations{,/campaign} "$work/readme.py"
 /usr/bin/python3 -m mypy --strict --scripts-are-modules --cache-dir /dev/null python/caisson examples/orders.py \
-  scripts/lint-plan "$work/readme.py" tests/operations/{*.py,campaign}
+  bench/changes scripts/lint-plan "$work/readme.py" tests/operations/{*.py,campaign}
