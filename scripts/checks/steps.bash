@@ -6,8 +6,8 @@
 commits=$(git rev-list --count HEAD)
 
 labels() { (IFS='|' && echo "^($*)\$"); }
-areas_without_threads=(core health wire config base pmem transport feed)
-areas_with_threads=(shm links engine client)
+areas_without_threads=(core health wire config base pmem transport feed catalogue)
+areas_with_threads=(shm links engine client changes)
 # These need the program caisson, or a thousand clients.
 only_in_release='^health/faults_test$|^recipes/examples_test$|^rocksdb/programs_test$|^rocksdb/RocksBackup|^recipes/Claims_S22'
 
@@ -89,7 +89,8 @@ step health 'the health under faults, on TCP and DPDK' \
 step operations "the operator's campaign, for two hours" 'tests/operations/check; operations --minutes 120'
 
 step first-release 'a node of the first release' tests/released/mixed
-step last-release 'nodes of the last release, and a rolling upgrade' 'tests/released/neighbours; tests/released/rolling'
+step last-release 'nodes of the last release, and a rolling upgrade' \
+  'tests/released/neighbours; tests/released/rolling; tests/released/catalogue'
 step last-release-rdma 'idle nodes of the last release over RDMA' tests/released/neighbours-rdma
 step packages 'the packages and FetchContent, in a bare Debian 12' 'scripts/package/test --fetch'
 step service 'the packaged service in a virtual machine' scripts/package/test-service

@@ -256,6 +256,11 @@ def take_over(world: World) -> Work:
     expect(promoted, Promise.SLIP, f"the standby cannot take over ({promoted})")
     go_on_with(world, standby, {log["log"]: range(log["loss"]["from"], log["loss"]["through"] + 1)
                                 for log in promoted.json()["logs"]})
+    if world.chance.random() < 0.5:
+        for node in world.voters:
+            node.start("--readmit")
+        insist(world, "standby", "return", "--replica", standby)
+        return
     for node in world.voters:
         readmit(world, node)
     insist(world, "leader", "transfer", "--to", world.voters[0])

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
+import changes  # noqa: F401 (it adds chores)
 import judge
 from chores import CHORES
 from cures import insist
@@ -57,6 +58,8 @@ def found(world: World) -> None:
     judge.expect_green(world, Promise.MINORITY)
     if world.standby:
         insist(world, "member", "add", "--replica", world.standby, "--standby")
+    if world.chance.random() < 0.5:  # the other chores then meet a catalogue
+        insist(world, "log", "create", "later", "--ring-bytes", "1MiB")
     world.start_clients()
     judge.expect_appends(world, Promise.MINORITY, world.chance.choice((2, 10)) * LINES_OF_A_RING)
     conclude(world, Promise.MINORITY)

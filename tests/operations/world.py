@@ -41,6 +41,8 @@ class World:
         def machine(number: int, files: Path) -> Machine:
             return stack.enter_context(closing(Machine(number, files, seed)))
 
+        self.machine = machine
+        self.further_machines = iter((6, 7, 8))
         make_switch()
         quiet = QUIET_LOGS if seed % 8 == 2 else ()
         self.desk = stack.enter_context(closing(Disk(Path("desk"), seed)))  # the operator's
