@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "caisson/caisson.h"
+#include "caisson/catalogue.h"
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The C interface: changes of the cluster.
+#include "caisson/catalogue.h"
 #include "core/c/c_calls.hpp"
 #include "core/client/remote_log.hpp"
 
@@ -17,7 +18,7 @@ Result<void> hand_out_changed(const Result<Changed>& changed, caisson_changed* o
 
 Result<LogSettings> log_settings_of(const caisson_log_settings& in) {
   if (in.archive > CAISSON_WITHOUT_ARCHIVE)
-    return fail(Code::invalid, "`archive` has no such value; see caisson.h");
+    return fail(Code::invalid, "`archive` has no such value; see catalogue.h");
   LogSettings settings{.retention_bytes = in.retention_bytes,
                        .retention_age_ms = in.retention_age_ms,
                        .nodes = {in.nodes}};

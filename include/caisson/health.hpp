@@ -38,4 +38,12 @@ struct Health {
   bool operator==(const Health&) const = default;
 };
 
+// Whether one node can take part in changes of the cluster.
+struct CatalogueStatus {
+  uint64_t version = 0;
+  uint64_t applied = 0;
+  bool has_quorum = false;
+  std::vector<std::string> problems;
+};
+
 }  // namespace caisson::monitoring

@@ -293,13 +293,6 @@ struct ClientsStatus {
   uint64_t refused = 0;
 };
 
-struct CatalogueStatus {
-  uint64_t version = 0;
-  uint64_t applied = 0;
-  bool has_quorum = false;
-  std::vector<std::string> problems;
-};
-
 // One node, with its replicas.
 struct NodeStatus {
   std::string version;

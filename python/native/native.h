@@ -20,6 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "caisson/catalogue.h"
 #include "caisson/recipes.h"
 
 /* Threads take turns on the kinds from KIND_APPENDER on. */

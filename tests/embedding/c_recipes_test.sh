@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A C program calls every function of recipes.h, through the light library (R67).
+# C programs call every function of recipes.h and catalogue.h, through the light library (R67).
 set -euo pipefail
 if grep -q '^CAISSON_SANITIZE:STRING=.' "$CAISSON_BUILD_DIR/CMakeCache.txt"; then
   echo 'skipped: programs without a sanitizer cannot load this library'
@@ -20,4 +20,9 @@ fi
 cc -std=c11 -Wall -Wextra -Wpedantic -Werror -pthread -I"$CAISSON_SOURCE_DIR/include" "$source" -L"$LD_LIBRARY_PATH" \
   -lcaisson-client-c
 "$CAISSON_PROGRAM" cluster start --dir D --replicas 1 --ring-bytes 4MiB --logs map locks >/dev/null
+./a.out D/client.toml
+
+source=$CAISSON_SOURCE_DIR/tests/embedding/c_catalogue_program.c
+if comm -23 <(functions "$CAISSON_SOURCE_DIR/include/caisson/catalogue.h") <(functions "$source") | grep .; then exit 1; fi
+cc -std=c11 -Wall -Wextra -Wpedantic -Werror -I"$CAISSON_SOURCE_DIR/include" "$source" -L"$LD_LIBRARY_PATH" -lcaisson-client-c
 ./a.out D/client.toml
