@@ -40,7 +40,8 @@ Result<RingLimits> limits_of(const Log& log) {
   if (status->retention) {
     return of_log(log, {Code::invalid,
                         "its retention would drop the only snapshot of a recipe: remove "
-                        "retention_bytes and retention_age from the configuration"});
+                        "retention_bytes and retention_age from the configuration, or set them to "
+                        "none (caisson log set)"});
   }
   return limits;
 }

@@ -29,12 +29,12 @@ Exit run_access_right(const AccessChange& options, bool json) {
   change.request.right = static_cast<catalogue::Request::Right>(
       std::ranges::find(names, options.right) - names.begin());
   const catalogue::Request& request = change.request;
+  const bool grants = request.kind == AccessRequest::grant;
   const std::string where = options.right == "administer" ? "the cluster"
-                            : request.log.empty()         ? "every present log"
-                                                          : "log " + request.log;
+                            : request.log.empty() ? (grants ? "every present log" : "any log")
+                                                  : "log " + request.log;
   return run_change(change,
-                    formatted("client {} may {}{} {}", request.who,
-                              request.kind == AccessRequest::grant ? "" : "no longer ",
+                    formatted("client {} may {}{} {}", request.who, grants ? "" : "no longer ",
                               options.right == "all"      ? "use"
                               : options.right == "append" ? "append to"
                                                           : options.right,
@@ -140,12 +140,14 @@ void add_access(Commands& commands) {
       return;
     }
     options->right = "all";
+    auto rights = right_names();
+    if (kind == AccessRequest::grant) std::erase(rights, "all");
     command->add_option("client", options->request.who, "its name; '*' is every client")
         ->required();
     command
         ->add_option("--right", options->right,
                      "operate includes read and append; administer is for the cluster")
-        ->check(CLI::IsMember(right_names()))
+        ->check(CLI::IsMember(rights))
         ->required(kind == AccessRequest::grant);
     command->add_option("--log", options->request.log, "only this one; else every log")
         ->check([](const std::string& text) {

@@ -234,7 +234,9 @@ Result<std::vector<ReplicaId>> start_missing(const Cluster& cluster, ReplicaId o
   ReplicaId lost, given_up;
   for (const ClusterReplica& replica : cluster.replicas) {
     if (only.value != 0 && replica.id != only) continue;
-    if (running(cluster, replica.id)) continue;
+    const bool removed =
+        cluster.catalogue != nullptr && cluster.catalogue->node(replica.id) == nullptr;
+    if ((removed && only.value == 0) || running(cluster, replica.id)) continue;
     if (progress.due()) progress.show(formatted("starting replica {} …", replica.id));
     const auto process = start_replica(cluster, replica.id);
     if (process) {

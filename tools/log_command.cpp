@@ -52,7 +52,8 @@ Exit run_log_remove(const LogChange& options, bool json) {
   return run_change(
       options,
       options.request.forced
-          ? formatted("log {} is deleted", log)
+          ? formatted("{}log {} is deleted",
+                      options.request.kind == LogRequest::purge_log ? "the removed " : "", log)
           : formatted(
                 "log {} is removed. For a day, this brings it back: caisson log restore {} {}", log,
                 log, options.choice.option()),

@@ -35,8 +35,7 @@ struct TransferOptions {
 // The change of members that a command asks for, and the test whether a view has it.
 struct Goal {
   MemberChange change;
-  bool or_standby = false;    // a standby counts as a learner, too
-  bool accepts_loss = false;  // of old entries that only a removed replica has
+  bool or_standby = false;  // a standby counts as a learner, too
   // Replicas that the change both removes and adds: they have lost their region, and become voters
   // again with a new one.
   ReplicaSet anew() const { return change.add & change.remove; }
@@ -251,12 +250,9 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
 }
 
 // held: the replicas to be removed may have the only copy of a part of the archive.
-Result<void> expect_history_to_stay(const Cluster& cluster, const std::string& log,
-                                    const std::vector<Goal>& goals) {
-  ReplicaSet leaving;
-  for (const Goal& goal : goals) leaving = leaving | (goal.change.remove - goal.change.add);
-  if (leaving.empty() || goals.front().accepts_loss) return {};
-  const auto reports = ask_cluster(cluster);
+Result<void> expect_history_to_stay(const Cluster& cluster,
+                                    const std::vector<ReplicaReport>& reports,
+                                    const std::string& log, ReplicaSet leaving) {
   const ViewStatus view = newest_view(reports, log);
   std::array<uint64_t, 2> fewest_missing{UINT64_MAX, UINT64_MAX};  // of those who stay, and leave
   bool silent = false;  // one who leaves, and may have everything
@@ -287,17 +283,22 @@ struct MemberPlan {
 };
 
 // Adds the view of each chosen log to `views`, unless it is there.
-Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, bool quiet, Json& views) {
+Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, bool quiet,
+                             Json& views) {
   const MemberChange& last = plan.goals.back().change;
-  const auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline);
+  auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline);
   if (!logs) return tl::unexpected(logs.error());
+  for (const Json& view : views) std::erase(*logs, view["log"].get<std::string>());
+  const ReplicaSet leaving = last.remove - last.add;
+  if (!leaving.empty() && !logs->empty() && !plan.options.accept_loss) {
+    const auto reports = ask_cluster(cluster);
+    for (const std::string& log : *logs) {
+      if (auto safe = expect_history_to_stay(cluster, reports, log, leaving); !safe) return safe;
+    }
+  }
   Progress progress(quiet);
   for (const std::string& log : *logs) {
-    if (std::any_of(views.begin(), views.end(),
-                    [&](const Json& view) { return view["log"] == log; }))
-      continue;
     const bool chosen = plan.only == nullptr || plan.only->contains(log);
-    if (auto safe = expect_history_to_stay(cluster, log, plan.goals); chosen && !safe) return safe;
     const auto view = reach_in_turn(cluster, log, chosen ? plan.goals : std::vector<Goal>(1),
                                     plan.deadline, progress);
     if (!view) return tl::unexpected(view.error());
@@ -394,7 +395,6 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
 
 Exit run_replace(const ChangeOptions& options, bool json) {
   Goal goal;
-  goal.accepts_loss = options.accept_loss;
   goal.change.remove = just(id_of(options.replica));
   goal.change.add = just(id_of(options.by));
   if (options.by != options.replica) {
@@ -512,7 +512,6 @@ Result<Json> add_to_logs(const ChangeOptions& options, bool quiet) {
 
 Result<Json> remove_from_logs(const ChangeOptions& options, bool quiet) {
   Goal goal;
-  goal.accepts_loss = options.accept_loss;
   goal.change.remove = just(id_of(options.replica));
   return carry_out({options, {goal}}, quiet);
 }

@@ -94,7 +94,7 @@ Result<EngineOptions> file_for(const MemberInitOptions& options, catalogue::Cata
   std::erase_if(known.nodes, [&](const catalogue::Node& it) { return it.id == node.id; });
   known.nodes.push_back(node);
   ++known.version;
-  own->replica = node.id;
+  const ReplicaId pattern_id = std::exchange(own->replica, node.id);
   own->peers.clear();
   EngineOptions file = engine::options_under(*own, known);
   if (file.logs.empty()) file.logs = own->logs;  // a file needs one
@@ -114,7 +114,9 @@ Result<EngineOptions> file_for(const MemberInitOptions& options, catalogue::Cata
   for (const PeerOptions& peer : file.peers) hosts.push_back({peer.host, peer.port});
   MetricsOptions moved = file.metrics;
   avoid_collisions(hosts, hosts.size() - 1, file.listen_host, moved);
-  if (options.replaces == 0) file.metrics = moved;
+  // Other nodes of this host may have come and gone, so their number tells no free port.
+  if (options.replaces == 0 && moved.port != file.metrics.port)
+    file.metrics.port = static_cast<uint16_t>(file.metrics.port + node.id.value - pattern_id.value);
   return engine::check(file).map([&] { return file; });
 }
 

@@ -27,9 +27,7 @@ Result<RecipeClient> connect_for_recipe(const RecipeChoice& choice) {
 
 Error with_advice_on_logs(Error error) {
   if (error.code == Code::invalid) {
-    error.message +=
-        ". Choose the log with --log; `cluster start --logs main,map,locks` makes a cluster with "
-        "one for each use";
+    error.message += ". Choose the log with --log; `caisson log create` makes one for each use";
   }
   return error;
 }

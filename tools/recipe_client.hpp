@@ -45,6 +45,6 @@ Result<OpenRecipe<Recipe>> open_recipe(const RecipeChoice& choice, bool read_onl
 // For --help.
 inline constexpr const char* kLogsOfRecipes =
     "A map needs a log of its own, and so do the locks. The first write dedicates an empty log:\n"
-    "  caisson cluster start --dir D --logs main,map,locks\n";
+    "  caisson log create --dir D map\n";
 
 }  // namespace caisson::tools

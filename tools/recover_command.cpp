@@ -127,7 +127,7 @@ Held held_by(const Cluster& cluster, ReplicaId id) {
 
 // Prints the next steps: start the survivor, admit replicas without a region with an empty one, and
 // readmit those that have their old region.
-void print_recovery_way_on(const Subject& subject) {
+void print_recovery_way_on(const Subject& subject, const std::string& log) {
   const Cluster& cluster = subject.cluster;
   std::printf("now start it:\n%s", command_lines({start_command(cluster, subject.id())}).c_str());
   const bool sees_all = std::ranges::none_of(
@@ -140,6 +140,8 @@ void print_recovery_way_on(const Subject& subject) {
   std::vector<std::string> empty, back;
   for (const ClusterReplica& other : cluster.replicas) {
     if (other.id == subject.id() || other.spare) continue;
+    if (const auto only = cluster.log(log); !log.empty() && only && !(*only)->lives_on(other.id))
+      continue;
     const Held held = held_by(cluster, other.id);
     if (held == Held::old) {
       for (const std::string& each : readmit_commands(cluster, other.id)) back.push_back(each);
@@ -150,7 +152,8 @@ void print_recovery_way_on(const Subject& subject) {
     } else if (!running(cluster, other.id)) {
       empty.push_back(start_command(cluster, other.id));
     }
-    empty.push_back(command_on(cluster, "member add", other.id));
+    empty.push_back(command_on(cluster, "member add", other.id) +
+                    (log.empty() ? "" : " --log " + log));
   }
   if (!empty.empty()) {
     std::printf("then admit the replicas that have lost their region, with an empty one:\n%s",
@@ -178,8 +181,8 @@ bool missed_creation(const Subject& subject, const LogOptions& log, engine::Tria
 }
 
 // For each chosen log, one(options, log, trial) returns the text to print, or an error that ends
-// the loop. Every log is tried before any is changed. way_on(subject) then prints the next steps
-// for people.
+// the loop. Every log is tried before any is changed. way_on(subject, log) then prints the next
+// steps for people.
 template <class One, class WayOn>
 Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way_on) {
   const auto subject = subject_of(options);
@@ -205,14 +208,16 @@ Exit over_files(const RecoverOptions& options, bool json, One&& one, WayOn&& way
   }
   // Only the commands that let a replica go on alone ask for consent.
   if (options.accept_loss && options.choice.log.empty() && subject->cluster.catalogue != nullptr) {
-    if (const auto done = recover_catalogue(subject->cluster, subject->options); !done)
-      std::fprintf(stderr, "caisson: the catalogue is left as it is: %s\n",
-                   done.error().message.c_str());
+    const auto done = recover_catalogue(subject->cluster, subject->options);
+    std::fprintf(stderr, "caisson: %s\n",
+                 done ? "changes of the catalogue that this node has missed are lost, and it has "
+                        "only the logs named here: check caisson log list and access list"
+                      : ("the catalogue is left as it is: " + done.error().message).c_str());
   }
   if (json) {
     print_json({{"ok", true}, {"replica", engine_options->replica.value}, {"logs", logs}});
   } else {
-    way_on(*subject);
+    way_on(*subject, options.choice.log);
   }
   return Exit::ok;
 }
@@ -405,7 +410,12 @@ Exit run_promote(const RecoverOptions& options, bool json) {
         said["lacks"] = say_lacking_past(engine, log, trial, json);
         return said;
       },
-      print_recovery_way_on);
+      [](const Subject& subject, const std::string& log) {
+        print_recovery_way_on(subject, log);
+        print_text(
+            "once the old site is back, the short way is caisson node --readmit on each of its "
+            "machines, and then caisson standby return\n");
+      });
 }
 
 // ---- A replica that was given up returns ------------------------------------------------------
@@ -453,7 +463,7 @@ Exit run_readmit(const RecoverOptions& options, bool json) {
         }
         return Json{{"agrees_through", agreed->value}};
       },
-      [](const Subject& subject) {
+      [](const Subject& subject, const std::string& /*log*/) {
         const Cluster& cluster = subject.cluster;
         std::printf("now start it, admit it, and list the entries that only it holds:\n%s",
                     command_lines({start_command(cluster, subject.id()),

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/archive/retention.hpp"
 #include "core/archive/segment_reader.hpp"
 
 namespace caisson::archive {
@@ -134,6 +135,11 @@ Result<Position> Catalog::last_mark_before(int64_t wall_ns, Position floor) cons
   }
   if (hidden >= mark) return lacks(*hidden + 1);
   return mark;
+}
+
+bool Catalog::holds_state() const {
+  const std::lock_guard lock(mutex_);
+  return archive::holds_state(segments_);
 }
 
 void Catalog::publish(Segments proven) {

@@ -37,6 +37,8 @@ class Catalog {
   // if a clock was ahead. not_found: the archive ends with it · the codes of lack().
   Result<Position> last_mark_before(int64_t wall_ns, Position floor) const;
 
+  bool holds_state() const;  // of a recipe or of RocksDB
+
   // ---- The archive's thread ----
   void publish(Segments proven);
   void publish_earlier(const Segment& segment);  // it overlaps no other one

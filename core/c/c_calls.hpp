@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstring>
 
-#include "caisson/catalogue.h"
 #include "caisson/caisson.hpp"
+#include "caisson/catalogue.h"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
 #include "core/client/advice.hpp"

@@ -43,7 +43,7 @@ struct Log {
   uint64_t segment_bytes = 0;  // these two as in LogOptions
   uint32_t entry_bytes_max = 0;
   LogRights rights{};     // unlike in LogOptions, empty lists allow nothing
-  ReplicaSet founders{};  // these two while it is created
+  ReplicaSet founders{};  // these two while it is created; of a removed log: its last voters
   ReplicaId first_leader{};
   ReplicaSet awaited{};          // were no founders, and are admitted by its leader
   uint64_t next_ring_bytes = 0;  // not 0: its nodes prepare rings of this size

@@ -251,7 +251,7 @@ void Clerk::follow(Ticket& ticket) {
     // Rights are in force as soon as a node knows them.
     const uint64_t reached = ticket.request.who.empty() ? said.progress.version : said.version;
     const bool fails = std::ranges::any_of(said.progress.logs, [&](const LogNews& news) {
-      return news.log == ticket.log && news.problem.code != Code::ok;
+      return ticket.request.who.empty() && news.log == ticket.log && news.problem.code != Code::ok;
     });
     if (reached >= answer.changed.version && !fails) answer.changed.unconfirmed.remove(id);
     answer.busy |= reached < answer.changed.version && catalogue().node(id) != nullptr;

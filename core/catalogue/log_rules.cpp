@@ -76,6 +76,17 @@ Result<ReplicaSet> running_voters(const Catalogue& catalogue, const Log& log,
                                          text_of(voters - present)));
 }
 
+// Voters that open a log again forget how far its standbys are, and take no appends without them.
+Result<void> expect_able_to_reopen(const Catalogue& catalogue, const Log& log,
+                                   const Presences& now) {
+  const ReplicaSet absent = (catalogue.hosts_of(log) & catalogue.nodes_that_are(Part::standby)) -
+                            log.awaited - running(now);
+  if (absent.empty()) return running_voters(catalogue, log, now).map([](ReplicaSet) {});
+  return fail(Code::held, formatted("after this change, appends to log '{}' would wait for its "
+                                    "standby: first start {}, or remove it (caisson member remove)",
+                                    log.name, text_of(absent)));
+}
+
 // Gives the log a new id, and the voters that run as its founders.
 Result<void> found(Catalogue& catalogue, Log& log, const Presences& now) {
   const auto founders = running_voters(catalogue, log, now);
@@ -136,7 +147,12 @@ Result<void> create(Catalogue& catalogue, const Request& request, const Presence
       .map([&] { catalogue.logs.push_back(log); });
 }
 
-Result<void> set_retention(Log& log, const RetentionChange& change) {
+Result<void> set_retention(const Catalogue& catalogue, Log& log, const RetentionChange& change,
+                           const Presences& now) {
+  if (!log.settings.archive.value_or(false) && log.settings.retention_bytes == 0 &&
+      log.settings.retention_age_ms == 0) {
+    if (auto able = expect_able_to_reopen(catalogue, log, now); !able) return able;
+  }
   const auto lowers = [](uint64_t& limit, std::optional<uint64_t> to) {
     const uint64_t before = std::exchange(limit, to.value_or(limit));
     return limit != 0 && (before == 0 || limit < before);
@@ -161,7 +177,7 @@ Result<void> resize(const Catalogue& catalogue, Log& log, uint64_t bytes, const 
             "the ring of log '{}' has {}, and can only grow: restore a backup for a smaller one",
             log.name, engine::bytes_text(log.settings.ring_bytes)));
   }
-  return running_voters(catalogue, log, now).map([&](ReplicaSet) { log.next_ring_bytes = bytes; });
+  return expect_able_to_reopen(catalogue, log, now).map([&] { log.next_ring_bytes = bytes; });
 }
 
 Result<void> remove(Catalogue& catalogue, Log& log, bool for_good, const Presences& now) {
@@ -174,6 +190,7 @@ Result<void> remove(Catalogue& catalogue, Log& log, bool for_good, const Presenc
   // A log has no entries before it is ready.
   if (for_good || log.phase == LogPhase::creating) note_deleted(catalogue, log.id);
   log.phase = LogPhase::removed;
+  log.founders = (catalogue.hosts_of(log) & catalogue.nodes_that_are(Part::voter)) - log.awaited;
   log.removed_at_s = clocks_of(now).second;
   log.next_ring_bytes = 0;
   drop_deleted(catalogue);
@@ -235,7 +252,7 @@ void advance_creation(Catalogue& catalogue, Log& log, Heard heard, const Presenc
 void advance_enlargement(Catalogue& catalogue, Log& log, const Heard& heard, const Presences& now) {
   if (heard.problem.code == Code::ok) {
     const ReplicaSet at_work = (catalogue.hosts_of(log) & running(now)) - heard.done;
-    if (!at_work.empty() || !running_voters(catalogue, log, now)) return;
+    if (!at_work.empty() || !expect_able_to_reopen(catalogue, log, now)) return;
     log.settings.ring_bytes = log.next_ring_bytes;
   }
   log.next_ring_bytes = 0;
@@ -270,7 +287,8 @@ Result<void> change_logs(Catalogue& catalogue, const Request& request, const Pre
   if (request.kind == Kind::purge_log) return remove(catalogue, *log, true, now);
   if (log->phase == LogPhase::creating)
     return fail(Code::busy, formatted("log '{}' is being created: wait for that", log->name));
-  if (request.kind == Kind::set_retention) return set_retention(*log, request.retention);
+  if (request.kind == Kind::set_retention)
+    return set_retention(catalogue, *log, request.retention, now);
   if (request.kind == Kind::resize_log) {
     return resize(catalogue, *log, request.settings.ring_bytes, now).map([&] {
       receipt.open = log->next_ring_bytes != 0;
@@ -280,7 +298,12 @@ Result<void> change_logs(Catalogue& catalogue, const Request& request, const Pre
     if (!log->lives_on(request.node.id)) log->settings.nodes.add(request.node.id);
     return {};
   }
+  if (!log->founders.empty() && !is_majority(running(now), log->founders)) {
+    return fail(Code::no_quorum, formatted("log '{}' needs a majority of its old voters: start {}",
+                                           log->name, text_of(log->founders - running(now))));
+  }
   return expect_place_for(catalogue, log->name).map([&] {
+    log->founders = {};
     log->phase = LogPhase::ready;
     log->removed_at_s = 0;
   });

@@ -32,7 +32,7 @@ constexpr uint64_t kPartsOfRetention = 8;
 constexpr char kRefused[] =
     "its retention trims nothing, because the log belongs to a recipe or to RocksDB, whose only "
     "snapshot might be dropped, and which refuses to work there: remove retention_bytes and "
-    "retention_age from the configuration";
+    "retention_age from the configuration, or set them to none (caisson log set)";
 
 }  // namespace
 

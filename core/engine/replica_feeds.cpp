@@ -67,6 +67,15 @@ ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
 Result<std::shared_ptr<const feed::Source>> ReplicaFeeds::find(uint64_t log) {
   const SharedLog hosted = logs_.find(log);
   if (hosted == nullptr) {
+    const auto known = steward_.catalogue();
+    const catalogue::Log* const listed = known->log(log);
+    if (known->is_deleted(log) || (listed != nullptr && listed->phase == LogPhase::removed)) {
+      return fail(
+          Code::not_found,
+          formatted("the log with the id {} was removed: drop its [[log]]. For a new log of that "
+                    "name, write its id (caisson log list), and move the mirror's archive away",
+                    log));
+    }
     return fail(
         Code::not_found,
         formatted("it has no log with the id {}, only: {}; correct [[log]]", log, logs_.listed()));

@@ -212,7 +212,29 @@ class LogJudge {
     return set;
   }
 
+  // The nodes whose region of this log has never had a view.
+  ReplicaSet blank() const {
+    ReplicaSet set;
+    for (const Report& report : evidence_.reports) {
+      const LogReport* const log = report.log(log_.name);
+      if (log != nullptr && log->members.empty()) set.add(report.replica);
+    }
+    return set;
+  }
+
   std::string election_cure() const {
+    if (log_.members.empty()) {
+      return std::string("no member of the log answers; start their nodes") +
+             (blank().empty() ? ""
+                              : ". If all have lost their regions, restore a backup, or give the "
+                                "log up (caisson log remove)");
+    }
+    if (std::cmp_less((log_.voters - blank()).count(), quorum_of(log_))) {
+      return formatted(
+          "the quorum is lost with the region of {}; let another voter go on alone (caisson member "
+          "recover --log {})",
+          replicas_text(log_.voters & blank()), log_.name);
+    }
     uint32_t answering = 0;
     for_each(log_.voters,
              [&](ReplicaId id) { answering += evidence_.of(id) != nullptr ? 1U : 0U; });
@@ -226,9 +248,7 @@ class LogJudge {
   // If it takes none, adds the reason.
   bool takes_appends(ReplicaSet taking) {
     if (log_.leader == ReplicaId{}) {
-      add(kNoLeader, {}, "no replica leads",
-          log_.members.empty() ? "no member of the log answers; start their nodes"
-                               : election_cure());
+      add(kNoLeader, {}, "no replica leads", election_cure());
       return false;
     }
     const bool has_obstacle = !log_.holder.empty() || (log_.blocked && !log_.at_bound.empty());

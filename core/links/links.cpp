@@ -276,12 +276,13 @@ void Links::Impl::on_peer_connected(ReplicaId peer, const Holder& holder,
   // was seen.
   auto& input = inputs_[peer.value];
   if (input) input->stop();
-  input = std::make_shared<PeerInput>(*this, peer, holder, stream);
+  const std::shared_ptr<FrameStream> held = std::move(stream);
+  input = std::make_shared<PeerInput>(*this, peer, holder, held);
   handler.on_link_key(peer, LinkHalf::receiving, nullptr);
   set_differences(peer, {});
   if (version < kLinkVersionSettings) input->admit();
   if (const auto back = link(peer)) back->dial_now();
-  stream->take_over(input, kFrameBytesMax);
+  held->take_over(input, kFrameBytesMax);
 }
 
 void Links::Impl::on_peer_lost(const PeerInput* input, ReplicaId peer) {

@@ -22,9 +22,10 @@ Result<void> MirrorSession::may_read(const ReadableLog& readable) const {
   }
   const auto names = [&](const std::string& each) { return each == caller_.name() || each == "*"; };
   if (std::ranges::any_of(*readers, names)) return {};
-  return fail(Code::denied, formatted("client {} may not read log '{}': add it to readers of that "
-                                      "[[log]], at the members or at this mirror",
-                                      caller_.name(), log.name()));
+  return fail(Code::denied,
+              formatted("client {} may not read log '{}': add it to readers of that "
+                        "[[log]], at the members or at this mirror, or use caisson access grant",
+                        caller_.name(), log.name()));
 }
 
 template <class Matches>

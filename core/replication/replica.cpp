@@ -462,6 +462,7 @@ void ReplicaImpl::set_peers(const ReplicaOptions& now) {
   c_.options.peers = now.peers;
   c_.options.far = now.far;
   c_.options.stretch = now.stretch;
+  c_.options.voters_min = now.voters_min;
 }
 
 void ReplicaImpl::close(uint64_t now_ns) {

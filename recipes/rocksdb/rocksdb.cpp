@@ -94,7 +94,8 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
   if (log->retention_bytes != 0 || log->retention_age_ms != 0) {
     return fail(Code::invalid, "the retention of log '" + log->name +
                                    "' would drop entries that RocksDB needs. Remove "
-                                   "retention_bytes and retention_age from the configuration");
+                                   "retention_bytes and retention_age from the configuration, or "
+                                   "set them to none (caisson log set)");
   }
   auto store = absolute_directory(options.directory).and_then([&](const std::string& directory) {
     return rocks::take_restored(engine, log->name, directory).and_then([&] {

@@ -108,6 +108,30 @@ TEST_F(CatalogueRules_R52, RingGrowsOnceAllRunningNodesArePrepared) {
   EXPECT_EQ(known_.log("main")->settings.ring_bytes, kLarger);
 }
 
+TEST_F(CatalogueRules_R52, RingGrowsOnlyWhileItsStandbyRuns) {
+  const Request resize{.kind = Kind::resize_log, .log = "main", .settings = {128 << 20}};
+  known_.nodes[2].part = Part::standby;
+  ASSERT_EQ(take(resize), Code::ok);
+  now_.erase(id_of(3));
+  EXPECT_EQ(take(resize), Code::held);
+  for (uint64_t node = 1; node <= 2; ++node) hear(node, {1, true});
+  EXPECT_NE(known_.log("main")->next_ring_bytes, 0U);
+}
+
+TEST_F(CatalogueRules_R52, RemovedLogKeepsAndNeedsAMajorityOfItsVoters) {
+  const auto dismiss = [&](uint64_t id) {
+    return take({.kind = Kind::set_part, .node = {.id = id_of(id), .part = Part::removed}});
+  };
+  create("a");
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+  ASSERT_EQ(dismiss(3), Code::ok);
+  EXPECT_EQ(dismiss(2), Code::held);
+  now_ = {{id_of(1), {}}};
+  EXPECT_EQ(take({.kind = Kind::restore_log, .log = "a"}), Code::no_quorum);
+  ASSERT_EQ(take({.kind = Kind::purge_log, .log = "a"}), Code::ok);
+  EXPECT_EQ(dismiss(2), Code::ok);
+}
+
 TEST_F(CatalogueRules_R52, LowerRetentionNeedsConsent) {
   const auto set = [&](const RetentionChange& change) {
     return take({.kind = Kind::set_retention, .log = "main", .retention = change});

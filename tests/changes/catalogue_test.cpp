@@ -58,7 +58,7 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
       Texts found;
       for (Entry entry; reader && (*reader)->next(entry) == Code::ok;)
         found.push_back(text_of(entry.payload));
-      return found == texts;
+      return reader && found == texts;
     });
   }
   Changed change(const Asked& request) {

@@ -31,6 +31,13 @@ void name_nodes(ChangingCluster& cluster, int count) {
     must(cluster.outside([&] { return cluster.node(id).set_peers(all); }));
 }
 
+void expect_a_later_log_to_reach_all(ChangingCluster& cluster) {
+  must(cluster.outside([&] { return cluster.node(2).remove_log("main"); }));
+  must(cluster.outside([&] { return cluster.node(2).add_log(cluster.options(2).logs[0]); }));
+  cluster.close(1);
+  EXPECT_TRUE(cluster.spreads("without the founder"));
+}
+
 void grow_and_shrink(const Shape& shape) {
   ChangingCluster cluster(shape);
   cluster.create_all();
@@ -56,11 +63,7 @@ void grow_and_shrink(const Shape& shape) {
   ASSERT_TRUE(cluster.spreads("with 3 again"));
   EXPECT_EQ(cluster.log(1).leadership().term, term);
 
-  // A later log reaches the new node, too.
-  must(cluster.outside([&] { return cluster.node(2).remove_log("main"); }));
-  must(cluster.outside([&] { return cluster.node(2).add_log(cluster.options(2).logs[0]); }));
-  cluster.close(1);
-  EXPECT_TRUE(cluster.spreads("without the founder"));
+  expect_a_later_log_to_reach_all(cluster);
 }
 
 TEST(Nodes_R52, ComeAndGoOverTcp) { grow_and_shrink(growing(shape_on(true))); }

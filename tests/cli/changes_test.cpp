@@ -40,6 +40,10 @@ class Changes_R52 : public testing::Test {
     if (!eventually([&] { return ask({"status", "--strict"}).exit == 0; }))
       throw std::runtime_error(ask({"status"}).output);
   }
+  void await_text(const std::string& part) const {
+    if (!eventually([&] { return ask({"status"}).output.find(part) != std::string::npos; }))
+      throw std::runtime_error(part + " is not in " + ask({"status"}).output);
+  }
   void found(int voters) {
     for (int id = 1; id <= voters; ++id) start(id);
     await_green();
@@ -82,6 +86,16 @@ TEST_F(Changes_R52, ClusterGrowsAndShrinksAndANodeThatKnowsNoPeerComesBack) {
   for (const int id : {1, 2, 4}) nodes_.erase(id);
   EXPECT_EQ(ask({"log", "create", "last", "--ring-bytes", "1MiB", "--json"}).json()["unconfirmed"],
             Json{4});
+}
+
+TEST_F(Changes_R52, ClusterThatHasShrunkGoesOnWithoutAVoterWhenItsRingIsFull) {
+  init(4);
+  found(4);
+  tell({"member", "remove", "--replica", "4", "--for-good"});
+  for (const int id : {3, 4}) nodes_.erase(id);
+  std::string lines;
+  while (lines.size() < 3 << 20) lines += std::string(10'000, 'x') + "\n";
+  tell({"append"}, lines);
 }
 
 TEST_F(Changes_R52, KeyOfAReplacedMachineIsRefused) {
@@ -140,6 +154,55 @@ TEST_F(Changes_R52, StandbyGetsNewLogsTakesOverAndReturns) {
   expect_both_logs_at(1);
 }
 
+TEST_F(Changes_R52, ChangesThatASurvivorHasMissedAreCuredAsPrinted) {
+  init(3);
+  found(3);
+  expect_both_logs_at(3);
+  nodes_.erase(3);
+  tell({"log", "resize", "later", "--ring-bytes", "2MiB"});
+  tell({"log", "create", "missed", "--ring-bytes", "1MiB"});
+  tell({"append", "--log", "missed"}, "third\n");
+  nodes_.clear();
+  succeeded(run({"member", "recover", "--config", file(3), "--i-accept-loss"}));
+  start(3);
+  ASSERT_TRUE(eventually([&] { return ask({"tail"}).exit == 0; }));
+  start(1, "--readmit");
+  await_text("logs/missed holds a log");
+  EXPECT_THAT(run({"log", "dump", home(1) / "data/logs/missed"}).output,
+              testing::HasSubstr("third"));
+  EXPECT_THAT(ask({"member", "add", "--replica", "1"}).errors,
+              testing::HasSubstr("log resize later --ring-bytes 2MiB"));
+  start(1, "--readmit");
+  tell({"log", "resize", "later", "--ring-bytes", "2MiB"});
+  std::filesystem::remove_all(home(1) / "data/logs/missed");
+  tell({"member", "add", "--replica", "1"});
+  expect_both_logs_at(1);
+}
+
+TEST_F(Changes_R52, LogsOnFewNodesGetTheirOwnCures) {
+  init(3);
+  found(3);
+  tell({"log", "create", "lone", "--ring-bytes", "1MiB", "--nodes", "3"});
+  tell({"log", "create", "pair", "--ring-bytes", "1MiB", "--nodes", "2,3"});
+  EXPECT_THAT(ask({"member", "remove", "--replica", "3"}).errors,
+              testing::HasSubstr("member add --log lone"));
+  tell({"leader", "transfer", "--to", "3"});
+  nodes_.erase(3);
+  std::filesystem::remove_all(home(3) / "data");
+  start(3);
+  await_text("caisson log remove");
+  await_text("member recover --log pair");
+  tell({"log", "remove", "lone"});
+  nodes_.erase(2);
+  EXPECT_THAT(succeeded(run(
+                  {"member", "recover", "--config", file(2), "--log", "pair", "--i-accept-loss"})),
+              testing::HasSubstr("--replica 3 --log pair"));
+  start(2);
+  tell({"member", "add", "--replica", "3", "--log", "pair"});
+  tell({"member", "replace", "--replica", "3", "--by", "3"});
+  await_green();
+}
+
 TEST_F(Changes_R52, RestoreHasTheLogsAndRightsThatNoFileNames) {
   init(2);
   found(2);
@@ -172,14 +235,14 @@ TEST_F(Changes_R52, DamagedRecordsAreCuredAsPrinted) {
   EXPECT_THAT(run({"node", "--config", file(2)}).errors, testing::HasSubstr("another node"));
   write_file(home(2) / record, read_file(home(1) / record));
   for (const int id : {1, 2}) start(id);
-  ASSERT_TRUE(eventually(
-      [&] { return ask({"status"}).output.find("cluster recover") != std::string::npos; }));
+  await_text("cluster recover");
   expect_both_logs_at(2);
   nodes_.erase(1);
   succeeded(run({"cluster", "recover", "--config", file(1), "--i-accept-loss"}));
   start(1);
-  await_green();
+  await_text("member add --replica 2");
   tell({"member", "add", "--replica", "2"});
+  await_green();
 }
 
 TEST_F(Changes_R52, ReloadAppliesRightsAndNamesTheRest) {
@@ -199,6 +262,19 @@ TEST_F(Changes_R52, ReloadAppliesRightsAndNamesTheRest) {
     return read_file(home(1) / "lines").find("not applied log[id = 1].ring_bytes") !=
            std::string::npos;
   }));
+}
+
+TEST_F(Changes_R52, LogOfAMapTakesNoRetention) {
+  init(1);
+  found(1);
+  tell({"log", "create", "map", "--ring-bytes", "1MiB"});
+  tell({"map", "put", "--log", "map", "key", "value"});
+  EXPECT_TRUE(eventually([&] {
+    tell({"log", "set", "map", "--retention-age", "none"});
+    return ask({"log", "set", "map", "--retention-age", "1d", "--i-accept-loss"})
+               .errors.find("recipe") != std::string::npos;
+  }));
+  tell({"map", "get", "--log", "map", "key"});
 }
 
 TEST_F(Changes_R52, LeadersSpread) {

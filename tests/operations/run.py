@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
-import changes  # noqa: F401 (it adds chores)
+import catalogue  # noqa: F401 (it adds chores)
 import judge
 from chores import CHORES
 from cures import insist

@@ -39,6 +39,10 @@ void settle_cluster(CLI::App& command) {
     take_variable(file, "CAISSON_CONFIG");
   }
   if (!directory->empty()) return;
+  if (deletes_entries(command) && (file == nullptr || file->empty()) &&
+      !(variable_text("CAISSON_DIR") + variable_text("CAISSON_CONFIG")).empty())
+    throw CLI::RequiredError(
+        "this command deletes entries, and so takes no variable: --dir or --config");
   if (file == nullptr) throw CLI::RequiredError("--dir");
   if (file->empty() || file->results().front().empty())
     throw CLI::RequiredError("--dir (or, of nodes made by hand, --config)");

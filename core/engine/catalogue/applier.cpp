@@ -13,6 +13,7 @@ namespace caisson::engine {
 namespace {
 
 constexpr uint64_t kFirstHandOverNs = 500'000'000;
+constexpr uint64_t kOldRingStaysNs = 900'000'000;
 constexpr uint64_t kCatalogueSpreadsNs = 5'000'000'000;
 
 // Returns those that have their part. The others are asked for it, one at a time.
@@ -63,6 +64,10 @@ Result<void> Applier::open(const LogFiles& files, const catalogue::Log& log) {
   HeadStart* const head_start = prepared ? &prepared.mapped().head_start : nullptr;
   return files.provide(log, head_start).and_then([&](const LogOptions& own) {
     return engine_.add_log(own, log.settings.nodes, head_start).map([&] {
+      if (prepared) {
+        retired_.push_back(prepared.mapped().smaller);
+        retired_ns_ = monotonic_ns();
+      }
       engine_.say(false, formatted("log {}: opened, with a ring of {}", log.name,
                                    bytes_text(own.ring_bytes)));
     });
@@ -72,6 +77,11 @@ Result<void> Applier::open(const LogFiles& files, const catalogue::Log& log) {
 Result<void> Applier::update(const EngineOptions& file, const catalogue::Catalogue& catalogue,
                              const LogFiles& files, const catalogue::Log& log) {
   if (engine_.logs().find(log.id) == nullptr) {
+    if (log.next_ring_bytes != 0 &&
+        own_ring_bytes(file, log.name, log.id) > log.settings.ring_bytes) {
+      outgrown_.push_back(log.id);
+      return {};
+    }
     if (auto opened = open(files, log); !opened) return opened;
   }
   const SharedLog own = engine_.logs().find(log.id);
@@ -105,6 +115,7 @@ void Applier::apply(const EngineOptions& file, const catalogue::Catalogue& catal
                     uint64_t record_id, const std::atomic<bool>& stop) {
   const LogFiles files(file, catalogue, record_id);
   auto before = std::exchange(problems_, {});
+  outgrown_.clear();
   const auto note = [&](uint64_t log, const Result<void>& outcome) {
     if (outcome) return;
     problems_[log] = {outcome.error().code, outcome.error().message};
@@ -167,6 +178,7 @@ catalogue::Progress Applier::look(const catalogue::Catalogue& catalogue, Replica
   catalogue::Progress progress{catalogue.version};
   for (const auto& [log, problem] : problems_)
     progress.logs.push_back({.log = log, .problem = problem});
+  for (const uint64_t log : outgrown_) progress.logs.push_back({.log = log, .done = true});
   waits_ = false;
   for (const SharedLog& own : engine_.logs().all()) {
     const catalogue::Log* const log = catalogue.log(own->log.options().id);
@@ -185,6 +197,7 @@ catalogue::Progress Applier::look(const catalogue::Catalogue& catalogue, Replica
     }
     if (news.done || !news.admitted.empty()) progress.logs.push_back(news);
   }
+  if (monotonic_ns() >= retired_ns_ + kOldRingStaysNs) retired_.clear();
   engine_.free_unused_logs();
   return progress;
 }

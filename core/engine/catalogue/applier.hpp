@@ -52,7 +52,11 @@ class Applier {
   std::map<uint64_t, Told> told_;                    // by log
   std::map<uint64_t, catalogue::Verdict> problems_;  // the same; 0: of the node
   std::map<uint64_t, Prepared> prepared_;
-  std::string peers_;  // as the engine has them
+  // Freeing the file of an old ring holds up all flushes, so it waits until the election is over.
+  std::vector<SharedLog> retired_;
+  uint64_t retired_ns_ = 0;
+  std::vector<uint64_t> outgrown_;  // closed logs that wait for the others to get a ring as large
+  std::string peers_;               // as the engine has them
   bool waits_ = false;
 };
 

@@ -43,6 +43,15 @@ std::vector<std::string> names_below(const std::string& directory) {
   return names;
 }
 
+tl::unexpected<Error> stray_at(const std::string& path) {
+  return fail(
+      Code::held,
+      formatted(
+          "{} holds a log that the node which went on alone did not know: save its entries and "
+          "those of its archive (caisson log dump), and move it out of the data directory",
+          path));
+}
+
 // The directory may hold files of its user, too.
 Result<void> erase_archive(const std::string& directory, const LogIdentity& log) {
   if (directory.empty() || !file_exists(directory)) return {};
@@ -108,6 +117,10 @@ Result<void> LogFiles::erase(const catalogue::Log& log) const {
 
 Result<void> LogFiles::sweep(const std::vector<std::string>& open) const {
   Result<void> all;
+  const auto is_stray = [&](uint64_t id) {
+    return catalogue_.version >= catalogue::kRecoveryJump && catalogue_.log(id) == nullptr &&
+           !catalogue_.is_deleted(id);
+  };
   for (const std::string& name : names_below(file_.directory + "/logs")) {
     if (!log_name_allowed(name) || std::ranges::count(open, name) != 0) continue;
     const auto superblock = superblock_at(region_path(file_.directory, name));
@@ -117,13 +130,18 @@ Result<void> LogFiles::sweep(const std::vector<std::string>& open) const {
     const catalogue::Log* const named = catalogue_.log(name);
     const bool removed =
         catalogue_.is_deleted(id) || (listed != nullptr && listed->phase == LogPhase::removed);
-    if (!removed && (named == nullptr || named->id == id)) continue;
+    if (!removed && (named == nullptr || named->id == id)) {
+      if (is_stray(id)) all = stray_at(home_of({id, name}));
+      continue;
+    }
     if (auto moved = set_aside({id, name}); !moved) all = moved;
   }
   for (const std::string& entry : names_below(file_.directory + "/removed")) {
     catalogue::Log log{.name = entry.substr(0, entry.find('.')), .settings = {.archive = true}};
     std::from_chars(entry.data() + (entry.find('.') + 1), entry.data() + entry.size(), log.id);
-    if (unique_name(log) != entry || !catalogue_.is_deleted(log.id)) continue;
+    if (unique_name(log) != entry) continue;
+    if (is_stray(log.id)) all = stray_at(aside_of(log));
+    if (!catalogue_.is_deleted(log.id)) continue;
     if (auto gone = erase(log); !gone) all = gone;
   }
   return all;
@@ -170,10 +188,13 @@ Result<LogOptions> LogFiles::provide(const catalogue::Log& log, HeadStart* head_
     if (!made) return tl::unexpected(made.error());
   }
   const LogOptions own = with_defaults(options_of(file_, catalogue_, log));
-  const auto superblock = superblock_at(region);
-  // The opening reports all other faults.
-  if (superblock && superblock->identity == LogIdentity{file_.cluster, log.id} &&
-      superblock->ring_bytes <= own.ring_bytes) {
+  const uint64_t ring_bytes = own_ring_bytes(file_, log.name, log.id);
+  if (ring_bytes > own.ring_bytes) {
+    return fail(Code::too_large, formatted("the node that went on alone had missed an enlargement, "
+                                           "so repeat it: caisson log resize {} --ring-bytes {}MiB",
+                                           log.name, ring_bytes / kMiB));
+  }
+  if (ring_bytes != 0) {  // the opening reports all other faults
     if (const auto grown = enlarge(file_, own, head_start); !grown)
       return tl::unexpected(grown.error());
   }

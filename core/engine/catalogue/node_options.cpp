@@ -12,6 +12,7 @@
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_directory.hpp"
+#include "core/engine/engine_rescue.hpp"
 
 namespace caisson::engine {
 
@@ -85,7 +86,7 @@ Result<void> write_record(const std::string& directory, const catalogue::Record&
 
 std::string unique_name(const catalogue::Log& log) { return formatted("{}.{}", log.name, log.id); }
 
-LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& catalogue,
+LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& /*catalogue*/,
                       const catalogue::Log& log) {
   const auto named = std::ranges::find(file.logs, log.name, &LogOptions::name);
   const bool listed = named != file.logs.end() && named->id == log.id;
@@ -110,10 +111,6 @@ LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& cat
   own.retention_bytes = log.settings.retention_bytes;
   own.retention_age_ms = log.settings.retention_age_ms;
   own.rights = log.rights;
-  if (own.voters_min == 0 && !log.settings.nodes.empty()) {
-    const ReplicaSet voters = log.settings.nodes & catalogue.nodes_that_are(catalogue::Part::voter);
-    own.voters_min = static_cast<uint32_t>(voters.count() / 2 + 1);
-  }
   return own;
 }
 
@@ -158,11 +155,22 @@ EngineOptions options_under(const EngineOptions& file, const catalogue::Catalogu
   return options;
 }
 
+uint64_t own_ring_bytes(const EngineOptions& file, const std::string& name, uint64_t id) {
+  const auto own = superblock_at(region_path(file.directory, name));
+  return own && own->identity == LogIdentity{file.cluster, id} ? own->ring_bytes : 0;
+}
+
 // A directory that this user may not enter is reported by the step that needs it.
 Result<EngineOptions> options_in_force(const EngineOptions& file) {
   if (!file_exists(record_path(file.directory))) return file;
-  return read_own_record(file).map(
-      [&](const catalogue::Record& record) { return options_under(file, record.catalogue); });
+  return read_own_record(file).map([&](catalogue::Record record) {
+    // The node may have stopped between a new version and the enlargement.
+    for (catalogue::Log& log : record.catalogue.logs) {
+      if (const uint64_t own = own_ring_bytes(file, log.name, log.id); own != 0)
+        log.settings.ring_bytes = own;
+    }
+    return options_under(file, record.catalogue);
+  });
 }
 
 Result<EngineOptions> load_node(const std::filesystem::path& file) {

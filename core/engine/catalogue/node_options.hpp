@@ -26,6 +26,8 @@ std::vector<PeerOptions> peers_of(const EngineOptions& file, const catalogue::Ca
 EngineOptions options_under(const EngineOptions& file, const catalogue::Catalogue& catalogue);
 // The same by the node's own record, for commands that work on its files.
 Result<EngineOptions> options_in_force(const EngineOptions& file);
+// The ring that this node has of the log. 0: it has none, or cannot read it.
+uint64_t own_ring_bytes(const EngineOptions& file, const std::string& name, uint64_t id);
 Result<EngineOptions> load_node(const std::filesystem::path& file);
 
 }  // namespace caisson::engine

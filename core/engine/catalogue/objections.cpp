@@ -121,6 +121,13 @@ class Objections {
     const bool grows = log.next_ring_bytes > before.next_ring_bytes;
     const SharedLog open = logs_.find(log.id);
     const bool retains = own.retention_bytes != 0 || own.retention_age_ms != 0;
+    const Archivist* const archivist =
+        open != nullptr ? open->log.parts().archivist.get() : nullptr;
+    if (retains && !grows && archivist != nullptr && archivist->catalog().holds_state()) {
+      return fail(Code::invalid, formatted("log '{}' belongs to a recipe or to RocksDB, which "
+                                           "trims it by itself: give it no retention",
+                                           log.name));
+    }
     if (open != nullptr && open->lent.load() && !reopens_ &&
         (grows || (retains && open->log.parts().archivist == nullptr))) {
       return fail(Code::busy,

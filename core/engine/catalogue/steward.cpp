@@ -124,6 +124,12 @@ std::optional<monitoring::CatalogueStatus> Steward::status() const {
                   "their files are lost see caisson cluster recover",
                   catalogue::text_of(in_force_->nodes_that_are(catalogue::Part::voter))));
   }
+  if (in_force_->nodes_that_are(catalogue::Part::given_up).has(engine_.options().replica)) {
+    status.problems.push_back(
+        formatted("since a recovery it has no vote in the catalogue, nor in new logs: caisson "
+                  "member add --replica {}",
+                  engine_.options().replica));
+  }
   if (!forked_.empty()) {
     status.problems.push_back(
         formatted("there is another catalogue of its version at {}: run caisson cluster recover at "

@@ -171,7 +171,8 @@ def shut_a_client_out(world: World) -> Work:
          "--out", f"{name}/client")
     if not world.tell("access", "grant", name, "--right", "read"):
         return
-    world.tell("access", "withdraw", "*")
+    if world.tell("access", "grant", "reader", "--right", "read"):  # the client of the mirror
+        world.tell("access", "withdraw", "*")
     guest, output = ("--config", f"{name}/client.toml"), Path(name, "read")
     reader = spawn("caisson", "read", "--follow", *guest, *PATIENT, log=Path(f"logs/{name}"),
                    output=output)
