@@ -167,15 +167,17 @@ TEST_F(Changes_R52, ChangesThatASurvivorHasMissedAreCuredAsPrinted) {
   start(3);
   ASSERT_TRUE(eventually([&] { return ask({"tail"}).exit == 0; }));
   start(1, "--readmit");
-  await_text("logs/missed holds a log");
+  ASSERT_TRUE(eventually([&] { return ask({"read", "--replica", "1"}).output == "first\n"; }));
   EXPECT_THAT(run({"log", "dump", home(1) / "data/logs/missed"}).output,
               testing::HasSubstr("third"));
   EXPECT_THAT(ask({"member", "add", "--replica", "1"}).errors,
               testing::HasSubstr("log resize later --ring-bytes 2MiB"));
   start(1, "--readmit");
   tell({"log", "resize", "later", "--ring-bytes", "2MiB"});
-  std::filesystem::remove_all(home(1) / "data/logs/missed");
   tell({"member", "add", "--replica", "1"});
+  await_text("logs/missed holds a log");
+  std::filesystem::remove_all(home(1) / "data/logs/missed");
+  await_green();
   expect_both_logs_at(1);
 }
 
