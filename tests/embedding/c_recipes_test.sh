@@ -26,3 +26,4 @@ source=$CAISSON_SOURCE_DIR/tests/embedding/c_catalogue_program.c
 if comm -23 <(functions "$CAISSON_SOURCE_DIR/include/caisson/catalogue.h") <(functions "$source") | grep .; then exit 1; fi
 cc -std=c11 -Wall -Wextra -Wpedantic -Werror -I"$CAISSON_SOURCE_DIR/include" "$source" -L"$LD_LIBRARY_PATH" -lcaisson-client-c
 ./a.out D/client.toml
+"$CAISSON_PROGRAM" cluster stop --dir D  # the file of the smaller ring is still open, and is no lost region

@@ -51,6 +51,16 @@ bool runs_replica(const std::string& through, pid_t pid) {
   return file && pmem::recorded_owner(*file).pid == static_cast<uint64_t>(pid);
 }
 
+// A process may still hold the file that an enlargement has replaced.
+bool was_enlarged(const fs::path& name, const std::string& through) {
+  const auto record = engine::read_record(name.parent_path().parent_path().parent_path());
+  const auto old = engine::superblock_at(through);
+  if (!record || !old) return false;
+  const catalogue::Log* const listed = record->catalogue.log(old->identity.log);
+  return listed != nullptr ? listed->settings.ring_bytes > old->ring_bytes
+                           : record->catalogue.is_deleted(old->identity.log);
+}
+
 // Adds the regions that `pid` has open, each once.
 void look_into(pid_t pid, const std::string& directory, std::vector<OpenRegion>& found) {
   std::set<std::pair<dev_t, ino_t>> seen;
@@ -72,6 +82,7 @@ void look_into(pid_t pid, const std::string& directory, std::vector<OpenRegion>&
       continue;
     }
     const std::string through = it->path().string();
+    if (info.st_nlink == 0 && was_enlarged(path, through)) continue;
     found.push_back({name, path.parent_path().filename().string(), through, pid, info.st_nlink == 0,
                      runs_replica(through, pid)});
   }
