@@ -68,7 +68,7 @@ TEST(MapCommand, KeysAreWrittenReadListedAndErased) {
     const std::string before = replicas({"read", "--log", log}).output;
     const Outcome refused = replicas({"map", "put", "key", "value", "--log", log});
     EXPECT_EQ(refused.exit, code(Exit::configuration));
-    EXPECT_THAT(refused.errors, HasSubstr("--logs"));
+    EXPECT_THAT(refused.errors, HasSubstr("caisson log create"));
     EXPECT_EQ(replicas({"read", "--log", log}).output, before);
   }
   EXPECT_THAT(replicas({"lock", "x"}).errors, HasSubstr("belongs to the recipe 'map'"));
