@@ -215,9 +215,11 @@ Result<void> EngineImpl::start_links() {
   };
   options.bans = steward_->catalogue()->bans();
   options.catalogue_version = [this] { return steward_->catalogue()->version; };
-  options.is_fresh = [this] {
-    return std::ranges::all_of(logs_.all(), [](const SharedLog& each) {
-      return each->log.parts().founded_at == Position{1} && each->log.tail() == Position{1};
+  // A founder that has joined instead shows that the cluster exists. An empty spare shows nothing.
+  const Position at_birth{voters_of(options_).has(options_.replica) ? 1U : 0U};
+  options.is_fresh = [this, at_birth] {
+    return std::ranges::all_of(logs_.all(), [&](const SharedLog& each) {
+      return each->log.parts().founded_at == at_birth && each->log.tail() == at_birth;
     });
   };
   feeds_ = std::make_unique<ReplicaFeeds>(options_, logs_, *health_, *steward_);

@@ -131,7 +131,9 @@ TEST_F(Changes_R52, EmptyFounderWaitsForAllAndLaterJoinsWithoutAVote) {
 
 TEST_F(Changes_R52, StandbyGetsNewLogsTakesOverAndReturns) {
   init(2, {"--standby", host(3), "--round-trip-ms", "50"});
-  for (const int id : {1, 2, 3}) start(id);
+  start(3);
+  await_text("learner");  // an empty standby does not keep the others from founding
+  for (const int id : {1, 2}) start(id);
   ASSERT_TRUE(eventually([&] {
     return ask({"member", "add", "--replica", "3", "--standby"}).exit == 0;
   }));
