@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/status_json.hpp"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "core/catalogue/catalogue.hpp"
 #include "core/client/status_shapes.hpp"
 
 namespace caisson::engine {
@@ -12,6 +14,8 @@ namespace status_table {
 namespace {
 
 using Json = nlohmann::json;
+
+constexpr const char* kStandIn = "stand_in";
 
 template <class T>
 bool is_set(const T& value) {
@@ -69,6 +73,26 @@ std::string text_of(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
+Json stand_in_for(const catalogue::Log& log) {
+  monitoring::LogStatus closed;
+  closed.name = log.name;
+  closed.id = log.id;
+  closed.role = "closed";
+  closed.ring_bytes = log.settings.ring_bytes;
+  closed.entry_bytes_max = log.entry_bytes_max;
+  Json json = encoded(closed);
+  json[kStandIn] = true;
+  return json;
+}
+
+Json without_stand_ins(Json answer) {
+  if (answer.contains("logs") && answer["logs"].is_array()) {
+    std::erase_if(answer["logs"].get_ref<Json::array_t&>(),
+                  [](const Json& log) { return log.contains(kStandIn); });
+  }
+  return answer;
+}
+
 }  // namespace
 }  // namespace status_table
 
@@ -97,9 +121,31 @@ Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json) try
               std::string("a mirror answered with a status of an unknown form: ") + error.what());
 }
 
+std::string answer_of(const monitoring::NodeStatus& status, const catalogue::Catalogue& catalogue) {
+  if (catalogue.version == 0) return json_of(status);
+  auto answer = status_table::encoded(status);
+  auto& logs = answer["logs"];
+  const auto cover = [&](const catalogue::Log& log) {
+    if (std::ranges::count(status.logs, log.name, &monitoring::LogStatus::name) != 0) return;
+    logs.insert(log.name == catalogue.usual_log ? logs.begin() : logs.end(),
+                status_table::stand_in_for(log));
+  };
+  const catalogue::Log* const usual = catalogue.log(catalogue.usual_log);
+  if (!catalogue.usual_log.empty())
+    cover(usual != nullptr ? *usual : catalogue::Log{.name = catalogue.usual_log});
+  for (const catalogue::Log& log : catalogue.logs) {
+    if (log.phase == LogPhase::ready && &log != usual) cover(log);
+  }
+  return status_table::text_of(answer);
+}
+
+nlohmann::json parse_answer(std::string_view json) {
+  return status_table::without_stand_ins(nlohmann::json::parse(json, nullptr, false));
+}
+
 Result<monitoring::NodeStatus> decode_status(std::string_view json) try {
   monitoring::NodeStatus status;
-  status_table::decode(nlohmann::json::parse(json), status);
+  status_table::decode(status_table::without_stand_ins(nlohmann::json::parse(json)), status);
   return status;
 } catch (const nlohmann::json::exception& error) {
   return fail(Code::invalid,
@@ -107,7 +153,7 @@ Result<monitoring::NodeStatus> decode_status(std::string_view json) try {
 }
 
 std::string log_part_of(std::string_view json, std::string_view log) {
-  const auto node = nlohmann::json::parse(json, nullptr, false);
+  const auto node = parse_answer(json);
   if (!node.contains("logs")) return "{}";
   for (const auto& each : node["logs"]) {
     if (each.contains("name") && each["name"] == std::string(log)) return each.dump();

@@ -2,10 +2,15 @@
 // The status as JSON, which is also its form between a node and its clients.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 
 #include "caisson/mirror_status.hpp"
+
+namespace caisson::catalogue {
+struct Catalogue;
+}
 
 namespace caisson::engine {
 
@@ -13,6 +18,12 @@ std::string json_of(const monitoring::NodeStatus& status);
 std::string json_of(const monitoring::LogStatus& status);
 std::string json_of(const monitoring::Health& health);
 std::string json_of(const monitoring::MirrorStatus& status);
+
+// The answer to a client. Commands of 0.1.2 take its logs for those of the cluster, and without
+// --log they use the first. So a closed stand-in takes the place of each log that the node lacks.
+std::string answer_of(const monitoring::NodeStatus& status, const catalogue::Catalogue& catalogue);
+// Without the stand-ins. A text that is no JSON gives a discarded value.
+nlohmann::json parse_answer(std::string_view json);
 
 // The answer of a node of any release. A field that it lacks stays empty, and an unknown one is
 // ignored. invalid: this is no status.

@@ -109,7 +109,7 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   if (!closed()) describe_links(*links_, status);
   const DirectMessages& direct = router_->direct_messages();
   status.express = {direct.sent(), direct.received(), direct.refused()};
-  // Commands of 0.1.2 use the first log, which an enlargement has moved to the end of the table.
+  // Scripts rely on the first log, which an enlargement has moved to the end of the table.
   const auto usual =
       std::ranges::find(logs, steward_->catalogue()->usual_log, &monitoring::LogStatus::name);
   if (usual != logs.end()) std::rotate(logs.begin(), usual, usual + 1);

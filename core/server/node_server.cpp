@@ -2,6 +2,7 @@
 #include "core/server/node_server.hpp"
 
 #include "core/client/status_json.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/server/node_server_session.hpp"
 
 namespace caisson::engine {
@@ -14,7 +15,8 @@ NodeServer::NodeServer(EngineImpl& engine)
                                                 [&engine] { return engine.pollers_silent(); }})),
       appends_(std::make_shared<AppendService>(engine)),
       status_(
-          engine.crew(), [&engine] { return json_of(engine.status()); },
+          engine.crew(),
+          [&engine] { return answer_of(engine.status(), *engine.steward().catalogue()); },
           [this] { server_->ring(); }) {}
 
 Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {

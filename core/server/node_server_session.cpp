@@ -293,7 +293,8 @@ void ServerSession::handle(uint64_t id, const client::Status& request) {
     return caller_->reply(id, client::StatusIs{catalogue::encode(answer)});
   }
   if (engine_.options().inline_poller)
-    return caller_->reply(id, client::StatusIs{json_of(engine_.status())});
+    return caller_->reply(
+        id, client::StatusIs{answer_of(engine_.status(), *engine_.steward().catalogue())});
   if (!crowded(id)) statuses_.push_back({id, status_.ask()});
 }
 

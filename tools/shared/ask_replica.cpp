@@ -13,7 +13,7 @@ Result<ReplicaReport> report_of(const std::string& answer, const std::string& wh
   report.state = "running";
   report.logs = std::exchange(node->logs, {});
   report.node = std::move(*node);
-  report.answer = Json::parse(answer, nullptr, false);
+  report.answer = engine::parse_answer(answer);
   return report;
 }
 
