@@ -54,6 +54,13 @@ def number_of(quorum: Quorum) -> int:
     raise Invalid(Code.INVALID, f'{quorum!r} is no quorum: use "majority", "all" or a number')
 
 
+def size(value: int, what: str) -> int:
+    """Check a number of bytes."""
+    if not 0 <= value < UNCHANGED:
+        raise Invalid(Code.INVALID, f"{what}={value} is no size: use a number of bytes")
+    return value
+
+
 def milliseconds(age: float) -> int:
     """Round up, so that a short age does not become "no limit"."""
     return -(-nanoseconds(age, what="retention_age") // 1_000_000)

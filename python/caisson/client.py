@@ -9,7 +9,7 @@ from ._basics import Closable, nanoseconds
 from ._lease import close_leases
 from ._logging import log_pipe
 from .catalogue import (UNCHANGED, Changed, LogListing, Quorum, bits_of, changed_of, consent,
-                        listing_of, milliseconds, number_of)
+                        listing_of, milliseconds, number_of, size)
 from .errors import Code, Invalid
 from .log import Log
 from .values import ClientState, Connection
@@ -51,23 +51,24 @@ class Client(Closable):
                    nodes: Iterable[int] = ()) -> Changed:
         """Create a log, and return once it takes appends. Each change needs an administrator."""
         return changed_of(_native.create_log(
-            self._handle, name, ring_bytes, number_of(quorum), retention_bytes,
-            milliseconds(retention_age), 0 if archive is None else 1 if archive else 2,
-            bits_of(nodes)))
+            self._handle, name, size(ring_bytes, "ring_bytes"), number_of(quorum),
+            size(retention_bytes, "retention_bytes"), milliseconds(retention_age),
+            0 if archive is None else 1 if archive else 2, bits_of(nodes)))
 
     def set_retention(self, name: str, *, retention_bytes: int | None = None,
                       retention_age: float | None = None, accept_loss: bool = False,
                       reopen: bool = False) -> Changed:
         """Change the limits that are given; 0 is none. Held: a lower one needs accept_loss."""
         return changed_of(_native.set_retention(
-            self._handle, name, UNCHANGED if retention_bytes is None else retention_bytes,
+            self._handle, name,
+            UNCHANGED if retention_bytes is None else size(retention_bytes, "retention_bytes"),
             UNCHANGED if retention_age is None else milliseconds(retention_age),
             consent(accept_loss, reopen)))
 
     def resize_log(self, name: str, ring_bytes: int, *, reopen: bool = False) -> Changed:
         """Enlarge a ring. Busy: an application that embeds a replica would have to reopen it."""
-        return changed_of(
-            _native.resize_log(self._handle, name, ring_bytes, consent(False, reopen)))
+        return changed_of(_native.resize_log(
+            self._handle, name, size(ring_bytes, "ring_bytes"), consent(False, reopen)))
 
     def remove_log(self, name: str, *, for_good: bool = False) -> Changed:
         """Remove a log. restore_log() brings it back within a day, unless for_good."""

@@ -38,6 +38,12 @@ def test_bad_log_is_refused(client, wrong):
         client.create_log(**{"name": "b", **wrong})
 
 
+@pytest.mark.parametrize("key", ["ring_bytes", "retention_bytes"])
+def test_negative_size_is_named(client, key):
+    with pytest.raises(caisson.Invalid, match=f"{key}=-1"):
+        client.create_log("b", **{key: -1})
+
+
 def test_name_passes_to_a_new_log_with_asyncio(cluster):
     async def twice():
         async with await caisson.aio.connect(cluster.file) as client:
