@@ -2,8 +2,11 @@
 // The ring of a log grows.
 #include "core/engine/enlargement.hpp"
 
+#include <gmock/gmock.h>
+
 #include <fstream>
 
+#include "base/shell_word.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/peer_mapping.hpp"
 #include "tests/changes/changing_cluster.hpp"
@@ -148,6 +151,23 @@ TEST_P(Enlargement_R52, SuperblockOrphansAndUuidStay) {
 }
 
 INSTANTIATE_TEST_SUITE_P(On, Enlargement_R52, testing::Bool(), medium_name);
+
+// LeakSanitizer does not work under strace.
+TEST(LargerFile_R52, IsFlushedBeforeItsRenamingAndItsDirectoryAfterwards) {
+  const std::string command =
+      "strace -E ASAN_OPTIONS=detect_leaks=0 -y -e trace=pwrite64,fsync,rename " +
+      shell_word(std::filesystem::read_symlink("/proc/self/exe").string()) +
+      " --gtest_filter='*SuperblockOrphansAndUuidStay/TcpAndDisks' 2>&1 >/dev/null";
+  FILE* const pipe = ::popen(command.c_str(), "r");
+  ASSERT_NE(pipe, nullptr);
+  std::string calls;
+  for (int next = 0; (next = std::fgetc(pipe)) != EOF;) calls += static_cast<char>(next);
+  ASSERT_EQ(::pclose(pipe), 0) << calls;
+  // That test enlarges twice, and the second call only flushes the directory.
+  EXPECT_THAT(calls, testing::ContainsRegex("fsync[^\n]*/logs/main/[^\n]*\n"
+                                            "rename[^\n]*region.larger[^\n]*\n"
+                                            "(fsync[^\n]*/logs/main>[^\n]*\n){2}"));
+}
 
 }  // namespace
 }  // namespace caisson::engine_test
