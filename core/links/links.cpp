@@ -271,18 +271,17 @@ void Links::Impl::end_input(ReplicaId peer) {
 }
 
 void Links::Impl::on_peer_connected(ReplicaId peer, const Holder& holder,
-                                    std::shared_ptr<FrameStream> stream, uint32_t version) {
+                                    const std::shared_ptr<FrameStream>& stream, uint32_t version) {
   // The newest connection counts, because the peer may have restarted before the end of the old one
   // was seen.
   auto& input = inputs_[peer.value];
   if (input) input->stop();
-  const std::shared_ptr<FrameStream> held = std::move(stream);
-  input = std::make_shared<PeerInput>(*this, peer, holder, held);
+  input = std::make_shared<PeerInput>(*this, peer, holder, stream);
   handler.on_link_key(peer, LinkHalf::receiving, nullptr);
   set_differences(peer, {});
   if (version < kLinkVersionSettings) input->admit();
   if (const auto back = link(peer)) back->dial_now();
-  held->take_over(input, kFrameBytesMax);
+  stream->take_over(input, kFrameBytesMax);
 }
 
 void Links::Impl::on_peer_lost(const PeerInput* input, ReplicaId peer) {

@@ -152,8 +152,8 @@ class Links::Impl {
   std::shared_ptr<PeerLink> link(ReplicaId peer) const;  // any thread
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }
 
-  void on_peer_connected(ReplicaId peer, const Holder& holder, std::shared_ptr<FrameStream> stream,
-                         uint32_t version);
+  void on_peer_connected(ReplicaId peer, const Holder& holder,
+                         const std::shared_ptr<FrameStream>& stream, uint32_t version);
   void set_differences(ReplicaId peer, std::vector<Difference> differences);
   std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);

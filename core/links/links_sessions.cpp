@@ -301,7 +301,8 @@ void Incoming::on_stream_frame(std::string frame) {
       links_.handler.on_socket(greeting->self.node, {ends->there, ends->here}, std::move(socket));
     return;
   }
-  links_.on_peer_connected(greeting->self.node, holder_, std::move(stream_), welcome.version);
+  links_.on_peer_connected(greeting->self.node, holder_, std::exchange(stream_, nullptr),
+                           welcome.version);
 }
 
 std::unique_ptr<transport::OpenSocket> Incoming::release() {
@@ -354,7 +355,9 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
     return;
   } else if (links_.options.serves_clients) {
     welcome.code = Code::closed;
-    welcome.message = "this node is starting or ending: try again, or try another node";
+    welcome.message =
+        "this node is starting or ending: try again, or try another node. An empty node starts "
+        "once all founders run";
   } else {
     welcome.code = Code::denied;
     welcome.message = "this node takes no clients: try another node";

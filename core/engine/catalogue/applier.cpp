@@ -46,8 +46,7 @@ std::vector<LogOptions> Applier::logs_at_start(const EngineOptions& file,
   for (const catalogue::Log& log : record.catalogue.logs) {
     if (!files.wanted(log) || log.phase != LogPhase::ready) continue;
     // The start then fails, so that an operator can put the region back.
-    const auto own =
-        files.has_lost(log) ? options_of(file, record.catalogue, log) : files.provide(log);
+    const auto own = files.has_lost(log) ? options_of(file, log) : files.provide(log);
     if (own) logs.push_back(*own);
   }
   return logs;
@@ -74,8 +73,8 @@ Result<void> Applier::open(const LogFiles& files, const catalogue::Log& log) {
   });
 }
 
-Result<void> Applier::update(const EngineOptions& file, const catalogue::Catalogue& catalogue,
-                             const LogFiles& files, const catalogue::Log& log) {
+Result<void> Applier::update(const EngineOptions& file, const LogFiles& files,
+                             const catalogue::Log& log) {
   if (engine_.logs().find(log.id) == nullptr) {
     if (log.next_ring_bytes != 0 &&
         own_ring_bytes(file, log.name, log.id) > log.settings.ring_bytes) {
@@ -92,9 +91,9 @@ Result<void> Applier::update(const EngineOptions& file, const catalogue::Catalog
   const log::RetentionLimits retention{log.settings.retention_bytes, log.settings.retention_age_ms};
   if (std::exchange(told.retention, retention) != retention &&
       !engine_.set_retention(log.name, retention))
-    return close(own->log).and_then([&] { return update(file, catalogue, files, log); });
+    return close(own->log).and_then([&] { return update(file, files, log); });
   if (log.next_ring_bytes == 0 || prepared_.contains(log.id)) return {};
-  LogOptions larger = options_of(file, catalogue, log);
+  LogOptions larger = options_of(file, log);
   larger.ring_bytes = log.next_ring_bytes;
   Prepared prepared{log.next_ring_bytes, own, {}};
   return prepare_enlargement(file, with_defaults(larger), &own->log, &prepared.head_start).map([&] {
@@ -139,7 +138,7 @@ void Applier::apply(const EngineOptions& file, const catalogue::Catalogue& catal
   }
   note(0, files.sweep(engine_.logs().names()));
   for (const catalogue::Log& log : catalogue.logs) {
-    if (files.wanted(log) && !stop.load()) note(log.id, update(file, catalogue, files, log));
+    if (files.wanted(log) && !stop.load()) note(log.id, update(file, files, log));
   }
 }
 

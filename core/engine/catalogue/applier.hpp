@@ -42,8 +42,7 @@ class Applier {
 
   Result<void> close(const LogImpl& log);
   Result<void> open(const LogFiles& files, const catalogue::Log& log);
-  Result<void> update(const EngineOptions& file, const catalogue::Catalogue& catalogue,
-                      const LogFiles& files, const catalogue::Log& log);
+  Result<void> update(const EngineOptions& file, const LogFiles& files, const catalogue::Log& log);
   Result<void> set_peers(const std::vector<PeerOptions>& peers);
   void forget_old_retention(const LogImpl& own);
   bool has_begun(LogImpl& own, const catalogue::Log& log);

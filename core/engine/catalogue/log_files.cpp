@@ -101,7 +101,7 @@ Result<void> LogFiles::set_aside(const catalogue::Log& log) const {
 
 Result<void> LogFiles::erase(const catalogue::Log& log) const {
   const LogIdentity identity{file_.cluster, log.id};
-  auto gone = erase_archive(options_of(file_, catalogue_, log).archive, identity);
+  auto gone = erase_archive(options_of(file_, log).archive, identity);
   std::error_code error;
   if (const fs::path device = fs::read_symlink(aside_of(log) + "/region", error);
       gone && fs::is_character_file(device, error)) {
@@ -167,7 +167,7 @@ Result<void> LogFiles::create(const catalogue::Log& log) const {
   const catalogue::Node* const self = catalogue_.node(file_.replica);
   if (founds && (self == nullptr || self->record_id != record_id_))
     return fail(Code::amnesia, "it has lost its files during the creation: repeat that");
-  LogOptions own = options_of(file_, catalogue_, log);
+  LogOptions own = options_of(file_, log);
   const auto device = own.device.empty() ? free_device(log.name) : own.device;
   if (!device) return tl::unexpected(device.error());
   own.device = *device;
@@ -187,7 +187,7 @@ Result<LogOptions> LogFiles::provide(const catalogue::Log& log, HeadStart* head_
     const auto made = kept ? move_directory(aside_of(log), home_of(log)) : create(log);
     if (!made) return tl::unexpected(made.error());
   }
-  const LogOptions own = with_defaults(options_of(file_, catalogue_, log));
+  const LogOptions own = with_defaults(options_of(file_, log));
   const uint64_t ring_bytes = own_ring_bytes(file_, log.name, log.id);
   if (ring_bytes > own.ring_bytes) {
     return fail(Code::too_large, formatted("the node that went on alone had missed an enlargement, "

@@ -86,8 +86,7 @@ Result<void> write_record(const std::string& directory, const catalogue::Record&
 
 std::string unique_name(const catalogue::Log& log) { return formatted("{}.{}", log.name, log.id); }
 
-LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& /*catalogue*/,
-                      const catalogue::Log& log) {
+LogOptions options_of(const EngineOptions& file, const catalogue::Log& log) {
   const auto named = std::ranges::find(file.logs, log.name, &LogOptions::name);
   const bool listed = named != file.logs.end() && named->id == log.id;
   LogOptions own = listed ? *named : policies_of(file);
@@ -150,7 +149,7 @@ EngineOptions options_under(const EngineOptions& file, const catalogue::Catalogu
   options.logs.clear();
   for (const catalogue::Log& log : catalogue.logs) {
     if (log.phase == LogPhase::ready && log.lives_on(file.replica))
-      options.logs.push_back(options_of(file, catalogue, log));
+      options.logs.push_back(options_of(file, log));
   }
   return options;
 }

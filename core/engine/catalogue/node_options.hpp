@@ -19,8 +19,7 @@ Result<void> write_record(const std::string& directory, const catalogue::Record&
 // NAME.ID. No log has such a name, and no later log has that id.
 std::string unique_name(const catalogue::Log& log);
 // The options of this log at this node. Their defaults are not filled in.
-LogOptions options_of(const EngineOptions& file, const catalogue::Catalogue& catalogue,
-                      const catalogue::Log& log);
+LogOptions options_of(const EngineOptions& file, const catalogue::Log& log);
 std::vector<PeerOptions> peers_of(const EngineOptions& file, const catalogue::Catalogue& catalogue);
 // With the ready logs that this node has. There may be none.
 EngineOptions options_under(const EngineOptions& file, const catalogue::Catalogue& catalogue);

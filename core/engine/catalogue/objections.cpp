@@ -104,7 +104,7 @@ class Objections {
   }
 
   Result<void> to_new_log(const catalogue::Log& log) const {
-    LogOptions own = options_of(file_, next_, log);
+    LogOptions own = options_of(file_, log);
     return LogFiles(file_, next_, 0)
         .free_device(log.name)
         .and_then([&](const std::string& device) {
@@ -116,7 +116,7 @@ class Objections {
   }
 
   Result<void> to_change(const catalogue::Log& before, const catalogue::Log& log) const {
-    LogOptions own = options_of(file_, next_, log);
+    LogOptions own = options_of(file_, log);
     if (auto valid = expect_valid(options_, own); !valid) return valid;
     const bool grows = log.next_ring_bytes > before.next_ring_bytes;
     const SharedLog open = logs_.find(log.id);
