@@ -158,28 +158,41 @@ concept HasFields = !std::is_null_pointer_v<decltype(kFields<T>)>;
 template <class T>
 Json json_of(const T& value) {
   Json json;
-  if constexpr (Optional<T>) {
-    if (value) json = json_of(*value);
-  } else if constexpr (List<T>) {
-    for (const auto& each : value) json.push_back(json_of(each));
-  } else if constexpr (std::is_same_v<T, ReplicaSet>) {
+  if constexpr (std::is_same_v<T, ReplicaSet>) {
     for_each(value, [&](ReplicaId id) { json.push_back(id.value); });
   } else if constexpr (std::is_same_v<T, ReplicaId>) {
     json = value.value;
   } else if constexpr (std::is_same_v<T, Code>) {
     json = control::code_to_wire(value);
-  } else if constexpr (HasFields<T>) {
-    json = Json::object();
-    const T usual{};
-    const auto put = [&](const auto& field) {
-      if (value.*field.member != usual.*field.member)
-        json[field.name] = json_of(value.*field.member);
-    };
-    std::apply([&](const auto&... field) { (put(field), ...); }, kFields<T>);
   } else {
     json = value;
   }
   return json;
+}
+
+// A tree would take much more memory than the text, and each thread's heap would keep that.
+template <class T>
+void add_json(const T& value, std::string& text) {
+  [[maybe_unused]] const char* comma = "";
+  if constexpr (Optional<T>) {
+    if (value) add_json(*value, text);  // an empty one is a default, and is left out
+  } else if constexpr (List<T>) {
+    text += '[';
+    for (const auto& each : value) add_json(each, text += std::exchange(comma, ","));
+    text += ']';
+  } else if constexpr (HasFields<T>) {
+    const T usual{};
+    const auto put = [&](const auto& field) {
+      if (value.*field.member == usual.*field.member) return;
+      text += formatted(R"({}"{}":)", std::exchange(comma, ","), field.name);
+      add_json(value.*field.member, text);
+    };
+    text += '{';
+    std::apply([&](const auto&... field) { (put(field), ...); }, kFields<T>);
+    text += '}';
+  } else {
+    text += json_of(value).dump(-1, ' ', false, Json::error_handler_t::replace);
+  }
 }
 
 template <class T>
@@ -223,7 +236,9 @@ T value_of(const Json& json) {
 
 template <class T>
 std::string dumped(const T& value) {
-  return json_of(value).dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string text;
+  add_json(value, text);
+  return text;
 }
 
 template <class T>
