@@ -11,8 +11,8 @@ namespace caisson::engine {
 namespace {
 
 constexpr std::chrono::milliseconds kFoundingLookEvery{50};
-// Nodes that the file of a lone founder does not list may dial it. They do so twice a second.
-constexpr std::chrono::milliseconds kLoneFounderListens{1500};
+// Nodes that were added later are in no file of a founder. They dial it twice a second.
+constexpr std::chrono::milliseconds kFounderListens{1500};
 
 class FoundingListener final : public LinksHandler {
  public:
@@ -72,8 +72,7 @@ Result<Beginning> ask_how_to_begin(const EngineOptions& options,
     const FoundingListener::Heard heard = listener.wait();
     if (heard.founded) return Beginning::join;
     const ReplicaSet awaited = others - heard.fresh;
-    const bool listens =
-        others.empty() && std::chrono::steady_clock::now() < begun + kLoneFounderListens;
+    const bool listens = std::chrono::steady_clock::now() < begun + kFounderListens;
     if (awaited.empty() && !listens) return Beginning::found;
     if (!go_on(awaited))
       return fail(Code::closed, "this node was stopped while it waited for the other founders");

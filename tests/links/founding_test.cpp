@@ -80,5 +80,14 @@ TEST_F(Founding_P17, ALoneFounderFoundsUnlessANodeWithACatalogueDialsIt) {
   EXPECT_EQ(ask(), Beginning::join);
 }
 
+TEST_F(Founding_P17, FreshFoundersListenForANodeThatWasAddedLater) {
+  list(two_, run(two_, true));
+  const auto beginning = engine::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
+    if (awaited.empty() && nodes_.size() == 1) run(three_, false, 7);
+    return true;
+  });
+  EXPECT_EQ(test::must(beginning), Beginning::join);
+}
+
 }  // namespace
 }  // namespace caisson::tests
