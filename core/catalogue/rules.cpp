@@ -75,7 +75,8 @@ Result<void> set_part(Catalogue& catalogue, ReplicaId id, Part part, const Prese
     // No command can admit the node to such a log now.
     if (joins && log.phase != LogPhase::ready && log.lives_on(id)) log.awaited.add(id);
     if (part == Part::removed && log.phase == LogPhase::removed && log.founders.has(id) &&
-        !is_majority(catalogue.all_nodes(), log.founders)) {
+        (log.settings.quorum != Quorums::majority ||
+         !is_majority(catalogue.all_nodes(), log.founders))) {
       return fail(Code::held, formatted("the removed log '{}' could not come back without replica "
                                         "{}: first restore it, or give it up (caisson log purge)",
                                         log.name, id));

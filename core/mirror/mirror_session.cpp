@@ -14,11 +14,12 @@ Result<void> MirrorSession::may_read(const ReadableLog& readable) const {
   if (caller_.of_node()) return {};
   const auto readers = log.news().readers;
   if (!readers) {
-    return fail(Code::no_quorum,
-                "this mirror has reached no source yet, so it does not know who "
-                "may read log '" +
-                    log.name() +
-                    "': its own log says why; start a source, or set readers in its file");
+    return fail(
+        Code::no_quorum,
+        "this mirror has reached no source yet, so it does not know who "
+        "may read log '" +
+            log.name() +
+            "': its own log says why; start a source, or set sources or readers in its file");
   }
   const auto names = [&](const std::string& each) { return each == caller_.name() || each == "*"; };
   if (std::ranges::any_of(*readers, names)) return {};

@@ -132,6 +132,14 @@ TEST_F(CatalogueRules_R52, RemovedLogKeepsAndNeedsAMajorityOfItsVoters) {
   EXPECT_EQ(dismiss(2), Code::ok);
 }
 
+TEST_F(CatalogueRules_R52, RemovedLogWithAnotherQuorumKeepsAllItsVoters) {
+  create("a");
+  known_.logs.back().settings.quorum = Quorums::all;
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+  EXPECT_EQ(take({.kind = Kind::set_part, .node = {.id = id_of(3), .part = Part::removed}}),
+            Code::held);
+}
+
 TEST_F(CatalogueRules_R52, LowerRetentionNeedsConsent) {
   const auto set = [&](const RetentionChange& change) {
     return take({.kind = Kind::set_retention, .log = "main", .retention = change});

@@ -98,6 +98,19 @@ TEST_F(Changes_R52, ClusterThatHasShrunkGoesOnWithoutAVoterWhenItsRingIsFull) {
   tell({"append"}, lines);
 }
 
+TEST_F(Changes_R52, RestoredLogFollowsAReplacementThatItHasMissed) {
+  init(3);
+  found(3);
+  tell({"log", "remove", "later"});
+  succeeded(run({"member", "init", "--dir", files_, host(4)}));
+  start(4);
+  tell({"member", "replace", "--replica", "1", "--by", "4"});
+  nodes_.erase(1);
+  tell({"log", "restore", "later"});
+  await_text("log later is green: takes appends, and survives 1 failure");
+  expect_both_logs_at(4);
+}
+
 TEST_F(Changes_R52, KeyOfAReplacedMachineIsRefused) {
   init(3);
   found(3);

@@ -36,6 +36,16 @@ ReplicaSet admit_awaited(LogImpl& log, ReplicaSet awaited, ReplicaSet standbys,
   return admitted;
 }
 
+// A log that was restored may have members that have left the cluster meanwhile.
+void dismiss_departed(LogImpl& log, ReplicaSet departed) {
+  const log::Membership view = log.published().membership;
+  const MemberChange change{.remove = view.members() & departed, .view = view.view};
+  if (change.remove.empty()) return;
+  log.poller().call_from_outside([&](uint64_t) {
+    if (!log.closed()) (void)log.replica().change_members(change);  // the next look repeats it
+  });
+}
+
 }  // namespace
 
 std::vector<LogOptions> Applier::logs_at_start(const EngineOptions& file,
@@ -193,6 +203,8 @@ catalogue::Progress Applier::look(const catalogue::Catalogue& catalogue, Replica
         news.admitted = admit_awaited(own->log, log->awaited,
                                       catalogue.nodes_that_are(catalogue::Part::standby), running);
       waits_ |= !(log->awaited & running).empty();
+      if ((log->awaited & running).empty())
+        dismiss_departed(own->log, catalogue.nodes_that_are(catalogue::Part::removed) - running);
     }
     if (news.done || !news.admitted.empty()) progress.logs.push_back(news);
   }
