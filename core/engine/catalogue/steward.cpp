@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/catalogue/steward.hpp"
 
+#include <malloc.h>
+
 #include "base/chance.hpp"
 #include "base/clock.hpp"
 #include "base/own_thread.hpp"
@@ -21,6 +23,7 @@ namespace {
 constexpr size_t kCatalogueFramesMax = 256;
 constexpr size_t kCatalogueRequestsMax = 1024;
 constexpr uint64_t kQuorumMissedAfterNs = 5'000'000'000;
+constexpr uint64_t kAtRestAfterNs = 2'000'000'000;
 constexpr uint64_t kApplyAgainNs = 3'000'000'000;
 constexpr std::chrono::milliseconds kApplierLookMin{2}, kApplierLookMax{1'000};
 
@@ -33,6 +36,13 @@ catalogue::Clerk clerk_with(catalogue::Host& host, catalogue::Record record) {
 void hide_access(catalogue::Catalogue& shown) {
   shown.administrators = shown.refused = {};
   for (catalogue::Log& log : shown.logs) log.rights = {};
+}
+
+// glibc keeps the memory of closed logs, in a heap for each thread. Trimming locks these heaps, so
+// those of an application are left alone.
+void return_free_memory(const LogTable& logs) {
+  if (std::ranges::none_of(logs.all(), [](const SharedLog& each) { return each->lent.load(); }))
+    ::malloc_trim(0);
 }
 
 }  // namespace
@@ -359,6 +369,7 @@ void Steward::run_applier() {
   Applier applier(engine_);
   std::tuple<Shared, std::shared_ptr<const EngineOptions>, ReplicaSet> seen;
   uint64_t applied_ns = 0;
+  uint64_t trimmed_for_ns = 0;
   auto pause = kApplierLookMin;
   std::unique_lock lock(mutex_);
   applier_bell_.wait(lock, [this] { return saved_ != nullptr || stop_.load(); });
@@ -373,6 +384,9 @@ void Steward::run_applier() {
       applied_ns = monotonic_ns();
     }
     const catalogue::Progress progress = applier.look(*now, running);
+    if (monotonic_ns() >= applied_ns + kAtRestAfterNs &&
+        std::exchange(trimmed_for_ns, applied_ns) != applied_ns)
+      return_free_memory(engine_.logs());
     pause = !applier.waits() ? kApplierLookMax
             : seen != before ? kApplierLookMin
                              : std::min(pause + pause / 8 + kApplierLookMin / 2, kApplierLookMax);
