@@ -45,6 +45,8 @@ std::vector<Trouble> own_troubles_in(const Evidence& evidence) {
   return all;
 }
 
+uint64_t era(View view) { return view.value / replication::kRecoveryViews; }
+
 uint32_t quorum_of(const LogReport& log) {
   return std::max(log.commit_quorum, log.election_quorum);
 }
@@ -91,7 +93,7 @@ class LogJudge {
         (of_leader_ ? log_.in_step : following()) - ways_.no_entries - withdrawn - log_.new_regions;
     const ReplicaSet in_step = log_.members & (taking - ways_.no_votes - spoilt_);
     compare_retentions();
-    const bool split = add_second_leader();
+    const bool split = add_second_leader() || add_second_history();
     LogHealth health{log_.name,
                      "",
                      log_.leader,
@@ -157,7 +159,6 @@ class LogJudge {
 
   // Only a takeover or a recovery can leave an earlier leader its quorum.
   bool add_second_leader() {
-    const auto era = [](View view) { return view.value / replication::kRecoveryViews; };
     return std::ranges::any_of(evidence_.reports, [&](const Report& report) {
       const LogReport* const old = report.log(log_.name);
       if (old == nullptr || old->leader != report.replica || era(old->view) >= era(log_.view))
@@ -166,6 +167,23 @@ class LogJudge {
           "still leads, although the log has gone on without it, so its new entries will be lost",
           "stop " + replicas_text(old->voters - log_.voters) +
               ", and keep their entries (caisson member readmit)");
+      return true;
+    });
+  }
+
+  // Founders that have all lost their regions may found the log again, without its later voters.
+  bool add_second_history() {
+    if (!of_leader_ || log_.leader == ReplicaId{} || log_.blocked) return false;
+    return std::ranges::any_of(evidence_.reports, [&](const Report& report) {
+      const LogReport* const its = report.log(log_.name);
+      if (its == nullptr || its->view <= log_.view || era(its->view) != era(log_.view) ||
+          its->leader == log_.leader || !(its->voters - log_.members).has(report.replica))
+        return false;
+      add(kTwoLeaders, report.replica,
+          "votes in a view that the leader does not know, so the log seems to be founded twice",
+          "if that lasts, save the new entries (caisson read), stop all nodes, move the data of " +
+              replicas_text(log_.members) +
+              " away, and let this one go on alone (caisson member recover)");
       return true;
     });
   }

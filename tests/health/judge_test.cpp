@@ -45,6 +45,21 @@ TEST(Health_R64, FollowersOfADeadLeaderProveNoLeader) {
   EXPECT_FALSE(three.ready(2));
 }
 
+TEST(Health_R64, LogThatWasFoundedTwiceIsRed) {
+  Reports four(4);
+  for (const int id : {1, 2, 3}) {
+    four.log(id).members.remove(node(4));
+    four.log(id).voters.remove(node(4));
+    four.log(id).commit_quorum = four.log(id).election_quorum = 2;
+  }
+  four.log(4).leader = {};
+  EXPECT_EQ(four.verdict(), "green 1");  // it has missed its removal
+  four.log(4).view = View{four.log(1).view.value + 2};
+  EXPECT_EQ(four.verdict(), "red 0 two_leaders:4");
+  four.log(4).leader = node(1);
+  EXPECT_EQ(four.verdict(), "green 1");  // its report is newer than the leader's
+}
+
 TEST(Health_R64, SilenceOfAllNodesIsRed) {
   Reports three;
   three.evidence.reports.clear();
