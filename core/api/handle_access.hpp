@@ -4,8 +4,8 @@
 
 #include <memory>
 
+#include "base/process_mark.hpp"
 #include "caisson/caisson.hpp"
-#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 

@@ -47,6 +47,21 @@ uint64_t StoredArchive::bytes() const {
   return segments_.empty() ? 0 : segments_.back().end.end - before_.end;
 }
 
+Term StoredArchive::term_at(Position p) const {
+  if (p <= before_.position) return p == before_.position ? before_.term : Term{};
+  for (const Segment& segment : segments_) {
+    if (segment.end.position < p) continue;
+    auto file = folder_->open(segment.name(), Folder::Use::read);
+    if (!file) break;
+    SegmentReader reader(std::move(*file), segment);
+    for (log::EntryView entry; reader.next(entry) == Code::ok;) {
+      if (entry.cursor.position == p) return entry.cursor.term;
+    }
+    break;
+  }
+  return {};
+}
+
 Result<void> StoredArchive::for_each(const Visit& visit) const {
   for (const Segment& segment : segments_) {
     auto file = folder_->open(segment.name(), Folder::Use::read);

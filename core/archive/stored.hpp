@@ -24,6 +24,7 @@ class StoredArchive {
   log::PlacedMark latest_mark() const { return latest_mark_; }  // in the folder, also after the end
   void leave_out_through(Position p);                           // as far as whole segments go
   uint64_t bytes() const;
+  Term term_at(Position p) const;  // 0: that entry is not there, or cannot be read
 
   // Verifies and visits all entries. damaged · not_found: a segment was deleted meanwhile.
   Result<void> for_each(const Visit& visit) const;

@@ -298,9 +298,12 @@ Result<void> change_logs(Catalogue& catalogue, const Request& request, const Pre
     if (!log->lives_on(request.node.id)) log->settings.nodes.add(request.node.id);
     return {};
   }
-  if (!log->founders.empty() && !is_majority(running(now), log->founders)) {
-    return fail(Code::no_quorum, formatted("log '{}' needs a majority of its old voters: start {}",
-                                           log->name, text_of(log->founders - running(now))));
+  const bool needs_all = log->settings.quorum != Quorums::majority;
+  if (!(log->founders - running(now)).empty() &&
+      (needs_all || !is_majority(running(now), log->founders))) {
+    return fail(Code::no_quorum,
+                formatted("log '{}' needs {} of its old voters: start {}", log->name,
+                          needs_all ? "all" : "a majority", text_of(log->founders - running(now))));
   }
   return expect_place_for(catalogue, log->name).map([&] {
     log->founders = {};

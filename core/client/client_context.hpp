@@ -9,12 +9,12 @@
 #include <mutex>
 #include <thread>
 
+#include "base/process_mark.hpp"
 #include "core/client/client_protocol.hpp"
 #include "core/client/connection_book.hpp"
 #include "core/client/pending_appends.hpp"
 #include "core/config/client_config.hpp"
 #include "core/links/identity.hpp"
-#include "core/threads/process_mark.hpp"
 
 namespace asio::ssl {
 class context;

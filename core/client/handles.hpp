@@ -2,10 +2,10 @@
 // The objects behind the public handles. The engine has one kind of each, and the client another.
 #pragma once
 
+#include "base/process_mark.hpp"
 #include "caisson/log.hpp"
 #include "core/client/advice.hpp"
 #include "core/threads/one_caller.hpp"
-#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 

@@ -162,7 +162,7 @@ struct Holds {
   uint64_t nonce = 0;
   std::optional<Position> free{};  // set in the answer
   // A follower also says these unasked, with the nonce 0, as long as one is true (R70).
-  bool stalled = false;  // its archive takes no entries
+  bool stalled = false;  // its archive or its application takes no entries
   bool lacking = false;  // its archive lacks old ones
 };
 

@@ -5,8 +5,8 @@
 
 #include <new>
 
+#include "base/process_mark.hpp"
 #include "base/text.hpp"
-#include "core/threads/process_mark.hpp"
 #include "pmem/backing_file.hpp"
 #include "pmem/region_format.hpp"
 #include "pmem/state_slots.hpp"

@@ -135,8 +135,9 @@ class LogImpl final : public ReadableLog {
   Code ask_for_holds();  // see Replica
   Position trimmable();
   Code mark_applied(Position position);
-  // See Replica::mark_installed.
+  // See Replica.
   void mark_installed(Position position);
+  void set_application_stalled(bool stalled);
   // Called before the first turn. `status` describes the transfer of the application's state.
   void set_state_status(std::function<monitoring::StateTransferStatus()> status) {
     state_status_ = std::move(status);

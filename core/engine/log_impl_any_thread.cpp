@@ -253,4 +253,10 @@ void LogImpl::mark_installed(Position position) {
   });
 }
 
+void LogImpl::set_application_stalled(bool stalled) {
+  poller_.mailbox().post_function([this, stalled](uint64_t) {
+    if (!closed_.load(std::memory_order_relaxed)) replica().set_application_stalled(stalled);
+  });
+}
+
 }  // namespace caisson::engine

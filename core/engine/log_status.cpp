@@ -128,7 +128,9 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
 
 monitoring::HolderStatus holder_of(const monitoring::LogStatus& status,
                                    const Followers& followers) {
-  monitoring::HolderStatus holder{status.leader, "", status.marks.applied};
+  const Position own =
+      status.state_transfer.replays ? status.marks.committed : status.marks.applied;
+  monitoring::HolderStatus holder{status.leader, "", own};
   const auto hold = [&](ReplicaId replica, const std::string& reader, Position free_through) {
     if (free_through < holder.free_through) holder = {replica, reader, free_through};
   };

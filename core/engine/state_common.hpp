@@ -19,18 +19,21 @@ class StateLog {
  public:
   virtual ~StateLog() = default;
   virtual LogIdentity identity() const = 0;
-  // Not 0: this replica lacks trimmed entries, and can follow only once the application has a state
-  // that covers this position.
+  // Not 0: this replica lacks trimmed entries, so the application needs a state that covers this
+  // position.
   virtual Position base_wanted() const = 0;
+  // The application will read entries that the archive has yet to fetch.
+  virtual bool fetches() const = 0;
   virtual Position committed() const = 0;
-  virtual Position trimmed() const = 0;
   virtual bool votes() const = 0;  // here, as a sound and admitted replica
   virtual ReplicaSet peers() const = 0;
   virtual ReplicaSet suspected() const = 0;
   virtual ReplicaId leader() const = 0;  // 0: not known
   virtual void mark_installed(Position p) = 0;
   // Nothing above p is trimmed while it is held. Without a value, the hold ends.
-  virtual void hold(std::optional<Position> p) = 0;
+  // `wanted` is what the target has asked for.
+  virtual void hold(std::optional<Position> p, Position wanted) = 0;
+  void release() { hold(std::nullopt, {}); }
 };
 
 using StateSend = std::function<void(ReplicaId to, const control::StateFrame& frame)>;

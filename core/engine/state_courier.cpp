@@ -9,6 +9,7 @@
 #include "base/chance.hpp"
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
+#include "core/engine/archivist.hpp"
 #include "core/engine/poller.hpp"
 #include "core/engine/state_source.hpp"
 #include "core/engine/state_target.hpp"
@@ -23,18 +24,63 @@ constexpr uint64_t kLookEveryNs = 20'000'000;
 // More are dropped, as on a lossy link, because every question is asked again.
 constexpr size_t kArrivalsMax = 64;
 
+bool applies_from_archive(const LogImpl& log) {
+  const LogOptions& options = log.options();
+  return options.state != nullptr && options.state->applies_from_archive() &&
+         !options.archive.empty();
+}
+
+bool is_behind_the_ring(const LogImpl& log) {
+  if (log.options().auto_apply) return false;
+  const Marks marks = log.published().marks;
+  return std::max(marks.applied, Position{1}) < marks.trimmed;
+}
+
+// Not 0: the user has trimmed the log through here, while this replica was replaying the archive
+// without a vote.
+Position overtaken_through(const LogImpl& log) {
+  const Position trimmed = log.state().time_marks().trimmed().value_or(Position{});
+  return is_behind_the_ring(log) && std::max(log.published().marks.applied, Position{1}) < trimmed
+             ? trimmed
+             : Position{};
+}
+
+std::optional<monitoring::ErrorStatus> error_status(const std::optional<Error>& error) {
+  if (!error) return std::nullopt;
+  return monitoring::ErrorStatus{std::string(caisson::name(error->code)), error->message};
+}
+
 class LogOfCourier final : public StateLog {
  public:
   LogOfCourier(LogImpl& log, LogIdentity identity, ReplicaId self)
       : log_(log), identity_(identity), self_(self) {}
-  ~LogOfCourier() override { hold(std::nullopt); }
+  ~LogOfCourier() override { give_seat_back(); }
+
+  // Finds out what the application lacks.
+  void look(StateHook& hook) {
+    const bool was_stalled = condition_.stalled;
+    if (auto own = hook.condition()) {
+      condition_ = std::move(*own);
+    } else {
+      const Position lost =
+          std::max(overtaken_through(log_), starts_ ? log_.trimmed() : Position{});
+      // Entry 1 is the founding view, which no application needs.
+      const bool lacks = lost > Position{1} && hook.installed() < lost;
+      condition_ = {.wanted = lacks ? lost : Position{}};
+      starts_ = starts_ && lacks;
+    }
+    if (condition_.stalled != was_stalled) log_.set_application_stalled(condition_.stalled);
+  }
+  const StateCondition& condition() const { return condition_; }
 
   LogIdentity identity() const override { return identity_; }
   Position base_wanted() const override {
-    return log_.closed() ? Position{} : log_.published().base_wanted;
+    return log_.closed() ? Position{} : std::max(log_.published().base_wanted, condition_.wanted);
+  }
+  bool fetches() const override {
+    return applies_from_archive(log_) && log_.parts().archivist->past() != replication::Past::whole;
   }
   Position committed() const override { return log_.state().committed(); }
-  Position trimmed() const override { return log_.state().trimmed(); }
   bool votes() const override {
     const replication::ReplicaStatus now = log_.published();
     const log::Membership& view = now.membership;
@@ -46,23 +92,28 @@ class LogOfCourier final : public StateLog {
   // The owner of the promised term, whose number is in the term (P3). It may not write here yet.
   ReplicaId leader() const override { return replication::owner(log_.published().promised); }
   void mark_installed(Position p) override { log_.mark_installed(p); }
-  void hold(std::optional<Position> p) override {
-    if (!p.has_value()) {
-      if (hold_ != nullptr) log_.holds().give_back(*std::exchange(hold_, nullptr));
-    } else if (hold_ == nullptr) {
-      // If every seat is taken, a trim may overtake the transfer, which then begins anew.
-      hold_ = log_.holds().take(*p, "state transfer");
-      if (hold_ != nullptr) hold_->keep_in_ring(true);
-    } else {
-      hold_->move(*p);
-    }
+  void hold(std::optional<Position> p, Position wanted) override {
+    if (!p.has_value()) return give_seat_back();
+    if (hold_ == nullptr) hold_ = log_.holds().take(*p, "state transfer");
+    // If every seat is taken, a trim may overtake the transfer, which then begins anew.
+    if (hold_ == nullptr) return;
+    hold_->move(*p);
+    // A target with an archive wants no more than the user has trimmed.
+    const Position trimmed = log_.state().time_marks().trimmed().value_or(Position{});
+    hold_->keep_in_ring(!applies_from_archive(log_) || wanted > trimmed);
   }
 
  private:
+  void give_seat_back() {
+    if (hold_ != nullptr) log_.holds().give_back(*std::exchange(hold_, nullptr));
+  }
+
   LogImpl& log_;
   const LogIdentity identity_;
   const ReplicaId self_;
   ReaderHolds::Seat* hold_ = nullptr;
+  StateCondition condition_;
+  bool starts_ = true;  // the application has not yet been seen with a state that suffices
 };
 
 monitoring::StateProgress progress_of(const StateReport& report) {
@@ -71,8 +122,7 @@ monitoring::StateProgress progress_of(const StateReport& report) {
   progress.position = report.snapshot.position;
   progress.bytes_done = report.done_bytes;
   if (report.snapshot.bytes != kStateBytesUnknown) progress.bytes_of = report.snapshot.bytes;
-  if (report.error.has_value())
-    progress.error = {std::string(caisson::name(report.error->code)), report.error->message};
+  progress.error = error_status(report.error);
   return progress;
 }
 
@@ -102,6 +152,7 @@ struct StateCourier::Post {
   // Guarded by mutex_.
   StateReport given;
   StateReport received;
+  StateCondition condition;
 };
 
 StateCourier::StateCourier(const EngineOptions& options, Send send, Problem problem)
@@ -153,7 +204,7 @@ void StateCourier::stop() {
   thread_.join();
   for (const auto& post : posts_) {
     post->source.rest();
-    post->state_log.hold(std::nullopt);
+    post->state_log.release();
   }
 }
 
@@ -195,7 +246,9 @@ uint64_t StateCourier::serve(std::deque<Arrival> arrivals, uint64_t now_ns) {
   answer_asked(now_ns);
   for (const auto& post : posts_) {
     post->source.keep(now_ns);
-    if (post->target.has_value()) post->target->turn(now_ns);
+    if (!post->target.has_value()) continue;
+    post->state_log.look(*post->hook);
+    post->target->turn(now_ns);
   }
   publish();
   const uint64_t look_ns = now_ns + kLookEveryNs;
@@ -252,6 +305,7 @@ void StateCourier::publish() {
     }
     const std::lock_guard lock(mutex_);
     post->given = post->source.report();
+    post->condition = post->state_log.condition();
     if (post->target.has_value()) post->received = post->target->report();
   }
 }
@@ -266,7 +320,12 @@ monitoring::StateTransferStatus StateCourier::status(const LogImpl& log) const {
   static_cast<monitoring::StateProgress&>(status) = progress_of(received);
   status.hook = log.options().state != nullptr;
   status.phase = name(received.phase);
-  status.wanted = received.wanted;
+  status.wanted = status.hook ? received.wanted : overtaken_through(log);
+  status.replays = applies_from_archive(log) || is_behind_the_ring(log);
+  if (found != posts_.end()) {
+    status.apply_error = error_status((*found)->condition.apply_error);
+    status.snapshot_error = error_status((*found)->condition.snapshot_error);
+  }
   status.bytes_per_s = received.bytes_per_s;
   status.attempts = received.attempts;
   if (given.peer.value != 0 || given.error.has_value()) status.serving = progress_of(given);

@@ -18,10 +18,10 @@ Result<void> StateSource::open(const control::StateFrame& ask) {
   rest();
   // The target will need the entries after the snapshot, so they are not trimmed during the
   // transfer.
-  log_.hold(ask.position);
+  log_.hold(ask.position, ask.position);
   auto opened = hook_->begin_reading(ask.position, ask.identity);
   if (!opened) {
-    log_.hold(std::nullopt);
+    log_.release();
     return tl::unexpected(std::move(opened.error()));
   }
   reading_ = true;
@@ -33,7 +33,7 @@ Result<void> StateSource::open(const control::StateFrame& ask) {
     return fail(Code::internal,
                 "the application's snapshot is not what was asked for: correct its begin_reading");
   }
-  log_.hold(opened->position);
+  log_.hold(opened->position, ask.position);
   return {};
 }
 
@@ -59,6 +59,7 @@ size_t StateSource::answer(const control::StateFrame& ask, uint64_t now_ns) {
   const auto opened = open(ask);
   const auto count = opened ? read(ask) : Result<size_t>(tl::unexpected(opened.error()));
   if (!count) {
+    if (opened && count.error().code == Code::damaged) rest();  // the next snapshot may be sound
     report_.error = count.error();
     give.code = count.error().code == Code::ok ? Code::internal : count.error().code;
     send_(ask.from, give);
@@ -66,7 +67,7 @@ size_t StateSource::answer(const control::StateFrame& ask, uint64_t now_ns) {
   }
   asked_ns_ = now_ns;
   held_until_ns_[ask.from] = now_ns + kPatienceNs;
-  log_.hold(report_.snapshot.position);
+  log_.hold(report_.snapshot.position, ask.position);
   give.identity = report_.snapshot.identity;
   give.position = report_.snapshot.position;
   give.state_bytes = report_.snapshot.bytes;
@@ -99,7 +100,7 @@ void StateSource::keep(uint64_t now_ns) {
     return now_ns >= each.second || (quiet && log_.suspected().has(each.first));
   });
   if (!held_until_ns_.empty()) return;
-  log_.hold(std::nullopt);
+  log_.release();
   if (quiet) rest();
 }
 
@@ -108,7 +109,7 @@ void StateSource::rest() {
   reading_ = false;
   report_ = {};
   hook_->end_reading();
-  log_.hold(std::nullopt);
+  log_.release();
 }
 
 }  // namespace caisson::engine

@@ -40,16 +40,18 @@ void StateTarget::turn(uint64_t now_ns) {
     pause_ns_ = options_.pause_min_ns;
     furthest_bytes_ = 0;
     if (release_ns_ == 0) release_ns_ = now_ns + options_.catch_up_ns;
-    if (now_ns >= release_ns_) release_source();
+    if (now_ns >= release_ns_ && !log_.fetches()) release_source();
     return;
   }
   release_ns_ = 0;
   report_.wanted = wanted;
   if (report_.phase == StatePhase::pausing && now_ns < resume_ns_) return;
   if (!engaged()) {
-    if (report_.phase == StatePhase::installed && report_.snapshot.position >= wanted) return;
     const Position installed = hook_.installed();
-    return installed >= wanted ? install(installed) : begin(now_ns);
+    if (installed < wanted) return begin(now_ns);
+    if (report_.phase != StatePhase::installed || report_.snapshot.position != installed)
+      install(installed);
+    return;
   }
   if (report_.phase == StatePhase::copying && report_.snapshot.position < wanted) {
     return pause(now_ns, {Code::trimmed,
@@ -62,6 +64,8 @@ void StateTarget::turn(uint64_t now_ns) {
     ask_again(now_ns,
               {Code::timed_out,
                formatted("replica {} does not answer when asked for the state", report_.peer)});
+  } else {
+    ask_ahead(now_ns);
   }
 }
 
@@ -82,6 +86,7 @@ void StateTarget::begin(uint64_t now_ns) {
 void StateTarget::next_source(uint64_t now_ns, const Error& why) {
   asked_ = false;
   asks_ = 0;
+  ++nonce_;
   if (report_.peer.value != 0) report_.error = why;
   if (untried_.empty()) {
     if (report_.snapshot.identity != 0) {
@@ -121,17 +126,36 @@ void StateTarget::ask(uint64_t now_ns) {
   asked_ = true;
   asked_ns_ = now_ns;
   ++asks_;
+  asked_bytes_ = report_.done_bytes;
+  send_ask(now_ns);
+}
+
+// After a loss, a single question is open until it has its answer.
+void StateTarget::ask_ahead(uint64_t now_ns) {
+  if (report_.phase != StatePhase::copying || asks_ > 1 ||
+      report_.snapshot.bytes == kStateBytesUnknown)
+    return;
+  const uint64_t ahead_bytes = uint64_t{options_.pieces_ahead} * options_.piece_bytes;
+  const uint64_t end = std::min(report_.snapshot.bytes, report_.done_bytes + ahead_bytes);
+  while (asked_bytes_ < end && pace_.due(now_ns)) send_ask(now_ns);
+}
+
+void StateTarget::send_ask(uint64_t now_ns) {
   control::StateFrame frame = frame_to(report_.peer, control::StateKind::ask);
-  frame.nonce = ++nonce_;
+  frame.nonce = nonce_;
   frame.identity = report_.snapshot.identity;
   frame.position = report_.wanted;
-  frame.offset = report_.done_bytes;
+  frame.offset = asked_bytes_;
   frame.bytes_max = std::min(options_.piece_bytes, control::kStateChunkBytesMax);
+  asked_bytes_ += frame.bytes_max;
+  if (asks_ == 1) pace_.spend(now_ns, frame.bytes_max);
   send_(report_.peer, frame);
 }
 
 void StateTarget::ask_again(uint64_t now_ns, const Error& why) {
-  if (asks_ >= options_.asks_max) return next_source(now_ns, why);
+  const bool copies = report_.peer == holder_ && !log_.suspected().has(holder_);
+  if (asks_ >= (copies ? options_.asks_in_copy_max : options_.asks_max))
+    return next_source(now_ns, why);
   report_.error = why;
   ask(now_ns);
 }
@@ -147,6 +171,7 @@ void StateTarget::take(const control::StateFrame& give, uint64_t now_ns) {
     return next_source(now_ns, {give.code, formatted("replica {} does not give the state ({})",
                                                      give.from, caisson::name(give.code))});
   }
+  if (give.offset != report_.done_bytes) return;  // it came twice, or an earlier piece was lost
   if (holder_ != give.from) release_source();
   holder_ = give.from;
   if (!adopt(give, now_ns)) return;
@@ -160,8 +185,8 @@ bool StateTarget::adopt(const control::StateFrame& give, uint64_t now_ns) {
   const bool begins = ours.identity == 0;
   const bool same = theirs.identity == ours.identity && theirs.position == ours.position &&
                     theirs.bytes == ours.bytes;
-  if (give.offset != report_.done_bytes || theirs.position < report_.wanted ||
-      give.bytes.size() > options_.piece_bytes || (!begins && !same)) {
+  if (theirs.position < report_.wanted || give.bytes.size() > options_.piece_bytes ||
+      (!begins && !same)) {
     next_source(now_ns,
                 {Code::invalid,
                  formatted("replica {} gives another state than it was asked for", give.from)});
@@ -183,15 +208,16 @@ bool StateTarget::adopt(const control::StateFrame& give, uint64_t now_ns) {
 }
 
 void StateTarget::write(const control::StateFrame& give, uint64_t now_ns) {
-  asked_ = false;
-  asks_ = 0;
   if (!give.bytes.empty()) {
     if (const auto written = hook_.write(give.offset, give.bytes); !written) {
       return pause(now_ns, written.error());
     }
   }
-  pace_.spend(now_ns, give.bytes.size());
   report_.done_bytes += give.bytes.size();
+  // After a short piece, the open questions begin at the wrong offsets.
+  asked_ = asked_bytes_ > report_.done_bytes && give.bytes.size() == options_.piece_bytes;
+  asks_ = asked_ ? 1 : 0;
+  asked_ns_ = now_ns;
   report_.error.reset();
   // A hook that fails at the same place each time must leave the log ever longer pauses.
   if (report_.done_bytes > furthest_bytes_ + options_.piece_bytes) {
@@ -201,7 +227,8 @@ void StateTarget::write(const control::StateFrame& give, uint64_t now_ns) {
   const uint64_t took_us = std::max<uint64_t>((now_ns - begun_ns_) / 1000, 1);
   report_.bytes_per_s = (report_.done_bytes - begun_bytes_) * 1'000'000 / took_us;
   if (give.last) return finish(now_ns);
-  if (pace_.due(now_ns)) ask(now_ns);
+  if (!asked_ && pace_.due(now_ns)) ask(now_ns);
+  if (asked_) ask_ahead(now_ns);
 }
 
 void StateTarget::finish(uint64_t now_ns) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The end of a state transfer that lacks the state. It asks for the state piece by piece, one
-// question at a time, and hands it to the application. For one thread.
+// The end of a state transfer that lacks the state. It asks for the state piece by piece, and hands
+// it to the application. For one thread.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,14 @@ namespace caisson::engine {
 struct StateTargetOptions {
   uint64_t answer_within_ns = 500'000'000;
   uint32_t asks_max = 3;  // of one piece, before another source is tried
+  // The same for a source that has given pieces, and is alive. No other one may have these bytes.
+  uint32_t asks_in_copy_max = 16;
   uint64_t pause_min_ns = 50'000'000;
   uint64_t pause_max_ns = 5'000'000'000;
   uint64_t catch_up_ns = 2'000'000'000;  // the source keeps its entries for so long after the base
   uint32_t piece_bytes = 256u << 10;
+  uint32_t pieces_ahead =
+      4;  // questions that may be open, so that both ends and the line work at once
 };
 
 class StateTarget {
@@ -38,6 +42,8 @@ class StateTarget {
   control::StateFrame frame_to(ReplicaId source, control::StateKind kind) const;
   void release_source();
   void ask(uint64_t now_ns);
+  void ask_ahead(uint64_t now_ns);
+  void send_ask(uint64_t now_ns);
   void ask_again(uint64_t now_ns, const Error& why);
   bool adopt(const control::StateFrame& give, uint64_t now_ns);
   void write(const control::StateFrame& give, uint64_t now_ns);
@@ -53,7 +59,8 @@ class StateTarget {
   const StateTargetOptions options_;
 
   StateReport report_;
-  uint64_t nonce_;  // of the question that is open
+  uint64_t nonce_;            // of the questions to the present source
+  uint64_t asked_bytes_ = 0;  // the end of the pieces that were asked for
   bool asked_ = false;
   uint32_t asks_ = 0;
   uint64_t asked_ns_ = 0;

@@ -31,6 +31,7 @@ inline constexpr Cause kNoLeader{"no_leader", "a-log-has-no-leader"};
 inline constexpr Cause kNoCommit{"no_commit", "a-log-commits-nothing"};
 inline constexpr Cause kRingFull{"ring_full", "the-ring-is-full"};
 inline constexpr Cause kTwoLeaders{"two_leaders", "the-old-primary-returns"};
+inline constexpr Cause kFoundedTwice{"founded_twice", "a-log-was-founded-twice"};
 inline constexpr Cause kRetentionDiffers{"retention_differs", "an-archive-has-trouble"};
 // Of the ways between nodes.
 inline constexpr Cause kSilent{"silent", "a-replica-does-not-answer"};
@@ -72,20 +73,52 @@ inline constexpr Cause kCorrupt{"corrupt", "entries-are-corrupt", Cause::Kind::o
 inline constexpr Cause kArchive{"archive", "an-archive-has-trouble", Cause::Kind::own};
 inline constexpr Cause kFetching{"fetching", "an-archive-has-trouble", Cause::Kind::own};
 inline constexpr Cause kState{"state", "a-replica-is-behind", Cause::Kind::own};
+inline constexpr Cause kApply{"apply", "an-application-has-trouble", Cause::Kind::own};
+inline constexpr Cause kSnapshot{"snapshot", "an-application-has-trouble", Cause::Kind::own};
 inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble", Cause::Kind::own};
 inline constexpr Cause kRetention{"retention", "an-archive-has-trouble", Cause::Kind::own};
 
-inline constexpr std::array kCauses{
-    kNoLeader,       kNoCommit,          kRingFull,         kSilent,
-    kCutOff,         kControlLink,       kDataPath,         kSmallMtu,
-    kSettingsDiffer, kDuplicateIdentity, kDuplicateAddress, kAdapter,
-    kCertificate,    kClientsFull,       kBehind,           kAway,
-    kSlow,           kDemoted,           kStandbyAtBound,   kNotAdmitted,
-    kDisk,           kPoisoned,          kDeleted,          kAmnesia,
-    kDiverged,       kSalvageFull,       kDamaged,          kStuck,
-    kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
-    kGivenUp,        kTwoLeaders,        kRetentionDiffers, kFetching,
-    kState,          kCatalogue};
+inline constexpr std::array kCauses{kNoLeader,
+                                    kNoCommit,
+                                    kRingFull,
+                                    kSilent,
+                                    kCutOff,
+                                    kControlLink,
+                                    kDataPath,
+                                    kSmallMtu,
+                                    kSettingsDiffer,
+                                    kDuplicateIdentity,
+                                    kDuplicateAddress,
+                                    kAdapter,
+                                    kCertificate,
+                                    kClientsFull,
+                                    kBehind,
+                                    kAway,
+                                    kSlow,
+                                    kDemoted,
+                                    kStandbyAtBound,
+                                    kNotAdmitted,
+                                    kDisk,
+                                    kPoisoned,
+                                    kDeleted,
+                                    kAmnesia,
+                                    kDiverged,
+                                    kSalvageFull,
+                                    kDamaged,
+                                    kStuck,
+                                    kCorrupt,
+                                    kArchive,
+                                    kArchiveSpace,
+                                    kRetention,
+                                    kGivenUp,
+                                    kTwoLeaders,
+                                    kRetentionDiffers,
+                                    kFetching,
+                                    kState,
+                                    kCatalogue,
+                                    kApply,
+                                    kSnapshot,
+                                    kFoundedTwice};
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;
@@ -105,7 +138,8 @@ inline bool withdraws(const Trouble& trouble) {
 // The replica works, but the log cannot rest on its copy (R68).
 inline bool spoils_the_copy(const Trouble& trouble) {
   return has_cause(trouble, kFetching) || has_cause(trouble, kArchive) ||
-         has_cause(trouble, kCorrupt);
+         has_cause(trouble, kCorrupt) || has_cause(trouble, kState) || has_cause(trouble, kApply) ||
+         has_cause(trouble, kSnapshot);
 }
 
 // One line for people.

@@ -109,7 +109,9 @@ class LogJudge {
       return concerns(trouble) &&
              (trouble.replica == ReplicaId{} || log_.members.has(trouble.replica));
     });
-    health.level = !health.takes_appends || split ? kRed : troubled ? kAmber : kGreen;
+    const bool unapplied =
+        !not_applying_.empty() && ((log_.voters & taking) - not_applying_).empty();
+    health.level = !health.takes_appends || split || unapplied ? kRed : troubled ? kAmber : kGreen;
     return health;
   }
 
@@ -139,6 +141,7 @@ class LogJudge {
       troubles_.push_back(trouble);
       if (withdraws(trouble)) withdrawn.add(trouble.replica);
       if (spoils_the_copy(trouble)) spoilt_.add(trouble.replica);
+      if (has_cause(trouble, kApply)) not_applying_.add(trouble.replica);
     }
     return withdrawn;
   }
@@ -179,7 +182,7 @@ class LogJudge {
       if (its == nullptr || its->view <= log_.view || era(its->view) != era(log_.view) ||
           its->leader == log_.leader || !(its->voters - log_.members).has(report.replica))
         return false;
-      add(kTwoLeaders, report.replica,
+      add(kFoundedTwice, report.replica,
           "votes in a view that the leader does not know, so the log seems to be founded twice",
           "if that lasts, save the new entries (caisson read), stop all nodes, move the data of " +
               replicas_text(log_.members) +
@@ -311,6 +314,7 @@ class LogJudge {
   const bool of_leader_;
   std::vector<Trouble>& troubles_;
   ReplicaSet spoilt_;  // they take entries, but have no whole copy
+  ReplicaSet not_applying_;
 };
 
 }  // namespace

@@ -80,6 +80,23 @@ void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
   }
 }
 
+void add_application(const monitoring::LogStatus& log, Troubles& troubles) {
+  const monitoring::StateTransferStatus& state = log.state_transfer;
+  if (state.apply_error) troubles.add_text(kApply, log.name, state.apply_error->message);
+  if (state.snapshot_error) troubles.add_text(kSnapshot, log.name, state.snapshot_error->message);
+  if (log.base_wanted == Position{} && state.wanted == Position{}) return;
+  if (state.error) {
+    troubles.add(kState, log.name, " cannot get its application's state", state.error->message);
+  } else if (state.hook) {
+    troubles.add(kState, log.name, " is fetching its application's state",
+                 "wait, and keep the other replicas");
+  } else {
+    troubles.add(kState, log.name,
+                 " needs its application's state, because the log is trimmed beyond it",
+                 "build the program on recipes::Store, or give it a StateHook");
+  }
+}
+
 void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
   add_withdrawal(log, troubles);
   if (log.contradiction) {
@@ -113,14 +130,7 @@ void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
     troubles.add(kFetching, log.name, " lacks old entries, which it fetches into its archive",
                  "wait, and keep the other replicas; caisson status shows how many are left");
   }
-  if (log.base_wanted != Position{} && log.state_transfer.error) {
-    troubles.add(kState, log.name, " cannot get its application's state",
-                 log.state_transfer.error->message);
-  } else if (log.base_wanted != Position{} && !log.state_transfer.hook) {
-    troubles.add(kState, log.name,
-                 " needs its application's state, because entries have left the rings",
-                 "give the program a StateHook, or install a state and call mark_installed");
-  }
+  add_application(log, troubles);
   if (log.retention) troubles.add_text(kRetention, log.name, log.retention->refused);
 }
 

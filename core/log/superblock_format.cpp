@@ -60,6 +60,8 @@ struct Layout {
   uint64_t founded_at;
   // Not written by release 0.1.1.
   uint64_t away;
+  // Not written by release 0.1.2.
+  uint64_t unapplied;  // entries at or below the trim point
 };
 static_assert(sizeof(Layout) == kSuperblockBytes);
 static_assert(offsetof(Layout, birth) == 184);
@@ -104,7 +106,8 @@ SuperblockBytes encode(const Superblock& s) {
   layout.trim = pack(s.trim);
   layout.validated = pack(s.validated);
   layout.committed = s.committed.value;
-  layout.applied = s.applied.value;
+  layout.applied = std::max(s.applied, s.trim.position).value;
+  layout.unapplied = layout.applied - s.applied.value;
   layout.damaged_through = s.damaged_through.value;
   layout.salvage_bytes = s.salvage_bytes;
   layout.recovered_view = s.recovered.view.value;
@@ -167,6 +170,7 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
   s.applied = Position{layout.applied};
   s.damaged_through = Position{layout.damaged_through};
   s.salvage_bytes = layout.salvage_bytes;
+  const uint64_t unapplied = layout.version >= 2 ? layout.unapplied : 0;
   const bool sound =
       layout.version >= 1 && std::has_single_bit(s.ring_bytes) && layout.replica >= 1 &&
       layout.replica <= kReplicaIdMax &&
@@ -175,8 +179,10 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
       s.trim.position <= s.validated.position && s.trim.end <= s.validated.end &&
       s.validated.end - s.trim.end <= s.ring_bytes && s.trim.end.value % kEntryAlignBytes == 0 &&
       s.validated.end.value % kEntryAlignBytes == 0 && s.committed <= s.validated.position &&
-      s.applied <= s.committed && s.trim.position <= s.applied;
+      s.applied <= s.committed && s.trim.position <= s.applied &&
+      unapplied <= (s.applied == s.trim.position ? layout.applied : 0);
   if (!sound) return fail(Code::invalid, "superblock: fields contradict each other");
+  s.applied.value -= unapplied;
   return s;
 }
 

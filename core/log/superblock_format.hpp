@@ -58,7 +58,7 @@ struct Superblock {
   Position view_position;  // of the entry that named it; 0: none that was ever held here
   Cursor validated;        // a scan that breaks at or below it has found damage (P16)
   Position committed;      // known to be committed; never above validated
-  Position applied;
+  Position applied;        // lies below the trim point while the application reads from the archive
   Position damaged_through;    // no vote until the log is valid through here; 0: sound
   uint64_t salvage_bytes = 0;  // ever moved to the salvage area
   Recovered recovered;
@@ -66,7 +66,7 @@ struct Superblock {
   bool operator==(const Superblock&) const = default;
 };
 
-inline constexpr size_t kSuperblockBytes = 832;
+inline constexpr size_t kSuperblockBytes = 840;
 // Older programs of version 2 write only this many bytes, or up to `region_id` or `away`. The
 // missing fields count as 0.
 inline constexpr size_t kSuperblockBytesV2 = 768;

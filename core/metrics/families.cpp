@@ -40,7 +40,8 @@ MaybeValue seconds_if(std::optional<uint64_t> ms) {
 const char* kind_of(const monitoring::HolderStatus& holder, const LogStatus& log) {
   if (!holder.reader.empty()) return "reader";
   if (holder.replica != log.leader) return "follower";
-  return holder.free_through < log.marks.applied ? "archive" : "application";
+  return log.state_transfer.replays || holder.free_through < log.marks.applied ? "archive"
+                                                                               : "application";
 }
 
 class Families {

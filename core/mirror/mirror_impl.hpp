@@ -2,12 +2,12 @@
 // An open mirror: it puts its logs, its links and its threads together, and takes them apart.
 #pragma once
 
+#include "base/process_mark.hpp"
 #include "core/engine/engine_housekeeper.hpp"
 #include "core/engine/feeder.hpp"
 #include "core/links/certificate_keeper.hpp"
 #include "core/mirror/mirrored_log.hpp"
 #include "core/server/server.hpp"
-#include "core/threads/process_mark.hpp"
 
 namespace caisson::engine {
 

@@ -49,7 +49,8 @@ struct Context {
   Position archived{options.archives ? 0 : UINT64_MAX};
   Position history_hold{UINT64_MAX};
   Past past = Past::whole;
-  bool archive_stalled = false;
+  bool application_stalled = false;
+  bool stalled = false;   // the archive or the application frees no room in the ring
   ReplicaSet archives{};  // the peers whose last seal reply has named an archive
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).
@@ -85,6 +86,17 @@ struct Context {
   Position ring_hold() const {
     return options.archives ? std::min({reader_hold, archived, state.time_marks().hold()})
                             : reader_hold;
+  }
+  // True if entries may leave the ring before the application has applied them. It then reads them
+  // from the archive, where history_free() keeps them.
+  bool replays() const {
+    const log::Superblock& saved = durable.superblock();
+    return (options.applies_from_archive || saved.applied < saved.trim.position) &&
+           options.archives && state.time_marks().trimmed();
+  }
+  // The ring may be trimmed through here, once the progress is saved.
+  Position ring_free() const {
+    return std::min(replays() ? state.committed() : applied, ring_hold());
   }
   // The user may trim through here, as far as this replica is concerned. Only with an archive.
   Position history_free() const {

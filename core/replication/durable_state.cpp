@@ -104,10 +104,11 @@ Code DurableState::save_trim(const log::Cursor& to, const log::ViewRun& view,
 }
 
 Code DurableState::save_base(const log::Cursor& base, const log::ViewRun& view,
-                             uint64_t salvage_bytes) {
+                             uint64_t salvage_bytes, Position applied) {
   log::Superblock next = settled();
   next.trim = next.validated = base;
-  next.committed = next.applied = base.position;
+  next.committed = base.position;
+  next.applied = applied;
   next.membership = view.membership;
   next.view_position = view.first;
   next.salvage_bytes = salvage_bytes;

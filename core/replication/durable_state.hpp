@@ -58,7 +58,7 @@ class DurableState {
 
   // The log begins anew after `base`, and drops all that it held.
   [[nodiscard]] Code save_base(const log::Cursor& base, const log::ViewRun& view,
-                               uint64_t salvage_bytes);
+                               uint64_t salvage_bytes, Position applied);
 
   // The log is about to drop the entries after `keep`, which are in the salvage area by now.
   // `salvage_bytes` counts all bytes that were ever moved there.

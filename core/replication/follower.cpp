@@ -292,6 +292,11 @@ control::GrantReply Follower::answer_grant(ReplicaId writer, const control::Gran
   return reply;
 }
 
+Position Follower::state_needed_for(const control::Rebase& request) const {
+  if (!c_.options.archives || !request.history_trimmed) return request.base.position;
+  return std::min(request.base.position, *request.history_trimmed);
+}
+
 Code Follower::rebase(const control::Rebase& request) {
   const bool given = given_.answer != 0 && request.answer == given_.answer;
   if (given || request.answer != answer_ || answer_ == 0) return Code::again;
@@ -299,24 +304,26 @@ Code Follower::rebase(const control::Rebase& request) {
   if (base.position <= c_.state.trimmed()) return Code::exists;
   // Entries that are known to be committed here, and lie after the base, are never given up (P13).
   if (base.position < c_.state.committed()) return Code::damaged;
-  // With auto_apply, delivered entries count as applied, and no state is needed. Otherwise the
-  // application must first have a state that covers the base.
-  const Position applied = c_.options.auto_apply ? base.position : c_.installed;
-  if (applied < base.position) return Code::not_yet;
-  // Entries that the leader has trimmed are committed and applied by every voter, so they may go
-  // here, too. Uncommitted entries go to the salvage area.
+  // With auto_apply, delivered entries count as applied, and no state is needed.
+  const Position applied = c_.options.auto_apply
+                               ? base.position
+                               : std::min(base.position, std::max(c_.applied, c_.installed));
+  if (applied < state_needed_for(request)) return Code::not_yet;
+  // Entries that the leader has trimmed are committed, so they may go here, too. Uncommitted
+  // entries go to the salvage area.
   uint64_t aside = c_.durable.superblock().salvage_bytes;
   if (const auto keep = c_.state.cursor_at(c_.state.committed()); keep.has_value()) {
     const auto kept = put_aside(*keep, request.term);
     if (!kept.has_value()) return kept.error().code;
     aside = *kept;
   }
-  if (const Code code = c_.durable.save_base(base, request.view, aside); code != Code::ok) {
+  if (const Code code = c_.durable.save_base(base, request.view, aside, applied);
+      code != Code::ok) {
     return code;
   }
   if (request.history_trimmed) c_.state.time_marks().begin_at(base, *request.history_trimmed);
   c_.state.reset(base, request.view);
-  c_.applied = base.position;
+  c_.applied = applied;
   chained_end_ = base.end;
   if (const Code code = blank_behind(base); code != Code::ok) return code;
   publish();
@@ -467,7 +474,8 @@ uint64_t Follower::due_ns() const {
 }
 
 Position Follower::trimmable() const {
-  return std::min(c_.durable.superblock().applied, c_.ring_hold());
+  const log::Superblock& saved = c_.durable.superblock();
+  return std::min(c_.replays() ? saved.committed : saved.applied, c_.ring_hold());
 }
 
 Result<log::Cursor> Follower::trim_cursor_at(Position p) const {

@@ -54,6 +54,8 @@ class Follower {
   // promise, nonce and sender. not_yet: the application has installed no state that covers the
   // base.
   [[nodiscard]] Code rebase(const control::Rebase& request);
+  // The application needs a state through here. It finds the later entries in the archive.
+  Position state_needed_for(const control::Rebase& request) const;
 
   // Removes all entries after `keep`. Moves them to the salvage area first (P15), and then blanks
   // the line after `keep`, so that no old entry continues the chain there. damaged: committed
@@ -104,7 +106,8 @@ class Follower {
   // Trims through p, a committed position that is applied here and not held by a reader. again: the
   // trim point is not saved yet, and the call has to be repeated.
   [[nodiscard]] Code trim(Position p, Wait wait = Wait::until_saved);
-  // The last position that a leader may trim here: durably applied, and not held by a reader (R8).
+  // The last position that a leader may trim from this ring. Neither the application nor a reader
+  // needs it there (R8).
   Position trimmable() const;
   void publish();
 

@@ -424,7 +424,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_
 void ReplicaImpl::handle(ReplicaId from, const control::Rebase& m, uint64_t now_ns) {
   if (!promised_to(from, m) || leader_ || follower_.granted()) return;
   const Code code = follower_.rebase(m);
-  base_wanted_ = code == Code::not_yet ? m.base.position : Position{0};
+  base_wanted_ = code == Code::not_yet ? follower_.state_needed_for(m) : Position{0};
   if (code != Code::ok) return;
   settle(now_ns, c_.options.leaderless_patience_ns);
   c_.outbox.send(from, follower_.seal_reply(m.term, m.nonce, Code::ok));

@@ -250,6 +250,8 @@ class Replica {
   // The application has a state from elsewhere that covers all entries up to p, so this replica may
   // continue with a log that begins after p (R26).
   virtual void mark_installed(Position p) = 0;
+  // True: the application marks nothing as applied, until a trouble of its own has ended (R70).
+  virtual void set_application_stalled(bool stalled) = 0;
   // A reader's hold: while it is set, nothing above p is trimmed here. Position max: no hold.
   virtual void set_reader_hold(Position p) = 0;
   // Only with ReplicaOptions::archives. The archive has the entries through `archived` durably, or

@@ -107,6 +107,7 @@ class ReplicaImpl final : public Replica {
     c_.applied = std::max(c_.applied, std::min(p, c_.state.committed()));
   }
   void mark_installed(Position p) override { c_.installed = std::max(c_.installed, p); }
+  void set_application_stalled(bool stalled) override { archive_watch_.note_application(stalled); }
   void set_reader_hold(Position p) override {
     if (p == c_.reader_hold) return;
     c_.reader_hold = p;

@@ -5,10 +5,13 @@
 // an empty region therefore needs that state before it can follow a leader. The engine carries it
 // over the control links, from a replica that has it. The application reads the state at the
 // source, and writes it at the target.
+//
+// recipes::Store (caisson/recipes/store.hpp) does all of this for a state machine.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "caisson/types.hpp"
@@ -30,6 +33,17 @@ struct StateSnapshot {
 struct StatePart {
   StateSnapshot snapshot;  // identity 0: there is no unfinished transfer
   uint64_t bytes = 0;      // so many of the first bytes are held durably
+};
+
+// The troubles of an application, for the health of its log. Each message names its cure.
+struct StateCondition {
+  // Not 0: the application cannot go on without a state that covers this position.
+  Position wanted{};
+  std::optional<Error> apply_error{};     // it applies no entries
+  std::optional<Error> snapshot_error{};  // its durable state is corrupt, or cannot be saved
+  // It marks nothing as applied. If the ring fills up for that reason, this replica counts as
+  // absent (LogOptions::absent).
+  bool stalled = false;
 };
 
 // Every replica of a log gets such a hook in LogOptions::state. One thread of the engine
@@ -67,6 +81,15 @@ class StateHook {
   // ok, installed() returns the snapshot's position, which the engine marks as applied. Subscribe
   // from the next position on.
   virtual Result<void> finish() = 0;
+
+  // ---- At every replica ----
+
+  // Called about 50 times in a second. Without a value, the engine fetches a state if the log is
+  // trimmed beyond installed() when the replica starts, or while it replays the archive.
+  virtual std::optional<StateCondition> condition() { return std::nullopt; }
+  // true: entries may leave the ring for the archive before they are marked as applied, so no
+  // append waits for a snapshot or a transfer. Any thread calls it, and the answer must not change.
+  virtual bool applies_from_archive() const { return false; }
 };
 
 }  // namespace caisson

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "caisson/health.hpp"
+#include "caisson/state_status.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson {
@@ -116,30 +117,6 @@ struct RecoveryStatus {
   View view;
   Position loss_from;
   Position adopted_through;
-};
-
-struct ErrorStatus {
-  std::string code;
-  std::string message;
-};
-
-// A transfer of the application's state.
-struct StateProgress {
-  ReplicaId replica;
-  Position position;
-  uint64_t bytes_done = 0;
-  std::optional<uint64_t> bytes_of;
-  std::optional<ErrorStatus> error;
-};
-
-// The state that this replica receives, and the one that it gives.
-struct StateTransferStatus : StateProgress {
-  bool hook = false;
-  std::string phase;
-  Position wanted;
-  uint64_t bytes_per_s = 0;
-  uint64_t attempts = 0;
-  std::optional<StateProgress> serving;
 };
 
 // The past of a log, in files.

@@ -23,18 +23,19 @@ class FakeLog final : public engine::StateLog {
   LogIdentity identity() const override { return {{1, 2, 3}, 7}; }
   Position base_wanted() const override { return wanted; }
   Position committed() const override { return end; }
-  Position trimmed() const override { return {}; }
+  bool fetches() const override { return fetching; }
   bool votes() const override { return voter; }
   ReplicaSet peers() const override { return {0b1110}; }
   ReplicaSet suspected() const override { return silent; }
   ReplicaId leader() const override { return ReplicaId{1}; }
   void mark_installed(Position p) override { installed = p; }
-  void hold(std::optional<Position> p) override { held = p; }
+  void hold(std::optional<Position> p, Position /*wanted*/) override { held = p; }
 
   ReplicaSet silent;
   Position wanted;
   Position end{1000};
   bool voter = true;
+  bool fetching = false;
   Position installed;
   std::optional<Position> held;
 };
@@ -67,7 +68,11 @@ class Line {
     hook->fails = &fails;
     target = std::make_unique<engine::StateTarget>(
         own_log, *hook, ReplicaId{1}, ++seed,
-        [this](ReplicaId, const StateFrame& frame) { post(frame); }, pace);
+        [this](ReplicaId, const StateFrame& frame) { post(frame); }, pace, options);
+  }
+  void ask_one_by_one() {
+    options.pieces_ahead = 1;
+    restart_target();
   }
   void post(const StateFrame& frame) {
     std::string bytes = control::encode_state(frame);
@@ -117,6 +122,7 @@ class Line {
   ToyDisk disk;
   std::atomic<bool> fails{false};
   std::unique_ptr<ToyState> hook;
+  engine::StateTargetOptions options;
   engine::StatePace pace{uint64_t{1} << 40};
   std::unique_ptr<engine::StateTarget> target;
   std::deque<std::string> frames;
@@ -142,6 +148,7 @@ TEST(StateTransfer, ArrivesWholeAndIsInstalledOnce) {
 
 TEST(StateTransfer, ADamagedPieceIsRefusedAndAskedForAgain) {
   Line line;
+  line.ask_one_by_one();
   int damaged = 0;
   line.on_post = [&](const StateFrame& frame, std::string& bytes) {
     if (frame.kind == StateKind::give && line.pieces % 3 == 1 && damaged < 3) {
@@ -168,6 +175,7 @@ TEST(StateTransfer, LostFrameIsAskedForAgain) {
 
 TEST(StateTransfer, GoesOnWhereItStoodWhenTheTargetComesBack) {
   Line line;
+  line.ask_one_by_one();
   ASSERT_TRUE(line.until([&] { return line.target->report().done_bytes >= 4u * (256 << 10); }));
   line.restart_target();
   ASSERT_TRUE(line.arrives());
@@ -295,6 +303,34 @@ TEST(StateTransfer_R70, HoldLastsUntilTheTargetHasItsBaseOrIsGone) {
     }
     EXPECT_TRUE(line.until(released, 3'000));
   }
+}
+
+TEST(StateTransfer, SeveralPiecesTravelAtOnce) {
+  Line line;
+  EXPECT_TRUE(line.until([&] { return line.disk.finished == 1; }, 7))
+      << "three round trips for eight pieces";
+}
+
+TEST(StateTransfer, SourceThatPausesForSecondsCostsNoSecondTransfer) {
+  Line line(1);
+  ASSERT_TRUE(line.until([&] { return line.target->report().done_bytes != 0; }));
+  line.on_post = [&](const StateFrame&, std::string& bytes) {
+    if (line.now_ns < 5'000 * kMillisecondNs) bytes.clear();
+  };
+  ASSERT_TRUE(line.arrives());
+  EXPECT_EQ(line.target->report().attempts, 1U);
+  EXPECT_EQ(line.disk.begun, 1U);
+}
+
+TEST(StateTransfer, HoldLastsWhileTheTargetFetchesTheEntriesAfterTheSnapshot) {
+  Line line;
+  ASSERT_TRUE(line.arrives());
+  line.own_log.wanted = {};
+  line.own_log.fetching = true;
+  const auto released = [&] { return !line.ends[2].log.held; };
+  EXPECT_FALSE(line.until(released, 30'000));
+  line.own_log.fetching = false;
+  EXPECT_TRUE(line.until(released, 100));
 }
 
 }  // namespace

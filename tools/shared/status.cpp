@@ -248,7 +248,8 @@ Holder holder_of(const std::vector<ReplicaReport>& reports, const std::string& l
       const LogStatus* const status = report.log(log);
       if (status == nullptr || report.id != member.replica || member.part == "learner") continue;
       const std::string id = formatted("replica {}", report.id);
-      holder.add(status->marks.applied, id);
+      holder.add(status->state_transfer.replays ? status->marks.committed : status->marks.applied,
+                 id);
       for (const monitoring::ReaderStatus& reader : status->readers) {
         holder.add(Position{std::max<uint64_t>(reader.from.value, 1) - 1},
                    "reader '" + reader.name + "' at " + id);

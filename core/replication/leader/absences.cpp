@@ -40,8 +40,9 @@ void Absences::look_at(ReplicaId id, uint64_t now_ns) {
 
   const uint64_t patience_ns = c_.options.absent_after_ns;
   const uint64_t still_ns = now_ns - watched.moved_ns;
-  // Without its archive, a voter frees no room. The leader may have the same trouble.
-  const bool stalled = now_ns < followers_[id].stalled_until_ns && !c_.archive_stalled;
+  // Without its archive or its application, a voter frees no room. The leader may have the same
+  // trouble.
+  const bool stalled = now_ns < followers_[id].stalled_until_ns && !c_.stalled;
   if (!present || stalled || !followers_.in_step().has(id) || still_ns > patience_ns / 2)
     watched.off_step_ns = now_ns;
   const log::Membership& view = c_.membership();

@@ -31,7 +31,8 @@ Trimmer::Holder HistoryTrimmer::holder() const {
   });
   const ReplicaSet detached =
       trimmer_.waited_for() - followers_.attached() - c_.membership().joining;
-  for_each(detached | (silent_ & trimmer_.waited_for()), [&](ReplicaId id) {
+  const ReplicaSet unheard = silent_ | ((c_.archives & followers_.attached()) - answered_);
+  for_each(detached | (unheard & trimmer_.waited_for()), [&](ReplicaId id) {
     if (marker_.trimmed() < holding.applied) holding = {id, marker_.trimmed()};
   });
   return holding;

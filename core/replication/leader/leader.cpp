@@ -229,8 +229,8 @@ uint64_t Leader::next_look_ns(uint64_t now_ns) const {
     const FollowerState& peer = followers_[id];
     sound = sound && !c_.detector.suspected(id) && !peer.slow && peer.persisted >= peer.posted;
   });
-  return sound && !c_.archive_stalled && c_.past == Past::whole ? UINT64_MAX
-                                                                : now_ns + 4 * c_.options.retry_ns;
+  return sound && !c_.stalled && c_.past == Past::whole ? UINT64_MAX
+                                                        : now_ns + 4 * c_.options.retry_ns;
 }
 
 std::array<uint64_t, 4> Leader::deadlines(uint64_t now_ns) const {

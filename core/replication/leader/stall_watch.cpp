@@ -55,11 +55,11 @@ void StallWatch::watch_own_copy(uint64_t now_ns) {
 // Only another leader can demote this replica, or serve the readers that wait here. The wait gives
 // each follower the time to name troubles of its own archive.
 void StallWatch::watch_own_archive(uint64_t now_ns) {
-  const bool stalled = c_.archive_stalled && c_.options.demotes_absent;
+  const bool stalled = c_.stalled && c_.options.demotes_absent;
   if (!stalled && c_.past != Past::awaited) archive_sound_ns_ = now_ns;
   if (now_ns - archive_sound_ns_ < c_.options.absent_after_ns) return;
   archive_sound_ns_ = now_ns;
-  for_each(c_.membership().voters & c_.archives, [&](ReplicaId id) {
+  for_each((stalled ? followers_.all() : c_.archives) & c_.membership().voters, [&](ReplicaId id) {
     const FollowerState& peer = followers_[id];
     const bool better =
         now_ns >= peer.stalled_until_ns && (stalled || now_ns >= peer.lacking_until_ns);

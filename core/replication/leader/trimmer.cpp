@@ -64,8 +64,7 @@ Code Trimmer::write_checkpoint() {
 
 Position Trimmer::trimmable() {
   // On a disk, a caller that asks again and again would otherwise cause two flushes each time.
-  if (own_.trimmable() < std::min(c_.applied, c_.ring_hold()))
-    (void)own_.save_progress(Follower::Wait::never);
+  if (own_.trimmable() < c_.ring_free()) (void)own_.save_progress(Follower::Wait::never);
   return std::max(c_.state.trimmed(),
                   std::min(c_.state.committed(), holder(own_.trimmable()).applied));
 }
@@ -75,7 +74,7 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
   if (p > c_.state.committed()) return Code::not_yet;
   if (p > own_.trimmable()) {
     const Code code = own_.save_progress(Follower::Wait::never);
-    if (code == Code::again && p <= std::min(c_.applied, c_.ring_hold())) return after_saving(p);
+    if (code == Code::again && p <= c_.ring_free()) return after_saving(p);
     if (code != Code::ok && code != Code::again) return code;
   }
   const Holder holding = holder(own_.trimmable());

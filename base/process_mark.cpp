@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/threads/process_mark.hpp"
+#include "base/process_mark.hpp"
 
 #include <pthread.h>
 
