@@ -14,6 +14,16 @@ if(CAISSON_CLIENT_ONLY)
   return()
 endif()
 
-# All recipes. EarlyAppender keeps its journal in persistent memory, so the light client lacks it.
-caisson_add_library(caisson_recipes SOURCES apologies.cpp PUBLIC caisson_client_recipes caisson_engine)
-target_compile_options(caisson_recipes PRIVATE $<$<CONFIG:Release>:-O2>)
+# The files of a state on a replica's disk, for Store, RocksDB and backups.
+file(GLOB checkpoint_sources CONFIGURE_DEPENDS checkpoint/*.cpp)
+caisson_add_library(caisson_checkpoint SOURCES ${checkpoint_sources} PUBLIC caisson_base PRIVATE PkgConfig::libisal)
+
+# All recipes. EarlyAppender keeps its journal in persistent memory, and a Store runs an engine, so the light client lacks
+# them.
+file(GLOB store_sources CONFIGURE_DEPENDS store/*.cpp)
+caisson_add_library(caisson_recipes SOURCES apologies.cpp ${store_sources}
+  PUBLIC caisson_client_recipes caisson_checkpoint caisson_engine)
+caisson_large_units(64 caisson_checkpoint caisson_recipes)
+foreach(library caisson_checkpoint caisson_recipes)
+  target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O2>)
+endforeach()

@@ -9,7 +9,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_directory.hpp"
-#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "tools/backup_cut.hpp"
 #include "tools/shared/files.hpp"
 
@@ -70,17 +70,17 @@ bool lists(const Json& whole, const char* key, const std::string& log) {
   return std::count(names.begin(), names.end(), Json(log)) != 0;
 }
 
-Result<recipes::rocks::Listing> read_rocksdb(const std::filesystem::path& backup,
-                                             const std::string& name,
-                                             const engine::CopiedLog& log) {
-  const std::filesystem::path directory = backup_rocksdb(backup, name);
-  auto listing = recipes::rocks::verify_checkpoint(directory);
+Result<recipes::Listing> read_checkpoint(const std::filesystem::path& backup,
+                                         const std::string& name, const engine::CopiedLog& log,
+                                         recipes::CheckpointKind kind) {
+  const std::filesystem::path directory = backup_checkpoint(backup, name, kind);
+  auto listing = recipes::verify_checkpoint(directory);
   if (!listing && listing.error().code == Code::not_found) {
-    return fail(
-        Code::damaged,
-        directory.string() + " is missing, so this backup lacks its RocksDB: use another one");
+    return fail(Code::damaged, directory.string() + " is missing, so this backup lacks its " +
+                                   title_of(kind) + ": use another one");
   }
-  if (listing && !continues(log, *listing)) return of_another_backup(backup, directory);
+  if (listing && (listing->kind != kind || !continues(log, *listing)))
+    return of_another_backup(backup, directory);
   return listing;
 }
 
@@ -133,11 +133,11 @@ Json shown_row_of(const BackedUpLog& log) {
                       {"segments", log.archive->segments().size()},
                       {"bytes", log.archive->bytes()}};
   }
-  row["rocksdb"] = nullptr;
-  if (log.rocksdb) {
-    row["rocksdb"] = {{"position", log.rocksdb->position.value},
-                      {"files", log.rocksdb->files.size()},
-                      {"bytes", log.rocksdb->bytes()}};
+  for (const auto kind : recipes::kCheckpointKinds) row[word_of(kind)] = nullptr;
+  if (log.checkpoint) {
+    row[word_of(log.checkpoint->kind)] = {{"position", log.checkpoint->position.value},
+                                          {"files", log.checkpoint->files.size()},
+                                          {"bytes", log.checkpoint->bytes()}};
   }
   return row;
 }
@@ -153,9 +153,10 @@ void print_row(const char* verb, const BackedUpLog& log) {
                 log.archive->before().position.value + 1, log.archive->segments().size(),
                 human_bytes(static_cast<double>(log.archive->bytes())).c_str());
   }
-  if (!log.rocksdb) return;
-  std::printf("  with its RocksDB (%zu files, %s)\n", log.rocksdb->files.size(),
-              human_bytes(static_cast<double>(log.rocksdb->bytes())).c_str());
+  if (!log.checkpoint) return;
+  std::printf("  with its %s (%zu files, %s)\n", title_of(log.checkpoint->kind).c_str(),
+              log.checkpoint->files.size(),
+              human_bytes(static_cast<double>(log.checkpoint->bytes())).c_str());
 }
 
 }  // namespace
@@ -168,8 +169,9 @@ std::filesystem::path backup_file(const std::filesystem::path& backup, const std
   return backup / log / "backup";
 }
 
-std::filesystem::path backup_rocksdb(const std::filesystem::path& backup, const std::string& log) {
-  return backup / log / "rocksdb";
+std::filesystem::path backup_checkpoint(const std::filesystem::path& backup, const std::string& log,
+                                        recipes::CheckpointKind kind) {
+  return backup / log / word_of(kind);
 }
 
 std::string quorum_word(log::QuorumSystem quorum) {
@@ -177,12 +179,26 @@ std::string quorum_word(log::QuorumSystem quorum) {
   return quorum.commit == log::QuorumSystem::kAll ? "all" : std::to_string(quorum.commit);
 }
 
-bool needs_rocksdb_files(const engine::CopiedLog& log) {
-  return log.report.trimmed > Position{1} && log.has_stream(recipes::rocks::kWalClient);
+Position restored_after(const engine::CopiedLog& log) {
+  const Position held = log.archive ? log.archive->before().position : log.report.trimmed;
+  return std::max(held, Position{log.archive_mark().value_or(log::TimeMark{}).trimmed});
 }
 
-bool continues(const engine::CopiedLog& log, const recipes::rocks::Listing& checkpoint) {
-  const Term term = log.term_at(checkpoint.position);
+std::optional<recipes::CheckpointKind> needed_checkpoint(const engine::CopiedLog& log) {
+  if (log.has_stream(recipes::rocks::kWalClient) &&
+      log.report.trimmed > recipes::kBeforeAllCommands)
+    return recipes::CheckpointKind::rocksdb;
+  if (log.has_stream(recipes::kStoreClient) && restored_after(log) > recipes::kBeforeAllCommands)
+    return recipes::CheckpointKind::snapshot;
+  return std::nullopt;
+}
+
+bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint) {
+  Term term = log.term_at(checkpoint.position);
+  if (checkpoint.kind == recipes::CheckpointKind::snapshot) {
+    if (checkpoint.position < restored_after(log)) return false;
+    if (term == Term{} && log.archive) term = log.archive->term_at(checkpoint.position);
+  }
   return checkpoint.log == log.report.original && term != Term{} &&
          (checkpoint.term == Term{} || checkpoint.term == term);
 }
@@ -197,7 +213,7 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
     whole["logs"].push_back(row_of(log.name, log.report));
     if (log.on_disk) whole["on_disk"].push_back(log.name);
     if (log.from_archive) whole["from_archive"].push_back(log.name);
-    if (log.rocksdb) whole["rocksdb"].push_back(log.name);
+    if (log.checkpoint) whole[word_of(log.checkpoint->kind)].push_back(log.name);
     if (!log.archive) continue;
     whole["format"] = kBackupFormat;
     whole["archives"][log.name] = log.archive->before().position.value;
@@ -241,11 +257,18 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
     if (auto read = read_archive(backup, archives[name], log, found); !read)
       return tl::unexpected(read.error());
     ties.push_back(read_ties(name, log));
-    if (lists(*list, "rocksdb", name)) {
-      auto listing = read_rocksdb(backup, name, log);
+    for (const auto kind : recipes::kCheckpointKinds) {
+      if (!lists(*list, word_of(kind).c_str(), name)) continue;
+      auto listing = read_checkpoint(backup, name, log, kind);
       if (!listing) return tl::unexpected(listing.error());
-      found.logs.back().rocksdb = std::move(*listing);
-    } else if (needs_rocksdb_files(log)) {
+      found.logs.back().checkpoint = std::move(*listing);
+    }
+    const auto lacking = found.logs.back().checkpoint ? std::nullopt : needed_checkpoint(log);
+    if (lacking == recipes::CheckpointKind::snapshot) {
+      found.warnings.push_back(
+          "log '" + name +
+          "' holds a store, whose snapshot this backup lacks. Make it again, with --snapshot");
+    } else if (lacking) {
       found.warnings.push_back(
           "log '" + name +
           "' holds a RocksDB, whose files this backup lacks. Save the database "

@@ -5,6 +5,7 @@
 //   LOG/backup      the entries
 //   LOG/archive/    the segments with the entries before them
 //   LOG/rocksdb/    the checkpoint of a RocksDB on that log
+//   LOG/snapshot/   the snapshot of a store on that log
 //   catalogue.record  if the cluster has a catalogue
 //   restored-term   the term of the last restore, if that could write here
 #pragma once
@@ -25,7 +26,7 @@ struct BackedUpLog {
   std::string name;
   engine::BackupReport report;
   Term term;  // of the last entry
-  std::optional<recipes::rocks::Listing> rocksdb;
+  std::optional<recipes::Listing> checkpoint;
   std::optional<archive::StoredArchive> archive{};
   bool had_archives = false;  // the original
   bool on_disk = false;       // the original
@@ -41,14 +42,17 @@ struct Backup {
 
 std::filesystem::path backup_list(const std::filesystem::path& backup);
 std::filesystem::path backup_file(const std::filesystem::path& backup, const std::string& log);
-std::filesystem::path backup_rocksdb(const std::filesystem::path& backup, const std::string& log);
+std::filesystem::path backup_checkpoint(const std::filesystem::path& backup, const std::string& log,
+                                        recipes::CheckpointKind kind);
 
 // As `cluster start --quorum` takes it.
 std::string quorum_word(log::QuorumSystem quorum);
-// True if the log holds a RocksDB, whose files cannot be built from these entries alone.
-bool needs_rocksdb_files(const engine::CopiedLog& log);
+// The kind of state in this log, if it cannot be built from these entries alone.
+std::optional<recipes::CheckpointKind> needed_checkpoint(const engine::CopiedLog& log);
+// A log that is restored from this copy has only the entries after this position.
+Position restored_after(const engine::CopiedLog& log);
 // True if the entries after the checkpoint are those of `log`.
-bool continues(const engine::CopiedLog& log, const recipes::rocks::Listing& checkpoint);
+bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint);
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
                                const std::vector<BackedUpLog>& logs);

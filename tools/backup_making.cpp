@@ -5,14 +5,15 @@
 #include <cstdio>
 #include <thread>
 
+#include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/engine_rescue.hpp"
 #include "core/engine/log_backend.hpp"
 #include "core/engine/peer_regions.hpp"
-#include "recipes/rocksdb/checkpoint_copy.hpp"
-#include "recipes/rocksdb/whereabouts.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "tools/backup_archive.hpp"
 #include "tools/backup_cut.hpp"
 #include "tools/backup_directory.hpp"
@@ -36,8 +37,9 @@ struct CopyJob {
   std::string archive;                    // its directory; empty: none is copied
   std::string base_archive;               // in an earlier backup
   bool from_archive = false;
-  std::string rocksdb_directory;
-  std::optional<recipes::rocks::CheckpointCopy> rocksdb;
+  std::string checkpoint_directory;
+  recipes::CheckpointKind kind = recipes::CheckpointKind::rocksdb;
+  std::optional<recipes::CheckpointCopy> checkpoint;
   std::optional<log::Superblock> start;  // of the region, before any log was copied
   std::unique_ptr<engine::BackupDraft> draft;
 };
@@ -148,59 +150,70 @@ Result<std::vector<CopyJob>> jobs_of(const BackupSource& source, const std::vect
   return jobs;
 }
 
-Result<void> find_rocksdb(const BackupSource& source, const std::filesystem::path& to,
-                          std::vector<CopyJob>& jobs) {
+Result<void> find_checkpoint(const BackupSource& source, const std::filesystem::path& to,
+                             std::vector<CopyJob>& jobs) {
   std::vector<std::string> names;
   names.reserve(jobs.size());
   for (const CopyJob& job : jobs) names.push_back(job.name);
-  auto named = rocksdb_directories(source.rocksdb, names);
+  auto named = checkpoint_directories(source.checkpoints, names);
   if (!named) return tl::unexpected(named.error());
   for (CopyJob& job : jobs) {
-    job.rocksdb_directory = (*named)[job.name];
-    if (job.rocksdb_directory.empty() && !job.node.directory.empty()) {
-      const auto found = recipes::rocks::find_directory(job.node, job.name);
+    job.checkpoint_directory = (*named)[job.name];
+    for (const auto kind : recipes::kCheckpointKinds) {
+      if (!job.checkpoint_directory.empty() || job.node.directory.empty()) break;
+      const auto found = recipes::find_directory(kind, job.node, job.name);
       if (!found) return tl::unexpected(found.error());
-      job.rocksdb_directory = *found;
+      job.checkpoint_directory = *found;
+      job.kind = kind;
     }
-    if (!job.rocksdb_directory.empty())
-      job.rocksdb.emplace(job.rocksdb_directory, backup_rocksdb(to, job.name));
+    if (job.checkpoint_directory.empty()) continue;
+    if (const auto listing = recipes::read_listing(job.checkpoint_directory))
+      job.kind = listing->kind;
+    job.checkpoint.emplace(job.checkpoint_directory, backup_checkpoint(to, job.name, job.kind));
   }
   return {};
 }
 
 std::string name_the_directory(const CopyJob& job) {
-  return "Name the RocksDB directory of a replica with --rocksdb " + job.name + "=DIR";
+  return formatted("Name the {} directory of a replica with --{} {}=DIR", title_of(job.kind),
+                   word_of(job.kind), job.name);
 }
 
-Result<void> copy_rocksdb(std::vector<CopyJob>& jobs) {
+Result<void> copy_checkpoints(std::vector<CopyJob>& jobs) {
   for (CopyJob& job : jobs) {
-    const auto copied = job.rocksdb ? job.rocksdb->catch_up() : Result<void>{};
+    const auto copied = job.checkpoint ? job.checkpoint->catch_up() : Result<void>{};
     if (copied) continue;
     if (copied.error().code != Code::not_found) return copied;
-    return fail(Code::not_found, job.rocksdb_directory +
-                                     " holds no checkpoint of the RocksDB on log '" + job.name +
-                                     "'. " + name_the_directory(job) +
-                                     ". If the log holds no RocksDB any more, delete " +
-                                     recipes::rocks::note_path(job.node, job.name));
+    return fail(Code::not_found, formatted("{0} holds no checkpoint of the {1} on log '{2}'. {3}. "
+                                           "If the log holds no {1} any more, delete {4}",
+                                           job.checkpoint_directory, title_of(job.kind), job.name,
+                                           name_the_directory(job),
+                                           recipes::note_path(job.kind, job.node, job.name)));
   }
   return {};
 }
 
 // again: the log was trimmed beyond the checkpoint while other logs were copied.
-Result<void> expect_rocksdb_to_fit(const CopyJob& job) {
+Result<void> expect_checkpoint_to_fit(CopyJob& job) {
   const engine::CopiedLog& log = job.draft->log();
-  if (!job.rocksdb) {
+  if (!job.checkpoint) {
     // The last copy of a log is saved in any case.
-    if (!needs_rocksdb_files(log) || !job.lost_sources.empty()) return {};
-    return fail(Code::not_found,
-                "log '" + job.name +
-                    "' holds a RocksDB, and its entries alone cannot restore that. " +
-                    name_the_directory(job));
+    const auto needed = needed_checkpoint(log);
+    if (!needed || !job.lost_sources.empty()) return {};
+    job.kind = *needed;
+    return fail(Code::not_found, "log '" + job.name + "' holds a " + title_of(job.kind) +
+                                     ", and its entries alone cannot restore that. " +
+                                     name_the_directory(job));
   }
-  const recipes::rocks::Listing& checkpoint = job.rocksdb->listing();
+  const recipes::Listing& checkpoint = job.checkpoint->listing();
   if (continues(log, checkpoint)) return {};
-  const std::string what = "the checkpoint in " + job.rocksdb_directory;
-  if (checkpoint.log == log.report.original && checkpoint.position < log.report.trimmed) {
+  const std::string what = "the checkpoint in " + job.checkpoint_directory;
+  const bool of_store = job.kind == recipes::CheckpointKind::snapshot;
+  const Position first = of_store ? restored_after(log) : log.report.trimmed;
+  if (checkpoint.log == log.report.original && checkpoint.position < first) {
+    if (of_store && job.archive.empty() && log.archive_mark())
+      return fail(Code::again,
+                  what + " needs entries that have left the ring. Include the archive");
     return fail(Code::again, what + " is older than the first entry of log '" + job.name +
                                  "'. Repeat the command. " + name_the_directory(job) +
                                  " that is up to date");
@@ -229,7 +242,7 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
     job.start = start && job.lost_sources.empty() && !job.from_archive ? std::optional(*start)
                                                                        : std::nullopt;
   }
-  if (auto copied = copy_rocksdb(jobs); !copied) return copied;
+  if (auto copied = copy_checkpoints(jobs); !copied) return copied;
   const bool on_disk = std::ranges::any_of(
       jobs, [](const CopyJob& job) { return job.node.persistence == PersistenceMode::disk; });
   std::this_thread::sleep_for(kCommitMarksArrive +
@@ -244,7 +257,7 @@ Result<void> copy_logs(std::vector<CopyJob>& jobs, const std::filesystem::path& 
     if (!draft) return tl::unexpected(draft.error());
     job.draft = std::move(*draft);
     if (auto found = find_archive(job); !found) return found;
-    if (auto fits = expect_rocksdb_to_fit(job); !fits) return fits;
+    if (auto fits = expect_checkpoint_to_fit(job); !fits) return fits;
   }
   return {};
 }
@@ -262,7 +275,7 @@ BackupCut cut_of(const std::vector<CopyJob>& jobs) {
 Result<std::vector<Position>> copy_to_a_cut(std::vector<CopyJob>& jobs,
                                             const std::filesystem::path& to) {
   // The first copy of a database may take longer than its ring lasts.
-  if (auto copied = copy_rocksdb(jobs); !copied) return tl::unexpected(copied.error());
+  if (auto copied = copy_checkpoints(jobs); !copied) return tl::unexpected(copied.error());
   for (int attempt = 1;; ++attempt) {
     const auto copied = copy_logs(jobs, to);
     const bool last = attempt == kBackupAttempts;
@@ -290,7 +303,7 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
   std::vector<BackedUpLog> logs;
   for (CopyJob& job : jobs) {
     // A checkpoint holds only committed entries, also if the region does not know that yet.
-    const Position checkpoint = job.rocksdb ? job.rocksdb->listing().position : Position{};
+    const Position checkpoint = job.checkpoint ? job.checkpoint->listing().position : Position{};
     const auto report = job.draft->finish(std::max(ends[logs.size()], checkpoint));
     if (!report) return tl::unexpected(report.error());
     logs.push_back({job.name, *report, job.draft->log().tail.term, std::nullopt});
@@ -303,9 +316,15 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
       if (!copied) return tl::unexpected(copied.error());
       logs.back().archive = std::move(*copied);
     }
-    if (!job.rocksdb) continue;
-    if (auto finished = job.rocksdb->finish(report->original); !finished) return finished;
-    logs.back().rocksdb = job.rocksdb->listing();
+    if (!job.checkpoint) continue;
+    const auto& archive = logs.back().archive;
+    if (checkpoint < (archive ? archive->before().position : report->trimmed)) {
+      return fail(Code::again,
+                  "log '" + job.name +
+                      "' was trimmed beyond its snapshot during the copy. Repeat the command");
+    }
+    if (auto finished = job.checkpoint->finish(report->original); !finished) return finished;
+    logs.back().checkpoint = job.checkpoint->listing();
   }
   return copy_catalogue(jobs, to).and_then([&] { return write_backup_list(to, logs); });
 }
@@ -314,7 +333,8 @@ Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::files
   std::vector<std::filesystem::path> parts{backup_list(to), engine::record_path(to)};
   for (const CopyJob& job : jobs) {
     const std::filesystem::path file = backup_file(to, job.name);
-    parts.insert(parts.end(), {file, engine::archive_beside(file), backup_rocksdb(to, job.name)});
+    parts.insert(parts.end(),
+                 {file, engine::archive_beside(file), backup_checkpoint(to, job.name, job.kind)});
   }
   for (const std::filesystem::path& part : parts) {
     if (!engine::may_exist(part.string())) continue;
@@ -329,7 +349,7 @@ void remove_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path
   for (const CopyJob& job : jobs) {
     std::filesystem::remove(backup_file(to, job.name), ignored);
     std::filesystem::remove_all(engine::archive_beside(backup_file(to, job.name)), ignored);
-    std::filesystem::remove_all(backup_rocksdb(to, job.name), ignored);
+    std::filesystem::remove_all(backup_checkpoint(to, job.name, job.kind), ignored);
     std::filesystem::remove(to / job.name, ignored);  // if the directory is empty
   }
 }
@@ -343,12 +363,12 @@ void add_backup_source(CLI::App* command, BackupSource& source, const std::strin
   command->add_option("--config", source.choice.configuration,
                       "instead of --dir: the configuration file of a node");
   command
-      ->add_option("--rocksdb", source.rocksdb,
-                   "the replica's RocksDB directory, if it has moved or has not run this release")
+      ->add_option("--rocksdb,--snapshot", source.checkpoints,
+                   "the directory of the replica's RocksDB or store, if it has moved")
       ->type_name("[LOG=]DIR");
 }
 
-Result<std::map<std::string, std::string>> rocksdb_directories(
+Result<std::map<std::string, std::string>> checkpoint_directories(
     const std::vector<std::string>& values, const std::vector<std::string>& logs) {
   std::map<std::string, std::string> directories;
   for (const std::string& value : values) {
@@ -361,9 +381,10 @@ Result<std::map<std::string, std::string>> rocksdb_directories(
     if (directory.empty() || misnames || (!names_a_log && logs.size() != 1)) {
       std::string known;
       for (const std::string& log : logs) known += " " + log;
-      return fail(Code::invalid,
-                  "--rocksdb '" + value + "' names no log and its directory: write LOG=DIR. " +
-                      (logs.empty() ? "But no log here has a RocksDB" : "The logs are:" + known));
+      return fail(Code::invalid, "--rocksdb or --snapshot '" + value +
+                                     "' names no log and its directory: write LOG=DIR. " +
+                                     (logs.empty() ? "But no log here has a RocksDB or a store"
+                                                   : "The logs are:" + known));
     }
     directories[names_a_log ? value.substr(0, equals) : logs.front()] =
         std::filesystem::absolute(directory).lexically_normal();
@@ -389,7 +410,7 @@ Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>&
                 "--base: '" + source.base + "' is no backup: name the directory of an earlier one");
   auto jobs = jobs_of(source, lost);
   if (!jobs) return tl::unexpected(jobs.error());
-  if (auto found = find_rocksdb(source, to, *jobs); !found) return found;
+  if (auto found = find_checkpoint(source, to, *jobs); !found) return found;
   if (auto made = make_directories(to); !made) return made;
   const auto lock = FileLock::take(to / ".lock");
   if (!lock) return tl::unexpected(lock.error());

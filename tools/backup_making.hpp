@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes a backup: chooses a replica for each log, copies the logs and their RocksDB files, and ends
-// them at a consistent cut.
+// Makes a backup: chooses a replica for each log, copies the logs and the files of their states,
+// and ends them at a consistent cut.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -18,8 +18,8 @@ namespace caisson::tools {
 // The replica and the logs to copy.
 struct BackupSource {
   LogChoice choice;
-  unsigned replica = 0;              // 0: for each log, the one that has got farthest
-  std::vector<std::string> rocksdb;  // the values of --rocksdb
+  unsigned replica = 0;                  // 0: for each log, the one that has got farthest
+  std::vector<std::string> checkpoints;  // the values of --rocksdb
   bool without_archive = false;
   bool from_archive = false;
   std::string base;  // an earlier backup, whose segments need not be copied again
@@ -29,7 +29,7 @@ void add_backup_source(CLI::App* command, BackupSource& source, const std::strin
 
 // The directory that the values of --rocksdb, each DIR or LOG=DIR, name for each of `logs`.
 // invalid: a value names no such log.
-Result<std::map<std::string, std::string>> rocksdb_directories(
+Result<std::map<std::string, std::string>> checkpoint_directories(
     const std::vector<std::string>& values, const std::vector<std::string>& logs);
 
 // Logs whose files were lost while processes use them. They are copied from these processes.

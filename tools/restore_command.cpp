@@ -13,8 +13,8 @@
 #include "core/engine/engine_restore.hpp"
 #include "core/replication/term_jump.hpp"
 #include "pmem/region_place.hpp"
-#include "recipes/rocksdb/checkpoint_copy.hpp"
-#include "recipes/rocksdb/whereabouts.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/backup_making.hpp"
 #include "tools/catalogue_files.hpp"
@@ -34,21 +34,21 @@ struct RestoreOptions {
   uint64_t ring_bytes = 0;  // 0: the least that holds every log, and is as large as its original
   std::string persistence;  // empty: as the original, where that is possible
   Token highest;
-  std::vector<std::string> rocksdb;
+  std::vector<std::string> checkpoints;
 };
 
 // Makes the files of each node from one backup.
 class Restorer {
  public:
   Restorer(const RestoreOptions& options, const Backup& backup,
-           std::map<std::string, std::string> rocksdb)
-      : options_(options), backup_(backup), rocksdb_(std::move(rocksdb)), term_(choose_term()) {}
-  // Removes the copies of RocksDB, unless the restore is complete.
+           std::map<std::string, std::string> named)
+      : options_(options), backup_(backup), named_(std::move(named)), term_(choose_term()) {}
+  // Removes the copies of checkpoints, unless the restore is complete.
   ~Restorer() {
     std::error_code ignored;
     for (const std::string& copy : copies_) {
-      std::filesystem::remove(copy + "/" + recipes::rocks::kListingName, ignored);
-      std::filesystem::remove_all(copy + "/" + recipes::rocks::kFilesName, ignored);
+      std::filesystem::remove(copy + "/" + recipes::kListingName, ignored);
+      std::filesystem::remove_all(copy + "/" + recipes::kFilesName, ignored);
       std::filesystem::remove(copy, ignored);  // if the directory is empty
     }
   }
@@ -69,14 +69,14 @@ class Restorer {
   }
   Term choose_term() const;
   const BackedUpLog* find(const std::string& log) const;
-  std::string rocksdb_of(const EngineOptions& node, const std::string& log) const;
+  std::string checkpoint_of(const EngineOptions& node, const std::string& log) const;
   Result<void> expect_restorable(const EngineOptions& node) const;
   Result<void> restore_logs(const EngineOptions& node);
-  Result<void> restore_rocksdb(const EngineOptions& node, const LogOptions& log);
+  Result<void> restore_checkpoint(const EngineOptions& node, const LogOptions& log);
 
   const RestoreOptions& options_;
   const Backup& backup_;
-  const std::map<std::string, std::string> rocksdb_;  // directories that the operator has named
+  const std::map<std::string, std::string> named_;  // directories that the operator has named
   const Term term_;
   std::vector<std::string> copies_;
 };
@@ -98,9 +98,10 @@ const BackedUpLog* Restorer::find(const std::string& log) const {
   return found != backup_.logs.end() ? &*found : nullptr;
 }
 
-std::string Restorer::rocksdb_of(const EngineOptions& node, const std::string& log) const {
-  const auto named = rocksdb_.find(log);
-  if (named == rocksdb_.end()) return recipes::rocks::restored_directory(node, log);
+std::string Restorer::checkpoint_of(const EngineOptions& node, const std::string& log) const {
+  const auto named = named_.find(log);
+  if (named == named_.end())
+    return recipes::restored_directory(find(log)->checkpoint->kind, node, log);
   if (options_.directory.empty()) return named->second;
   return std::filesystem::path(named->second) / std::to_string(node.replica.value);
 }
@@ -124,28 +125,34 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
     auto may =
         engine::expect_restorable(node, log, found->report, backup_file(options_.from, log.name));
     if (!may) return may;
-    const std::string directory = rocksdb_of(node, log.name);
-    if (rocksdb_.contains(log.name) &&
-        !recipes::rocks::names_in(directory).value_or(std::vector<std::string>()).empty()) {
-      return fail(Code::exists, directory + " is not empty: name a new directory with --rocksdb");
+    if (!named_.contains(log.name)) continue;
+    const std::string directory = checkpoint_of(node, log.name);
+    if (!recipes::names_in(directory).value_or(std::vector<std::string>()).empty()) {
+      return fail(Code::exists, directory + " is not empty: name a new directory with --" +
+                                    word_of(found->checkpoint->kind));
     }
   }
   return {};
 }
 
-Result<void> Restorer::restore_rocksdb(const EngineOptions& node, const LogOptions& log) {
-  const std::string directory = rocksdb_of(node, log.name);
-  // The node has no region, so a checkpoint in its data directory is that of an earlier attempt.
-  Result<void> done =
-      recipes::rocks::remove_tree(recipes::rocks::restored_directory(node, log.name));
-  if (!done || !find(log.name)->rocksdb) return done;
+Result<void> Restorer::restore_checkpoint(const EngineOptions& node, const LogOptions& log) {
+  // The node has no region, so a RocksDB in its data directory is that of an earlier attempt.
+  Result<void> done = recipes::remove_tree(
+      recipes::restored_directory(recipes::CheckpointKind::rocksdb, node, log.name));
+  if (!done || !find(log.name)->checkpoint) return done;
+  const recipes::CheckpointKind kind = find(log.name)->checkpoint->kind;
+  const std::string directory = checkpoint_of(node, log.name);
+  // A store may have run there, and that snapshot may be newer than the backup.
+  if (engine::may_exist(directory + "/" + recipes::kListingName))
+    return fail(Code::exists, directory + " holds a snapshot: move it away");
   copies_.push_back(directory);
-  recipes::rocks::CheckpointCopy copy(backup_rocksdb(options_.from, log.name), directory);
+  recipes::CheckpointCopy copy(backup_checkpoint(options_.from, log.name, kind), directory);
   done = copy.catch_up();
   if (done) done = copy.finish({node.cluster, log.id});
-  if (done) done = recipes::rocks::note_directory(node, log.name, directory);
+  if (done) done = recipes::note_directory(kind, node, log.name, directory);
   if (done || done.error().code != Code::no_space) return done;
-  return fail(Code::no_space, done.error().message + ", or name another place with --rocksdb");
+  return fail(Code::no_space,
+              done.error().message + ", or name another place with --" + word_of(kind));
 }
 
 // The catalogue comes first, so that no node starts without its rights.
@@ -167,10 +174,10 @@ Result<void> Restorer::restore(const EngineOptions& file) {
   return done;
 }
 
-// The regions come last, so that no node starts without its RocksDB.
+// The regions come last, so that no node starts without its state.
 Result<void> Restorer::restore_logs(const EngineOptions& node) {
   for (const LogOptions& log : node.logs) {
-    if (auto restored = restore_rocksdb(node, log); !restored) return restored;
+    if (auto restored = restore_checkpoint(node, log); !restored) return restored;
   }
   for (size_t i = 0; i < node.logs.size(); ++i) {
     const LogOptions& log = node.logs[i];
@@ -235,15 +242,15 @@ Exit run_restore(const RestoreOptions& asked, bool json) {
   }
   const auto backup = read_backup(options.from);
   if (!backup) return report(backup.error(), json);
-  std::vector<std::string> with_rocksdb;
+  std::vector<std::string> with_checkpoint;
   for (const BackedUpLog& log : backup->logs) {
-    if (log.rocksdb) with_rocksdb.push_back(log.name);
+    if (log.checkpoint) with_checkpoint.push_back(log.name);
   }
-  const auto rocksdb = rocksdb_directories(options.rocksdb, with_rocksdb);
-  if (!rocksdb) return report(rocksdb.error(), json);
+  const auto named = checkpoint_directories(options.checkpoints, with_checkpoint);
+  if (!named) return report(named.error(), json);
   const bool chooses = !options.directory.empty() && options.persistence.empty();
   if (chooses) options.persistence = persistence_for(options.directory, *backup);
-  Restorer restorer(options, *backup, *rocksdb);
+  Restorer restorer(options, *backup, *named);
   const auto done =
       !options.directory.empty()
           ? restore_cluster(options, *backup, restorer)
@@ -296,8 +303,9 @@ void add_restore(Commands& commands) {
       ->excludes(configuration);
   add_highest_token(command, options->highest);
   command
-      ->add_option("--rocksdb", options->rocksdb,
-                   "the replica's RocksDB directory; with --dir, replica N gets DIR/N")
+      ->add_option(
+          "--rocksdb,--snapshot", options->checkpoints,
+          "the directory of the replica's RocksDB or store; with --dir, replica N gets DIR/N")
       ->type_name("[LOG=]DIR");
 }
 

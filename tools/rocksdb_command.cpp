@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "core/engine/engine_directory.hpp"
-#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/rocksdb/checkpoint_store.hpp"
 #include "tools/backup_directory.hpp"
 #include "tools/backup_making.hpp"
@@ -30,7 +30,10 @@ struct ExportDraft {
 };
 
 Result<void> copy_checkpoint(const std::string& from, const std::string& to) {
-  rocks::CheckpointCopy copy(from, to);
+  recipes::CheckpointCopy copy(from, to);
+  if (const auto listing = recipes::read_listing(from);
+      listing && listing->kind != recipes::CheckpointKind::rocksdb)
+    return fail(Code::invalid, from + " holds the snapshot of a store: correct --from");
   return copy.catch_up().and_then([&] { return copy.finish(copy.listing().log); });
 }
 
@@ -43,12 +46,15 @@ Result<ExportDraft> draft_of_backup(const std::filesystem::path& backup, const s
     if (!name.empty() && log.name != name) continue;
     auto entries = engine::open_backup(backup_file(backup, log.name));
     if (!entries) return tl::unexpected(entries.error());
-    if (!log.rocksdb && needs_rocksdb_files(entries->log)) {
+    constexpr auto kKind = recipes::CheckpointKind::rocksdb;
+    if (log.checkpoint && log.checkpoint->kind != kKind) continue;
+    if (!log.checkpoint && needed_checkpoint(entries->log) == kKind) {
       return fail(Code::not_found, "the backup lacks the files of the RocksDB on log '" + log.name +
                                        "': name the directory of a replica with --from");
     }
-    if (!log.rocksdb && !entries->log.has_stream(rocks::kWalClient)) continue;
-    drafts.push_back({log.rocksdb ? backup_rocksdb(backup, log.name) : "", std::move(*entries)});
+    if (!log.checkpoint && !entries->log.has_stream(rocks::kWalClient)) continue;
+    drafts.push_back(
+        {log.checkpoint ? backup_checkpoint(backup, log.name, kKind) : "", std::move(*entries)});
   }
   if (drafts.size() == 1) return std::move(drafts.front());
   if (drafts.empty())
@@ -58,7 +64,7 @@ Result<ExportDraft> draft_of_backup(const std::filesystem::path& backup, const s
 
 Result<ExportDraft> draft_of(const RocksExportOptions& options, const std::filesystem::path& work) {
   const std::filesystem::path own = work / "checkpoint";
-  if (engine::file_exists(options.from + "/" + rocks::kListingName) && !options.from.empty()) {
+  if (engine::file_exists(options.from + "/" + recipes::kListingName) && !options.from.empty()) {
     return copy_checkpoint(options.from, own).map([&] { return ExportDraft{own, std::nullopt}; });
   }
   const bool of_replica = options.from.empty();
@@ -79,8 +85,8 @@ Result<ExportDraft> draft_of(const RocksExportOptions& options, const std::files
   return draft;
 }
 
-Result<rocks::Listing> apply_entries(const ExportDraft& draft) {
-  if (!draft.entries) return rocks::read_listing(draft.checkpoint);
+Result<recipes::Listing> apply_entries(const ExportDraft& draft) {
+  if (!draft.entries) return recipes::read_listing(draft.checkpoint);
   const engine::CopiedLog& log = draft.entries->log;
   const auto store = rocks::CheckpointStore::open(draft.checkpoint, log.report.original);
   if (!store) return tl::unexpected(store.error());
@@ -94,7 +100,7 @@ Result<rocks::Listing> apply_entries(const ExportDraft& draft) {
 }
 
 // CURRENT comes last, so RocksDB never opens a part of the database.
-Result<void> give_names(const std::string& checkpoint, rocks::Listing& listing,
+Result<void> give_names(const std::string& checkpoint, recipes::Listing& listing,
                         const std::string& to) {
   if (!listing.has("CURRENT")) {
     return fail(Code::not_found,
@@ -105,18 +111,18 @@ Result<void> give_names(const std::string& checkpoint, rocks::Listing& listing,
   for (const bool current : {false, true}) {
     for (const auto& [id, file] : listing.files) {
       if ((file.name == "CURRENT") != current) continue;
-      auto moved = rocks::rename_file(rocks::stored_path(checkpoint, id), to + "/" + file.name);
+      auto moved = recipes::rename_file(recipes::stored_path(checkpoint, id), to + "/" + file.name);
       if (!moved) return moved;
     }
-    if (auto synced = rocks::sync_directory(to); !synced) return synced;
+    if (auto synced = recipes::sync_directory(to); !synced) return synced;
   }
   return {};
 }
 
-Result<rocks::Listing> export_database(const RocksExportOptions& options) {
+Result<recipes::Listing> export_database(const RocksExportOptions& options) {
   const std::filesystem::path work = std::filesystem::path(options.to) / "unfinished";
   if (auto made = make_directories(options.to); !made) return tl::unexpected(made.error());
-  const auto names = rocks::names_in(options.to);
+  const auto names = recipes::names_in(options.to);
   if (!names) return tl::unexpected(names.error());
   std::error_code ignored;
   if (!names->empty() || !std::filesystem::create_directory(work, ignored)) {
@@ -124,7 +130,7 @@ Result<rocks::Listing> export_database(const RocksExportOptions& options) {
                 options.to + " is not empty, or cannot be written: name a new directory");
   }
   auto exported = draft_of(options, work).and_then([&](const ExportDraft& draft) {
-    return apply_entries(draft).and_then([&](rocks::Listing listing) {
+    return apply_entries(draft).and_then([&](recipes::Listing listing) {
       return give_names(draft.checkpoint, listing, options.to).map([&] { return listing; });
     });
   });

@@ -4,8 +4,8 @@ if(CAISSON_CLIENT_ONLY)
 endif()
 
 # The format, the rules and the checkpoint need no RocksDB, so their fuzzer and the commands are in every build.
-caisson_add_library(caisson_rocksdb_rules PUBLIC caisson_base SOURCES catalog.cpp checkpoint_copy.cpp
-  checkpoint_files.cpp checkpoint_store.cpp local_file.cpp rocksdb_format.cpp whereabouts.cpp)
+caisson_add_library(caisson_rocksdb_rules PUBLIC caisson_checkpoint SOURCES catalog.cpp checkpoint_store.cpp
+  rocksdb_format.cpp)
 target_compile_options(caisson_rocksdb_rules PRIVATE $<$<CONFIG:Release>:-O2>)
 
 # caisson::rocksdb is an archive of its own, so that no other user of caisson needs RocksDB.
@@ -14,8 +14,8 @@ if(NOT librocksdb_FOUND)
   message(STATUS "caisson::rocksdb is not built, because RocksDB 7.8 or later (librocksdb-dev) is missing")
   return()
 endif()
-add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_scrubber.cpp file_system.cpp guard.cpp
-  guarded_db.cpp import.cpp info_log.cpp managed_deletions.cpp process.cpp rocksdb.cpp stall.cpp transfer.cpp
+add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_system.cpp guard.cpp
+  guarded_db.cpp import.cpp info_log.cpp managed_deletions.cpp process.cpp rocksdb.cpp stall.cpp
   writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
 add_library(caisson::rocksdb ALIAS caisson_rocksdb)
 target_link_libraries(caisson_rocksdb PUBLIC caisson PkgConfig::librocksdb PRIVATE $<BUILD_INTERFACE:caisson_flags>)

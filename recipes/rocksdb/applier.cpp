@@ -42,9 +42,9 @@ tl::unexpected<Error> checkpoint_too_old(const CheckpointStore& store, const Log
   return fail(
       Code::amnesia,
       formatted("log '{}' is trimmed through position {}, but the checkpoint in {} ends at {}. "
-                "Either the path is wrong, or the directory was lost. If it was lost: {}",
-                log.name(), log.marks().trimmed, store.directory(), store.checkpoint()->position,
-                kRejoinAdvice));
+                "Either the path is wrong, or the directory was lost. This replica fetches the "
+                "files of another voter. If none has them, restore a backup",
+                log.name(), log.marks().trimmed, store.directory(), store.checkpoint()->position));
 }
 
 tl::unexpected<Error> checkpoint_of_another_history(const CheckpointStore& store, const Log& log) {
@@ -103,6 +103,8 @@ std::optional<Error> Applier::error() const {
 }
 
 void Applier::report(std::optional<Error> error) {
+  const bool lost = error && error->code == Code::amnesia;
+  store_.note_apply_error(error, lost ? log_.marks().trimmed : Position{});
   const std::lock_guard guard(mutex_);
   if (error) ++errors_;
   failures_in_a_row_ = error ? failures_in_a_row_ + 1 : 0;

@@ -2,12 +2,8 @@
 #include "recipes/rocksdb/checkpoint_store.hpp"
 
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
-
-#include "base/text.hpp"
 
 namespace caisson::recipes::rocks {
 
@@ -28,8 +24,7 @@ Result<Listing> read_or_begin(const std::string& directory, const LogIdentity& l
     return fail(Code::exists, directory + " holds '" + names->front() +
                                   "', but no checkpoint of a RocksDB. Name an empty directory");
   }
-  // Entry 1 is the founding view. It counts as applied from the start, and so may be trimmed.
-  const Listing empty{log, Position{1}, {}};
+  const Listing empty{log, kBeforeAllCommands, {}};
   if (auto written = write_listing(directory, empty); !written) {
     return tl::unexpected(written.error());
   }
@@ -64,12 +59,13 @@ Result<void> add_checksums(const std::string& directory, Listing& listing) {
 
 Result<std::shared_ptr<CheckpointStore>> CheckpointStore::open(const std::string& directory,
                                                                const LogIdentity& log) {
-  if (auto made = make_directory(directory); !made) return tl::unexpected(made.error());
-  auto lock = LocalFile::open(directory, O_RDONLY | O_DIRECTORY);
+  auto lock = lock_directory(directory);
   if (!lock) return tl::unexpected(lock.error());
-  if (auto locked = lock->lock(); !locked) return tl::unexpected(locked.error());
   auto saved = read_or_begin(directory, log);
   if (!saved) return tl::unexpected(saved.error());
+  if (saved->kind != CheckpointKind::rocksdb)
+    return fail(Code::exists,
+                directory + " holds the snapshot of a store. Name an empty directory");
   if (saved->log != log) {
     return fail(Code::wrong_cluster, directory + " holds the RocksDB of another cluster or log. " +
                                          "Name the directory of this log, or an empty one");
@@ -88,62 +84,14 @@ Result<std::shared_ptr<CheckpointStore>> CheckpointStore::open(const std::string
 }
 
 CheckpointStore::CheckpointStore(std::string directory, LocalFile lock, Listing saved)
-    : directory_(std::move(directory)),
-      lock_(std::move(lock)),
-      catalog_(saved),
-      saved_(std::make_shared<const Listing>(std::move(saved))) {
-  doubt_all_files();
-}
-
-void CheckpointStore::doubt_all_files() {
-  const std::lock_guard guard(saved_mutex_);
-  unverified_.clear();
-  for (const auto& [id, file] : saved_->files) unverified_.insert(id);
-}
-
-std::string CheckpointStore::path_of(Position id) const { return stored_path(directory_, id); }
-
-std::string CheckpointStore::incoming_path_of(Position id) const {
-  return formatted("{}/{}", incoming_directory(), id);
-}
-
-std::shared_ptr<const Listing> CheckpointStore::checkpoint() const {
-  const std::lock_guard guard(saved_mutex_);
-  return saved_;
-}
-
-Result<void> CheckpointStore::verify(Position id, const Listed& file, const TakePiece& take) {
-  auto done = verify_file(path_of(id), file, take);
-  const std::lock_guard guard(saved_mutex_);
-  const auto latest = saved_->files.find(id);
-  if (latest == saved_->files.end()) return done;
-  if (!done && done.error().code == Code::damaged) damaged_[id] = done.error();
-  // A file that has grown meanwhile may be damaged further on.
-  if (done && latest->second == file) {
-    damaged_.erase(id);
-    unverified_.erase(id);
-  }
-  return done;
-}
-
-bool CheckpointStore::known_sound(Position id) const {
-  const std::lock_guard guard(saved_mutex_);
-  return !unverified_.contains(id) && !damaged_.contains(id);
-}
-
-std::optional<Error> CheckpointStore::damage() const {
-  const std::lock_guard guard(saved_mutex_);
-  for (const auto& [id, error] : damaged_) {
-    if (saved_->files.contains(id)) return error;
-  }
-  return std::nullopt;
-}
+    : CheckpointDirectory(std::move(directory), std::move(lock), saved),
+      catalog_(std::move(saved)) {}
 
 Token CheckpointStore::rewind() {
   const std::lock_guard guard(mutex_);
   unsaved_.clear();
-  catalog_ = Catalog(*saved_);
-  return saved_->token();
+  catalog_ = Catalog(*checkpoint());
+  return checkpoint()->token();
 }
 
 Result<void> CheckpointStore::apply(const Entry& entry) {
@@ -180,10 +128,6 @@ Result<void> CheckpointStore::persist_unsaved() {
 
 Result<void> CheckpointStore::install(const Listing& listing) {
   const std::lock_guard guard(mutex_);
-  if (listing.log != saved_->log) {
-    return fail(Code::wrong_cluster,
-                "another replica sent the RocksDB of another log. Check its directory");
-  }
   // The log may have brought this replica as far meanwhile.
   if (listing.position <= catalog_.listing().position) return {};
   if (auto persisted = persist_unsaved(); !persisted) return persisted;
@@ -193,42 +137,10 @@ Result<void> CheckpointStore::install(const Listing& listing) {
     if (auto moved = rename_file(incoming_path_of(id), path_of(id)); !moved) return moved;
   }
   auto committed = commit(listing);
-  if (saved_->position != listing.position) return committed;
+  if (checkpoint()->position != listing.position) return committed;
   catalog_ = Catalog(listing);
-  const std::lock_guard findings(saved_mutex_);
-  damaged_.clear();
-  unverified_.clear();
+  forget_findings();
   return committed;
-}
-
-// The bytes and the names of the files become durable before the listing that needs them. Files are
-// deleted only after the listing that no longer needs them.
-Result<void> CheckpointStore::commit(const Listing& listing) {
-  if (auto synced = sync_directory(directory_ + "/files"); !synced) return synced;
-  if (auto written = write_listing(directory_, listing); !written) return written;
-  older_.emplace_back(saved_);
-  {
-    const std::lock_guard guard(saved_mutex_);
-    saved_ = std::make_shared<const Listing>(listing);
-  }
-  return delete_unlisted();
-}
-
-Result<void> CheckpointStore::delete_unlisted() {
-  std::erase_if(older_, [](const auto& listing) { return listing.expired(); });
-  const auto names = names_in(directory_ + "/files");
-  if (!names) return tl::unexpected(names.error());
-  for (const std::string& name : *names) {
-    Position id;
-    std::from_chars(name.data(), name.data() + name.size(), id.value);
-    const auto lists = [id](const std::weak_ptr<const Listing>& older) {
-      const auto listing = older.lock();
-      return listing && listing->files.contains(id);
-    };
-    if (saved_->files.contains(id) || std::ranges::any_of(older_, lists)) continue;
-    if (auto removed = remove_tree(directory_ + "/files/" + name); !removed) return removed;
-  }
-  return {};
 }
 
 Result<void> CheckpointStore::check_out() {
@@ -240,16 +152,7 @@ Result<void> CheckpointStore::check_out() {
     const std::string target = database_directory() + "/" + file.name;
     // RocksDB never changes these files, so they can share their bytes with the checkpoint.
     const bool constant = file.name.ends_with(".sst") || file.name.ends_with(".blob");
-    if (constant && link(path_of(id).c_str(), target.c_str()) == 0) {
-      if (auto sound = known_sound(id) ? Result<void>{} : verify(id, file); !sound) return sound;
-      continue;
-    }
-    auto copy = LocalFile::open(target, O_WRONLY | O_CREAT | O_EXCL);
-    if (!copy) return tl::unexpected(copy.error());
-    auto copied = verify(id, file, [&](uint64_t offset_bytes, std::string_view piece) {
-      return copy->write(offset_bytes, piece);
-    });
-    if (!copied) return copied;
+    if (auto placed = place(id, file, target, constant); !placed) return placed;
   }
   return {};
 }

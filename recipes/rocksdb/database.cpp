@@ -147,7 +147,7 @@ RocksDatabase::Parts::~Parts() {
   guard.reset();
   db.reset();
   // This only frees space. The next opening deletes what is left.
-  (void)rocks::remove_tree(directory);
+  (void)remove_tree(directory);
   if (writer) {
     const auto usable = writer->check();
     // The caller's copies of GetOptions() keep the writer alive.

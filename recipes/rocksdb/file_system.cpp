@@ -3,9 +3,9 @@
 
 #include <fcntl.h>
 
-#include "recipes/rocksdb/checkpoint_files.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
+#include "recipes/checkpoint/local_file.hpp"
 #include "recipes/rocksdb/info_log.hpp"
-#include "recipes/rocksdb/local_file.hpp"
 
 namespace caisson::recipes::rocks {
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "recipes/rocksdb/checkpoint_files.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
 
 namespace caisson::recipes::rocks {
 

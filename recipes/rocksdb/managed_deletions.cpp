@@ -6,8 +6,8 @@
 #include <charconv>
 #include <vector>
 
+#include "recipes/checkpoint/local_file.hpp"
 #include "recipes/rocksdb/file_system.hpp"
-#include "recipes/rocksdb/local_file.hpp"
 
 namespace caisson::recipes::rocks {
 

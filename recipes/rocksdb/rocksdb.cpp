@@ -3,37 +3,22 @@
 
 #include <algorithm>
 #include <atomic>
-#include <filesystem>
 
+#include "base/deadline.hpp"
 #include "base/text.hpp"
+#include "recipes/checkpoint/file_scrubber.hpp"
+#include "recipes/checkpoint/transfer.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "recipes/rocksdb/applier.hpp"
 #include "recipes/rocksdb/database.hpp"
-#include "recipes/rocksdb/file_scrubber.hpp"
 #include "recipes/rocksdb/import.hpp"
 #include "recipes/rocksdb/process.hpp"
-#include "recipes/rocksdb/transfer.hpp"
-#include "recipes/rocksdb/whereabouts.hpp"
 
 namespace caisson::recipes {
 
-namespace {
-
-Result<std::string> absolute_directory(const std::string& directory) {
-  std::error_code error;
-  const auto path = std::filesystem::absolute(directory, error);
-  if (directory.empty() || error) {
-    return fail(Code::invalid, "RocksReplicaOptions::directory is '" + directory +
-                                   "', which is no path. Name a directory for the database");
-  }
-  std::string text = path.lexically_normal();
-  if (text.size() > 1 && text.back() == '/') text.pop_back();
-  return text;
-}
-
-}  // namespace
-
 struct RocksReplica::Parts {
   Result<void> expect_usable_checkpoint() const;
+  Result<void> await_files(uint64_t timeout_ns) const;
   Result<void> check_out(const RocksOpenOptions& options, rocks::Writer& writer,
                          Position opening) const;
 
@@ -42,9 +27,10 @@ struct RocksReplica::Parts {
   std::shared_ptr<rocks::CheckpointStore> store;
   std::unique_ptr<Engine> engine;
   Log* log = nullptr;
+  ReplicaId self;
   uint32_t entry_bytes_max = 0;
   std::unique_ptr<rocks::Applier> applier;
-  std::optional<rocks::FileScrubber> scrubber;
+  std::optional<FileScrubber> scrubber;
   std::atomic<bool> database_is_open{false};
 };
 
@@ -54,10 +40,24 @@ Result<void> RocksReplica::Parts::expect_usable_checkpoint() const {
   // A transfer raises the checkpoint before the trim point, so the trim point is read first.
   const Position trimmed = log->marks().trimmed;
   const Token last = store->checkpoint()->token();
-  if (trimmed > last.position) return rocks::checkpoint_too_old(*store, *log);
+  if (trimmed > last.position && log->members().voters == just(self))
+    return rocks::checkpoint_too_old(*store, *log);
   const auto entries = log->subscribe(last.position + 1, {.seen = last});
   if (entries || entries.error().code != Code::set_back) return {};
   return rocks::checkpoint_of_another_history(*store, *log);
+}
+
+// A replica that has lost its files is fetching those of another one, and cannot lead until then.
+Result<void> RocksReplica::Parts::await_files(uint64_t timeout_ns) const {
+  constexpr uint64_t kLookNs = 20'000'000;
+  for (const uint64_t deadline_ns = deadline_in(timeout_ns);;) {
+    const Position trimmed = log->marks().trimmed;
+    if (trimmed <= store->covered()) return {};
+    if (has_passed(deadline_ns))
+      return fail(Code::not_leader, rocks::checkpoint_too_old(*store, *log).value().message);
+    if (log->wait_for(Position{UINT64_MAX}, kLookNs) == Code::closed)
+      return fail(Code::closed, "the engine is closed");
+  }
 }
 
 // Builds the directory of the database as the log has it at `opening`, after an import if one is
@@ -65,7 +65,7 @@ Result<void> RocksReplica::Parts::expect_usable_checkpoint() const {
 Result<void> RocksReplica::Parts::check_out(const RocksOpenOptions& options, rocks::Writer& writer,
                                             Position opening) const {
   if (auto saved = applier->await_checkpoint(opening); !saved) return saved;
-  const rocks::Listing present = *store->checkpoint();
+  const Listing present = *store->checkpoint();
   const auto imported = rocks::import_if_due(options, present, writer);
   if (!imported) return tl::unexpected(imported.error());
   Result<void> done = *imported ? applier->await_checkpoint(log->tail()) : Result<void>{};
@@ -97,11 +97,14 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
                                    "retention_bytes and retention_age from the configuration, or "
                                    "set them to none (caisson log set)");
   }
-  auto store = absolute_directory(options.directory).and_then([&](const std::string& directory) {
-    return rocks::take_restored(engine, log->name, directory).and_then([&] {
-      return rocks::CheckpointStore::open(directory, {engine.cluster, log->id});
-    });
-  });
+  auto store =
+      absolute_directory(options.directory, "RocksReplicaOptions::directory")
+          .and_then([&](const std::string& directory) {
+            return take_restored(CheckpointKind::rocksdb, engine, log->name, directory)
+                .and_then([&] {
+                  return rocks::CheckpointStore::open(directory, {engine.cluster, log->id});
+                });
+          });
   if (!store) return tl::unexpected(store.error());
 
   auto parts = std::make_unique<Parts>();
@@ -109,15 +112,17 @@ Result<std::unique_ptr<RocksReplica>> RocksReplica::open(EngineOptions engine,
   // The default of the engine is above the largest record.
   parts->entry_bytes_max = log->entry_bytes_max != 0 ? log->entry_bytes_max : UINT32_MAX;
   log->auto_apply = false;
-  log->state = std::make_shared<rocks::Transfer>(parts->store);
+  log->state = std::make_shared<Transfer>(parts->store);
   auto opened = Engine::open(engine);
   if (!opened) return tl::unexpected(opened.error());
   parts->engine = std::move(*opened);
   const auto found = parts->engine->open_log(options.log);
   if (!found) return tl::unexpected(found.error());
   parts->log = *found;
+  parts->self = engine.replica;
   Result<void> usable = parts->expect_usable_checkpoint();
-  if (usable) usable = rocks::note_directory(engine, log->name, parts->store->directory());
+  if (usable)
+    usable = note_directory(CheckpointKind::rocksdb, engine, log->name, parts->store->directory());
   if (!usable) return tl::unexpected(usable.error());
   if (log->scrub_bytes_per_s != 0) parts->scrubber.emplace(*parts->store, log->scrub_bytes_per_s);
   parts->applier = std::make_unique<rocks::Applier>(*parts->log, *parts->store, log->ring_bytes);
@@ -135,6 +140,8 @@ Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
   if (auto allowed = rocks::check_options(options); !allowed) {
     return tl::unexpected(allowed.error());
   }
+  if (auto whole = parts_->await_files(options.lead_timeout_ns); !whole)
+    return tl::unexpected(whole.error());
   if (parts_->database_is_open.exchange(true)) {
     return fail(Code::busy,
                 "this replica has the database open already. Destroy that RocksDatabase first");

@@ -57,7 +57,7 @@ caisson_add_c_library(caisson_client_c client_c caisson-client-c caisson_client)
 
 if(NOT CAISSON_CLIENT_ONLY)
   caisson_add_archive(caisson caisson caisson ${client_parts} caisson_pmem caisson_transport caisson_verbs caisson_log
-    caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine caisson_recipes)
+    caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine caisson_checkpoint caisson_recipes)
   target_link_libraries(caisson
     PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs PkgConfig::librdmacm)
   caisson_add_c_library(caisson_c c caisson-c caisson core/c/c_engine.cpp)

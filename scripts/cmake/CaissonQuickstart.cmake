@@ -3,7 +3,7 @@
 # of the release build, so their unnamed namespaces agree whenever that build compiles.
 
 # The script times no loop of these libraries.
-set(unoptimised caisson_rules caisson_client_recipes caisson_recipes caisson_rocksdb_rules caisson_verbs
+set(unoptimised caisson_rules caisson_client_recipes caisson_recipes caisson_checkpoint caisson_rocksdb_rules caisson_verbs
   caisson_message_fabric caisson_shared caisson_tools caisson_bench_verbs caisson_benchmarks)
 foreach(library IN LISTS unoptimised ITEMS caisson_messages caisson_engine_messages)
   target_compile_options(${library} PRIVATE -O0)

@@ -6,11 +6,12 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace caisson;
+  using namespace caisson::recipes;
   using namespace caisson::recipes::rocks;
   using fuzz::require;
   std::string_view input = as_text(fuzz::as_bytes(data, size));
   if (const auto listing = decode_listing(input)) {
-    require(encode(*listing) == input, "a listing has one encoding");
+    require(encode_listing(*listing) == input, "a listing has one encoding");
   }
 
   Catalog catalog;
@@ -33,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
               "bytes go only to the end of a file");
     }
   }
-  const auto saved = decode_listing(encode(catalog.listing()));
+  const auto saved = decode_listing(encode_listing(catalog.listing()));
   require(saved && *saved == catalog.listing(), "every catalog can be saved and read again");
   return 0;
 }

@@ -21,13 +21,17 @@ void rocksdb_seeds(const AddSeed& add) {
     all.append(1, static_cast<char>(one.size())).append(one);
     add(all);
   }
-  const rocks::Listing listing{
+  const recipes::Listing listing{
       {{}, 1},
       Position{9},
       {{Position{2}, {"CURRENT", 16, 77}}, {Position{7}, {"000004.log", 0}}},
       term};
-  add(rocks::encode(listing));
-  add(rocks::encode(rocks::without_checksums(listing)));
+  add(encode_listing(listing));
+  add(encode_listing(recipes::without_checksums(listing)));
+  recipes::Listing snapshot = listing;
+  snapshot.kind = recipes::CheckpointKind::snapshot;
+  snapshot.files[Position{UINT64_MAX}] = {"folder/file", 3, 7};
+  add(encode_listing(snapshot));
 }
 
 }  // namespace caisson::fuzz

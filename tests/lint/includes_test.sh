@@ -34,7 +34,8 @@ allowed() {
       echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine))/|^transport/[^/]+$' ;;
     core/metrics/*) echo '^(caisson|base|core/(health|config|engine|metrics))/' ;;
     core/server/* | core/mirror/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
-    recipes/rocksdb/*) echo '^(caisson|base|recipes/rocksdb)/' ;;
+    recipes/checkpoint/*) echo '^(caisson|base|recipes/checkpoint)/' ;;
+    recipes/rocksdb/*) echo '^(caisson|base|recipes/(checkpoint|rocksdb))/' ;;
     recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
     recipes/*) echo '^(caisson|base|recipes)/' ;;
     python/*) echo '^(caisson/[a-z]+\.h$|python/)' ;;  # only the C interface

@@ -179,14 +179,23 @@ TEST_F(RocksCluster, DatabaseThatCannotBeOpenedNamesTheCause) {
   EXPECT_TRUE(is(refusal(leader), Code::closed));
 }
 
-TEST_F(RocksCluster, ReplicaThatCannotBeOpenedNamesTheCause) {
+TEST_F(RocksCluster, ReplicaThatHasLostItsDirectoryFetchesTheFiles) {
   const int id = follower();
   ASSERT_DONE(fill(2));
   ASSERT_TRUE(eventually([&] { return log(id).marks().trimmed > Position{1}; }));
   replicas.erase(id);
   std::filesystem::remove_all(cluster.files_directory(id));
-  EXPECT_TRUE(is(error_of(cluster.open(id)), Code::amnesia, "admit it again"));
+  replicas[id] = cluster.open(id).value();
+  ASSERT_TRUE(eventually(
+      [&] { return replicas[id]->status().files != 0 && !replicas[id]->status().error; }));
+  ASSERT_TRUE(move_lead(id));
+  ASSERT_OK(open());
+  EXPECT_EQ(missing(), 0);
+}
 
+TEST_F(RocksCluster, ReplicaThatCannotBeOpenedNamesTheCause) {
+  const int id = follower();
+  replicas.erase(id);
   EngineOptions engine = cluster.options(id);
   const auto refusal = [&](const recipes::RocksReplicaOptions& with) {
     return error_of(RocksReplica::open(engine, with));

@@ -82,8 +82,8 @@ struct RocksDatabaseTest : RocksCluster {
     const Position end = log(leader).tail();
     Names names;
     EXPECT_TRUE(eventually([&] {
-      const auto listing = recipes::rocks::decode_listing(
-          read_file(cluster.files_directory(follower()) + "/checkpoint"));
+      const auto listing =
+          recipes::decode_listing(read_file(cluster.files_directory(follower()) + "/checkpoint"));
       if (!listing || listing->position < end) return !db().Write({}, &no_change).ok();
       for (const auto& [id, file] : listing->files) {
         if (file.name.ends_with(suffix)) names.insert(file.name);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A replica's directory that is damaged, or of another history, is never used.
-#include "recipes/rocksdb/checkpoint_files.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
 #include "tests/rocksdb/cluster_fixture.hpp"
 
 namespace caisson::rocks_test {
@@ -21,10 +21,10 @@ struct RocksDirectory : RocksCluster {
     std::string path;
     EXPECT_TRUE(eventually([&] {
       const Position end = log(leader).tail();
-      const rocks::Listing listing = rocks::read_listing(cluster.files_directory(id)).value();
+      const recipes::Listing listing = recipes::read_listing(cluster.files_directory(id)).value();
       for (const auto& [file_id, file] : listing.files) {
         if (file.name.ends_with(".sst"))
-          path = rocks::stored_path(cluster.files_directory(id), file_id);
+          path = recipes::stored_path(cluster.files_directory(id), file_id);
       }
       return !path.empty() && listing.position + 8 >= end;
     }));
@@ -47,8 +47,8 @@ TEST_P(RocksHistory, DirectoryOfEarlierRegionsIsRefusedAlsoOnceTheLogIsAsLong) {
   ASSERT_DONE(db().Put({}, "key", "of the first history"));
   ASSERT_NO_FATAL_FAILURE(close_all());
   const std::string old = cluster.files_directory(3);
-  const rocks::Listing first = rocks::read_listing(old).value();
-  if (GetParam() == 1) write_file(old + "/checkpoint", encode(without_checksums(first)));
+  const recipes::Listing first = recipes::read_listing(old).value();
+  if (GetParam() == 1) write_file(old + "/checkpoint", encode_listing(without_checksums(first)));
   for (int id = 1; id <= 3; ++id) {
     std::filesystem::remove_all(cluster.region_directory(id));
     if (id != 3) std::filesystem::remove_all(cluster.files_directory(id));
@@ -67,7 +67,7 @@ TEST_P(RocksHistory, DirectoryOfEarlierRegionsIsRefusedAlsoOnceTheLogIsAsLong) {
   ASSERT_EQ(log(3).wait_for(first.position + 10, kPatienceNs), Code::ok);
   replicas.erase(3);
   EXPECT_TRUE(is(refusal_of(3), Code::set_back, "another history"));
-  EXPECT_EQ(rocks::read_listing(old).value().files, first.files) << "it can still be exported";
+  EXPECT_EQ(recipes::read_listing(old).value().files, first.files) << "it can still be exported";
 }
 
 INSTANTIATE_TEST_SUITE_P(Listing, RocksHistory, testing::Values(1, 2),
@@ -117,7 +117,7 @@ TEST_F(RocksDirectory, ClosedReplicaHasEveryWriteInItsDirectory) {
   const Position end = log(leader).tail();
   ASSERT_NO_FATAL_FAILURE(close_all());
   for (int id = 1; id <= 3; ++id)
-    EXPECT_GE(rocks::read_listing(cluster.files_directory(id)).value().position, end);
+    EXPECT_GE(recipes::read_listing(cluster.files_directory(id)).value().position, end);
 }
 
 }  // namespace

@@ -5,6 +5,8 @@ namespace caisson::rocks_test {
 namespace {
 
 using namespace recipes::rocks;
+using recipes::decode_listing;
+using recipes::Listing;
 
 // "id:name:bytes " for each file.
 std::string files_of(const Catalog& catalog) {
@@ -78,7 +80,7 @@ TEST(RocksRules, BadRecordIsRefusedAndChangesNothing) {
 
 TEST(RocksFormat, ListingWithAnyFlippedBitOrMissingEndIsRefused) {
   const Listing listing{{{1}, 2}, Position{9}, {{Position{3}, {"a", 4}}, {Position{5}, {"b", 0}}}};
-  const std::string bytes = encode(listing);
+  const std::string bytes = encode_listing(listing);
   EXPECT_TRUE(decode_listing(bytes).value() == listing);
   for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
     std::string flipped = bytes;

@@ -2,16 +2,16 @@
 #include <sys/ptrace.h>
 #include <sys/wait.h>
 
-#include "recipes/rocksdb/checkpoint_copy.hpp"
-#include "recipes/rocksdb/transfer.hpp"
-#include "recipes/rocksdb/whereabouts.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
+#include "recipes/checkpoint/transfer.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "tests/rocksdb/support.hpp"
 
 namespace caisson::rocks_test {
 namespace {
 
+using recipes::Transfer;
 using recipes::rocks::CheckpointStore;
-using recipes::rocks::Transfer;
 
 // Runs `work` in a child, and kills it before its system call with this number. False: the work was
 // done earlier.
@@ -127,7 +127,7 @@ TEST_F(RocksStore, DamagedFileIsNeitherOpenedNorSentNorCopied) {
       EXPECT_TRUE(is(error_of(source.begin_reading({}, 0)), Code::damaged, path));
     }
     EXPECT_TRUE(is(error_of(open("a").value()->check_out()), Code::damaged, path));
-    recipes::rocks::CheckpointCopy copy(scratch.path + "/a", scratch.path + "/copy");
+    recipes::CheckpointCopy copy(scratch.path + "/a", scratch.path + "/copy");
     EXPECT_TRUE(is(error_of(copy.catch_up()), Code::damaged, path));
     flip_bit(path);
   }
@@ -140,8 +140,8 @@ TEST_F(RocksStore, CheckpointThatIsNotKnownToBelongToTheLogIsNotSent) {
 }
 
 TEST_F(RocksStore, ListingOfVersionOneIsMigratedWithACrashAtEveryStep) {
-  const recipes::rocks::Listing saved = *std::exchange(store, nullptr)->checkpoint();
-  const std::string old = encode(without_checksums(saved));
+  const recipes::Listing saved = *std::exchange(store, nullptr)->checkpoint();
+  const std::string old = encode_listing(without_checksums(saved));
   ASSERT_EQ(old[8], 1);
   int call = 0;
   for (bool killed = true; killed; ++call) {
@@ -150,7 +150,7 @@ TEST_F(RocksStore, ListingOfVersionOneIsMigratedWithACrashAtEveryStep) {
     const auto again = open("a");
     ASSERT_OK(again) << call;
     ASSERT_EQ(checked_out(**again), kSaved) << call;
-    ASSERT_EQ(recipes::rocks::read_listing(scratch.path + "/a").value().files, saved.files);
+    ASSERT_EQ(recipes::read_listing(scratch.path + "/a").value().files, saved.files);
   }
   EXPECT_GT(call, 20);
 }
@@ -159,9 +159,11 @@ TEST_F(RocksStore, RestoredCheckpointMovesIntoTheDirectoryWithACrashAtEveryStep)
   store.reset();
   EngineOptions node;
   node.directory = scratch.path + "/node";
-  const std::string restored = recipes::rocks::restored_directory(node, "main");
+  const std::string restored =
+      recipes::restored_directory(recipes::CheckpointKind::rocksdb, node, "main");
   const auto take = [&] {
-    return recipes::rocks::take_restored(node, "main", scratch.path + "/b");
+    return recipes::take_restored(recipes::CheckpointKind::rocksdb, node, "main",
+                                  scratch.path + "/b");
   };
   int call = 0;
   for (bool killed = true; killed; ++call) {

@@ -118,9 +118,9 @@ class RocksReplica {
   // Opens the engine, with auto_apply and the state hook of the log replaced. Its regions have to
   // exist (Engine::create). not_found: no such log · invalid · unsupported: an inline poller ·
   // exists: the directory holds other files · busy: another process uses it · wrong_cluster ·
-  // wrong_version · damaged · amnesia: the log is trimmed beyond the checkpoint · set_back: the
-  // directory is of another history of the log · no_space · denied · io · the errors of
-  // Engine::open().
+  // wrong_version · damaged · amnesia: the log is trimmed beyond the checkpoint, and has no other
+  // voter · set_back: the directory is of another history of the log · no_space · denied · io · the
+  // errors of Engine::open().
   static Result<std::unique_ptr<RocksReplica>> open(EngineOptions engine,
                                                     const RocksReplicaOptions& options);
   ~RocksReplica();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "recipes/rocksdb/checkpoint_files.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
 
 #include <fcntl.h>
 
@@ -7,7 +7,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 namespace {
 
@@ -32,7 +32,7 @@ Result<Listing> read_listing(const std::string& directory) {
 }
 
 Result<void> write_listing(const std::string& directory, const Listing& listing) {
-  return replace_file(directory, kListingName, encode(listing));
+  return replace_file(directory, kListingName, encode_listing(listing));
 }
 
 Result<void> read_on(const std::string& path, Listed& part, uint64_t bytes, const TakePiece& take) {
@@ -58,10 +58,9 @@ Result<void> verify_file(const std::string& path, const Listed& listed, const Ta
 }
 
 tl::unexpected<Error> damaged_file(const std::string& path, const Listed& listed) {
-  return fail(Code::damaged, path + ", the copy of " + listed.name +
-                                 ", is missing or does not match its checksum. Use another copy of "
-                                 "the database. To mend a replica, stop it, and replace this file "
-                                 "by the one of the same name from a sound replica");
+  return fail(Code::damaged,
+              path + ", the copy of " + listed.name +
+                  ", is missing or does not match its checksum. Use another copy of the data");
 }
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

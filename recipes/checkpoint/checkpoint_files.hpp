@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads and writes the files of a checkpoint: its listing, and the listed bytes with their
-// checksums. checkpoint_store.hpp has the layout of the directory.
+// checksums. checkpoint_directory.hpp has the layout of the directory.
 #pragma once
 
 #include <functional>
 #include <string>
 
-#include "recipes/rocksdb/local_file.hpp"
-#include "recipes/rocksdb/rocksdb_format.hpp"
+#include "recipes/checkpoint/listing_format.hpp"
+#include "recipes/checkpoint/local_file.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 inline constexpr const char* kListingName = "checkpoint";
 inline constexpr const char* kNextListingName = "checkpoint.new";
 inline constexpr const char* kFilesName = "files";
-// An import creates this empty file first, and CURRENT last.
-inline constexpr const char* kImportMarkName = "CAISSON-IMPORT";
 
 // The way to rebuild a replica whose checkpoint is unusable, as the end of a message.
 inline constexpr const char* kRejoinAdvice =
-    "Delete this replica's region and its RocksDB directory, and admit it again as a new member";
+    "Stop this replica, and move its directory away; it then fetches the files of another one";
 
 std::string stored_path(const std::string& directory, Position id);
 
@@ -39,4 +37,4 @@ Result<void> verify_file(const std::string& path, const Listed& listed,
                          const TakePiece& take = nullptr);
 tl::unexpected<Error> damaged_file(const std::string& path, const Listed& listed);
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

@@ -6,9 +6,9 @@
 #include <map>
 #include <string>
 
-#include "recipes/rocksdb/checkpoint_files.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 class CheckpointCopy {
  public:
@@ -35,4 +35,4 @@ class CheckpointCopy {
 // Reads every listed byte of a directory that no replica uses. Codes as CheckpointCopy::catch_up().
 Result<Listing> verify_checkpoint(const std::string& directory);
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

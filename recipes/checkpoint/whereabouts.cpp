@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "recipes/rocksdb/whereabouts.hpp"
-
-#include <fcntl.h>
+#include "recipes/checkpoint/whereabouts.hpp"
 
 #include <algorithm>
 #include <filesystem>
 
-#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
+#include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 namespace {
 
-std::string home_of(const EngineOptions& node) { return node.directory + "/rocksdb"; }
+std::string home_of(CheckpointKind kind, const EngineOptions& node) {
+  return node.directory + "/" + word_of(kind);
+}
 
 bool belongs_to_a_copy(const std::string& name) {
   return name == kFilesName || name == kNextListingName;
@@ -28,42 +29,42 @@ Result<void> remove_restored(const std::string& restored) {
 
 }  // namespace
 
-std::string note_path(const EngineOptions& node, const std::string& log) {
-  return home_of(node) + "/" + log + ".path";
+std::string note_path(CheckpointKind kind, const EngineOptions& node, const std::string& log) {
+  return home_of(kind, node) + "/" + log + ".path";
 }
 
-std::string restored_directory(const EngineOptions& node, const std::string& log) {
-  return home_of(node) + "/" + log;
+std::string restored_directory(CheckpointKind kind, const EngineOptions& node,
+                               const std::string& log) {
+  return home_of(kind, node) + "/" + log;
 }
 
-Result<void> note_directory(const EngineOptions& node, const std::string& log,
+Result<void> note_directory(CheckpointKind kind, const EngineOptions& node, const std::string& log,
                             const std::string& directory) {
-  if (read_whole(note_path(node, log)) == directory) return {};
-  return make_directory(home_of(node)).and_then([&] {
-    return replace_file(home_of(node), log + ".path", directory);
+  if (read_whole(note_path(kind, node, log)) == directory) return {};
+  return make_directory(home_of(kind, node)).and_then([&] {
+    return replace_file(home_of(kind, node), log + ".path", directory);
   });
 }
 
-Result<std::string> find_directory(const EngineOptions& node, const std::string& log) {
-  const std::string restored = restored_directory(node, log);
+Result<std::string> find_directory(CheckpointKind kind, const EngineOptions& node,
+                                   const std::string& log) {
+  const std::string restored = restored_directory(kind, node, log);
   if (file_bytes(restored + "/" + kListingName)) return restored;
-  auto noted = read_whole(note_path(node, log));
+  auto noted = read_whole(note_path(kind, node, log));
   if (!noted && noted.error().code == Code::not_found) return std::string();
   return noted;
 }
 
-Result<void> take_restored(const EngineOptions& node, const std::string& log,
+Result<void> take_restored(CheckpointKind kind, const EngineOptions& node, const std::string& log,
                            const std::string& directory) {
-  const std::string restored = restored_directory(node, log);
+  const std::string restored = restored_directory(kind, node, log);
   std::error_code ignored;
   if (!file_bytes(restored) || std::filesystem::equivalent(restored, directory, ignored)) return {};
   const auto left = read_listing(restored);
   if (!left && left.error().code == Code::not_found) return remove_restored(restored);
   if (!left) return tl::unexpected(left.error());
-  if (auto made = make_directory(directory); !made) return made;
-  auto lock = LocalFile::open(directory, O_RDONLY | O_DIRECTORY);
+  const auto lock = lock_directory(directory);
   if (!lock) return tl::unexpected(lock.error());
-  if (auto locked = lock->lock(); !locked) return locked;
   const auto names = names_in(directory);
   if (!names) return tl::unexpected(names.error());
   if (std::ranges::all_of(*names, belongs_to_a_copy)) {
@@ -76,4 +77,4 @@ Result<void> take_restored(const EngineOptions& node, const std::string& log,
   return taken ? remove_restored(restored) : Result<void>{};
 }
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "recipes/rocksdb/file_scrubber.hpp"
+#include "recipes/checkpoint/file_scrubber.hpp"
 
-#include <pthread.h>
+#include "base/own_thread.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 namespace {
 
@@ -12,8 +12,10 @@ constexpr auto kPauseAfterARound = std::chrono::seconds(10);
 
 }  // namespace
 
-FileScrubber::FileScrubber(CheckpointStore& store, uint64_t bytes_per_s)
-    : store_(store), bytes_per_s_(bytes_per_s), thread_([this] { run(); }) {}
+FileScrubber::FileScrubber(CheckpointDirectory& store, uint64_t bytes_per_s)
+    : store_(store),
+      bytes_per_s_(bytes_per_s),
+      thread_(own_thread("caisson-scrub", [this] { run(); })) {}
 
 FileScrubber::~FileScrubber() {
   {
@@ -30,12 +32,15 @@ bool FileScrubber::rest(std::chrono::nanoseconds time) {
 }
 
 void FileScrubber::run() {
-  pthread_setname_np(pthread_self(), "caisson-scrub");
-  const TakePiece pace = [this](uint64_t /*offset_bytes*/, std::string_view piece) -> Result<void> {
+  Position after;
+  const TakePiece pace = [&](uint64_t /*offset_bytes*/, std::string_view piece) -> Result<void> {
+    // An open file would keep its space after it was deleted.
+    if (!store_.checkpoint()->files.contains(after))
+      return fail(Code::closed, "the file is outdated");
     if (rest(std::chrono::nanoseconds(piece.size() * 1'000'000'000 / bytes_per_s_))) return {};
     return fail(Code::closed, "the replica closes");
   };
-  for (Position after; rest(std::chrono::nanoseconds(0));) {
+  while (rest(std::chrono::nanoseconds(0))) {
     auto listing = store_.checkpoint();
     const auto next = listing->files.upper_bound(after);
     const bool round_ends = next == listing->files.end();
@@ -50,4 +55,4 @@ void FileScrubber::run() {
   }
 }
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "recipes/rocksdb/checkpoint_copy.hpp"
+#include "recipes/checkpoint/checkpoint_copy.hpp"
 
 #include <fcntl.h>
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 namespace {
 
@@ -78,4 +78,4 @@ Result<Listing> verify_checkpoint(const std::string& directory) {
   return listing;
 }
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

@@ -12,7 +12,7 @@
 #include "base/files.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 // Describes `number`, an errno, of the action `verb` on `path`.
 tl::unexpected<Error> file_error(std::string_view verb, const std::string& path, int number);
@@ -25,6 +25,10 @@ class LocalFile {
   Result<void> read(uint64_t offset_bytes, std::span<char> out);  // damaged: the file ends earlier
   Result<uint64_t> bytes() const;
   Result<void> sync();
+  // Has the disk begin with what was written, and waits until it has taken all bytes before
+  // `settled_bytes`. That makes nothing durable, but leaves little for sync(), behind which a log's
+  // flushes wait.
+  Result<void> write_behind(uint64_t settled_bytes);
   Result<void> lock();  // until the file is closed. busy: it is locked already
 
  private:
@@ -52,6 +56,7 @@ class BufferedFile {
 };
 
 Result<uint64_t> file_bytes(const std::string& path);
+uint64_t free_bytes(const std::string& path);  // of its file system; UINT64_MAX: not known
 // Reads a small file, also while another process replaces it.
 Result<std::string> read_whole(const std::string& path);
 // Replaces a small file atomically, by way of NAME.new. It is durable on return.
@@ -63,4 +68,4 @@ Result<void> remove_tree(const std::string& path);     // ok if nothing is there
 Result<void> rename_file(const std::string& from, const std::string& to);
 Result<void> sync_directory(const std::string& path);
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

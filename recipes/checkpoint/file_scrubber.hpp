@@ -8,13 +8,13 @@
 #include <mutex>
 #include <thread>
 
-#include "recipes/rocksdb/checkpoint_store.hpp"
+#include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 class FileScrubber {
  public:
-  FileScrubber(CheckpointStore& store, uint64_t bytes_per_s);  // the rate is not 0
+  FileScrubber(CheckpointDirectory& store, uint64_t bytes_per_s);  // the rate is not 0
   ~FileScrubber();
   FileScrubber(const FileScrubber&) = delete;
   FileScrubber& operator=(const FileScrubber&) = delete;
@@ -23,7 +23,7 @@ class FileScrubber {
   void run();
   bool rest(std::chrono::nanoseconds time);  // false: the thread stops
 
-  CheckpointStore& store_;
+  CheckpointDirectory& store_;
   const uint64_t bytes_per_s_;
   std::mutex mutex_;
   bool stopping_ = false;  // guarded by mutex_
@@ -31,4 +31,4 @@ class FileScrubber {
   std::thread thread_;
 };
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes

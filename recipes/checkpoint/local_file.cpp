@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "recipes/rocksdb/local_file.hpp"
+#include "recipes/checkpoint/local_file.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -12,7 +12,7 @@
 
 #include "base/errors.hpp"
 
-namespace caisson::recipes::rocks {
+namespace caisson::recipes {
 
 namespace {
 
@@ -69,6 +69,15 @@ Result<uint64_t> LocalFile::bytes() const {
 
 Result<void> LocalFile::sync() { return outcome("persist", path_, file_.sync()); }
 
+// A wait takes the error of a failed write away from a later sync(), so it has to be reported here.
+Result<void> LocalFile::write_behind(uint64_t settled_bytes) {
+  const bool failed =
+      sync_file_range(file_.fd(), 0, 0, SYNC_FILE_RANGE_WRITE) != 0 ||
+      (settled_bytes != 0 && sync_file_range(file_.fd(), 0, static_cast<off_t>(settled_bytes),
+                                             SYNC_FILE_RANGE_WAIT_BEFORE) != 0);
+  return outcome("write", path_, failed && errno != ENOSYS ? errno : 0);
+}
+
 Result<void> LocalFile::lock() {
   if (flock(file_.fd(), LOCK_EX | LOCK_NB) == 0) return {};
   if (errno != EWOULDBLOCK) return file_error("lock", path_, errno);
@@ -103,6 +112,11 @@ Result<uint64_t> file_bytes(const std::string& path) {
   struct stat status {};
   if (stat(path.c_str(), &status) != 0) return file_error("find", path, errno);
   return static_cast<uint64_t>(status.st_size);
+}
+
+uint64_t free_bytes(const std::string& path) {
+  std::error_code unknown;
+  return std::filesystem::space(path, unknown).available;
 }
 
 Result<std::string> read_whole(const std::string& path) {
@@ -156,4 +170,4 @@ Result<void> sync_directory(const std::string& path) {
   return outcome("persist", path, sync_names(path));
 }
 
-}  // namespace caisson::recipes::rocks
+}  // namespace caisson::recipes
