@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The program of ../consumer in a project that builds caisson's library itself:
 #   cmake -B build -DCAISSON_URL=<the git URL of caisson> -DCAISSON_TAG=<a commit> && cmake --build build
+# If SQLite is installed, it builds the store of ../sqlite, too.
 # With -DCAISSON_CLIENT_ONLY=ON it builds only the light client, and the program of ../client.
 cmake_minimum_required(VERSION 3.25)
 project(caisson_consumer LANGUAGES CXX)
@@ -13,4 +14,8 @@ if(CAISSON_CLIENT_ONLY)
 else()
   add_executable(consumer ../consumer/main.cpp)
   target_link_libraries(consumer PRIVATE caisson::caisson)
+  find_package(SQLite3)
+  if(SQLite3_FOUND)
+    add_subdirectory(../sqlite sqlite)
+  endif()
 endif()

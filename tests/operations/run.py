@@ -15,7 +15,7 @@ from chores import CHORES
 from cures import insist
 from faults import FAULTS
 from promises import Breach, Promise
-from store import Store
+from store import ROCKSDB, SQLITE, Store
 from system import isolate
 from world import LINES_OF_A_RING, World
 
@@ -98,7 +98,7 @@ def take(world: World, step: Step, result: Result) -> None:
     conclude(world, promise)
 
 
-def run(result: Result, steps: list[Step], directory: Path, counter: Path) -> None:
+def run(result: Result, steps: list[Step], directory: Path, examples: Path) -> None:
     """Needs a process of its own, because it changes the namespaces."""
     def note_breaches() -> None:
         for breach in world.breaches:
@@ -113,8 +113,8 @@ def run(result: Result, steps: list[Step], directory: Path, counter: Path) -> No
     with_standby = result.seed % 3 == 0 or any(step.chore == "take_over" for step in steps)
     with ExitStack() as stack:
         world = World(result.seed, with_standby, result.seed % 2 == 0, stack)
-        if result.seed % 3 == 1:
-            world.store = Store(counter, world.voters)
+        if result.seed % 3 != 0:
+            world.store = Store(examples, ROCKSDB if result.seed % 3 == 1 else SQLITE, world.voters)
         try:
             found(world)
             for number, step in enumerate(steps):

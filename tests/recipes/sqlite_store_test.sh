@@ -1,0 +1,88 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The store of examples/sqlite on a cluster of `cluster init`: with kills, a resize, a backup and its restore.
+set -euo pipefail
+# shellcheck source=tests/support/patience.bash
+source "$CAISSON_SOURCE_DIR/tests/support/patience.bash"
+work=$(mktemp -d -p /var/tmp)
+processes=()
+clean_up() {
+  (($? == 0)) || tail -n 20 "$work"/errors-*
+  kill -9 "${processes[@]}" 2>/dev/null || true
+  wait 2>/dev/null
+  rm -rf "$work"
+}
+trap clean_up EXIT
+trap 'echo "line $LINENO has failed: $BASH_COMMAND" >&2' ERR
+cd "$work"
+caisson() { "$CAISSON_PROGRAM" "$@"; }
+client=(--config demo/client/client.toml)
+
+init() {
+  local port=$((20000 + RANDOM % 10000))
+  caisson cluster init --dir demo --ring-bytes "$1" --data data --archive archive 127.0.0.1:{$port,$((port + 1)),$((port + 2))} >/dev/null
+}
+# REPLICA [COMMAND…]: starts the store, under that command.
+start() {
+  "${@:2}" "$CAISSON_BUILD_DIR/examples/sqlite/sqlite-store" "demo/node-$1/node.toml" <>"in-$1" 1<>"out-$1" 2>>"errors-$1" &
+  processes[$1]=$!
+}
+stop() {
+  kill -9 "${processes[$1]}"
+  wait "${processes[$1]}" 2>/dev/null || true
+}
+# REPLICA LINE ANSWER
+answers() {
+  local said
+  echo "$2" >"in-$1"
+  read -r -t 30 said <>"out-$1" && [[ $said == "$3" ]]
+}
+is_green() { caisson status "${client[@]}" --json | jq -e '.health.level == "green"' >/dev/null; }
+is_trimmed() { ! caisson read "${client[@]}" --from 2 --count 1 >/dev/null; }
+fill() { for key in {1..100}; do printf 'put %s %020000d\n' "$key" 0; done | caisson append "${client[@]}" >/dev/null; }
+
+(($(wc -l <"$CAISSON_SOURCE_DIR/examples/sqlite/store.cpp") <= 150))
+init 1MiB
+mkfifo {in,out}-{1,2,3}
+for i in 1 2 3; do caisson node --config "demo/node-$i/node.toml" --create --no-start >/dev/null; done
+start 1 strace -D -f -y --seccomp-bpf -o calls -e 'trace=fsync,fdatasync,/rename'
+start 2
+start 3
+patiently is_green
+answers 1 'put greeting hello world' 'hello world'
+answers 2 $'get greeting\r' 'hello world'
+answers 3 'add tea 2' 2
+
+echo '== a snapshot is durable before its listing names it'
+fill
+patiently is_trimmed
+stop 1
+order=$(grep -oP 'sync\(\d+<[^>]*snapshot/main\K[^>]*>|rename\w*\([^)]*snapshot/main/checkpoint\K\.new' calls | xargs)
+[[ $order == *'/saving/pairs.db> /files> /checkpoint.new> .new >'* ]]
+
+echo '== a replica has lost its snapshot'
+answers 2 'add tea 1' 3
+rm -r demo/node-1/data/snapshot
+start 1
+patiently is_green
+answers 1 'add tea 1' 4
+
+echo '== a larger ring'
+caisson log resize main --ring-bytes 2MiB "${client[@]}"
+patiently is_green
+fill
+for i in 1 2 3; do answers "$i" 'add tea 1' $((4 + i)); done
+
+echo '== a backup includes the snapshot'
+patiently caisson backup make --config demo/node-3/node.toml --to backup
+answers 1 'add tea 1' 8
+for i in 1 2 3; do stop "$i"; done
+rm -r demo
+init 2MiB
+for i in 1 2 3; do
+  caisson restore --config "demo/node-$i/node.toml" --from backup
+  start "$i"
+done
+patiently is_green
+answers 2 'get greeting' 'hello world'
+answers 1 'add tea 10' 17
