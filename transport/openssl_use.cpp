@@ -35,7 +35,7 @@ void hold_openssl_users() {
   await_zero(g_openssl_users);
 }
 
-void end_openssl_uses() {
+[[maybe_unused]] void end_openssl_uses() {
   g_openssl_ended.store(true);
   await_zero(g_openssl_users);
 }
@@ -53,7 +53,9 @@ void stay_loaded() {
 [[gnu::constructor(101)]] void join_openssl() {
   (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   stay_loaded();
+#if OPENSSL_VERSION_MAJOR < 4  // later versions have no such handlers
   (void)OPENSSL_atexit(end_openssl_uses);
+#endif
   (void)pthread_atfork(
       hold_openssl_users, [] { g_forks_under_way.fetch_sub(1); },
       [] {
