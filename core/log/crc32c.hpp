@@ -2,7 +2,9 @@
 // CRC32C (Castagnoli), raw form: no final inversion, so that calls continue one another.
 #pragma once
 
+#ifdef __x86_64__
 #include <nmmintrin.h>
+#endif
 
 #include <cstddef>
 #include <cstdint>
@@ -34,14 +36,22 @@ enum class CrcPath : uint8_t { isal, avx2 };
 bool has(CrcPath path);
 uint32_t crc32c_by(CrcPath path, CrcSource source, uint32_t crc, const void* data, size_t n);
 
+#ifdef __x86_64__
 // The upper half of the result is zero. Loops keep it in 64 bits, as the instruction does, so that
 // no conversion comes between two steps.
 inline uint64_t crc32c_step(uint64_t crc, uint64_t word) { return _mm_crc32_u64(crc, word); }
+inline uint32_t crc32c_u32(uint32_t crc, uint32_t word) { return _mm_crc32_u32(crc, word); }
+inline uint32_t crc32c_u8(uint32_t crc, uint8_t byte) { return _mm_crc32_u8(crc, byte); }
+#else
+// The light client includes the formats, but computes no checksum. A call would fail to link.
+uint64_t crc32c_step(uint64_t crc, uint64_t word);
+uint32_t crc32c_u32(uint32_t crc, uint32_t word);
+uint32_t crc32c_u8(uint32_t crc, uint8_t byte);
+#endif
 
 inline uint32_t crc32c_u64(uint32_t crc, uint64_t word) {
   return static_cast<uint32_t>(crc32c_step(crc, word));
 }
-inline uint32_t crc32c_u32(uint32_t crc, uint32_t word) { return _mm_crc32_u32(crc, word); }
 
 inline uint32_t crc32c_short(uint32_t crc, const void* data, size_t n) {
   const auto* p = static_cast<const unsigned char*>(data);
@@ -50,7 +60,7 @@ inline uint32_t crc32c_short(uint32_t crc, const void* data, size_t n) {
     std::memcpy(&word, p, 8);
     crc = crc32c_u64(crc, word);
   }
-  for (; n > 0; --n, ++p) crc = _mm_crc32_u8(crc, *p);
+  for (; n > 0; --n, ++p) crc = crc32c_u8(crc, *p);
   return crc;
 }
 
@@ -84,7 +94,7 @@ inline uint32_t copy_crc32c(uint32_t crc, std::byte* to, const std::byte* from, 
   crc = static_cast<uint32_t>(sum);
   for (; at < n; ++at) {
     to[at] = from[at];
-    crc = _mm_crc32_u8(crc, static_cast<uint8_t>(from[at]));
+    crc = crc32c_u8(crc, static_cast<uint8_t>(from[at]));
   }
   return crc;
 }

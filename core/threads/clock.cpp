@@ -1,12 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/threads/clock.hpp"
 
+#ifdef __x86_64__
 #include <cpuid.h>
+#endif
 
 #include "base/clock.hpp"
 
 namespace caisson::engine {
 
+const Clock& Clock::instance() {
+  static const Clock clock;
+  return clock;
+}
+
+#ifdef __x86_64__
 namespace {
 
 struct Sample {
@@ -39,11 +47,6 @@ constexpr uint64_t kCalibrationNs = 4'000'000;
 
 }  // namespace
 
-const Clock& Clock::instance() {
-  static const Clock clock;
-  return clock;
-}
-
 Clock::Clock() : invariant_(counter_is_invariant()) {
   if (!invariant_) return;
   const Sample first = sample();
@@ -58,5 +61,8 @@ Clock::Clock() : invariant_(counter_is_invariant()) {
   base_ticks_ = last.ticks;
   base_ns_ = last.ns;
 }
+#else
+Clock::Clock() = default;
+#endif
 
 }  // namespace caisson::engine

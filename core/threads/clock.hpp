@@ -4,9 +4,11 @@
 // what is safe (R21), so a drift against other clocks of some parts per million does not matter.
 #pragma once
 
+#ifdef __x86_64__
 // x86intrin.h would add 50,000 lines to nearly every source of the engine.
 #include <emmintrin.h>
 #include <x86gprintrin.h>
+#endif
 
 #include <cstdint>
 
@@ -20,9 +22,13 @@ class Clock {
   static const Clock& instance();
 
   uint64_t now_ns() const {
+#ifdef __x86_64__
     if (!invariant_) return monotonic_ns();
     const uint64_t ticks = __rdtsc() - base_ticks_;
     return base_ns_ + static_cast<uint64_t>((static_cast<unsigned __int128>(ticks) * ratio_) >> 32);
+#else
+    return monotonic_ns();
+#endif
   }
 
   // The instant `timeout_ns` from now; UINT64_MAX stays "never".
@@ -38,9 +44,11 @@ class Clock {
   Clock();
 
   bool invariant_ = false;
+#ifdef __x86_64__
   uint64_t base_ticks_ = 0;
   uint64_t base_ns_ = 0;
   uint64_t ratio_ = 0;  // nanoseconds per tick, 32.32 fixed point
+#endif
 };
 
 }  // namespace caisson::engine

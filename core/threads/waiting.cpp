@@ -49,8 +49,12 @@ void ParkingPlace::rouse() {
   syscall(SYS_futex, &occupied_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
 }
 
+#ifdef __x86_64__
 // A locked instruction on the own stack is quicker than mfence.
 void full_fence() { asm volatile("lock orq $0, (%%rsp)" ::: "memory", "cc"); }
+#else
+void full_fence() { std::atomic_thread_fence(std::memory_order_seq_cst); }
+#endif
 
 void give_way() { sched_yield(); }
 

@@ -17,6 +17,15 @@ namespace caisson::engine {
 
 inline constexpr uint64_t kNapNs = 50'000;
 
+// Tells the processor that this thread spins.
+inline void spin_hint() {
+#ifdef __x86_64__
+  _mm_pause();
+#else
+  asm volatile("yield" ::: "memory");
+#endif
+}
+
 // Orders this thread's earlier stores before its later loads, as a sleeper sees them.
 void full_fence();
 // Gives the processor to any other thread that wants it.
@@ -137,7 +146,7 @@ class Waiter {
   // One step of waiting, between two looks for news. False: the deadline has passed.
   bool step() {
     if (++spins_ % kSpinsPerLook != 0 && !room_.calls()) {
-      _mm_pause();
+      spin_hint();
       return true;
     }
     return rest();
