@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "bench/bare_file.hpp"
+#include "bench/verbs/bare_half.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "caisson/options.hpp"
 

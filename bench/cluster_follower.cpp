@@ -11,7 +11,7 @@
 #include <memory>
 #include <thread>
 
-#include "bench/bare_follower.hpp"
+#include "base/parts.hpp"
 #include "bench/bench_link.hpp"
 #include "bench/frame_loop.hpp"
 #include "caisson/caisson.hpp"
@@ -21,6 +21,10 @@
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/process.hpp"
+
+#ifndef CAISSON_WITHOUT_RDMA
+#include "bench/bare_follower.hpp"
+#endif
 
 namespace caisson::bench {
 
@@ -61,6 +65,9 @@ class Follower {
   }
 
  private:
+#ifdef CAISSON_WITHOUT_RDMA
+  static json connect(const json& /*question*/) { return {{"error", lacks_rdma().message}}; }
+#else
   json connect(const json& question) {
     const auto half = connected(question.value("half", ""));
     if (!half) return {{"error", half.error().message}};
@@ -76,10 +83,14 @@ class Follower {
     return bare_.connect(options_, host_.scratch, host_.scratch_device, core_, *theirs);
   }
 
+#endif
+
   const HostOptions& host_;
   const EngineOptions& options_;
   const int core_;  // of the poller
+#ifndef CAISSON_WITHOUT_RDMA
   BareFollower bare_;
+#endif
 };
 
 // Hands the lead over to replica 1 whenever this replica has it, because only the first host

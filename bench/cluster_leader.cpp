@@ -17,10 +17,14 @@
 #include "bench/verbs/bare_loop.hpp"
 #include "caisson/caisson.hpp"
 #include "core/engine/fabrics/fabric.hpp"
-#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/encoding.hpp"
 #include "tools/shared/options.hpp"
+
+#ifndef CAISSON_WITHOUT_RDMA
+#include "bench/verbs/bare_half.hpp"
+#include "core/engine/fabrics/verbs_fabric.hpp"
+#endif
 
 namespace caisson::bench {
 
@@ -206,6 +210,7 @@ class Lead {
   }
 
   Result<void> connect_bare() {
+#ifndef CAISSON_WITHOUT_RDMA
     if (options_.fabric != FabricKind::verbs || followers_.empty()) return {};
     auto device = verbs::Device::open(engine::device_options(options_.verbs));
     if (!device) return tl::unexpected(device.error());
@@ -234,6 +239,7 @@ class Lead {
     }
     if (options_.persistence == PersistenceMode::disk) style.batch_bytes = uint64_t{1} << 20;
     bare_method_ = bare_->set_style(style);
+#endif
     return {};
   }
 

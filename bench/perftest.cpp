@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "transport/verbs/queue_pair.hpp"
+#include "transport/verbs/patience.hpp"
 
 namespace caisson::bench {
 

@@ -10,7 +10,7 @@
 #include "bench/verbs/mock/timing.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
-#include "transport/verbs/queue_pair.hpp"
+#include "transport/verbs/patience.hpp"
 
 namespace caisson::bench {
 

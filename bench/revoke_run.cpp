@@ -3,10 +3,20 @@
 
 #include <utility>
 
+#include "base/parts.hpp"
+
+#ifndef CAISSON_WITHOUT_RDMA
 #include "bench/verbs/revocation_trial.hpp"
+#endif
 
 namespace caisson::bench {
 
+#ifdef CAISSON_WITHOUT_RDMA
+Result<RevokeRunResult> run_revoke(const RevokeRunOptions& /*options*/,
+                                   const std::function<void(const std::string&)>& /*progress*/) {
+  return tl::unexpected(lacks_rdma());
+}
+#else
 namespace {
 
 using transport::verbs::RevocationTrial;
@@ -54,6 +64,7 @@ Result<RevokeRunResult> run_revoke(const RevokeRunOptions& options,
   }
   return result;
 }
+#endif
 
 nlohmann::ordered_json to_json(const RevokeRunResult& result) {
   nlohmann::ordered_json ways = nlohmann::ordered_json::array();

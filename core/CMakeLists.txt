@@ -14,6 +14,7 @@ list(FILTER client_sources EXCLUDE REGEX "/static_objects\\.cpp$")  # only the i
 caisson_add_library(caisson_connecting SOURCES ${client_sources}
   PUBLIC caisson_views caisson_sockets caisson_asio OpenSSL::SSL OpenSSL::Crypto
   PRIVATE caisson_engine_messages nlohmann_json::nlohmann_json)
+target_include_directories(caisson_connecting SYSTEM PUBLIC ${CAISSON_TOML_INCLUDE_DIR})
 if(CAISSON_CLIENT_ONLY)
   return()
 endif()
@@ -38,6 +39,11 @@ caisson_add_library(caisson_archive SOURCES ${archive_sources} PUBLIC caisson_co
 # Everything else around the core.
 file(GLOB engine_sources CONFIGURE_DEPENDS engine/*.cpp engine/*/*.cpp health/*.cpp metrics/*.cpp server/*.cpp
   mirror/*.cpp)
+if(CAISSON_WITH_RDMA)
+  list(FILTER engine_sources EXCLUDE REGEX "/without_rdma\\.cpp$")
+else()
+  list(FILTER engine_sources EXCLUDE REGEX "/(verbs_fabric|one_sided_feed)\\.cpp$")
+endif()
 caisson_add_library(caisson_engine SOURCES ${engine_sources} ${of_the_engine}
   PUBLIC caisson_connecting caisson_core caisson_archive caisson_verbs caisson_message_fabric PkgConfig::hwloc
   PRIVATE caisson_engine_messages caisson_spdlog nlohmann_json::nlohmann_json)

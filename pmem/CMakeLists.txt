@@ -4,5 +4,7 @@ if(CAISSON_CLIENT_ONLY)
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-caisson_add_library(caisson_pmem SOURCES ${sources}
-  PUBLIC caisson_base PRIVATE PkgConfig::libpmem2 PkgConfig::libisal)
+caisson_add_library(caisson_pmem SOURCES ${sources} PUBLIC caisson_base PRIVATE PkgConfig::libisal)
+if(CAISSON_WITH_PMDK)
+  target_link_libraries(caisson_pmem PRIVATE PkgConfig::libpmem2)
+endif()

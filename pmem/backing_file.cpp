@@ -2,13 +2,16 @@
 #include "pmem/backing_file.hpp"
 
 #include <fcntl.h>
-#include <libpmem2.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+
+#ifndef CAISSON_WITHOUT_PMDK
+#include <libpmem2.h>
+#endif
 
 #include <atomic>
 #include <cerrno>
@@ -19,6 +22,7 @@
 
 #include "base/errors.hpp"
 #include "base/files.hpp"
+#include "base/parts.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "pmem/checksum.hpp"
@@ -272,6 +276,11 @@ Medium BackingFile::medium() const {
                                              : device_number("block", info.st_dev)));
 }
 
+#ifdef CAISSON_WITHOUT_PMDK
+Result<Persistence> established_persistence(const BackingFile& /*file*/) {
+  return tl::unexpected(lacks_pmdk());
+}
+#else
 Result<Persistence> established_persistence(const BackingFile& file) {
   const std::string cure =
       ": put the region on an fsdax file system (mount -o dax) or a devdax device, or configure "
@@ -306,6 +315,7 @@ Result<Persistence> established_persistence(const BackingFile& file) {
   }
   return known;
 }
+#endif
 
 Result<Persistence> persistence_of_disk(const BackingFile& file) {
   if (file.device()) {

@@ -5,6 +5,9 @@
 file(GLOB shared CONFIGURE_DEPENDS shared/*.cpp)
 file(GLOB commands CONFIGURE_DEPENDS *.cpp)
 list(FILTER commands EXCLUDE REGEX "/main\\.cpp$|/processor\\.cpp$")
+if(NOT CAISSON_WITH_RDMA)
+  list(FILTER commands EXCLUDE REGEX "/doctor_(adapters|verbs)\\.cpp$")
+endif()
 caisson_add_library(caisson_shared SOURCES ${shared}
   PUBLIC caisson_recipes CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Only the program serves HTTP, so users of the library do not need this one.

@@ -3,20 +3,35 @@
 
 #include <algorithm>
 
+#include "base/parts.hpp"
 #include "base/text.hpp"
 #include "pmem/region_place.hpp"
+
+#ifndef CAISSON_WITHOUT_RDMA
 #include "transport/verbs/device.hpp"
+#endif
 
 namespace caisson::tools {
 
-Equipment equipment_here(const std::filesystem::path& directory) {
-  const auto usable = [](const std::string& name) {
+namespace {
+
+bool has_usable_adapter() {
+#ifdef CAISSON_WITHOUT_RDMA
+  return false;
+#else
+  return std::ranges::any_of(entries_of("/sys/class/infiniband", ""), [](const std::string& name) {
     transport::verbs::DeviceOptions options;
     options.name = name;
     return transport::verbs::Device::open(options).has_value();
-  };
-  return {.adapter = std::ranges::any_of(entries_of("/sys/class/infiniband", ""), usable),
-          .persistent_memory = !entries_of("/sys/bus/nd/devices", "region").empty(),
+  });
+#endif
+}
+
+}  // namespace
+
+Equipment equipment_here(const std::filesystem::path& directory) {
+  return {.adapter = has_usable_adapter(),
+          .persistent_memory = kWithPmdk && !entries_of("/sys/bus/nd/devices", "region").empty(),
           .device = !entries_of("/dev", "dax").empty(),
           .disk = pmem::expect_local_disk(directory).has_value()};
 }

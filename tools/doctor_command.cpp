@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <cstdio>
 
+#include "core/config/needed_parts.hpp"
 #include "tools/commands.hpp"
 #include "tools/doctor.hpp"
 #include "tools/doctor_times.hpp"
@@ -36,6 +37,19 @@ std::filesystem::path home_of_data(std::filesystem::path directory) {
   return directory;
 }
 
+// Judges what `node` needs of this build, and of an adapter.
+void examine_needs(std::vector<Finding>& findings, const EngineOptions& node,
+                   const std::filesystem::path& directory) {
+  if (const auto parts = engine::expect_parts_for(node); !parts)
+    findings.push_back(
+        {"this build", Finding::Level::warn, "cannot run the node", parts.error().message});
+  if constexpr (kWithRdma) {
+    if (node.fabric != FabricKind::verbs) return;
+    findings.push_back(own_adapter_finding(node.verbs));
+    findings.push_back(rings_finding(node, pinning_here(directory)));
+  }
+}
+
 Exit run_doctor(const DoctorOptions& options, bool json) {
   const bool by_hand = !options.configuration.empty();
   const auto cluster =
@@ -56,10 +70,7 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
     std::erase_if(findings, [](const Finding& one) { return one.subject == "persistence domain"; });
   }
   examine_times(findings, directory, has_data ? &*cluster->node : nullptr);
-  if (has_data && cluster->node->fabric == FabricKind::verbs) {
-    findings.push_back(own_adapter_finding(cluster->node->verbs));
-    findings.push_back(rings_finding(*cluster->node, pinning_here(directory)));
-  }
+  if (has_data) examine_needs(findings, *cluster->node, directory);
   const bool on_dpdk = by_hand && cluster->node->fabric == FabricKind::dpdk;
   examine_dpdk(findings, on_dpdk ? &cluster->node->dpdk : nullptr);
   if (cluster) {

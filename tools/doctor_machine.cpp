@@ -13,6 +13,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/parts.hpp"
 #include "base/text.hpp"
 #include "core/threads/scheduling.hpp"
 #include "tools/doctor.hpp"
@@ -168,7 +169,14 @@ std::vector<Finding> examine(const std::filesystem::path& directory) {
   examine_persistence(findings, directory);
   examine_deletions(findings);
   examine_fabrics(findings);
-  examine_adapters(findings);
+  if (!kWithPmdk)
+    findings.push_back({"PMDK", Finding::Level::note, "not in this build", lacks_pmdk().message});
+  if constexpr (kWithRdma) {
+    examine_adapters(findings);
+  } else {
+    findings.push_back(
+        {"fabric verbs (RDMA)", Finding::Level::note, "not in this build", lacks_rdma().message});
+  }
   findings.push_back(choice_finding(equipment_here(directory)));
   examine_kernel(findings);
   return findings;

@@ -10,9 +10,13 @@ list(FILTER sources EXCLUDE REGEX "/(buffered_socket|openssl_use)\\.cpp$")
 caisson_add_library(caisson_transport SOURCES ${sources} PUBLIC caisson_pmem)
 
 # The fabric of RDMA adapters.
-file(GLOB verbs_sources CONFIGURE_DEPENDS verbs/*.cpp)
-caisson_add_library(caisson_verbs SOURCES ${verbs_sources}
-  PUBLIC caisson_transport PkgConfig::libibverbs PRIVATE PkgConfig::librdmacm)
+if(CAISSON_WITH_RDMA)
+  file(GLOB verbs_sources CONFIGURE_DEPENDS verbs/*.cpp)
+  caisson_add_library(caisson_verbs SOURCES ${verbs_sources}
+    PUBLIC caisson_transport PkgConfig::libibverbs PRIVATE PkgConfig::librdmacm)
+else()
+  caisson_add_library(caisson_verbs SOURCES verbs/method.cpp PUBLIC caisson_transport)
+endif()
 if(CAISSON_HAVE_RDMA_FLUSH)
   target_compile_definitions(caisson_verbs PUBLIC CAISSON_HAVE_RDMA_FLUSH)
 endif()

@@ -7,7 +7,6 @@
 
 #include "base/clock.hpp"
 #include "base/text.hpp"
-#include "bench/agents/pair_end.hpp"
 #include "bench/samples.hpp"
 
 namespace caisson::bench::agents {

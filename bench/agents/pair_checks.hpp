@@ -8,6 +8,8 @@
 
 namespace caisson::bench::agents {
 
+inline constexpr uint64_t kStreamWindowBytes = uint64_t{1} << 20;  // under way at most
+
 inline constexpr uint64_t kQualifyRingBytes = uint64_t{8} << 20;
 // The others mean nothing if the first one fails.
 inline constexpr std::array<const char*, 6> kPairChecks{"path",     "fencing", "stale_writers",

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "base/clock.hpp"
+#include "bench/agents/pair_checks.hpp"
 #include "bench/samples.hpp"
 #include "bench/verbs/command_times.hpp"
 #include "core/engine/engine_directory.hpp"

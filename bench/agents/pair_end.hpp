@@ -12,8 +12,6 @@
 
 namespace caisson::bench::agents {
 
-inline constexpr uint64_t kStreamWindowBytes = uint64_t{1} << 20;  // under way at most
-
 class PairEnd {
  public:
   // Overwrites the ring of the node's first log.

@@ -4,15 +4,19 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
+#include "base/parts.hpp"
 #include "bench/agents/adapter_facts.hpp"
 #include "bench/agents/logs_node.hpp"
 #include "bench/agents/logs_trials.hpp"
 #include "bench/agents/pair_checks.hpp"
-#include "bench/agents/pair_end.hpp"
 #include "bench/bench_link.hpp"
-#include "core/engine/fabrics/verbs_fabric.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/process.hpp"
+
+#ifndef CAISSON_WITHOUT_RDMA
+#include "bench/agents/pair_end.hpp"
+#include "core/engine/fabrics/verbs_fabric.hpp"
+#endif
 
 namespace caisson::bench::agents {
 
@@ -96,10 +100,29 @@ void serve(const HostOptions& host, const With& with) {
   tools::await_end(signals, false);
 }
 
+#ifdef CAISSON_WITHOUT_RDMA
+void serve_pair_end(const HostOptions& /*host*/, const EngineOptions& /*node*/) {
+  throw std::runtime_error(lacks_rdma().message);
+}
+
+Json own_adapter(const EngineOptions& /*node*/) { throw std::runtime_error(lacks_rdma().message); }
+#else
+void serve_pair_end(const HostOptions& host, const EngineOptions& node) {
+  serve<PairEnd>(host, node);
+}
+
+Json own_adapter(const EngineOptions& node) {
+  const auto device = value_of(transport::verbs::Device::open(engine::device_options(node.verbs)));
+  Json facts = adapter_facts("/sys/class/infiniband/" + device->name(), device->port());
+  facts["mtu"] = transport::verbs::bytes_of(device->address().mtu);
+  return facts;
+}
+#endif
+
 void run_agent(const HostOptions& host, bool of_a_pair) {
   const EngineOptions node = value_of(make_replica(host.configuration));
   try {
-    of_a_pair ? serve<PairEnd>(host, node) : serve<NodeKeeper>(host, host);
+    of_a_pair ? serve_pair_end(host, node) : serve<NodeKeeper>(host, host);
   } catch (const std::exception&) {
     (void)unmake_replica(node);
     throw;
@@ -123,13 +146,6 @@ Json conduct(const HostOptions& host, const EngineOptions& node, const Json& tas
     ++plan.serial;
   }
   return results;
-}
-
-Json own_adapter(const EngineOptions& node) {
-  const auto device = value_of(transport::verbs::Device::open(engine::device_options(node.verbs)));
-  Json facts = adapter_facts("/sys/class/infiniband/" + device->name(), device->port());
-  facts["mtu"] = transport::verbs::bytes_of(device->address().mtu);
-  return facts;
 }
 
 }  // namespace

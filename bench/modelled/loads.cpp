@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bench/modelled/modelled_disk.hpp"
+#include "bench/verbs/bare_half.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "core/log/crc32c.hpp"
 #include "core/log/entry_format.hpp"

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/clock.hpp"
+#include "bench/verbs/bare_half.hpp"
 #include "core/log/crc32c.hpp"
 #include "transport/verbs/requests.hpp"
 

@@ -13,22 +13,15 @@
 
 #include "caisson/types.hpp"
 #include "transport/verbs/method.hpp"
-#include "transport/verbs/queue_pair.hpp"
+#include "transport/verbs/patience.hpp"
 
 namespace caisson::transport::verbs {
 
 inline constexpr uint64_t kBareBytes = 16ull << 20;  // of each memory; writes go through it in turn
 
-// Half of a connection, as described to the process that has the other half.
-struct BareHalf {
-  Remote remote;
-  // The memory for writes or for answers, and whether RDMA FLUSH makes it persistent.
-  uint64_t at = 0;
-  uint32_t key = 0;
-  bool flushes = false;
-};
-std::vector<std::byte> encode(const BareHalf& half);
-Result<BareHalf> decode_bare_half(std::span<const std::byte> bytes);
+// Only declared, so that a build without rdma-core can include this header.
+class Device;
+struct BareHalf;
 
 // Memory of a follower, and its half of a connection.
 class BareTarget {

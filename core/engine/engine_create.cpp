@@ -7,6 +7,7 @@
 #include "base/chance.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/needed_parts.hpp"
 #include "core/engine/archive_place.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_impl.hpp"
@@ -70,6 +71,7 @@ Result<void> create_to_join(const EngineOptions& options) {
 
 Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) {
   if (const auto checked = check(wanted); !checked) return checked;
+  if (auto parts = expect_parts_for(wanted); !parts) return parts;
   const auto record = read_own_record(wanted);
   if (!record && file_exists(record_path(wanted.directory))) return tl::unexpected(record.error());
   const catalogue::Catalogue known = record ? record->catalogue : catalogue::Catalogue{};

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/config/needed_parts.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/archivist.hpp"
 #include "core/engine/catalogue/applier.hpp"
@@ -36,6 +37,7 @@ EngineImpl::EngineImpl(const EngineOptions& options)
 
 Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& options) {
   if (const auto checked = check(options); !checked) return tl::unexpected(checked.error());
+  if (const auto parts = expect_parts_for(options); !parts) return tl::unexpected(parts.error());
   std::unique_ptr<EngineImpl> engine(new EngineImpl(options));
   if (const auto started = engine->start(options); !started) return tl::unexpected(started.error());
   return engine;

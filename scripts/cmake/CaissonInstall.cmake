@@ -58,8 +58,15 @@ caisson_add_c_library(caisson_client_c client_c caisson-client-c caisson_client)
 if(NOT CAISSON_CLIENT_ONLY)
   caisson_add_archive(caisson caisson caisson ${client_parts} caisson_pmem caisson_transport caisson_verbs caisson_log
     caisson_messages caisson_core caisson_message_fabric caisson_archive caisson_engine caisson_checkpoint caisson_recipes)
-  target_link_libraries(caisson
-    PRIVATE PkgConfig::libpmem2 PkgConfig::libisal PkgConfig::hwloc PkgConfig::libibverbs PkgConfig::librdmacm)
+  set(engine_flags "")
+  foreach(module IN LISTS CAISSON_ENGINE_MODULES)
+    target_link_libraries(caisson PRIVATE PkgConfig::${module})
+    list(APPEND engine_flags ${${module}_LDFLAGS})
+  endforeach()
+  list(TRANSFORM CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES PREPEND -L OUTPUT_VARIABLE implied)
+  list(REMOVE_ITEM engine_flags ${implied})
+  list(REMOVE_DUPLICATES engine_flags)
+  list(JOIN engine_flags " " CAISSON_PC_ENGINE_LIBS)
   caisson_add_c_library(caisson_c c caisson-c caisson core/c/c_engine.cpp)
 endif()
 
@@ -70,6 +77,9 @@ set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/Caisson)
 # Relative, so that an installed tree may be moved.
 file(RELATIVE_PATH CAISSON_PREFIX_FROM_PC
   ${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+if(TARGET absl::base)
+  set(CAISSON_PC_REQUIRES protobuf)  # which names the libraries of Abseil
+endif()
 
 # caisson_install(<export> TARGETS <target>… [PKG_CONFIG <module>…])
 # Targets with other dependencies are in another export, because CaissonConfig.cmake can load only a whole export.

@@ -2,16 +2,23 @@
 # Language, options and compiler flags of the whole tree.
 
 option(CAISSON_CLIENT_ONLY "Build only the light client, which needs no rdma-core, PMDK, hwloc or ISA-L" OFF)
+option(CAISSON_WITH_PMDK "Link PMDK, for real persistent memory" ON)
+option(CAISSON_WITH_RDMA "Link rdma-core, for the fabric verbs" ON)
+option(CAISSON_WERROR "Make warnings errors, as the presets do" OFF)
 # Inside another project (FetchContent, add_subdirectory) only the libraries are built.
 if(PROJECT_IS_TOP_LEVEL AND NOT CAISSON_CLIENT_ONLY)
   set(with_programs ON)
 else()
   set(with_programs OFF)
 endif()
+set(with_tests ${with_programs})
+if(NOT CAISSON_WITH_PMDK OR NOT CAISSON_WITH_RDMA)
+  set(with_tests OFF)
+endif()
 option(CAISSON_BUILD_TOOLS "Build the programs caisson and caisson-bench" ${with_programs})
 option(CAISSON_INSTALL "Install the library, its headers and the program" ${PROJECT_IS_TOP_LEVEL})
-option(CAISSON_BUILD_TESTS "Build the tests" ${with_programs})
-option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${with_programs})
+option(CAISSON_BUILD_TESTS "Build the tests" ${with_tests})
+option(CAISSON_BUILD_BENCH "Build the Google Benchmark programs" ${with_tests})
 option(CAISSON_BUILD_PEERS "Build the load generators of bench/peers, which need libraries of other logs" OFF)
 option(CAISSON_FUZZ "Build the fuzzers on libFuzzer (clang only)" OFF)
 set(CAISSON_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
@@ -21,6 +28,10 @@ foreach(option CAISSON_BUILD_TOOLS CAISSON_BUILD_TESTS CAISSON_BUILD_BENCH CAISS
       "or configure the light client in a new build directory")
   endif()
 endforeach()
+if((CAISSON_BUILD_TESTS OR CAISSON_BUILD_BENCH) AND NOT (CAISSON_WITH_PMDK AND CAISSON_WITH_RDMA))
+  message(FATAL_ERROR "The tests and the microbenchmarks need PMDK and rdma-core, and this build leaves one out: add "
+    "-DCAISSON_BUILD_TESTS=OFF -DCAISSON_BUILD_BENCH=OFF")
+endif()
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -71,7 +82,15 @@ endif()
 
 # Everything that is compiled from this tree uses this target; nothing that is installed does.
 add_library(caisson_flags INTERFACE)
-target_compile_options(caisson_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow -Werror)
+target_compile_options(caisson_flags INTERFACE -Wall -Wextra -Wconversion -Wshadow)
+if(CAISSON_WERROR)
+  target_compile_options(caisson_flags INTERFACE -Werror)
+endif()
+foreach(part PMDK RDMA)
+  if(NOT CAISSON_WITH_${part})
+    target_compile_definitions(caisson_flags INTERFACE CAISSON_WITHOUT_${part})
+  endif()
+endforeach()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # False reports inside std::string (GCC bug 105651) and std::variant; clang looks at the same code.
   target_compile_options(caisson_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
@@ -90,8 +109,11 @@ target_include_directories(caisson_flags INTERFACE
 # The checksum needs SSE4.2. Code that needs more asks the processor first, and has a target attribute.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   target_compile_options(caisson_flags INTERFACE -msse4.2)
-else()
-  message(FATAL_ERROR "caisson builds for x86-64 only; this is ${CMAKE_SYSTEM_PROCESSOR}")
+elseif(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
+  message(FATAL_ERROR "caisson builds for x86-64, and its light client for aarch64, too; this is ${CMAKE_SYSTEM_PROCESSOR}")
+elseif(NOT CAISSON_CLIENT_ONLY)
+  message(FATAL_ERROR "caisson's engine needs x86-64 (docs/systems.md). For the light client, configure a new build "
+    "directory with -DCAISSON_CLIENT_ONLY=ON")
 endif()
 
 if(CAISSON_SANITIZE)

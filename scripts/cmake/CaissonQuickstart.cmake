@@ -5,6 +5,9 @@
 # The script times no loop of these libraries.
 set(unoptimised caisson_rules caisson_client_recipes caisson_recipes caisson_checkpoint caisson_rocksdb_rules caisson_verbs
   caisson_message_fabric caisson_shared caisson_tools caisson_bench_verbs caisson_benchmarks)
+if(NOT CAISSON_WITH_RDMA)
+  list(REMOVE_ITEM unoptimised caisson_bench_verbs)
+endif()
 foreach(library IN LISTS unoptimised ITEMS caisson_messages caisson_engine_messages)
   target_compile_options(${library} PRIVATE -O0)
 endforeach()

@@ -10,7 +10,7 @@ build=$work/build
 export PKG_CONFIG_LIBDIR=$work/nothing PKG_CONFIG_PATH=
 cache() { sed -n "s/^$1:[A-Z]*=//p" "$CAISSON_BUILD_DIR/CMakeCache.txt"; }
 options=(-DCAISSON_CLIENT_ONLY=ON)
-for name in CMAKE_{C,CXX}_COMPILER CMAKE_CXX_FLAGS CMAKE_BUILD_TYPE CMAKE_UNITY_BUILD CAISSON_{SANITIZE,FUZZ}; do
+for name in CMAKE_{C,CXX}_COMPILER CMAKE_CXX_FLAGS CMAKE_BUILD_TYPE CMAKE_UNITY_BUILD CAISSON_{SANITIZE,FUZZ,WERROR}; do
   value=$(cache "$name")
   [[ -z $value ]] || options+=("-D$name=$value")
 done

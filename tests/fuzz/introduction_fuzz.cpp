@@ -3,6 +3,7 @@
 // refused with a typed error, or a value that encodes to the same bytes. Whatever introductions
 // say, in whatever order, a handshake is connected only where both sides have named the same lives
 // and session.
+#include "bench/verbs/bare_half.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "tests/fuzz/fuzz.hpp"
 #include "transport/verbs/verbs_format.hpp"

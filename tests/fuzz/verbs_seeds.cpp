@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "bench/verbs/bare_half.hpp"
 #include "bench/verbs/bare_loop.hpp"
 #include "tests/fuzz/seeds.hpp"
 #include "transport/verbs/verbs_format.hpp"

@@ -8,6 +8,7 @@
 
 #include "caisson/types.hpp"
 #include "transport/verbs/device.hpp"
+#include "transport/verbs/patience.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -16,15 +17,6 @@ struct Remote {
   Address address;
   uint32_t number = 0;
 };
-
-struct Patience {
-  uint8_t ack_timeout = 12;  // 4.096 us * 2^n until an unacknowledged packet is sent again
-  uint8_t retries = 6;       // retries until the connection fails; 7: rxe never gives up
-};
-
-// The patience for a network in which a message and its answer take at most this long. An
-// acknowledgement may take eight times as long.
-Patience patience_of(uint64_t round_trip_ns);
 
 class QueuePair {
  public:
