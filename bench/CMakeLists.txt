@@ -2,14 +2,17 @@
 # The sources beside this file are the program caisson-bench, which `caisson bench` starts. Only the loops that it times
 # are compiled for speed. The rest is compiled as tools/ is.
 add_subdirectory(verbs)
-file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp agents/*.cpp)
+file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp agents/*.cpp store/*.cpp)
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
 set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop history_run load_run paced_load
-  reads_run recipes_run samples scan_run tcp_floor)
+  reads_run recipes_run samples scan_run store/commands tcp_floor)
 list(TRANSFORM timed APPEND .cpp)
 set(model mirror_model.cpp model_member.cpp)
 list(REMOVE_ITEM benchmarks main.cpp ${timed} ${model})
+if(NOT CAISSON_WITH_RDMA)
+  list(REMOVE_ITEM benchmarks bare_follower.cpp agents/pair_end.cpp)
+endif()
 caisson_add_library(caisson_mirror_model SOURCES ${model} PUBLIC caisson_engine)
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
 caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>

@@ -283,6 +283,7 @@ void add_bench(Commands& commands) {
   add_bench_features(commands, *group);
   add_bench_load(commands, *group);
   add_bench_recipes(commands, *group);
+  add_bench_store(commands, *group);
   add_bench_member(commands, *group);
   add_bench_metrics(commands, *group);
   add_bench_mirrors(commands, *group);

@@ -60,6 +60,7 @@ void add_bench_qualify(Commands& commands, CLI::App& group);
 void add_bench_reads(Commands& commands, CLI::App& group);
 void add_bench_recipes(Commands& commands, CLI::App& group);
 void add_bench_revoke(Commands& commands, CLI::App& group);
+void add_bench_store(Commands& commands, CLI::App& group);
 void add_bench_tcp(Commands& commands, CLI::App& group);
 void add_bench_transfer(Commands& commands, CLI::App& group);
 

@@ -9,34 +9,12 @@
 #include "base/clock.hpp"
 #include "bench/bare_tls.hpp"
 #include "bench/loopback_socket.hpp"
+#include "bench/peer_processes.hpp"
 #include "tools/shared/files.hpp"
 
 namespace caisson::bench {
 
 namespace {
-
-class PeerProcesses {
- public:
-  PeerProcesses() = default;
-  ~PeerProcesses() {
-    for (const tools::Spawned& each : started_) {
-      (void)tools::send_signal(each.process, SIGKILL);
-      tools::wait_gone(each.process, kPeerPatienceMs);
-      close(each.output_fd);
-    }
-  }
-  PeerProcesses(const PeerProcesses&) = delete;
-  PeerProcesses& operator=(const PeerProcesses&) = delete;
-
-  Result<tools::Spawned> start(std::vector<std::string> arguments) {
-    auto spawned = tools::spawn({std::move(arguments), {}, false, {}});
-    if (spawned) started_.push_back(*spawned);
-    return spawned;
-  }
-
- private:
-  std::vector<tools::Spawned> started_;
-};
 
 class EchoEnd : public BareTls {
  public:

@@ -9,6 +9,7 @@
 #include "bench/bench_command.hpp"
 #include "bench/client_peers.hpp"
 #include "bench/load_node.hpp"
+#include "bench/store/node.hpp"
 #include "bench/system_call_tracer.hpp"
 #include "bench/system_calls.hpp"
 #include "tools/shared/bench_program.hpp"
@@ -23,6 +24,8 @@ namespace {
 std::optional<int> run_hidden(int argc, const char* const* argv) {
   if (argc == 4 && argv[1] == bench::kLoadCommand) return bench::run_load_node(argv[2], argv[3]);
   if (argc == 3 && argv[1] == bench::kTlsEchoCommand) return bench::run_tls_echo(argv[2]);
+  if (argc == 4 && argv[1] == bench::kStoreNodeCommand)
+    return bench::run_store_node(argv[2], argv[3] == std::string_view("unlimited"));
   if (const auto host = run_bench_host(argc, argv)) return host;
   if (argc != 3 || argv[1] != bench::kTraceCommand) return std::nullopt;
   int process = 0;

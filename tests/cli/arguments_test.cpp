@@ -117,6 +117,7 @@ TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
                                            {"bench", "member"},
                                            {"bench", "transfer"},
                                            {"bench", "recipes"},
+                                           {"bench", "store"},
                                            {"transactions", "list"},
                                            {"map", "get"},
                                            {"map", "put"},

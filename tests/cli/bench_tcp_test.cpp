@@ -98,5 +98,23 @@ TEST(BenchTcp, ResidentMemoryLeavesOutEveryMappingOfARing) {
             23u << 10);
 }
 
+TEST(BenchStore, CommandsAndAJoinAreMeasuredBesideTheirFloors) {
+  bench::ScratchDirectory disk("/var/tmp", "caisson-bench-test");
+  ASSERT_TRUE(disk.make());
+  const Outcome outcome = run({"bench", "store", "--dir", disk.path(), "--state-bytes", "32MiB",
+                               "--seconds", "0.05", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  const Json result = outcome.json();
+  EXPECT_GT(result["appends_per_s"], 0);
+  EXPECT_GT(result["commands_per_s"], 0);
+  const Json& join = result["joins"].at(0);
+  EXPECT_EQ(join["transfers"], 1);
+  EXPECT_GT(join["bare_bytes_per_s"], 0);
+  EXPECT_GT(join["load"]["commands"], 0);
+  EXPECT_EQ(join["load"]["failed"], 0);
+  EXPECT_TRUE(std::filesystem::is_empty(disk.path()));
+  EXPECT_THAT(run({"bench", "store", "--state-bytes", "1"}).errors, HasSubstr("at least 32MiB"));
+}
+
 }  // namespace
 }  // namespace caisson::test
