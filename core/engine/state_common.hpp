@@ -43,7 +43,7 @@ using StateSend = std::function<void(ReplicaId to, const control::StateFrame& fr
 class StatePace {
  public:
   explicit StatePace(uint64_t bytes_per_s) : bytes_per_s_(std::max<uint64_t>(bytes_per_s, 1)) {}
-  bool due(uint64_t now_ns) const { return now_ns >= due_ns_; }
+  bool due(uint64_t now_ns) const { return now_ns + kAheadNs >= due_ns_; }
   uint64_t due_ns() const { return due_ns_; }
   void spend(uint64_t now_ns, uint64_t bytes) {
     const auto cost = static_cast<unsigned __int128>(bytes) * 1'000'000'000 / bytes_per_s_;
@@ -51,6 +51,8 @@ class StatePace {
   }
 
  private:
+  static constexpr uint64_t kAheadNs = 1'000'000;  // so a high rate allows several pieces at once
+
   uint64_t bytes_per_s_;
   uint64_t due_ns_ = 0;
 };

@@ -18,8 +18,8 @@ struct StateTargetOptions {
   uint64_t pause_max_ns = 5'000'000'000;
   uint64_t catch_up_ns = 2'000'000'000;  // the source keeps its entries for so long after the base
   uint32_t piece_bytes = 256u << 10;
-  uint32_t pieces_ahead =
-      4;  // questions that may be open, so that both ends and the line work at once
+  // So many questions may be open, so that both ends and the line work at once.
+  uint32_t pieces_ahead = 4;
 };
 
 class StateTarget {

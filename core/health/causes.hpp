@@ -78,47 +78,20 @@ inline constexpr Cause kSnapshot{"snapshot", "an-application-has-trouble", Cause
 inline constexpr Cause kArchiveSpace{"archive_space", "an-archive-has-trouble", Cause::Kind::own};
 inline constexpr Cause kRetention{"retention", "an-archive-has-trouble", Cause::Kind::own};
 
-inline constexpr std::array kCauses{kNoLeader,
-                                    kNoCommit,
-                                    kRingFull,
-                                    kSilent,
-                                    kCutOff,
-                                    kControlLink,
-                                    kDataPath,
-                                    kSmallMtu,
-                                    kSettingsDiffer,
-                                    kDuplicateIdentity,
-                                    kDuplicateAddress,
-                                    kAdapter,
-                                    kCertificate,
-                                    kClientsFull,
-                                    kBehind,
-                                    kAway,
-                                    kSlow,
-                                    kDemoted,
-                                    kStandbyAtBound,
-                                    kNotAdmitted,
-                                    kDisk,
-                                    kPoisoned,
-                                    kDeleted,
-                                    kAmnesia,
-                                    kDiverged,
-                                    kSalvageFull,
-                                    kDamaged,
-                                    kStuck,
-                                    kCorrupt,
-                                    kArchive,
-                                    kArchiveSpace,
-                                    kRetention,
-                                    kGivenUp,
-                                    kTwoLeaders,
-                                    kRetentionDiffers,
-                                    kFetching,
-                                    kState,
-                                    kCatalogue,
-                                    kApply,
-                                    kSnapshot,
-                                    kFoundedTwice};
+// clang-format off
+inline constexpr std::array kCauses{
+    kNoLeader,       kNoCommit,          kRingFull,         kSilent,
+    kCutOff,         kControlLink,       kDataPath,         kSmallMtu,
+    kSettingsDiffer, kDuplicateIdentity, kDuplicateAddress, kAdapter,
+    kCertificate,    kClientsFull,       kBehind,           kAway,
+    kSlow,           kDemoted,           kStandbyAtBound,   kNotAdmitted,
+    kDisk,           kPoisoned,          kDeleted,          kAmnesia,
+    kDiverged,       kSalvageFull,       kDamaged,          kStuck,
+    kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
+    kGivenUp,        kTwoLeaders,        kRetentionDiffers, kFetching,
+    kState,          kCatalogue,         kApply,            kSnapshot,
+    kFoundedTwice};
+// clang-format on
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {
   return trouble.cause == cause.name;

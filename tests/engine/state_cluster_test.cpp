@@ -163,6 +163,50 @@ TEST_F(StateCluster, AWipedReplicaGetsTheApplicationsState) {
   EXPECT_EQ(disks[static_cast<size_t>(id - 1)]->begun, 1u);
 }
 
+TEST_F(StateCluster, ReplicaThatHasLostOnlyItsStateFetchesOne) {
+  fill_and_trim();
+  const int id = not_leading();
+  ASSERT_TRUE(cluster.until([&] { return cluster.log(id).marks().trimmed > Position{1}; }));
+  cluster.close(id);
+  disks[static_cast<size_t>(id - 1)] = std::make_unique<ToyDisk>();
+  cluster.open(id);
+  expect_whole(id);
+}
+
+TEST(StateReplay_R53, VoterWithoutAHookReadsTheArchiveAndVotesAgain) {
+  Cluster cluster(
+      {.ring_bytes = 1 << 20, .auto_apply = false, .with_archives = true, .with_demotions = true});
+  cluster.start();
+  ASSERT_NE(cluster.leader(), 0);
+  ASSERT_EQ(cluster.log(3).wait_for(Position{2}, kPatienceNs), Code::ok);
+  cluster.close(3);
+  const std::jthread applications([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); cluster.turn()) {
+      for (const int id : {1, 2}) (void)cluster.log(id).mark_applied(cluster.log(id).tail());
+    }
+  });
+  int leads = 0;
+  const auto appender = cluster.appender_at_leader(leads);
+  ASSERT_NE(appender, nullptr);
+  const std::string payload(32 << 10, 'x');
+  constexpr int kReplayed = 100;
+  for (int i = 0; i < kReplayed; ++i) ASSERT_EQ(appender->append(bytes_of(payload)).code, Code::ok);
+  const auto votes = [&] { return cluster.log(leads).members().voters.has(ReplicaId{3}); };
+  ASSERT_FALSE(votes());
+
+  cluster.open(3);
+  ASSERT_TRUE(cluster.until(votes)) << cluster.log(3).status_json();
+  cluster.close(3);
+  cluster.open(3);
+  EXPECT_EQ(cluster.log(3).marks().applied, Position{1});
+  EXPECT_LE(cluster.log(cluster.leader()).trimmable(), Position{1});
+  const auto entries = cluster.log(3).subscribe(Position{2});
+  ASSERT_TRUE(entries) << entries.error().message;
+  Entry entry;
+  for (int i = 0; i < kReplayed; ++i)
+    ASSERT_EQ((*entries)->next_wait(entry, kPatienceNs), Code::ok);
+}
+
 TEST_F(SlowStateCluster, ATargetThatStopsHalfWayGoesOnFromThere) {
   ASSERT_NO_FATAL_FAILURE(stop_half_way());
   target().go_on();  // an engine does not close while its hook waits

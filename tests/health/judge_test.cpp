@@ -55,7 +55,7 @@ TEST(Health_R64, LogThatWasFoundedTwiceIsRed) {
   four.log(4).leader = {};
   EXPECT_EQ(four.verdict(), "green 1");  // it has missed its removal
   four.log(4).view = View{four.log(1).view.value + 2};
-  EXPECT_EQ(four.verdict(), "red 0 two_leaders:4");
+  EXPECT_EQ(four.verdict(), "red 0 founded_twice:4");
   four.log(4).leader = node(1);
   EXPECT_EQ(four.verdict(), "green 1");  // its report is newer than the leader's
 }

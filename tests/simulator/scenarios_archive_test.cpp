@@ -282,5 +282,42 @@ TEST(Archive_R70, VoterWithAFullDiskStopsNothingAndVotesAgain) {
   }
 }
 
+Outcome application_after_an_absence(uint64_t seed) {
+  WorldOptions options = archived_machines(seed);
+  options.demotes_absent = true;
+  options.auto_apply = false;
+  ArchivedWorld archived(options, {.applies_from_archive = seed % 2 == 1});
+  World& world = archived.world();
+  add_writers(world);
+  EXPECT_TRUE(await_laps(archived, 1));
+  world.kill(3, Death::power);
+  const Machine& away = world.machine(3);
+  const Position applied{away.applied};
+  EXPECT_TRUE(await_laps(archived, 3));
+
+  archived.late = just(away.id);
+  world.heal();
+  EXPECT_TRUE(
+      world.run_until([&] { return away.replica->log().trimmed() > applied + 200; }, 50 * kMs));
+  world.run_for(5 * kMs);  // a disk takes the base
+  world.kill(3, Death::power);
+  world.heal();
+  EXPECT_LT(away.applied, away.replica->log().trimmed().value)
+      << "it needs no state of another one";
+  EXPECT_LE(away.replica->status().marks.applied.value, away.applied);
+
+  archived.late = {};
+  EXPECT_TRUE(world.run_until([&] { return world.view().voters.count() == 3; }, 200 * kMs));
+  for (int round = 0; round < 6; ++round) {
+    archived.trim(archived.committed());
+    strike_an_archive(archived);
+  }
+  return conclude_archived(archived);
+}
+
+TEST(Archive_R53, ApplicationThatWasAwayReplaysTheArchive) {
+  over_seeds(1, kArchiveSeeds, application_after_an_absence);
+}
+
 }  // namespace
 }  // namespace caisson::simtest

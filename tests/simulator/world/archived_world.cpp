@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "base/text.hpp"
-#include "core/archive/reader.hpp"
 
 namespace caisson::simtest {
 
@@ -27,6 +26,10 @@ ArchivedWorld::ArchivedWorld(WorldOptions options, const ArchivedOptions& archiv
       world_.pass(ReplicaId{id}, call);
     };
   }
+  world_.set_archives([this](const Machine& m, Position p, log::EntryView& entry) {
+    Node& node = nodes_[m.id.value];
+    return node.reader && node.life == m.life ? node.reader->read(p, entry) : Code::not_yet;
+  });
   turn_all();
 }
 
@@ -38,6 +41,7 @@ WorldOptions ArchivedWorld::with_archives(WorldOptions options) {
       return static_cast<int64_t>(world_.now()) + wall_offset_ns[id];
     };
     replica.mark_after_ns = options_.mark_after_ns;
+    replica.applies_from_archive = options_.applies_from_archive && !replica.auto_apply;
     if (options_.retention.age_ns != 0) replica.idle_mark_after_ns = options_.retention.age_ns / 16;
   };
   return options;
@@ -62,6 +66,7 @@ void ArchivedWorld::open(Machine& m, Node& node) {
   const auto say = [this](const std::string& warning) { world_.tell(warning); };
   node.archive = archive::Archive::open(options, node.disk, {send, say}, world_.now()).value();
   node.life = m.life;
+  node.reader.emplace(node.archive->catalog());
 }
 
 bool ArchivedWorld::send(ReplicaId from, ReplicaId to, std::string frame) {
@@ -101,7 +106,10 @@ void ArchivedWorld::retain(Position expired) {
 
 void ArchivedWorld::turn(Machine& m, Node& node) {
   const bool cut = std::exchange(node.power_cuts, m.power_cuts) != m.power_cuts;
-  if (!m.up() || node.life != m.life) node.archive.reset();
+  if (!m.up() || node.life != m.life) {
+    node.reader.reset();
+    node.archive.reset();
+  }
   if (cut) node.disk->power_cut();
   if (!m.turns()) return;
   replication::Replica& replica = *m.replica;
@@ -177,6 +185,8 @@ std::string ArchivedWorld::first_fault(uint8_t id) {
     if (code != Code::ok) return formatted("entry {} is {}", p, name(code));
     if (entry.cursor != entries_.at(p.value).cursor) return formatted("entry {} is another one", p);
   }
+  if (m.shown < m.replica->log().trimmed().value)
+    return formatted("its application stands at {}", m.shown);
   return "";
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "core/archive/archive.hpp"
+#include "core/archive/reader.hpp"
 #include "tests/simulator/world/archive_disk.hpp"
 #include "tests/simulator/world/world.hpp"
 
@@ -14,6 +15,7 @@ struct ArchivedOptions {
   bool fetches = true;  // false: no piece reaches a peer, so each archive has to be whole by itself
   archive::Retention retention{};
   uint64_t mark_after_ns = 300 * kUs;
+  bool applies_from_archive = false;  // without auto_apply
 };
 
 class ArchivedWorld {
@@ -45,6 +47,7 @@ class ArchivedWorld {
   struct Node {
     std::shared_ptr<ArchiveDisk> disk;
     std::unique_ptr<archive::Archive> archive;
+    std::optional<archive::Reader> reader;  // of the application
     uint64_t life = 0;
     uint64_t power_cuts = 0;
     Position noted;

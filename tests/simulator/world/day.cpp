@@ -154,7 +154,8 @@ bool Verdict::only_stuck() const {
 }
 
 Verdict run_day(const Schedule& day, const DayOptions& options) {
-  const ArchivedOptions archives{.retention = {day.retention_bytes, day.retention_age_ns}};
+  const ArchivedOptions archives{.retention = {day.retention_bytes, day.retention_age_ns},
+                                 .applies_from_archive = day.world.seed / 8 % 2 == 0};
   const auto archived =
       day.archives ? std::make_unique<ArchivedWorld>(day.world, archives) : nullptr;
   std::optional<World> plain;

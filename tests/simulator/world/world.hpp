@@ -220,6 +220,9 @@ class World {
   using Hearer = std::function<void(ReplicaId to, ReplicaId from, const control::Message&)>;
   void hear(Hearer hearer) { hearer_ = std::move(hearer); }
   void after_each_step(std::function<void()> look) { look_ = std::move(look); }
+  // Applications read there what has left their ring.
+  using Archives = std::function<Code(const Machine&, Position, log::EntryView&)>;
+  void set_archives(Archives archives) { archives_ = std::move(archives); }
 
   // ---- Judgement ----
   Event& record(Event event);
@@ -262,7 +265,9 @@ class World {
   void show(Machine& m);
   void show_entry(Machine& m, const log::EntryView& view);
   void restart_reader(Machine& m);
+  uint64_t dropped(const Machine& m) const;
   void install(Machine& m);
+  void copy_state(Machine& m, uint64_t wanted);
   void observe_reads(Machine& m);
   void answer(Machine& m, const replication::ReadPoint& point);
   void make_region(Machine& m, ReplicaSet voters);
@@ -284,6 +289,7 @@ class World {
   void explain_damage(const Machine& m, bool damaged_before);
 
   WorldOptions options_;
+  Archives archives_;
   Random random_;
   uint64_t now_ns_ = kMs;
   uint64_t order_ = 0;

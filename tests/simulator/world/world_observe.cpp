@@ -67,10 +67,18 @@ bool World::exposed(const Id& id) const {
 
 uint64_t World::committed_max() const { return shown_max_; }
 
+// The application can read no entry through here.
+uint64_t World::dropped(const Machine& m) const {
+  const log::LogState& log = m.replica->log();
+  if (options_.auto_apply || !archives_) return log.trimmed().value;
+  return std::min(log.trimmed(), log.time_marks().trimmed().value_or(Position{})).value;
+}
+
 void World::restart_reader(Machine& m) {
+  if (archives_ && !options_.auto_apply && m.applied < dropped(m)) copy_state(m, dropped(m));
   m.cursor_known = false;
   m.unreadable = 0;
-  const uint64_t trimmed = std::exchange(m.trimmed, m.replica->log().trimmed().value);
+  const uint64_t trimmed = std::exchange(m.trimmed, dropped(m));
   m.led = Term{};
   // The application goes on where its own durable state stands; without one, where the log begins.
   m.shown = options_.auto_apply ? m.trimmed : m.applied;
@@ -102,7 +110,7 @@ void World::observe(Machine& m) {
   if (!m.up()) return;
   show(m);
   if (!m.up()) return;
-  const uint64_t trimmed = m.replica->log().trimmed().value;
+  const uint64_t trimmed = dropped(m);
   if (trimmed > m.trimmed) {
     m.trimmed = trimmed;
     record({.what = What::trim, .replica = m.id.value, .life = m.life, .position = trimmed});
@@ -145,6 +153,12 @@ void World::show(Machine& m) {
     log::EntryView view;
     const Position next{m.shown + 1};
     const bool walk = m.cursor_known && random_.permille(800);
+    if (archives_ && !options_.auto_apply && next <= log.trimmed()) {
+      if (archives_(m, next, view) != Code::ok) break;  // it is being fetched
+      m.cursor_known = false;
+      show_entry(m, view);
+      continue;
+    }
     const Code code = walk ? log.read_next(m.cursor, view) : log.read(next, view);
     if (code == Code::trimmed && options_.auto_apply) {
       m.shown = log.trimmed().value;
@@ -226,24 +240,27 @@ bool World::agreed() const {
          });
 }
 
-// Where the log no longer reaches back far enough, a state of somebody else's application does
-// (R26).
+// If the log no longer reaches back far enough, the state of another application does (R26).
+void World::copy_state(Machine& m, uint64_t wanted) {
+  const auto source =
+      std::ranges::find_if(machines_, [&](const auto& other) { return other->applied >= wanted; });
+  if (source == machines_.end()) return;
+  m.applied = (*source)->applied;
+  m.applied_state = (*source)->applied_state;
+}
+
+// The user's trim may overtake an application that replays the archive without a vote.
 void World::install(Machine& m) {
-  const Position wanted = m.replica->status().base_wanted;
-  if (options_.auto_apply || wanted.value == 0) return;
-  for (const auto& other : machines_) {
-    if (other->applied < wanted.value) continue;
-    // It may have got there before its process died.
-    const bool held = m.applied >= wanted.value;
-    if (!held) {
-      m.applied = other->applied;
-      m.applied_state = other->applied_state;
-    }
-    if (inside(m, [&] { m.replica->mark_installed(Position{m.applied}); }) && !held) {
-      restart_reader(m);
-    }
-    return;
-  }
+  if (options_.auto_apply) return;
+  const bool overtaken = archives_ && m.applied < dropped(m) && m.replica->leading() == Term{};
+  const uint64_t wanted =
+      std::max(m.replica->status().base_wanted.value, overtaken ? dropped(m) : 0);
+  if (wanted == 0) return;
+  const bool held = m.applied >= wanted;  // it may have got there before its process died
+  if (!held) copy_state(m, wanted);
+  if (m.applied < wanted) return;
+  if (inside(m, [&] { m.replica->mark_installed(Position{m.applied}); }) && !held)
+    restart_reader(m);
 }
 
 log::Membership World::latest_view() const {
@@ -286,10 +303,11 @@ void World::read_again() {
     ++m->life;  // a reader of its own, from the oldest entry held
     const log::LogState& log = m->replica->log();
     log::EntryView view;
-    for (uint64_t p = log.trimmed().value + 1; p <= log.committed().value; ++p) {
-      if (log.read(Position{p}, view) == Code::ok) {
+    for (uint64_t p = dropped(*m) + 1; p <= log.committed().value; ++p) {
+      const bool archived = p <= log.trimmed().value;  // or is being fetched
+      if ((archived ? archives_(*m, Position{p}, view) : log.read(Position{p}, view)) == Code::ok) {
         record(entry_event(*m, view));
-      } else if (!m->wrecked) {
+      } else if (!m->wrecked && !archived) {
         record({.what = What::unreadable, .replica = m->id.value, .life = m->life, .position = p});
       } else {
         record({.what = What::skip, .replica = m->id.value, .life = m->life, .position = p});
