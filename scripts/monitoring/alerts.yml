@@ -193,6 +193,24 @@ groups:
           description: "Stop the node, and keep the entries that only it holds with caisson member readmit."
           runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-old-primary-returns
 
+      - alert: CaissonLogFoundedTwice
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="founded_twice"})
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Log {{ $labels.log }} was founded again without replica {{ $labels.replica }}"
+          description: "Keep the data of this replica, which holds the earlier entries."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-log-was-founded-twice
+
+      - alert: CaissonApplicationTrouble
+        expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"apply|snapshot"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The application of replica {{ $labels.replica }} has trouble with log {{ $labels.log }} ({{ $labels.cause }})"
+          description: "caisson status shows its error. The log is not trimmed meanwhile."
+          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#an-application-has-trouble
+
       - alert: CaissonSalvageFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="salvage_full"})
         for: 10s
