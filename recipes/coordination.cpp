@@ -15,6 +15,9 @@ using Coordinate = CoordinationCommand;
 // The first byte of a key says which kind of name it is.
 std::string lock_key(std::string_view name) { return "l" + std::string(name); }
 std::string election_key(std::string_view name) { return "e" + std::string(name); }
+std::string contest_key(Contest contest, std::string_view name) {
+  return contest == Contest::lock ? lock_key(name) : election_key(name);
+}
 std::string claim_key(std::string_view name) { return "c" + std::string(name); }
 std::string ephemeral_key(std::string_view name) { return "p" + std::string(name); }
 // The service has its length in front, so that its name may contain any byte.
@@ -67,20 +70,20 @@ Result<Token> Coordinator::queue_for(Session session, const std::string& key,
     return outlast && state.heard(holding()) <= began &&
            state.ttl_ns(holding()) <= state.ttl_ns(session);
   };
-  for (Deadline deadline(wait_ns);;) {
+  for (const uint64_t end_ns = deadline_in(wait_ns);;) {
     // A repetition keeps the place in the queue, and renews the session.
     auto token =
         decoded<Token>(submit(encode(Coordinate{Coordinate::Op::queue, session, key, value})));
     if (!token || *token != Token{}) return token;
-    const bool overtime = deadline.passed() && may_be_dead();
-    const uint64_t slice_ns = std::min(overtime ? kNoDeadline : deadline.left_ns(),
+    const bool overtime = has_passed(end_ns) && may_be_dead();
+    const uint64_t slice_ns = std::min(overtime ? kNoDeadline : time_left_ns(end_ns),
                                        state.ttl_ns(session).value_or(0) / 3);
     const auto came = poll_until(
         [&] { return holds() || !state.ttl_ns(session) || (overtime && !may_be_dead()); },
         slice_ns);
     if (!came) return tl::unexpected(came.error());
     if (holds()) return state.holder(key)->token;
-    if (state.ttl_ns(session) && deadline.passed() && (!may_be_dead() || interrupted())) break;
+    if (state.ttl_ns(session) && has_passed(end_ns) && (!may_be_dead() || interrupted())) break;
   }
   const Session other = holding();
   if (auto dropped = drop(session, key); !dropped) return tl::unexpected(dropped.error());
@@ -113,11 +116,26 @@ Result<Holder> Coordinator::await_leader(std::string_view election, Token after,
   const auto now = [&, key = election_key(election)] {
     return rules<CoordinationRules>().holder(key).value_or(Holder{});
   };
-  const auto came =
-      sync().and_then([&] { return poll_until([&] { return now().token > after; }, wait_ns); });
+  const uint64_t end_ns = deadline_in(wait_ns);
+  const auto came = sync().and_then(
+      [&] { return poll_until([&] { return now().token > after; }, time_left_ns(end_ns)); });
   if (!came) return tl::unexpected(came.error());
   if (!*came) return nothing_came("election " + quote(election) + " has no new leader");
   return now();
+}
+
+Result<Standing> Coordinator::enqueue(Session session, Contest contest, std::string_view name,
+                                      std::string_view value) {
+  const std::string key = contest_key(contest, name);
+  return done(submit(encode(Coordinate{Coordinate::Op::queue, session, key, value}))).map([&] {
+    return standing(session, contest, name);
+  });
+}
+Standing Coordinator::standing(Session session, Contest contest, std::string_view name) const {
+  const CoordinationRules& state = rules<CoordinationRules>();
+  const Holder first = state.holder(contest_key(contest, name)).value_or(Holder{});
+  return {applied(), first, state.heard(first.session), state.ttl_ns(first.session).value_or(0),
+          state.ttl_ns(session).has_value()};
 }
 
 Result<Token> Coordinator::claim(std::string_view name, std::string_view owner) {
@@ -155,8 +173,9 @@ Result<Holders> Coordinator::instances(std::string_view service) {
 Result<Holders> Coordinator::await_instances(std::string_view service, const Holders& known,
                                              uint64_t wait_ns) {
   const auto now = [&] { return instances_in(rules<CoordinationRules>(), service); };
-  const auto came =
-      sync().and_then([&] { return poll_until([&] { return now() != known; }, wait_ns); });
+  const uint64_t end_ns = deadline_in(wait_ns);
+  const auto came = sync().and_then(
+      [&] { return poll_until([&] { return now() != known; }, time_left_ns(end_ns)); });
   if (!came) return tl::unexpected(came.error());
   if (!*came) return nothing_came("service " + quote(service) + " has not changed");
   return now();

@@ -24,7 +24,8 @@ tl::unexpected<Error> not_taken(const Error& error) {
 
 // The error of a wait that came afterwards. No code may ask the caller to repeat the command.
 tl::unexpected<Error> after_taking(const Error& error) {
-  const bool passes = is_passing(error.code) || error.code == Code::too_large;
+  const bool passes =
+      is_passing(error.code) || error.code == Code::too_large || error.code == Code::io;
   return fail(passes ? Code::timed_out : error.code, error.message);
 }
 

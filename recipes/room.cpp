@@ -12,6 +12,36 @@ namespace {
 constexpr uint64_t kAbandonedNs = 2000 * kMillisecondNs;
 constexpr uint64_t kIdleNs = 100 * kMillisecondNs;
 constexpr uint64_t kTrimPauseNs = 100 * kMillisecondNs;
+// A snapshot without progress for so long can be interrupted.
+constexpr uint64_t kStalledNs = 1000 * kMillisecondNs;
+// The question for the tail may need a new connection. A renewal must not wait long for that one.
+constexpr uint64_t kTailPatienceNs = 250 * kMillisecondNs;
+
+// While it lives, `rule` ends the waits of this thread. Its argument is the application's wish.
+class InterruptRule {
+ public:
+  explicit InterruptRule(std::function<bool(bool wanted)> rule)
+      : rule_(std::move(rule)), outer_(exchange_interrupt_check({ask, this})) {}
+  ~InterruptRule() { exchange_interrupt_check(outer_); }
+  InterruptRule(const InterruptRule&) = delete;
+  InterruptRule& operator=(const InterruptRule&) = delete;
+
+ private:
+  static int ask(void* context) {
+    const auto& self = *static_cast<const InterruptRule*>(context);
+    const engine::InterruptCheck& outer = self.outer_;
+    return self.rule_(outer.wanted != nullptr && outer.wanted(outer.context) != 0) ? 1 : 0;
+  }
+  std::function<bool(bool)> rule_;
+  engine::InterruptCheck outer_;
+};
+
+// Without an answer in time, it is the last tail that the client has heard of.
+Position tail_in_time(const Log& log, Deadline& deadline) {
+  const uint64_t end_ns = deadline_in(std::min(deadline.left_ns(), kTailPatienceNs));
+  const InterruptRule rule([&](bool wanted) { return wanted || monotonic_ns() >= end_ns; });
+  return log.tail();
+}
 
 std::string why_not_trimmed(Code code, const TrimHolder& holder) {
   if (code == Code::denied) {
@@ -31,8 +61,10 @@ std::string why_not_trimmed(Code code, const TrimHolder& holder) {
 
 Result<RingLimits> limits_of(const Log& log) {
   const auto status = log.status();
-  if (!status && status.error().code == Code::unsupported) return of_log(log, status.error());
-  if (!status) return of_log(log, {Code::no_quorum, "no node answers: see caisson status"});
+  if (!status) {
+    const Error& why = status.error();
+    return of_log(log, {is_passing(why.code) ? Code::no_quorum : why.code, why.message});
+  }
   const RingLimits limits{status->ring_bytes, status->entry_bytes_max,
                           status->ring_trimmed.has_value()};
   if (limits.entry_bytes_max < 1024)
@@ -69,7 +101,8 @@ Result<void> Room::make(std::string_view command, bool for_machine, Deadline& de
   // a pause it asks the log for its tail, because other handles may have appended.
   Position known = std::max(sender_.committed(), feed_.passed());
   const uint64_t now_ns = monotonic_ns(CLOCK_MONOTONIC_COARSE);
-  if (now_ns - std::exchange(used_ns_, now_ns) >= kIdleNs) known = std::max(known, log_.tail());
+  if (now_ns - std::exchange(used_ns_, now_ns) >= kIdleNs)
+    known = std::max(known, tail_in_time(log_, deadline));
   const uint64_t unread = known - feed_.passed() + sender_.outstanding();
   if (unread * ring_bytes_of(command.size()) >= limits_.ring_bytes / 64) {
     auto done = catch_up(deadline).and_then([&] { return feed_.follow_to(known, deadline); });
@@ -115,7 +148,7 @@ Result<void> Room::check_size(std::string_view command, Deadline& deadline) {
   if (!machine_.may_grow(command)) return {};
   if (auto done = catch_up(deadline).and_then([&] { return feed_.drain(); }); !done) return done;
   measure();
-  if (state_bytes_ <= limit) return {};
+  if (state_bytes_ <= limit || !machine_.may_grow(command)) return {};
   return too_large();
 }
 
@@ -192,6 +225,9 @@ Result<void> Room::write_snapshot(Deadline& deadline) {
   const uint64_t round = replay_.round().number + 1;
   auto done = sender_.make_ready(deadline);
   if (!done) return done;
+  // If each caller's time limit ended the snapshot, none would complete, and the ring would fill.
+  uint64_t stalled_ns = deadline_in(kStalledNs);
+  const InterruptRule rule([&](bool wanted) { return wanted && monotonic_ns() >= stalled_ns; });
   sender_.post({Record::Kind::snapshot, round}, feed_.passed());
   if (done = catch_up(deadline); !done) return done;
   const auto saved = replay_.take_won_snapshot();
@@ -203,6 +239,7 @@ Result<void> Room::write_snapshot(Deadline& deadline) {
   // A large snapshot may take longer than a call. Each part has the time of a whole call, because
   // half a snapshot only wastes room.
   for (size_t at = 0; at < saved->size(); at += record_bytes_max()) {
+    stalled_ns = deadline_in(kStalledNs);
     Deadline of_part = deadline.renewed();
     if (done = sender_.make_ready(of_part); !done) return done;
     const std::string_view part = std::string_view(*saved).substr(at, record_bytes_max());

@@ -9,9 +9,10 @@ namespace {
 
 constexpr uint64_t kSenderPauseNs = kMillisecondNs;
 
-// False if a new stream, a new leader or some patience cannot help.
+// False if a new stream, a new leader or some patience cannot help. `io` is a lack of open files.
 bool may_pass(Code code) {
-  return is_passing(code) || code == Code::aged_out || code == Code::broken_stream;
+  return is_passing(code) || code == Code::aged_out || code == Code::broken_stream ||
+         code == Code::io;
 }
 
 }  // namespace

@@ -122,6 +122,15 @@ caisson_holder keep_holder(OpenedCoordinator& coordinator, recipes::Holder holde
   return {bytes_in_c(kept.value), token_in_c(kept.token), kept.session.value};
 }
 
+caisson_standing keep_standing(OpenedCoordinator& coordinator, const recipes::Standing& now) {
+  return {now.applied.value, keep_holder(coordinator, now.holder), now.holder_heard.value,
+          now.holder_ttl_ns, now.session_lasts ? 1U : 0U};
+}
+
+recipes::Contest contest_of(int is_election) {
+  return is_election != 0 ? recipes::Contest::election : recipes::Contest::lock;
+}
+
 Result<recipes::Transaction> transaction_of(std::span<const caisson_step> steps) {
   recipes::Transaction all;
   for (const caisson_step& step : steps) {
@@ -321,5 +330,28 @@ caisson_code caisson_coordinator_await_leader(caisson_coordinator* coordinator,
         .await_leader(view_of(election), {Term{after.term}, Position{after.position}}, timeout_ns)
         .map([&](recipes::Holder holder) { *out = keep_holder(self, std::move(holder)); });
   });
+}
+caisson_code caisson_coordinator_enqueue(caisson_coordinator* coordinator, uint64_t session,
+                                         int is_election, caisson_bytes name, caisson_bytes value,
+                                         caisson_standing* out) {
+  return call_recipe(
+      coordinator, {data_of(name), data_of(value), out}, [&](OpenedCoordinator& self) {
+        return self.recipe
+            .enqueue(Position{session}, contest_of(is_election), view_of(name), view_of(value))
+            .map([&](const recipes::Standing& now) { *out = keep_standing(self, now); });
+      });
+}
+caisson_code caisson_coordinator_standing(caisson_coordinator* coordinator, uint64_t session,
+                                          int is_election, caisson_bytes name,
+                                          caisson_standing* out) {
+  return call_recipe(coordinator, {data_of(name), out}, [&](OpenedCoordinator& self) {
+    *out = keep_standing(
+        self, self.recipe.standing(Position{session}, contest_of(is_election), view_of(name)));
+    return Result<void>();
+  });
+}
+caisson_code caisson_coordinator_poll(caisson_coordinator* coordinator, uint64_t timeout_ns) {
+  return call_recipe(coordinator, {},
+                     [&](OpenedCoordinator& self) { return self.recipe.poll(timeout_ns); });
 }
 void caisson_coordinator_free(caisson_coordinator* coordinator) { free_recipe(coordinator); }

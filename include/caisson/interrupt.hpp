@@ -24,6 +24,7 @@ struct InterruptCheck {
 // `wanted` must not throw, or call the object that waits. Scopes may nest; only the innermost one
 // is asked. Some waits are not cut short:
 //  - the second in which a close or a destructor waits for outstanding appends;
+//  - a snapshot that a recipe writes, as long as it makes progress;
 //  - on an engine: opening it or a stream, read_point(), and append() once its entry is taken.
 class InterruptScope {
  public:

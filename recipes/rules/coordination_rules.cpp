@@ -10,7 +10,7 @@ namespace caisson::recipes {
 
 namespace {
 
-auto place_in(std::vector<Holder>& queue, Session session, std::string_view owner) {
+auto place_in(auto& queue, Session session, std::string_view owner) {
   return std::ranges::find_if(queue, [&](const Holder& each) {
     return each.session == session && (session != Session{} || each.value == owner);
   });
@@ -93,8 +93,13 @@ void CoordinationRules::expire(Lease lease, Context& context) {
 bool CoordinationRules::may_grow(std::string_view bytes) const {
   using Op = CoordinationCommand::Op;
   CoordinationCommand command;
-  return !decode(bytes, command) ||
-         (command.op != Op::renew && command.op != Op::close && command.op != Op::drop);
+  if (!decode(bytes, command) || command.op == Op::open) return true;
+  if (command.op == Op::renew || command.op == Op::close || command.op == Op::drop) return false;
+  // A waiter repeats its command to renew its session.
+  const auto found = queues_.find(std::string(command.key));
+  if (found == queues_.end()) return true;
+  const auto place = place_in(found->second, command.session, command.value);
+  return place == found->second.end() || command.value.size() > place->value.size();
 }
 
 std::optional<Holder> CoordinationRules::holder(const std::string& key) const {

@@ -144,7 +144,10 @@ Result<std::string> MapRules::apply(std::string_view command, Context& context) 
 bool MapRules::may_grow(std::string_view command) const {
   MapStep step;
   for (Decoder decoder(command); take_step(decoder, step);) {
-    if (step.op == MapStep::Op::put || step.op == MapStep::Op::increment) return true;
+    if (step.op == MapStep::Op::increment) return true;
+    if (step.op != MapStep::Op::put) continue;
+    const auto found = values_.find(step.key);
+    if (found == values_.end() || step.value.size() > found->second.bytes.size()) return true;
   }
   return false;
 }

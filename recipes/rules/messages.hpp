@@ -17,7 +17,9 @@ inline std::string quote(std::string_view name) {
   std::string text = "'";
   for (const char each : name.substr(0, kShownMax)) {
     const auto byte = static_cast<uint8_t>(each);
-    text += byte < 0x20 || byte == 0x7f ? '?' : each;
+    const bool c1_control = text.back() == '\xc2' && byte >= 0x80 && byte < 0xa0;
+    if (c1_control) text.pop_back();
+    text += c1_control || byte < 0x20 || byte == 0x7f ? '?' : each;
   }
   return text + (name.size() > kShownMax ? "...'" : "'");
 }

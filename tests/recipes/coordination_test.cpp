@@ -144,5 +144,26 @@ TEST(Locks, ShortWaitOutlastsADeadHolderUnlessItsLeaseIsLonger) {
   EXPECT_GT(must(locks.lock_or_outlast(session, "short", 0)), dead);
 }
 
+TEST(Locks, OneHandleWaitsInSeveralQueuesAlsoIfTheStateIsFull) {
+  Site site;
+  Coordinator locks = must(Coordinator::open(site.at_leader(), kPatient));
+  const Session holder = must(locks.open_session(kLongNs));
+  const Session waiter = must(locks.open_session(kLongNs));
+  for (const char* const door : {"a", "b"}) {
+    EXPECT_EQ(must(locks.enqueue(holder, Contest::lock, door)).holder.session, holder);
+    EXPECT_EQ(must(locks.enqueue(waiter, Contest::lock, door)).holder.session, holder);
+  }
+  must(locks.lock(holder, "\xc2\x9bä", 0));
+  expect_error(locks.lock(waiter, "\xc2\x9bä", 0), Code::busy, "'?ä' is held");
+  for (int i = 0; locks.claim(std::to_string(i), std::string(3500, 'x')); ++i) ASSERT_LT(i, 100);
+  expect_error(locks.enqueue(waiter, Contest::election, "a"), Code::no_space, "an eighth");
+  must(locks.enqueue(waiter, Contest::lock, "a"));
+  must(locks.unlock(holder, "b"));
+  EXPECT_EQ(locks.standing(waiter, Contest::lock, "a").holder.session, holder);
+  EXPECT_EQ(locks.standing(waiter, Contest::lock, "b").holder.session, waiter);
+  must(locks.close_session(waiter));
+  EXPECT_FALSE(locks.standing(waiter, Contest::lock, "a").session_lasts);
+}
+
 }  // namespace
 }  // namespace caisson::recipes

@@ -92,5 +92,19 @@ TEST(Map, HandleAndWatchThatHaveAppliedLostCommandsFail) {
   EXPECT_EQ(must(fresh.get("key")).value().bytes, "kept");
 }
 
+TEST(Map, FullMapTakesOnlyPutsThatEnlargeNoValue) {
+  Site site;
+  Map map = must(Map::open(site.at_leader(), kPatient));
+  const std::string large(3500, 'x');
+  for (int i = 0; map.put(std::to_string(i), large); ++i) ASSERT_LT(i, 100);
+  expect_error(map.put("new", ""), Code::no_space, "an eighth");
+  expect_error(map.put("0", large + "x"), Code::no_space, "an eighth");
+  expect_error(map.transact(Transaction().put("0", "").put("new", large)), Code::no_space,
+               "an eighth");
+  must(map.put("0", std::string(large.size(), 'y')));
+  must(map.put("1", ""));
+  EXPECT_EQ(must(map.get("1")).value().bytes, "");
+}
+
 }  // namespace
 }  // namespace caisson::recipes

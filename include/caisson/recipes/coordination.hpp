@@ -27,6 +27,16 @@ struct Holder {
 };
 using Holders = std::map<std::string, Holder>;
 
+enum class Contest : uint8_t { lock, election };
+// A lock or an election, as the copy of one handle has it.
+struct Standing {
+  Position applied;       // the copy contains every entry through here
+  Holder holder;          // session 0: there is none
+  Position holder_heard;  // the holder's last command that this handle has applied; 0: none
+  uint64_t holder_ttl_ns = 0;
+  bool session_lasts = false;  // of the session in the call
+};
+
 // The check at a resource. Store `highest` atomically with the data that it protects.
 struct Fence {
   Token highest;
@@ -65,6 +75,14 @@ class Coordinator : public Handle {
   Result<std::optional<Holder>> leader(std::string_view election);
   // Waits for a leader with a token above `after`, and renews no session. timed_out.
   Result<Holder> await_leader(std::string_view election, Token after, uint64_t wait_ns);
+
+  // For many waits on one handle. enqueue() takes a place in the queue, and does not wait for the
+  // holder. Then call poll() and renew() until standing() names the session as the holder, or leave
+  // with unlock() or resign(). standing() asks no node. On another handle, its result counts only
+  // once `applied` has reached that of enqueue().
+  Result<Standing> enqueue(Session session, Contest contest, std::string_view name,
+                           std::string_view value = {});
+  Standing standing(Session session, Contest contest, std::string_view name) const;
 
   // Gives the name to `owner` until release(). The owner may repeat the call, and gets the same
   // token. exists: the name has another owner.
