@@ -27,6 +27,7 @@ struct MapOptions {
   uint64_t if_version = 0;
   bool if_absent = false;
   bool prefix = false;
+  bool escaped = false;
   bool all = false;
   bool keys_only = false;
   bool versions = false;
@@ -34,7 +35,9 @@ struct MapOptions {
 
 using MapAction = Result<void> (*)(recipes::Map& map, const MapOptions& options, bool json);
 
-Exit with_map(const MapOptions& options, bool json, bool read_only, MapAction step) {
+Exit with_map(MapOptions options, bool json, bool read_only, MapAction step) {
+  if (options.escaped && !(restore_field(options.key) && restore_field(options.value)))
+    return report_usage(kBadEscape, json);
   auto open = open_recipe<recipes::Map>(options.choice, read_only);
   const auto done = open ? step(open->recipe, options, json) : tl::unexpected(open.error());
   return done ? Exit::ok : report(done.error(), json);
@@ -188,7 +191,7 @@ Result<void> list_keys(recipes::Map& map, const MapOptions& options, bool json) 
 }
 
 Exit run_map_get(const MapOptions& options, bool json) {
-  return with_map(options, json, true, get_key);
+  return with_map(options, json, true, options.prefix ? list_keys : get_key);
 }
 
 Exit run_map_list(const MapOptions& options, bool json) {
@@ -225,8 +228,12 @@ void add_map_get(Commands& commands, CLI::App& group) {
       options, run_map_get);
   command->add_option("KEY", options->key, "the key")->required();
   add_recipe_choice(command, options->choice);
+  add_escaped(command, options->escaped);
   command->add_flag("--versions", options->versions,
                     "write the key's version and a tab before the value");
+  CLI::Option* const prefix = command->add_flag("--prefix", options->prefix,
+                                                "every key that begins with KEY, as `map list`");
+  command->add_flag("--keys-only", options->keys_only, "leave out the values")->needs(prefix);
 }
 
 void add_map_put(Commands& commands, CLI::App& group) {
@@ -243,6 +250,7 @@ void add_map_put(Commands& commands, CLI::App& group) {
   options->value_given =
       command->add_option("VALUE", options->value, "all of standard input if not given");
   add_recipe_choice(command, options->choice);
+  add_escaped(command, options->escaped);
   CLI::Option* const if_version = add_if_version(command, *options);
   command
       ->add_flag("--if-absent", options->if_absent,
@@ -258,8 +266,10 @@ void add_map_erase(Commands& commands, CLI::App& group) {
                                "  caisson map erase --dir D --log map --prefix rooms/\n\n") +
                        kLogsOfRecipes,
                    options, run_map_erase);
+  command->alias("del");
   CLI::Option* const key = command->add_option("KEY", options->key, "the key, or the prefix");
   add_recipe_choice(command, options->choice);
+  add_escaped(command, options->escaped);
   CLI::Option* const if_version = add_if_version(command, *options);
   command->add_flag("--prefix", options->prefix, "every key that begins with KEY")
       ->excludes(if_version);
@@ -279,7 +289,9 @@ void add_map_list(Commands& commands, CLI::App& group) {
           kLogsOfRecipes,
       options, run_map_list);
   command->add_option("PREFIX", options->key, "all keys if not given");
+  command->add_flag("--prefix")->description("the default: every key that begins with PREFIX");
   add_recipe_choice(command, options->choice);
+  add_escaped(command, options->escaped);
   command->add_flag("--keys-only", options->keys_only, "leave out the values");
   command->add_flag("--versions", options->versions,
                     "write the map's version as the first line, and each key's before the key");

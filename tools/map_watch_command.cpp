@@ -27,6 +27,7 @@ struct WatchOptions {
   uint64_t from = 0;
   uint64_t after = 0;
   bool initial = false;
+  bool escaped = false;
   bool exact = false;
   bool keys_only = false;
 };
@@ -136,7 +137,9 @@ Result<void> watch_map(const WatchOptions& options, bool json, WatchOutput& outp
   }
 }
 
-Exit run_map_watch(const WatchOptions& options, bool json) {
+Exit run_map_watch(const WatchOptions& given, bool json) {
+  WatchOptions options = given;
+  if (options.escaped && !restore_field(options.prefix)) return report_usage(kBadEscape, json);
   const auto signals = SignalQueue::open({SIGINT, SIGTERM});
   if (!signals) return report(signals.error(), json);
   WatchOutput output(*signals);
@@ -175,6 +178,10 @@ void add_map_watch(Commands& commands, CLI::App& group) {
   command->add_flag("--initial", options->initial, "first print a put for each key that exists")
       ->excludes(from, after);
   command->add_flag("--exact", options->exact, "only the key PREFIX itself")->needs(prefix);
+  command->add_flag("--prefix")
+      ->description("the default: every key that begins with PREFIX")
+      ->excludes("--exact");
+  add_escaped(command, options->escaped);
   command->add_flag("--keys-only", options->keys_only, "leave out the values");
 }
 

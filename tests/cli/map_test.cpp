@@ -129,5 +129,34 @@ TEST(MapCommand, WatchGoesOnFromAListOverAFailoverAndReportsADeadCluster) {
   EXPECT_THAT(read_file(text.string() + ".err"), HasSubstr("leader"));
 }
 
+TEST(MapCommand, PrintedFieldsHaveNoControlCharactersAndServeAsArguments) {
+  const Replicas replicas;
+  const std::string key = R"(a\x00\\\n\xc2\x80\xc2\x9f§ě)";
+  const std::string version = map_says(replicas, {"put", "--escaped", key, R"(\xff\x00)"});
+  EXPECT_EQ(map_says(replicas, {"list", "--escaped", R"(a\x00)"}), key + "\t\\xff\\x00");
+  EXPECT_EQ(map_says(replicas, {"get", "--escaped", key}), std::string("\xff\0", 2));
+  EXPECT_EQ(replicas({"map", "get", key}).exit, code(Exit::not_found));
+  const std::string watch =
+      R"("$0" map watch --dir "$1" --initial --keys-only --escaped --prefix 'a\x00' | head -1)";
+  EXPECT_EQ(run_other({"/bin/sh", "-c", watch, program(), replicas.directory()}).output,
+            version + "\tput\t" + key + "\n");
+  for (const char* const bad : {"\\", "\\x0", "\\x0g", "\\x-1", "\\q"}) {
+    EXPECT_EQ(replicas({"map", "get", "--escaped", bad}).exit, code(Exit::usage)) << bad;
+    EXPECT_EQ(replicas({"lock", "--escaped", bad}).exit, code(Exit::usage)) << bad;
+  }
+  EXPECT_EQ(map_says(replicas, {"erase", "--escaped", key}), "1");
+}
+
+TEST(MapCommand, DelAndPrefixWorkAsInEtcdctl) {
+  const Replicas replicas;
+  for (const char* const key : {"a/1", "a/2", "b"}) map_says(replicas, {"put", key, "x"});
+  EXPECT_EQ(map_says(replicas, {"get", "--prefix", "a/"}), "a/1\tx\na/2\tx");
+  EXPECT_EQ(map_says(replicas, {"del", "a/", "--prefix"}), "2");
+  EXPECT_EQ(map_says(replicas, {"get", "", "--prefix", "--keys-only"}), "b");
+  EXPECT_EQ(map_says(replicas, {"del", "b"}), "1");
+  EXPECT_THAT(replicas({"map", "del", "b", "--wrong"}).errors, HasSubstr("--wrong"));
+  EXPECT_EQ(replicas({"map", "watch", "b", "--prefix", "--exact"}).exit, code(Exit::usage));
+}
+
 }  // namespace
 }  // namespace caisson::test

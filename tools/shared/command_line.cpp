@@ -22,7 +22,7 @@ std::string unknown_command(const CLI::App& app, int argc, const char* const* ar
     if (argv[i][0] == '-') continue;
     if (group->get_require_subcommand_min() == 0) return "";
     const auto commands = group->get_subcommands(
-        [&](const CLI::App* command) { return command->get_name() == argv[i]; });
+        [&](const CLI::App* command) { return command->check_name(argv[i]); });
     if (commands.empty()) {
       std::string message = "there is no command '" + path;
       return message.append(" ").append(argv[i]).append("'; see ").append(path).append(" --help");
