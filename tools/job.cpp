@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +14,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "tools/descendants.hpp"
+#include "tools/lease_guard.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/standard_streams.hpp"
 
@@ -21,10 +24,7 @@ namespace caisson::tools {
 namespace {
 
 // `gate` brings one "NAME=value" and its zero byte.
-[[noreturn]] void become_program(const std::vector<std::string>& words, int gate, pid_t parent) {
-  setpgid(0, 0);
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(kExitCannotRun);
+[[noreturn]] void become_program(const std::vector<std::string>& words, int gate) {
   std::string variable;
   for (char each = 1; each != 0; variable += each) {
     if (read(gate, &each, 1) != 1) _exit(kExitCannotRun);
@@ -71,33 +71,49 @@ Result<void> check_program(const std::string& name) {
   return fail(Code::not_found, "there is no program '" + name + "': check its name, and PATH");
 }
 
-Result<Job> Job::prepare(const std::vector<std::string>& words) {
-  const auto failed = [&] {
-    return tl::unexpected(system_error("'" + words[0] + "' cannot be started", errno));
+Result<Job> Job::prepare(const std::vector<std::string>& words, uint64_t grace_ns) {
+  const auto failed = [&](int why) {
+    return tl::unexpected(system_error("the guard of '" + words[0] + "' cannot be started", why));
   };
+  Job job;
   std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) return failed();
-  const OwnedFd theirs(ends[0]);
-  OwnedFd ours(ends[1]);
-  signal(SIGCHLD, SIG_DFL);  // if it were ignored, the exit code would be lost
-  // The group lasts until its orphans are reaped, which the first process of a container may omit.
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const pid_t parent = getpid();
-  const pid_t child = fork();
-  if (child < 0) return failed();
-  if (child == 0) become_program(words, theirs.get(), parent);
-  setpgid(child, child);
-  return Job(child, std::move(ours));
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) return failed(errno);
+  const OwnedFd their_gate(ends[0]);
+  job.gate_ = OwnedFd(ends[1]);
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return failed(errno);
+  OwnedFd their_channel(ends[0]);
+  job.channel_ = OwnedFd(ends[1]);
+  signal(SIGCHLD, SIG_DFL);          // if it were ignored, the exit code would be lost
+  prctl(PR_SET_CHILD_SUBREAPER, 1);  // this process takes the place of a guard that is killed
+  job.inherited_ = descendants();
+  job.guard_ = fork();
+  if (job.guard_ < 0) return failed(errno);
+  if (job.guard_ == 0) {
+    job.channel_ = OwnedFd();
+    fork_below_guard(their_channel.get(), grace_ns);
+    become_program(words, their_gate.get());
+  }
+  job.gone_ = false;
+  their_channel = OwnedFd();
+  GuardReport first{GuardReport::Kind::failed, ESRCH};
+  (void)recv(job.descriptor(), &first, sizeof first, 0);
+  if (first.kind != GuardReport::Kind::ready) return failed(first.value);
+  job.group_ = first.value;
+  return job;
 }
 
 Job::Job(Job&& other) noexcept
-    : group_(other.group_),
+    : guard_(other.guard_),
+      group_(other.group_),
+      inherited_(std::move(other.inherited_)),
+      channel_(std::move(other.channel_)),
       gate_(std::move(other.gate_)),
       gone_(std::exchange(other.gone_, true)) {}
 
 Job::~Job() {
-  if (is_gone()) return;
-  send(SIGKILL);
+  if (gone_) return;
+  channel_ = OwnedFd();
+  waitpid(guard_, nullptr, 0);
   take_terminal();
 }
 
@@ -107,7 +123,10 @@ void Job::start(const std::string& variable, const std::string& value, SignalQue
   wants_terminal_ = isatty(STDIN_FILENO) == 1 && !writes_into_pipe();
   if (wants_terminal_) give_terminal();
   (void)write_waiting(gate_.get(), variable + "=" + value + '\0');
-  reap();  // the child may have been killed while it waited
+}
+
+void Job::terminate_at(uint64_t time_ns) {
+  ::send(descriptor(), &time_ns, sizeof time_ns, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void Job::send(int number) const {
@@ -115,7 +134,7 @@ void Job::send(int number) const {
 }
 
 void Job::take(Signal signal) {
-  if (signal.number == SIGCHLD) return reap();
+  if (signal.number == SIGCHLD) return;  // it only ends the wait before is_gone()
   if (signal.number == SIGCONT) return resume();
   if (signal.number == SIGINT) interrupt_ = signal;
   send(signal.number);
@@ -125,30 +144,48 @@ void Job::take(Signal signal) {
 
 bool Job::is_gone() {
   if (gone_) return true;
-  reap();
-  gone_ = exit_code_ && kill(-group_, 0) != 0;
+  take_reports();
+  while (waitpid(-1, nullptr, WNOHANG) > 0) continue;
+  if (unguarded_) {
+    send(SIGKILL);
+    const std::vector<pid_t> left = descendants(inherited_);
+    for (const pid_t process : left) kill(process, SIGKILL);
+    gone_ = left.empty();
+  }
   if (gone_) take_terminal();
   return gone_;
 }
 
-void Job::reap() {
-  int status = 0;
-  for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
-    if (child != group_) continue;
-    if (WIFSTOPPED(status)) {
-      on_stop(WSTOPSIG(status));
-      continue;
+void Job::take_reports() {
+  while (descriptor() >= 0) {
+    GuardReport news;
+    const ssize_t count = recv(descriptor(), &news, sizeof news, MSG_DONTWAIT);
+    if (count < 0 && errno == EAGAIN) return;
+    // The guard has ended with a time unread. Its last reports follow this error.
+    if (count < 0 && errno == ECONNRESET) continue;
+    if (news.kind == GuardReport::Kind::changed) {
+      on_change(news.value);
+    } else if (news.kind == GuardReport::Kind::fired) {
+      overdue_ = true;
+    } else {
+      gone_ = news.kind == GuardReport::Kind::gone;
+      unguarded_ = !gone_;
+      channel_ = OwnedFd();
+      waitpid(guard_, nullptr, 0);
     }
-    exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal + WTERMSIG(status);
-    if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGINT) continue;
-    if (interrupt_ && interrupt_->of_terminal) ctrl_c_ = CtrlC::reached_all;
-    if (!interrupt_ && tcgetpgrp(terminal_.get()) == group_) ctrl_c_ = CtrlC::reached_job;
   }
+}
+
+void Job::on_change(int status) {
+  if (WIFSTOPPED(status)) return on_stop(WSTOPSIG(status));
+  exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal + WTERMSIG(status);
+  if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGINT) return;
+  if (interrupt_ && interrupt_->of_terminal) ctrl_c_ = CtrlC::reached_all;
+  if (!interrupt_ && tcgetpgrp(terminal_.get()) == group_) ctrl_c_ = CtrlC::reached_job;
 }
 
 // The shell sees only this process, which therefore stops with the program.
 void Job::on_stop(int number) {
-  if (number == SIGSTOP) return;
   if (number != SIGTSTP) {
     wants_terminal_ = true;
     if (give_terminal()) return send(SIGCONT);

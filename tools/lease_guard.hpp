@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A process that ends a process group on time. It has nothing else to do, so it is on time also
-// while this process hangs, is stopped, or has been killed.
+// The process between `caisson lock` and its program. It adopts every process that the program
+// leaves behind, and ends them all on time. It has nothing else to do, so it is on time also while
+// `caisson lock` hangs, is stopped, or has been killed.
+//
+// Its channel brings the time of SIGTERM, as a uint64_t of lease_clock_ns(), and takes GuardReport.
+// SIGTERM also follows the end of the program. At the end of the channel, SIGKILL comes at once.
 #pragma once
 
 #include <sys/types.h>
@@ -8,34 +12,29 @@
 #include <cstdint>
 
 #include "base/clock.hpp"
-#include "caisson/types.hpp"
-#include "tools/owned_fd.hpp"
 
 namespace caisson::tools {
 
 // Other machines time a lease also while this one is suspended.
 inline uint64_t lease_clock_ns() { return monotonic_ns(CLOCK_BOOTTIME); }
 
-class LeaseGuard {
- public:
-  // Forks, so call it before this process has threads or connections. SIGKILL follows SIGTERM after
-  // `grace_ns`. If this process dies, the group gets SIGKILL at once.
-  static Result<LeaseGuard> start(pid_t group, uint64_t grace_ns);
-  LeaseGuard(LeaseGuard&& other) noexcept;
-  ~LeaseGuard() { dismiss(); }
-
-  // Ends the guard. Call it once the group has ended, because its number may be used again.
-  void dismiss();
-  // Sets the time of SIGTERM, by lease_clock_ns(). No effect once that signal was sent.
-  void terminate_at(uint64_t time_ns);
-  // True once the guard has sent SIGTERM. A guard that was killed counts, too.
-  bool has_fired() const;
-  int descriptor() const { return channel_.get(); }  // readable once it has fired
-
- private:
-  LeaseGuard(pid_t process, OwnedFd channel) : process_(process), channel_(std::move(channel)) {}
-  pid_t process_;
-  OwnedFd channel_;
+struct GuardReport {
+  enum class Kind : int {
+    ready,    // `value` is the process group of the program
+    failed,   // the guard cannot start; `value` is the errno
+    changed,  // the program has stopped or ended; `value` is the status of waitpid()
+    fired,    // the time of SIGTERM has come
+    gone,     // all processes have ended
+  };
+  Kind kind = Kind::failed;
+  int value = 0;
 };
+
+// Call it in a child of fork(), which becomes the guard. Returns in a child of that guard, which
+// has a process group of its own, and dies with the guard. SIGKILL follows SIGTERM after
+// `grace_ns`.
+void fork_below_guard(int channel, uint64_t grace_ns);
+// Returns only if the arguments of main() are not those of a guard.
+void run_if_lease_guard(int argc, const char* const* argv);
 
 }  // namespace caisson::tools

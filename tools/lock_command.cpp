@@ -26,6 +26,7 @@ struct LockOptions {
   double ttl_s = 10;
   double wait_s = -1;  // for ever
   bool no_wait = false;
+  bool escaped = false;
 };
 
 // A lease lasts at least its ttl from the moment at which its last renewal was sent. The last
@@ -40,7 +41,7 @@ struct LeasePlan {
 // A command that has failed, or was told to end, tries for so long to give up its session.
 constexpr uint64_t kHastyReleaseNs = 1'000'000'000;
 // The end of a process that is no child of this one sends no signal.
-constexpr uint64_t kGroupLookNs = 10'000'000;
+constexpr uint64_t kJobLookNs = 50'000'000;
 
 // The digits are padded, so that tokens compare as text.
 std::string sortable_token(Token token) {
@@ -49,25 +50,24 @@ std::string sortable_token(Token token) {
 
 bool renewal_may_pass(Code code) {
   return code == Code::timed_out || code == Code::again || code == Code::no_quorum ||
-         code == Code::aged_out;
+         code == Code::aged_out || code == Code::io;
 }
 
 class LockHolder {
  public:
-  // `job` and `guard` are null if there is no program.
+  // `job` is null if there is no program.
   LockHolder(const LockOptions& options, recipes::Coordinator& locks, SignalQueue& signals,
-             Job* job, LeaseGuard* guard)
+             Job* job)
       : options_(options),
         plan_{nanoseconds_of(milliseconds_of(options.ttl_s))},
         locks_(locks),
         signals_(signals),
-        job_(job),
-        guard_(guard) {}
+        job_(job) {}
 
-  Result<Token> acquire();
+  Result<Token> acquire(uint64_t called_ns);
   void start_program(Token token);
-  // Renews the lease until the program's group has ended, or else until a signal. Fails if the
-  // lease is lost, once that group has ended.
+  // Renews the lease until the whole job has ended, or else until a signal. Fails if the
+  // lease is lost, once the job has ended.
   Result<void> hold();
   void release(uint64_t timeout_ns);
 
@@ -75,7 +75,6 @@ class LockHolder {
   Result<void> renew();
   bool is_lost() const;
   bool is_done();
-  void end_group();
   void wait_until(uint64_t time_ns) const;
 
   const LockOptions& options_;
@@ -83,10 +82,8 @@ class LockHolder {
   recipes::Coordinator& locks_;
   SignalQueue& signals_;
   Job* const job_;
-  LeaseGuard* const guard_;
   recipes::Session session_;
   uint64_t renewed_ns_ = 0;  // when the last successful renewal was sent
-  uint64_t kill_ns_ = 0;     // when the program's group gets SIGKILL; 0: it may run on
   bool told_to_end_ = false;
 };
 
@@ -95,11 +92,11 @@ Result<void> LockHolder::renew() {
   return locks_.renew(session_).map([&] { renewed_ns_ = sent_ns; });
 }
 
-Result<Token> LockHolder::acquire() {
+Result<Token> LockHolder::acquire(uint64_t called_ns) {
   const uint64_t end_ns = options_.no_wait ? 0
                           : options_.wait_s < 0
                               ? kNoDeadline
-                              : monotonic_ns() + nanoseconds_of(milliseconds_of(options_.wait_s));
+                              : called_ns + nanoseconds_of(milliseconds_of(options_.wait_s));
   for (;;) {
     const auto session = locks_.open_session(plan_.ttl_ns);
     if (!session) return tl::unexpected(session.error());
@@ -116,36 +113,22 @@ Result<Token> LockHolder::acquire() {
 }
 
 bool LockHolder::is_lost() const {
-  if (guard_ != nullptr) return guard_->has_fired();
+  if (job_ != nullptr) return job_->is_overdue() || job_->is_unguarded();
   return lease_clock_ns() >= renewed_ns_ + plan_.terminate_after_ns();
 }
 
-// Takes the signals that have come. Processes that the program leaves behind are ended, because
-// they would run beside the next holder.
+// Takes the signals that have come.
 bool LockHolder::is_done() {
   while (const auto signal = signals_.take()) {
     if (job_ != nullptr) job_->take(*signal);
     told_to_end_ = true;
   }
-  if (job_ == nullptr) return told_to_end_;
-  if (job_->is_gone()) return true;
-  if (job_->exit_code()) end_group();
-  return false;
-}
-
-void LockHolder::end_group() {
-  if (kill_ns_ == 0) {
-    kill_ns_ = lease_clock_ns() + plan_.grace_ns();
-    if (!is_lost()) job_->send(SIGTERM);
-    job_->send(SIGCONT);
-  }
-  if (lease_clock_ns() >= kill_ns_) job_->send(SIGKILL);
+  return job_ != nullptr ? job_->is_gone() : told_to_end_;
 }
 
 void LockHolder::wait_until(uint64_t time_ns) const {
-  uint64_t left_ns = time_ns - std::min(time_ns, lease_clock_ns());
-  if (kill_ns_ != 0) left_ns = std::min(left_ns, kGroupLookNs);
-  const int of_guard = guard_ != nullptr && kill_ns_ == 0 ? guard_->descriptor() : -1;
+  const uint64_t left_ns = time_ns - std::min(time_ns, lease_clock_ns());
+  const int of_guard = job_ != nullptr ? job_->descriptor() : -1;
   std::array<pollfd, 2> both{{{signals_.descriptor(), POLLIN, 0}, {of_guard, POLLIN, 0}}};
   (void)poll(both.data(), both.size(), static_cast<int>((left_ns + 999'999) / 1'000'000));
 }
@@ -162,14 +145,16 @@ Result<void> LockHolder::hold() {
     due_ns = lease_clock_ns() + plan_.renew_after_ns();
     const auto renewed = renew();
     failure = renewed ? std::nullopt : std::optional(renewed.error());
-    if (guard_ != nullptr) guard_->terminate_at(renewed_ns_ + plan_.terminate_after_ns());
+    if (job_ != nullptr) job_->terminate_at(renewed_ns_ + plan_.terminate_after_ns());
   }
   if (is_done() && !is_lost()) return {};
   const std::string silence = formatted(
       "its last renewal was {} ago", human_ns(static_cast<double>(lease_clock_ns() - renewed_ns_)));
-  while (job_ != nullptr && !is_done()) {
-    end_group();
-    wait_until(kNoDeadline);
+  if (job_ != nullptr) {
+    job_->terminate_at(lease_clock_ns());
+    while (!is_done()) wait_until(lease_clock_ns() + kJobLookNs);
+    if (job_->is_unguarded())
+      return fail(Code::closed, "its process lease-guard was killed: signal only `caisson lock`");
   }
   return fail(
       failure ? failure->code : Code::timed_out,
@@ -194,7 +179,7 @@ void LockHolder::release(uint64_t timeout_ns) {
 }
 
 void LockHolder::start_program(Token token) {
-  guard_->terminate_at(renewed_ns_ + plan_.terminate_after_ns());
+  job_->terminate_at(renewed_ns_ + plan_.terminate_after_ns());
   job_->start("CAISSON_LOCK_TOKEN", sortable_token(token), signals_);
 }
 
@@ -226,15 +211,15 @@ Result<void> print_lock(const std::string& name, Token token, bool json) {
   return finish_output();
 }
 
-Exit lock_and_run(const LockOptions& options, bool json, SignalQueue& signals, Job* job,
-                  LeaseGuard* guard) {
+Exit lock_and_run(const LockOptions& options, bool json, SignalQueue& signals, Job* job) {
+  const uint64_t called_ns = monotonic_ns();
   std::optional<Signal> ending;  // before the lock is held
   const auto is_ending = [&] { return (ending = ending ? ending : signals.take()).has_value(); };
   const InterruptScope scope(is_ending);
   auto open = open_recipe<recipes::Coordinator>(options.choice, false);
   if (!open) return is_ending() ? exit_by(*ending) : report(open.error(), json);
-  LockHolder holder(options, open->recipe, signals, job, guard);
-  const auto token = holder.acquire();
+  LockHolder holder(options, open->recipe, signals, job);
+  const auto token = holder.acquire(called_ns);
   if (is_ending() || !token) {
     holder.release(kHastyReleaseNs);
     if (ending) return exit_by(*ending);
@@ -249,7 +234,6 @@ Exit lock_and_run(const LockOptions& options, bool json, SignalQueue& signals, J
     return Exit::ok;  // run_command_line() reports the lost output
   }
   const auto held = holder.hold();
-  if (guard != nullptr) guard->dismiss();
   if (!held) {
     const Exit exit = report_of_lock(
         {held.error().code,
@@ -265,21 +249,21 @@ Exit lock_and_run(const LockOptions& options, bool json, SignalQueue& signals, J
   return static_cast<Exit>(job->exit_code().value_or(0));
 }
 
-Exit run_lock(const LockOptions& options, bool json) {
+Exit run_lock(const LockOptions& given, bool json) {
+  LockOptions options = given;
+  if (options.escaped && !restore_field(options.name)) return report_usage(kBadEscape, json);
   if (options.name.empty()) return report_usage("the name of the lock is empty: give one", json);
   auto signals = SignalQueue::open({SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2});
   if (!signals) return report(signals.error(), json);
-  if (options.program.empty()) return lock_and_run(options, json, *signals, nullptr, nullptr);
+  if (options.program.empty()) return lock_and_run(options, json, *signals, nullptr);
   if (const auto found = check_program(options.program[0]); !found) {
     const bool missing = found.error().code == Code::not_found;
     return report_of_lock(found.error(), missing ? kExitNoProgram : kExitCannotRun, json);
   }
-  auto job = Job::prepare(options.program);
+  auto job = Job::prepare(options.program,
+                          LeasePlan{nanoseconds_of(milliseconds_of(options.ttl_s))}.grace_ns());
   if (!job) return report(job.error(), json);
-  auto guard = LeaseGuard::start(
-      job->group(), LeasePlan{nanoseconds_of(milliseconds_of(options.ttl_s))}.grace_ns());
-  if (!guard) return report(guard.error(), json);
-  return lock_and_run(options, json, *signals, &*job, &*guard);
+  return lock_and_run(options, json, *signals, &*job);
 }
 
 CLI::Validator seconds_from(int least) {
@@ -310,7 +294,7 @@ void add_lock(Commands& commands, std::vector<std::string> program) {
           "prints the fencing token, and holds the lock until a signal. A program finds the token\n"
           "in CAISSON_LOCK_TOKEN. Compare tokens as text: each holder's is greater than all "
           "before.\n"
-          "If renewals fail, the program's process group gets SIGTERM after 85 % of --ttl, and\n"
+          "If renewals fail, all processes of the program get SIGTERM after 85 % of --ttl, and\n"
           "SIGKILL after 95 %. The exit code is then 28. Otherwise it is that of the program,\n"
           "128 + N after signal N, 127 if there is no such program, or 10 if the wait has ended.\n"
           "--wait and --no-wait give up only once the holder has renewed its lease, which it does\n"
@@ -324,6 +308,7 @@ void add_lock(Commands& commands, std::vector<std::string> program) {
       ->check(CLI::Validator(
           [](const std::string& word) { return "write -- before '" + word + "'"; }, "", ""));
   add_recipe_choice(command, options->choice);
+  add_escaped(command, options->escaped);
   command->add_option("--ttl", options->ttl_s, "how long the lock outlasts a holder that has died")
       ->check(seconds_from(1))
       ->type_name("SECONDS")

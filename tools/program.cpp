@@ -9,8 +9,10 @@
 #include <cstring>
 #include <vector>
 
+#include "base/parts.hpp"
 #include "caisson/caisson.hpp"
 #include "tools/commands.hpp"
+#include "tools/lease_guard.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/command_line.hpp"
@@ -23,11 +25,15 @@ struct NoOptions {};
 
 Exit run_version(const NoOptions&, bool json) {
   if (json) {
+    std::vector<std::string> fabrics{"shm", "verbs", "dpdk", "tcp"};
+    std::vector<std::string> persistence{"emulated", "real", "disk"};
+    if (!kWithRdma) std::erase(fabrics, "verbs");
+    if (!kWithPmdk) std::erase(persistence, "real");
     print_json({{"ok", true},
                 {"version", version()},
                 {"compiler", __VERSION__},
-                {"fabrics", {"shm", "verbs", "dpdk", "tcp"}},
-                {"persistence", {"emulated", "real", "disk"}}});
+                {"fabrics", fabrics},
+                {"persistence", persistence}});
   } else {
     std::printf("caisson %s\n", std::string(version()).c_str());
   }
@@ -86,6 +92,7 @@ void add_version(Commands& commands) {
 }
 
 int run_program(int argc, const char* const* argv) {
+  run_if_lease_guard(argc, argv);
   prepare_process();
   const std::string_view command = command_word(argc, argv);
   if (command == kBenchCommand || (argc > 1 && is_bench_host_command(argv[1]))) {

@@ -162,5 +162,67 @@ TEST(LockCommand, ProgramEndsBeforeItsLeaseDoes) {
   EXPECT_EQ(waiter.exit(), code(Exit::unreachable)) << waiter.errors();
 }
 
+// Prints the ids of a step that ignores SIGTERM, and of the guard.
+std::string script_with_step(const std::string& launcher) {
+  return launcher + R"( sh -c 'trap "" TERM; echo $$ $0; exec sleep 50' $PPID; :)";
+}
+
+void expect_next_holder_alone(const Replicas& replicas, const Contender& former) {
+  const std::string step = std::to_string(std::stoi(former.output()));
+  const Outcome next =
+      run(lock_words(replicas, {"--wait", "20"}, "cat /proc/" + step + "/cmdline; :"));
+  EXPECT_EQ(next.exit, 0) << next.errors;
+  EXPECT_EQ(next.output, "") << "both have run at once";
+}
+
+pid_t guard_of(const Contender& holder) {
+  return std::stoi(holder.output().substr(holder.output().find(' ')));
+}
+
+TEST(LockCommand, StepOutsideOfTheGroupEndsBeforeTheLockIsFree) {
+  const Replicas replicas;
+  for (const char* const launcher : {"timeout 50", "setsid -w"}) {
+    Contender holder(replicas, "holder", {}, script_with_step(launcher));
+    ASSERT_TRUE(holder.gets_the_lock());
+    holder.signal(SIGTERM);
+    expect_next_holder_alone(replicas, holder);
+    ASSERT_FALSE(HasFailure()) << launcher;
+    EXPECT_EQ(holder.exit(), 128 + SIGTERM) << holder.errors();
+  }
+}
+
+TEST(LockCommand, GuardHasItsOwnCommandLineAndOutlivesTheCommand) {
+  const Replicas replicas;
+  Contender holder(replicas, "holder", {"--ttl", "3"}, script_with_step("timeout 50"));
+  ASSERT_TRUE(holder.gets_the_lock());
+  const std::string show = "tr '\\0' ' ' </proc/" + std::to_string(guard_of(holder)) + "/cmdline";
+  EXPECT_THAT(run_other({"/bin/sh", "-c", show}).output,
+              testing::MatchesRegex("lease-guard[ 0-9]*"));
+  holder.signal(SIGKILL);
+  expect_next_holder_alone(replicas, holder);
+}
+
+TEST(LockCommand, KilledGuardLeavesNoStepBehind) {
+  const Replicas replicas;
+  Contender holder(replicas, "holder", {}, script_with_step("timeout 50"));
+  ASSERT_TRUE(holder.gets_the_lock());
+  ASSERT_EQ(kill(guard_of(holder), SIGKILL), 0);
+  expect_next_holder_alone(replicas, holder);
+  EXPECT_EQ(holder.exit(), code(Exit::lease_lost));
+  EXPECT_THAT(holder.errors(), HasSubstr("lease-guard was killed"));
+}
+
+TEST(LockCommand, ChildFromBeforeTheCommandIsSpared) {
+  const Replicas replicas;
+  for (const char* const script : {"true", "kill -9 $PPID; sleep 50"}) {
+    const Outcome done =
+        run_other({"/bin/sh", "-c",
+                   R"(sleep 50 >&- 2>&- & echo $!; exec "$0" lock --dir "$1" door -- sh -c "$2")",
+                   program(), replicas.directory(), script});
+    ASSERT_TRUE(process_lives(done.output)) << script;
+    kill(std::stoi(done.output), SIGKILL);
+  }
+}
+
 }  // namespace
 }  // namespace caisson::test
