@@ -130,6 +130,7 @@ EngineOptions node_of_machine(const InitOptions& options, const Cluster& cluster
   node.directory = options.data;
   node.listen_host = "::";  // a host's name may stand for loopback there, or for a forwarded port
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
+  node.server.enabled = true;  // commands also reach a replica that an application embeds
   node.dpdk.ports = options.dpdk_ports;
   node.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
   if (!options.standby.empty()) {

@@ -10,21 +10,20 @@ namespace caisson::tools {
 
 namespace {
 
-constexpr std::chrono::milliseconds kTransferTimeout{500};
-
-// Adds which replicas wait for their application's state. Only such a replica itself reports this,
-// so each one that lags is asked. A replica that does not answer adds nothing.
-void add_transfers(const Cluster& cluster, const std::string& log, SeenView& view) {
+// Adds which replicas wait for their application's state. Only such a replica itself reports this.
+// The health names a replica that has not answered.
+void add_transfers(const std::vector<ReplicaReport>& reports, const std::string& log,
+                   SeenView& view) {
   for (size_t i = 0; i < view.members.size(); ++i) {
     const MemberStatus& member = view.members[i];
     if (member.state.empty() || member.state == "in_sync") continue;
-    LogClient node(cluster, log, member.replica);
-    if (!node.reach(kTransferTimeout)) continue;
-    const auto own = log_of(node, log);
-    if (!own || own->status.base_wanted == Position{}) continue;
-    view.waiting[member.replica] = own->status;
-    view.json["members"][i]["base_wanted"] = own->status.base_wanted.value;
-    view.json["members"][i]["state_transfer"] = own->json.value("state_transfer", Json::object());
+    const auto node = std::ranges::find(reports, member.replica, &ReplicaReport::id);
+    const LogStatus* const own = node != reports.end() ? node->log(log) : nullptr;
+    if (own == nullptr || own->base_wanted == Position{}) continue;
+    const Json& said = node->answer["logs"][static_cast<size_t>(own - node->logs.data())];
+    view.waiting[member.replica] = *own;
+    view.json["members"][i]["base_wanted"] = own->base_wanted.value;
+    view.json["members"][i]["state_transfer"] = said.value("state_transfer", Json::object());
   }
 }
 
@@ -57,16 +56,20 @@ void correct_states(const health::LogHealth& judged, SeenView& view) {
 }
 
 Result<Json> list_members(const Cluster& cluster, const std::string& log,
-                          std::optional<health::Health>& of_cluster, bool json) {
+                          std::vector<ReplicaReport>& reports, health::Health& of_cluster,
+                          bool json) {
   LogClient client(cluster, log);
   if (const auto reached = client.reach(kCallTimeout); !reached)
     return tl::unexpected(reached.error());
-  if (!of_cluster) of_cluster = health_of(cluster, ask_cluster(cluster));
-  const health::Health health = health_of_log(*of_cluster, log);
+  if (reports.empty()) {
+    reports = ask_cluster(cluster);
+    of_cluster = health_of(cluster, reports);
+  }
+  const health::Health health = health_of_log(of_cluster, log);
   auto view = view_of(client, log);
   if (!view) return tl::unexpected(view.error());
   const ReplicaId leader = client.node();
-  add_transfers(cluster, log, *view);
+  add_transfers(reports, log, *view);
   for (const health::LogHealth& judged : health.logs) correct_states(judged, *view);
   const std::vector<int> outside = outsiders(cluster, *view);
   view->json["outside"] = outside;
@@ -88,9 +91,10 @@ Result<Json> list_members(const Cluster& cluster, const std::string& log,
 }  // namespace
 
 Exit run_member_list(const LogChoice& choice, bool json) {
-  std::optional<health::Health> health;
+  std::vector<ReplicaReport> reports;
+  health::Health health;
   return over_logs(choice, json, [&](const Cluster& cluster, const std::string& log) {
-    return list_members(cluster, log, health, json);
+    return list_members(cluster, log, reports, health, json);
   });
 }
 

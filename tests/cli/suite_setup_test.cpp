@@ -38,7 +38,8 @@ TEST(SuiteSetup, InitHasTheSettingsOfClusterInit) {
   const Outcome init = run({"cluster", "init", "--dir", made.string(), "127.0.0.1:7001",
                             "127.0.0.1:7002", "127.0.0.1:7003"});
   ASSERT_EQ(init.exit, 0) << init.errors;
-  const EngineOptions of_users = must(read_configuration((made / "node-1/node.toml").string()));
+  EngineOptions of_users = must(read_configuration((made / "node-1/node.toml").string()));
+  of_users.server.enabled = false;  // each test says itself whether its engines serve clients
 
   ASSERT_EQ(setenv("CAISSON_TEST_SETUP", "init", 1), 0);
   const engine_test::Cluster cluster;
