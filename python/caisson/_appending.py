@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The streams behind the appends of a Log, with and without asyncio."""
+import contextlib
 import itertools
+import time
+from collections import deque
 from collections.abc import Iterable
 from typing import TypeAlias
 
 from . import _native
-from ._basics import Deadline, discard, key_of, nanoseconds
+from ._basics import Deadline, key_of, nanoseconds
+from ._calls import Blocking, Caller, Workers, crowded_out, discard, finish
+from ._threads import pause
 from .errors import Code, Error, Invalid, error_of
 from .values import Bytes, Durability, Key
 
@@ -13,6 +18,10 @@ Options: TypeAlias = tuple[int, int, bytes]  # durability, timeout_ns, name
 
 # An append that was taken and ends with one of these may be in the log.
 OPEN_OUTCOMES = frozenset({Code.TIMED_OUT, Code.NOT_LEADER, Code.CLOSED})
+
+STREAMS_MAX = 32
+# Of the streams that were idle for so long, one stays open.
+IDLE_SECONDS = 5.0
 
 _LEVELS = frozenset(Durability)
 _CHUNK_PAYLOADS_MAX = 1024
@@ -36,12 +45,52 @@ def batch_of(payloads: Iterable[Bytes]) -> tuple[Bytes, ...]:
     raise Invalid(Code.INVALID, "the batch is empty: give it 1 to 256 payloads")
 
 
+class _Places:
+    def __init__(self) -> None:
+        self.free = [None] * STREAMS_MAX
+        self.waiting: deque[Caller] = deque()  # in the order of arrival
+
+    def ring_first(self) -> None:
+        with contextlib.suppress(IndexError):
+            self.waiting[0].ring()
+
+
+class Stream:
+    """An appender with its place in a pool. If Ctrl-C loses it, its finalizer frees the place."""
+
+    handle: _native.Handle
+    used = 0.0
+
+    def __init__(self, places: _Places) -> None:
+        self._places = places
+        self._place: list[None] = []
+
+    def take_place(self) -> bool:
+        with contextlib.suppress(IndexError):
+            self._place.append(self._places.free.pop())
+        return bool(self._place)
+
+    def free_place(self) -> None:
+        if getattr(self, "_place", None):
+            self._places.free.append(self._place.pop())
+            self._places.ring_first()
+
+    __del__ = free_place
+
+    def close(self) -> None:
+        self.handle.close()
+        self.free_place()
+
+
 class Streams:
-    """A pool. Each call has a stream of its own, so that no thread waits for another one."""
+    """A bounded pool. Each call has a stream of its own, whose failure concerns no other call."""
 
     def __init__(self, log: _native.Handle, timeout_ns: int) -> None:
         self.log = log
-        self.idle: list[_native.Handle] = []
+        self.workers = Workers(STREAMS_MAX)  # a call that has a stream finds a thread, too
+        self._idle: deque[Stream] = deque()  # the oldest first
+        self._places = _Places()
+        self._sweeper = Workers(1, "caisson-sweep")
         self._timeout_ns = timeout_ns
 
     def options(self, durability: Durability, timeout: float | None,
@@ -52,21 +101,66 @@ class Streams:
         return (durability, nanoseconds(timeout, self._timeout_ns) or 1,
                 b"" if name is None else key_of(name))
 
-    def take(self, options: Options) -> tuple[_native.Handle, Options]:
+    def take(self, options: Options) -> tuple[Stream, Options]:
         """A stream without open appends, and the options with the time that is left."""
-        try:
-            return self.idle.pop(), options
-        except IndexError:
-            pass
+        if not self._places.waiting:
+            try:
+                return self._idle.pop(), options
+            except IndexError:
+                pass
         deadline = Deadline(options[1])
-        return _native.appender_open(self.log, True, options[1]), until(deadline, options)
+        return finish(self.await_stream(Blocking(), deadline)), until(deadline, options)
+
+    async def await_stream(self, caller: Caller, deadline: Deadline) -> Stream:
+        places, stream = self._places, Stream(self._places)
+        try:
+            places.waiting.append(caller)
+            while True:
+                if places.waiting[0] is caller:
+                    with contextlib.suppress(IndexError):
+                        return self._idle.pop()
+                    if stream.take_place():
+                        break
+                await caller.sleep(deadline.left())
+                self.log.check()
+                if deadline.passed():
+                    raise crowded_out()
+        finally:
+            with contextlib.suppress(ValueError):
+                places.waiting.remove(caller)
+            places.ring_first()
+        try:
+            stream.handle = await caller.call(self.workers, lambda: _native.appender_open(
+                self.log, True, max(1, deadline.left_ns())), deadline)
+        except BaseException:
+            stream.free_place()
+            raise
+        if self._has_several():
+            self._sweeper.submit(self._sweep)
+        return stream
+
+    def give_back(self, stream: Stream) -> None:
+        stream.used = time.monotonic()
+        self._idle.append(stream)
+        if self._places.waiting:
+            self._places.ring_first()
 
     @staticmethod
-    def give_up(stream: _native.Handle, error: BaseException) -> None:
+    def give_up(stream: Stream, error: BaseException) -> None:
         """After one append or batch has failed. The stream has ended, or has an open append."""
         if isinstance(error, Error):
             error.taken = error.code in OPEN_OUTCOMES
-        discard(stream)
+        discard(stream.close)
+
+    def _has_several(self) -> bool:
+        return len(self._places.free) < STREAMS_MAX - 1 and not self.log.closed()
+
+    def _sweep(self) -> None:
+        while self._has_several():
+            pause(IDLE_SECONDS / 5)
+            with contextlib.suppress(IndexError):
+                while self._has_several() and time.monotonic() > self._idle[0].used + IDLE_SECONDS:
+                    self._idle.popleft().close()
 
 
 class Pipeline:

@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Times, arguments, background threads, and the base classes of all objects."""
-import sys
+"""Times, arguments, and the base classes of all objects."""
 import threading
 import time
-from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
 from . import _native
-from .errors import Closed, Code, Invalid
+from .errors import Code, Invalid
 from .values import Bytes, Key
 
 NO_DEADLINE = 2**64 - 1
@@ -36,8 +34,10 @@ class Deadline:
     def __init__(self, timeout_ns: int) -> None:
         self._end_ns = None if timeout_ns == NO_DEADLINE else time.monotonic_ns() + timeout_ns
 
-    def left_ns(self) -> int:
-        return NO_DEADLINE if self._end_ns is None else max(0, self._end_ns - time.monotonic_ns())
+    def left_ns(self, overtime_ns: int = 0) -> int:
+        if self._end_ns is None:
+            return NO_DEADLINE
+        return max(0, self._end_ns + overtime_ns - time.monotonic_ns())
 
     def left(self) -> float | None:
         return None if self._end_ns is None else self.left_ns() / 1e9
@@ -47,6 +47,9 @@ class Deadline:
 
     def passed(self) -> bool:
         return self.left_ns() == 0 or _native.cancelled()
+
+
+NEVER = Deadline(NO_DEADLINE)
 
 
 def bytes_of(value: Bytes) -> bytes:
@@ -59,24 +62,6 @@ def bytes_of(value: Bytes) -> bytes:
 
 def key_of(key: Key) -> bytes:
     return key.encode(errors="surrogateescape") if isinstance(key, str) else bytes_of(key)
-
-
-def in_background(work: Callable[[], object], name: str) -> threading.Thread:
-    if sys.is_finalizing():  # Thread.start() would wait for ever
-        raise Closed(Code.CLOSED, "the interpreter is exiting: make the call earlier")
-    thread = threading.Thread(target=work, name=name, daemon=True)
-    thread.start()
-    return thread
-
-
-def discard(handle: _native.Handle) -> None:
-    """Close a handle without the wait of up to a second for its open appends."""
-    if handle.closed():
-        return
-    try:
-        in_background(handle.close, "caisson-close")
-    except (Closed, RuntimeError):
-        handle.close()
 
 
 class Unique:

@@ -3,14 +3,15 @@
 import atexit
 import contextlib
 import os
-import queue
-import threading
 import time
 from collections.abc import Callable
 
 from . import _native
-from ._basics import LOOK_SECONDS, Deadline, in_background, nanoseconds
+from ._basics import LOOK_SECONDS, nanoseconds
+from ._calls import Blocking, Caller, finish
 from ._logging import logger
+from ._queues import Queues
+from ._threads import Background, Bell
 from .errors import Closed, Code, Error, LeaseLost
 
 # If no leader answers, close() waits no longer. The lease then runs out by itself.
@@ -23,51 +24,40 @@ def _now() -> float:
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
-class Bell:
-    """Wakes one thread. Unlike threading.Event, a finalizer or a signal handler may ring it."""
-
-    def __init__(self) -> None:
-        self._rings: queue.SimpleQueue[None] = queue.SimpleQueue()
-
-    def ring(self) -> None:
-        self._rings.put(None)
-
-    def wait(self, seconds: float) -> None:
-        with contextlib.suppress(queue.Empty):
-            self._rings.get(timeout=max(0.0, seconds))
-
-
 class Lease:
-    """Opens a session, and renews it on a handle of its own until it ends.
+    """Opens a session, and renews it until it ends.
 
     The log counts the time from some moment after a renewal was sent. So the session is certain to
     last until `ttl` after the sending of the last renewal that has succeeded, and no longer.
     """
 
-    def __init__(self, handle: _native.Handle, pool: list[_native.Handle], client: _native.Handle,
-                 ttl: float, on_lost: Callable[[], object] | None) -> None:
-        self.client = client
+    def __init__(self, queues: Queues, ttl: float, on_lost: Callable[[], object] | None) -> None:
+        self.client = queues.calls.client
         self.ttl = ttl
-        self._handle = handle
-        self._pool = pool  # gets the handle once it has no open command
+        self.waiting: set[Caller] = set()  # the end rings them
+        self._queues = queues
+        self._handle = queues.renewals
         self._on_lost = on_lost
         self._scope = _native.Scope()
         self._bell = Bell()
         self._ends: list[str | None] = []  # the first counts: why it is lost, or None for a close
         self._problem = "this process was paused, or too busy"
-        self._thread: threading.Thread | None = None
+        self._thread: Background | None = None
         self._sent = _now()
-        self.id = _native.session_open(handle, nanoseconds(ttl))
+        with queues.noting_failure():
+            self.id = _native.session_open(self._handle, nanoseconds(ttl))
 
     def start(self) -> None:
         _running.add(self)
-        self._thread = in_background(self._run, "caisson-session")
+        self._thread = Background(self._run, "caisson-session")
 
     def end(self, loss: str | None = None) -> None:
         if not self._ends:
             self._ends.append(loss)
             self._scope.cancel()
             self._bell.ring()
+            for caller in self.waiting.copy():
+                caller.ring()
 
     def remaining(self) -> float:
         left = self._sent + self.ttl - _now()
@@ -88,11 +78,8 @@ class Lease:
             self.client.check()
             raise self.loss() or Closed(Code.CLOSED, f"session {self.id} is closed: open a new one")
 
-    def close(self, deadline: Deadline | None = None) -> None:
-        self.remaining()  # a loss before the close stays a loss
-        self.end()
-        if self._thread is not None and self._thread is not threading.current_thread():
-            self._thread.join(deadline.left() if deadline else _CLOSE_SECONDS)
+    def is_closing(self) -> bool:
+        return self in _running and self._thread is not None and self._thread.is_awaited()
 
     def _renew(self) -> None:
         sent = _now()
@@ -106,7 +93,8 @@ class Lease:
                 self._bell.wait(min(early, _SLEEP_SECONDS_MAX))
                 continue
             try:
-                self._renew()
+                with self._queues.noting_failure():
+                    self._renew()
             except LeaseLost:
                 self.end("the log has ended it")
             except Error as error:
@@ -121,26 +109,25 @@ class Lease:
                 if self._on_lost is not None:
                     self._on_lost()
         finally:
-            try:
-                _native.session_close(self._handle, self.id)
-                self._pool.append(self._handle)
-            except Error:  # the lease runs out by itself
-                self._handle.close()
+            with contextlib.suppress(Error):  # the lease runs out by itself
+                self._queues.calls.run(_native.session_close, self._handle, self.id)
             _running.discard(self)
 
 
 _running: set[Lease] = set()
 
 
-def close_leases(client: _native.Handle | None = None) -> None:
-    """Close the sessions of one client, or of all, so that their locks are free at once."""
-    leases = [lease for lease in _running.copy() if client is None or lease.client is client]
-    for lease in leases:
-        lease.close(Deadline(0))
-    deadline = Deadline(nanoseconds(_CLOSE_SECONDS))
-    for lease in leases:
-        lease.close(deadline)
+def leases_of(client: _native.Handle) -> list[Lease]:
+    return [lease for lease in _running.copy() if lease.client is client]
 
 
-atexit.register(close_leases)
+async def close_leases(caller: Caller, leases: list[Lease]) -> None:
+    """Close the sessions, so that their locks are free at once."""
+    for lease in leases:
+        lease.remaining()  # a loss before the close stays a loss
+        lease.end()
+    await caller.until(lambda: not any(lease.is_closing() for lease in leases), _CLOSE_SECONDS)
+
+
+atexit.register(lambda: finish(close_leases(Blocking(), list(_running))))
 os.register_at_fork(after_in_child=_running.clear)

@@ -7,9 +7,10 @@ import atexit
 import contextlib
 import logging
 import os
-import threading
 
-from ._basics import in_background
+from ._calls import Blocking, finish
+from ._threads import Background
+from .errors import Code, Error
 
 logger = logging.getLogger("caisson")
 logger.addHandler(logging.NullHandler())
@@ -17,9 +18,13 @@ logger.addHandler(logging.NullHandler())
 
 class _Pipe:
     def __init__(self) -> None:
-        self.reading, self.writing = os.pipe()
+        try:
+            self.reading, self.writing = os.pipe()
+        except OSError as error:
+            raise Error(Code.IO, f"a pipe cannot be opened ({error.strerror}): raise the limit on "
+                        "open files (ulimit -n)") from None
         os.set_blocking(self.writing, False)
-        self.thread: threading.Thread | None = None
+        self.thread: Background | None = None
 
     def forward(self) -> None:
         rest = b""
@@ -30,6 +35,9 @@ class _Pipe:
                     return
                 level = logging.INFO if b"connected to replica" in line else logging.WARNING
                 logger.log(level, "%s", line.decode(errors="backslashreplace"))
+
+    def has_ended(self) -> bool:
+        return self.thread is None or not self.thread.is_awaited()
 
     def close(self) -> None:
         os.close(self.reading)
@@ -45,7 +53,7 @@ def log_pipe() -> int:
     if not _pipes:
         made = _Pipe()
         if _pipes.setdefault(None, made) is made:
-            made.thread = in_background(made.forward, "caisson-log")
+            made.thread = Background(made.forward, "caisson-log")
         else:
             made.close()
     return _pipes[None].writing
@@ -62,8 +70,7 @@ def _finish() -> None:
     for pipe in _pipes.values():
         with contextlib.suppress(OSError):
             os.write(pipe.writing, b"\0")
-        if pipe.thread is not None:
-            pipe.thread.join(1.0)
+        finish(Blocking().until(pipe.has_ended, 1.0))
 
 
 os.register_at_fork(after_in_child=_forget)

@@ -5,9 +5,11 @@ from collections.abc import Iterable
 from typing import TypeAlias
 
 from . import _native
-from ._basics import Closable, nanoseconds
-from ._lease import close_leases
+from ._basics import NO_DEADLINE, Closable, Deadline, nanoseconds
+from ._calls import ANSWER_NS, Blocking, Calls, connectors, finish
+from ._lease import close_leases, leases_of
 from ._logging import log_pipe
+from ._threads import refuse_eventlet
 from .catalogue import (UNCHANGED, Changed, LogListing, Quorum, bits_of, changed_of, consent,
                         listing_of, milliseconds, number_of, size)
 from .errors import Code, Invalid
@@ -16,19 +18,21 @@ from .values import ClientState, Connection
 
 Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 
+_USUAL_TIMEOUT_NS = 10_000_000_000
+
 
 class Client(Closable):
     """Uses the logs of one cluster, and follows their leaders. connect() makes it."""
 
-    def __init__(self, handle: _native.Handle, timeout_ns: int) -> None:
+    def __init__(self, handle: _native.Handle) -> None:
         super().__init__(handle)
-        self._timeout_ns = timeout_ns
+        self._calls = Calls(handle)
         self._logs: dict[str, Log] = {}
 
     @property
     def timeout(self) -> float:
         """How long a call may take that has no timeout of its own."""
-        return self._timeout_ns / 1e9
+        return self._calls.timeout_ns / 1e9
 
     def log(self, name: str = "main") -> Log:
         """Open a log. It belongs to the client. NotFound lists the logs that exist."""
@@ -36,47 +40,50 @@ class Client(Closable):
         known = self._logs.get(name)
         if known is not None and not _native.log_replaced(known._handle):
             return known
-        log = Log(name, _native.log_open(self._handle, name), self._handle, self._timeout_ns)
+        log = Log(name, self._calls.run(_native.log_open, self._handle, name), self._calls)
         if known is not None:
             self._logs[name] = log
         return self._logs.setdefault(name, log)
 
     def logs(self) -> list[LogListing]:
         """List the logs, with the removed ones that can be brought back."""
-        return [listing_of(each) for each in _native.list_logs(self._handle)]
+        return [listing_of(each) for each in self._calls.run(_native.list_logs, self._handle)]
 
     def create_log(self, name: str, *, ring_bytes: int = 64 << 20,
                    quorum: Quorum = "majority", retention_bytes: int = 0,
                    retention_age: float = 0, archive: bool | None = None,
                    nodes: Iterable[int] = ()) -> Changed:
         """Create a log, and return once it takes appends. Each change needs an administrator."""
-        return changed_of(_native.create_log(
-            self._handle, name, size(ring_bytes, "ring_bytes"), number_of(quorum),
-            size(retention_bytes, "retention_bytes"), milliseconds(retention_age),
-            0 if archive is None else 1 if archive else 2, bits_of(nodes)))
+        return changed_of(self._calls.run(
+            _native.create_log, self._handle, name, size(ring_bytes, "ring_bytes"),
+            number_of(quorum), size(retention_bytes, "retention_bytes"),
+            milliseconds(retention_age), 0 if archive is None else 1 if archive else 2,
+            bits_of(nodes)))
 
     def set_retention(self, name: str, *, retention_bytes: int | None = None,
                       retention_age: float | None = None, accept_loss: bool = False,
                       reopen: bool = False) -> Changed:
         """Change the limits that are given; 0 is none. Held: a lower one needs accept_loss."""
-        return changed_of(_native.set_retention(
-            self._handle, name,
+        return changed_of(self._calls.run(
+            _native.set_retention, self._handle, name,
             UNCHANGED if retention_bytes is None else size(retention_bytes, "retention_bytes"),
             UNCHANGED if retention_age is None else milliseconds(retention_age),
             consent(accept_loss, reopen)))
 
     def resize_log(self, name: str, ring_bytes: int, *, reopen: bool = False) -> Changed:
         """Enlarge a ring. Busy: an application that embeds a replica would have to reopen it."""
-        return changed_of(_native.resize_log(
-            self._handle, name, size(ring_bytes, "ring_bytes"), consent(False, reopen)))
+        return changed_of(self._calls.run(
+            _native.resize_log, self._handle, name, size(ring_bytes, "ring_bytes"),
+            consent(False, reopen)))
 
     def remove_log(self, name: str, *, for_good: bool = False) -> Changed:
         """Remove a log. restore_log() brings it back within a day, unless for_good."""
-        return changed_of(_native.remove_log(self._handle, name, consent(for_good, False)))
+        return changed_of(self._calls.run(
+            _native.remove_log, self._handle, name, consent(for_good, False)))
 
     def restore_log(self, name: str) -> Changed:
         """Bring back the log of this name that was removed last."""
-        return changed_of(_native.restore_log(self._handle, name))
+        return changed_of(self._calls.run(_native.restore_log, self._handle, name))
 
     def state(self) -> ClientState:
         """Say which nodes the client is connected to. It asks no node, and does not wait."""
@@ -91,7 +98,7 @@ class Client(Closable):
         Calls that wait in other threads raise Closed. A repetition does nothing.
         """
         try:
-            close_leases(self._handle)
+            finish(close_leases(Blocking(), leases_of(self._handle)))
         finally:
             super().close()
 
@@ -108,6 +115,7 @@ def connect(configuration: Path | None = None, *, addresses: Iterable[str] = (),
     timeout          Of this call, and of later ones: client.timeout_ms of the file, or 10 s.
     no_quorum_after  A wait for news raises NoQuorum once no leader has answered for so long.
     """
+    refuse_eventlet()
     if isinstance(addresses, (str, bytes)):
         raise TypeError('addresses is a list, such as ["10.0.0.1:7711"], not one string')
     timeout_ns = nanoseconds(timeout, 0)
@@ -116,6 +124,14 @@ def connect(configuration: Path | None = None, *, addresses: Iterable[str] = (),
     file, ca, certificate, key = (None if path is None else os.fsencode(path)
                                   for path in (configuration, ca_file, certificate_file, key_file))
     silence_ns = max(1, nanoseconds(no_quorum_after, what="no_quorum_after"))
-    handle = _native.client_open(file, tuple(map(os.fsencode, addresses)), ca, certificate, key,
-                                 timeout_ns, silence_ns, log_pipe())
-    return Client(handle, _native.client_timeout(handle))
+    nodes, pipe = tuple(map(os.fsencode, addresses)), log_pipe()
+    return Client(connectors.run(
+        lambda: _native.client_open(file, nodes, ca, certificate, key, timeout_ns, silence_ns,
+                                    pipe), *_connect_limits(timeout)))
+
+
+def _connect_limits(timeout: float | None) -> tuple[Deadline, int]:
+    """The deadline and the overtime. Only the library knows the timeout in a file."""
+    if timeout is None:
+        return Deadline(_USUAL_TIMEOUT_NS), NO_DEADLINE // 2
+    return Deadline(nanoseconds(timeout)), ANSWER_NS

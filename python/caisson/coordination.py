@@ -8,31 +8,27 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import operator
 import threading
-import time
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 from . import _native
-from ._basics import (LOOK_SECONDS, NO_DEADLINE, Deadline, Unique, bytes_of, in_background,
-                      key_of, nanoseconds)
-from ._lease import Bell, Lease
-from .errors import Busy, Code, Error, Invalid, LeaseLost, NoQuorum, TimedOut, TooLarge
+from ._basics import LOOK_SECONDS, NEVER, Deadline, Unique, bytes_of, key_of, nanoseconds
+from ._calls import REQUESTS_NS, Blocking, Caller, Calls, finish
+from ._lease import Lease, close_leases
+from ._queues import PASSING, Name, Queues, QueueWait, Standing
+from ._threads import in_greenlet, in_this_hub, pause
+from .errors import Busy, Code, Error, Invalid, LeaseLost, TimedOut, TooLarge
 from .values import Bytes, Key, Leader, Token
 
 _TTL_MIN, _TTL_MAX = 0.1, 86_400
 # An interrupted call waits so long until its session has left the queue. A thread then goes on.
 _WITHDRAWAL_SECONDS = 0.5
-# A wait with a timeout gets so much longer for its requests to the log.
-_REQUESTS_NS = 2_000_000_000
 
 
-def _with_requests(wait_ns: int) -> int:
-    return min(wait_ns + _REQUESTS_NS, NO_DEADLINE)
-
-
-def _leader_of(value: bytes, term: int, position: int, session: int) -> Leader:
-    return Leader(value, Token(term, position), session)
+def _for_request(calls: Calls, wait: Deadline) -> Deadline:
+    return Deadline(min(calls.timeout_ns, wait.left_ns(REQUESTS_NS)))
 
 
 class Coordinator(Unique):
@@ -42,26 +38,16 @@ class Coordinator(Unique):
     `ttl`. So a new coordinator may find a dead holder for that time.
     """
 
-    def __init__(self, log: _native.Handle, client: _native.Handle, timeout_ns: int,
-                 read_only: bool) -> None:
-        self._open = functools.partial(_native.coordinator_open, log, timeout_ns, read_only)
-        self._client = client
-        self._idle = [self._open()]  # each call has a handle of its own, because it may wait long
+    def __init__(self, log: _native.Handle, calls: Calls, read_only: bool) -> None:
+        self._calls = calls
+        self._open = functools.partial(Queues, log, calls, read_only)
+        self._queues = calls.run(self._open)
 
-    def _take(self) -> _native.Handle:
-        with contextlib.suppress(IndexError):
-            return self._idle.pop()
-        return self._open()
-
-    @contextlib.contextmanager
-    def _for_query(self) -> Iterator[_native.Handle]:
-        handle = self._take()
-        try:
-            yield handle
-        except TimedOut:
-            self._idle.append(handle)  # it has begun to count the time of the sessions
-            raise
-        self._idle.append(handle)
+    def _sound_queues(self) -> Queues:
+        # A session keeps its handles, because in a log that was set back its number is another's.
+        if self._queues.broken:
+            self._queues = self._open()
+        return self._queues
 
     def session(self, ttl: float = 10.0, *, on_lost: Callable[[], object] | None = None) -> Session:
         """Open a session, which a thread renews three times in each `ttl`.
@@ -73,31 +59,52 @@ class Coordinator(Unique):
             raise Invalid(Code.INVALID, f"ttl is out of range: use {_TTL_MIN} to {_TTL_MAX} s")
         if on_lost is not None and not callable(on_lost):
             raise TypeError(f"on_lost is a function, not {type(on_lost).__name__!r}")
-        return Session(self, Lease(self._take(), self._idle, self._client, ttl, on_lost))
+        told = in_this_hub(on_lost) if on_lost is not None and in_greenlet() else on_lost
+        return self._calls.run(lambda: Session(self._sound_queues(), ttl, told))
 
     def leader(self, election: Key) -> Leader | None:
         """Return the leader of an election, or None."""
-        with self._for_query() as handle:
-            found = _native.leader(handle, key_of(election))
-        return _leader_of(*found) if found else None
+        found = self._calls.run(lambda: self._sound_queues().ask(0, (True, key_of(election))))
+        return found.leader if found.holder else None
 
     def await_leader(self, election: Key, *, after: Token | None = None,
                      timeout: float | None = None) -> Leader:
         """Wait for a leader with a token above `after`; for ever, unless `timeout` is given."""
-        wait_ns = nanoseconds(timeout)
-        with self._for_query() as handle:
-            wait = functools.partial(_native.await_leader, handle, key_of(election),
-                                     after or (0, 0), wait_ns)
-            return _leader_of(*_native.within(wait, _with_requests(wait_ns)))
+        return finish(self._await_leader(Blocking(), election, after, timeout))
+
+    async def _await_leader(self, caller: Caller, election: Key, after: Token | None,
+                            timeout: float | None) -> Leader:
+        deadline = Deadline(nanoseconds(timeout))
+        calls, queues = self._calls, self._queues
+        former = Token(*map(operator.index, after or (0, 0)))
+        if min(former) < 0:
+            raise Invalid(Code.INVALID, "after is negative: use the token of a leader")
+        wait = QueueWait(caller, 0, (True, key_of(election)))
+        wait.ends = lambda standing: standing.token > former
+        if queues.broken:
+            queues = await caller.call(calls.workers, self._sound_queues,
+                                       _for_request(calls, deadline))
+        with queues.informing(wait):
+            wait.answered = await caller.call(calls.workers, lambda: queues.ask(*wait.subject),
+                                              _for_request(calls, deadline))
+            while not wait.ends(found := wait.latest):
+                if deadline.passed():
+                    raise TimedOut(Code.TIMED_OUT, f"election {election!r} has no new leader: wait "
+                                   "longer, or see caisson status")
+                await queues.sleep(wait, deadline.left())
+        return found.leader
 
 
 class _Claim:
     """A place in the session's own queue. The log would give a lock to all threads of a session."""
 
-    def __init__(self, name: tuple[bool, bytes], caller: object) -> None:
+    def __init__(self, name: Name, owner: object, caller: Caller) -> None:
         self.name = name
-        self.caller = caller  # a thread or a task; None once the claim is being withdrawn
-        self.bell = Bell()
+        self.owner = owner  # a thread or a task
+        self.caller = caller
+        self.in_log = False  # the log may have the session in its queue
+        self.sending = False  # a command is under way, which may outlast a cancelled caller
+        self.withdrawn = False
 
 
 class Session(Unique):
@@ -106,9 +113,9 @@ class Session(Unique):
     It is closed with its client, at exit, and once neither it nor a Lock of it has a reference.
     """
 
-    def __init__(self, coordinator: Coordinator, lease: Lease) -> None:
-        self._coordinator = coordinator
-        self._lease = lease
+    def __init__(self, queues: Queues, ttl: float, on_lost: Callable[[], object] | None) -> None:
+        self._queues = queues
+        self._lease = lease = Lease(queues, ttl, on_lost)
         self._claims: list[_Claim] = []  # in the order of arrival
         weakref.finalize(self, lease.end).atexit = False  # the handlers of the program come first
         lease.start()
@@ -136,7 +143,7 @@ class Session(Unique):
         """Wait until the session is lost or closed. Return False if the timeout passes first."""
         deadline = Deadline(nanoseconds(timeout))
         while (left := self.remaining) and not deadline.passed():
-            time.sleep(min(left, deadline.next_look()))
+            pause(min(left, deadline.next_look()))
         return not left
 
     def lock(self, name: Key, *, timeout: float | None = None, outlast: bool = False) -> Lock:
@@ -148,15 +155,17 @@ class Session(Unique):
         With `outlast`, Busy also waits until the holder has renewed its session, unless that has a
         longer `ttl`. A short-lived program needs it to get the lock of a dead holder.
         """
-        return self._acquire(False, name, b"", timeout, threading.current_thread(), outlast)
+        return finish(self._acquire(Blocking(), threading.current_thread(), (False, key_of(name)),
+                                    b"", timeout, outlast))
 
     def campaign(self, election: Key, value: Bytes, *, timeout: float | None = None) -> Lock:
         """As lock(), for the lead in an election. Others see `value`. Lock.release() resigns."""
-        return self._acquire(True, election, value, timeout, threading.current_thread())
+        return finish(self._acquire(Blocking(), threading.current_thread(),
+                                    (True, key_of(election)), bytes_of(value), timeout))
 
     def close(self) -> None:
         """End the session, and free its locks. If no leader answers, they last until `ttl`."""
-        self._lease.close()
+        finish(close_leases(Blocking(), [self._lease]))
 
     def __enter__(self) -> Session:
         return self
@@ -164,91 +173,133 @@ class Session(Unique):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    def _first_claim(self, name: tuple[bool, bytes]) -> _Claim | None:
+    def _first_claim(self, name: Name) -> _Claim | None:
         return next((claim for claim in self._claims.copy() if claim.name == name), None)
 
-    def _await_turn(self, claim: _Claim, deadline: Deadline) -> None:
+    async def _await_turn(self, claim: _Claim, deadline: Deadline) -> None:
         self.check()
         while (first := self._first_claim(claim.name)) is not claim:
-            if first is not None and first.caller is claim.caller and deadline.left() is None:
+            if first is not None and first.owner is claim.owner and deadline.left() is None:
                 raise Busy(Code.BUSY, f"the caller holds {claim.name[1]!r} already, and would wait "
                            "for itself: release it first, or give a timeout")
             if deadline.passed():
                 raise Busy(Code.BUSY, f"{claim.name[1]!r} is held or awaited by another user of "
                            "this session: wait longer, or try again")
-            claim.bell.wait(deadline.next_look())
+            await claim.caller.sleep(deadline.left())
             self.check()
 
     def _end_turn(self, claim: _Claim) -> None:
         with contextlib.suppress(ValueError):
             self._claims.remove(claim)
         if first := self._first_claim(claim.name):
-            first.bell.ring()
+            first.caller.ring()
 
-    def _acquire(self, is_election: bool, name: Key, value: Bytes, timeout: float | None,
-                 caller: object, outlast: bool = False) -> Lock:
-        claim = _Claim((is_election, key_of(name)), caller)
-        value = bytes_of(value)
-        deadline = Deadline(nanoseconds(timeout))
-        handle = None
+    async def _send(self, caller: Caller, claim: _Claim, command: Callable[[], None],
+                    deadline: Deadline) -> None:
+        queues = self._queues
+
+        def send() -> None:
+            # Either _leave_queue() waits for this command, or the command is left out.
+            try:
+                claim.sending = True
+                if not claim.withdrawn:
+                    with queues.noting_failure():
+                        command()
+            finally:
+                claim.sending = False
+        await caller.call(queues.calls.workers, send, _for_request(queues.calls, deadline))
+
+    def _enqueue(self, claim: _Claim, value: bytes, wait: QueueWait) -> None:
+        claim.in_log = True
         try:
-            self._claims.append(claim)
-            self._await_turn(claim, deadline)
-            handle = self._coordinator._take()
-            wait_ns = deadline.left_ns()
-            wait = functools.partial(_native.acquire, handle, self.id, claim.name, value, wait_ns,
-                                     outlast)
-            token = _native.within(wait, NO_DEADLINE if outlast else _with_requests(wait_ns))
-            self.check()
-            self._coordinator._idle.append(handle)
-            return Lock(self, claim, Token(*token))
-        except BaseException as error:
-            if handle is None:
-                self._end_turn(claim)
-            elif isinstance(error, (Busy, TooLarge)):  # the session is not in the queue
-                self._coordinator._idle.append(handle)
-                self._end_turn(claim)
-            else:
-                self._withdraw(claim, handle, error)
+            wait.answered = Standing(*_native.enqueue(self._queues.commands, wait.subject, value))
+        except TooLarge:
+            claim.in_log = False
             raise
 
-    def _release(self, claim: _Claim) -> None:
+    def _dequeue(self, claim: _Claim) -> None:
+        _native.release(self._queues.commands, self.id, claim.name)
+        claim.in_log = False
+
+    async def _await_lock(self, wait: QueueWait, deadline: Deadline, outlast: bool) -> Standing:
+        own, began, ttl_ns = self.id, wait.answered.applied, nanoseconds(self._lease.ttl)
+
+        def ends(standing: Standing) -> bool:
+            if standing.holder == own or not standing.session_lasts:
+                return True
+            may_be_dead = standing.holder_heard <= began and standing.holder_ttl_ns <= ttl_ns
+            return not (outlast and may_be_dead) and deadline.passed()
+        wait.ends = ends
+        while True:
+            left = deadline.left()
+            if ends(found := wait.latest):
+                return found
+            await self._queues.sleep(wait, left or None)
+            self.check()
+
+    async def _acquire(self, caller: Caller, owner: object, name: Name, value: bytes,
+                       timeout: float | None, outlast: bool = False) -> Lock:
+        deadline = Deadline(nanoseconds(timeout))
+        requests = NEVER if outlast else deadline
+        claim, wait = _Claim(name, owner, caller), QueueWait(caller, self.id, name)
+        try:
+            self._claims.append(claim)
+            self._lease.waiting.add(caller)
+            await self._await_turn(claim, deadline)
+            with self._queues.informing(wait):
+                await self._send(caller, claim, lambda: self._enqueue(claim, value, wait), requests)
+                found = await self._await_lock(wait, deadline, outlast)
+            if not found.session_lasts:
+                self._lease.end("the log has ended it")
+            self.check()
+            if found.holder == self.id:
+                return Lock(self, claim, found.token)
+            await self._send(caller, claim, lambda: self._dequeue(claim), requests)
+            raise Busy(Code.BUSY, f"{name[1]!r} is held by session {found.holder}: wait longer, or "
+                       "try again")
+        except BaseException as error:
+            await self._withdraw(caller, claim, error)
+            raise
+        finally:
+            self._lease.waiting.discard(caller)
+
+    async def _release(self, caller: Caller, claim: _Claim) -> None:
         if not self.alive:
             self._end_turn(claim)
             if loss := self._lease.loss():
                 raise loss
             return
-        handle = None
         try:
-            handle = self._coordinator._take()
-            _native.release(handle, self.id, claim.name)
+            await self._send(caller, claim, lambda: self._dequeue(claim), NEVER)
+            self._end_turn(claim)
         except BaseException as error:
-            self._withdraw(claim, handle, error)
+            await self._withdraw(caller, claim, error)
             raise
-        self._coordinator._idle.append(handle)
-        self._end_turn(claim)
 
-    def _withdraw(self, claim: _Claim, handle: _native.Handle | None, error: BaseException) -> None:
-        """Leave the queue after a failed call, on its handle, whose commands stay in order."""
-        claim.caller = None
+    async def _withdraw(self, caller: Caller, claim: _Claim, error: BaseException) -> None:
+        """Leave the queue after a failed call. The claim keeps its turn until then."""
+        claim.withdrawn, claim.owner = True, None
         if isinstance(error, LeaseLost):
             self._lease.end("the log has ended it")
-        thread = in_background(lambda: self._leave_queue(claim, handle), "caisson-unlock")
+        if (claim.sending or claim.in_log) and self.alive:
+            self._queues.withdrawals.submit(lambda: self._leave_queue(claim))
+        else:
+            self._end_turn(claim)
         if isinstance(error, LeaseLost):
             self.check()
-        elif not isinstance(error, Error):
-            thread.join(_WITHDRAWAL_SECONDS)
+        elif isinstance(error, KeyboardInterrupt):
+            await caller.until(lambda: claim not in self._claims, _WITHDRAWAL_SECONDS)
 
-    def _leave_queue(self, claim: _Claim, handle: _native.Handle | None) -> None:
-        while self.alive:
+    def _leave_queue(self, claim: _Claim) -> None:
+        while claim.sending and self.alive:
+            pause(LOOK_SECONDS / 10)
+        while claim.in_log and self.alive:
             try:
-                handle = handle or self._coordinator._take()
-                _native.release(handle, self.id, claim.name)
-                break
-            except (TimedOut, NoQuorum):
-                time.sleep(LOOK_SECONDS)
+                self._dequeue(claim)
             except Error as error:
-                if self.alive:
+                if error.code in PASSING:
+                    pause(LOOK_SECONDS)
+                elif self.alive:
                     self._lease.end(f"it could not free {claim.name[1]!r} ({error})")
         self._end_turn(claim)
 
@@ -276,11 +327,14 @@ class Lock(Unique):
         LeaseLost means that the lock had not lasted until now. After any other exception, a thread
         goes on trying.
         """
+        finish(self._release(Blocking()))
+
+    async def _release(self, caller: Caller) -> None:
         try:
             claim = self._claim.pop()
         except IndexError:
             return
-        self.session._release(claim)
+        await self.session._release(caller, claim)
 
     def __enter__(self) -> Lock:
         return self

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The exceptions. An argument of a wrong type raises TypeError; every other failure is an Error."""
 import enum
+import errno
 from collections.abc import Sequence
 
 from . import _native
@@ -66,8 +67,12 @@ class Error(Exception):
         return f"{self.code.name.lower()}: {self.message}"
 
 
-class TimedOut(Error):
+class TimedOut(Error, TimeoutError):
     """The time has passed first. `taken` says whether a write may still take effect."""
+
+    def __init__(self, code: Code, message: str) -> None:
+        super().__init__(code, message)
+        self.errno = errno.ETIMEDOUT
 
 
 class NoQuorum(Error):

@@ -8,6 +8,7 @@ from typing import Any, Generic, TypeVar
 
 from . import _native
 from ._basics import NO_DEADLINE, Closable, Deadline, nanoseconds
+from ._calls import REQUESTS_NS, Workers
 from .errors import Closed, Code, Error
 from .values import Change, Entry, Event, EventKind, Token, Value
 
@@ -25,12 +26,14 @@ class Feed(Closable, Generic[_Item]):
     """
 
     def __init__(self, handle: _native.Handle,
-                 fetch: Callable[[_native.Handle, deque[Any], int], None]) -> None:
+                 fetch: Callable[[_native.Handle, deque[Any], int], int | None]) -> None:
         super().__init__(handle)
         self._fetch = fetch
         # The extension fills it, so that a KeyboardInterrupt during a wait loses no item.
         self._arrived: deque[Any] = deque()
         self._stopped = False
+        self._fetched = 0  # of a subscription: the library has passed this position
+        self._workers = Workers(1)  # threads would take turns on the handle anyway
 
     def _item_of(self, fields: Any) -> _Item:
         raise NotImplementedError
@@ -44,8 +47,12 @@ class Feed(Closable, Generic[_Item]):
         return self._item_of(fields)
 
     def _fill(self, timeout_ns: int) -> None:
+        deadline = Deadline(timeout_ns)
         try:
-            self._fetch(self._handle, self._arrived, timeout_ns)
+            fetched = self._workers.run(
+                lambda: self._fetch(self._handle, self._arrived, deadline.left_ns()), deadline,
+                REQUESTS_NS)
+            self._fetched = max(self._fetched, fetched or 0)
         except Error as error:
             if error.code != Code.AGAIN:  # AGAIN: another thread has waited all the time
                 raise
@@ -94,6 +101,17 @@ class Subscription(Feed[Entry]):
     def seen(self) -> Token | None:
         """The token of the last delivered entry. Store it with the effects of the entries."""
         return self._last.token if self._last else self._seen
+
+    @property
+    def passed(self) -> int:
+        """Every entry through this position is delivered, or is one of caisson's own.
+
+        To read to the end, poll() with a short timeout until it has reached Log.tail().
+        """
+        fetched = self._fetched  # first, because another thread may fetch further entries
+        with contextlib.suppress(IndexError):
+            return int(self._arrived[0][0]) - 1
+        return max(fetched, self._last.position if self._last else 0)
 
     def _take(self) -> Entry | None:
         if self._arrived and (now := time.monotonic()) >= self._sign_due:

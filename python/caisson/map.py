@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from . import _native
 from ._basics import Closable, bytes_of, key_of
+from ._calls import Calls, closers
 from .errors import Code, Error
 from .feeds import Watch
 from .values import Bytes, Key, Outcome, Value
@@ -65,10 +66,10 @@ class Map(Closable):
     still be applied, once, and before every later write of this object.
     """
 
-    def __init__(self, log: _native.Handle, timeout_ns: int, read_only: bool) -> None:
-        super().__init__(_native.map_open(log, timeout_ns, read_only))
+    def __init__(self, log: _native.Handle, calls: Calls, read_only: bool) -> None:
+        super().__init__(calls.run(_native.map_open, log, calls.timeout_ns, read_only))
         self._log = log
-        self._timeout_ns = timeout_ns
+        self._calls = calls
 
     def get(self, key: Key) -> bytes | None:
         """Return the value of a key, or None."""
@@ -77,12 +78,12 @@ class Map(Closable):
 
     def get_versioned(self, key: Key) -> Value | None:
         """Return the value of a key with its version, or None."""
-        found = _native.map_get(self._handle, key_of(key), self._timeout_ns)
+        found = self._calls.run(_native.map_get, self._handle, key_of(key))
         return Value(*found) if found else None
 
     def list(self, prefix: Key = b"") -> dict[bytes, Value]:
         """Return the keys that begin with a prefix, in their order."""
-        return _dict_of(_native.map_list(self._handle, key_of(prefix), self._timeout_ns))
+        return _dict_of(self._calls.run(_native.map_list, self._handle, key_of(prefix)))
 
     def put(self, key: Key, value: Bytes) -> int:
         """Set a key, and return its new version."""
@@ -113,8 +114,8 @@ class Map(Closable):
             raise TypeError(f"transact() takes a Transaction, not {type(transaction).__name__!r}")
         self._handle.check()
         try:
-            applied, version, values = _native.map_transact(
-                self._handle, tuple(transaction._steps), self._timeout_ns)
+            applied, version, values = self._calls.run(
+                _native.map_transact, self._handle, tuple(transaction._steps))
         except Error as error:
             error.taken = error.code in _OPEN_OUTCOMES
             raise
@@ -128,10 +129,16 @@ class Map(Closable):
         the map, so it delays no other call, and outlives this object.
         """
         self._handle.check()
-        encoded = key_of(prefix)
-        own = _native.map_open(self._log, self._timeout_ns, True)
+        return self._calls.run(self._watch, key_of(prefix), since)
+
+    def close(self) -> None:
+        """Close the map, and end the calls that wait on it. A repetition does nothing."""
+        closers.run(self._handle.close)
+
+    def _watch(self, prefix: bytes, since: int | None) -> Watch:
+        own = _native.map_open(self._log, self._calls.timeout_ns, True)
         try:
-            handle, initial = _native.watch_open(own, encoded, since)
+            handle, initial = _native.watch_open(own, prefix, since)
         finally:
             own.close()
         return Watch(handle, _dict_of(initial))

@@ -56,12 +56,11 @@ static PyObject* map_open(PyObject* module, PyObject* arguments) {
   return end(&call, resume(&call, code) ? adopt(&call, KIND_MAP, map) : NULL);
 }
 
-/* For the arguments (map, key, time to wait for the turn). */
+/* For the arguments (map, key). */
 static bool begin_on_map(Call* call, PyObject* arguments, caisson_bytes* key) {
   PyObject* map;
-  uint64_t timeout_ns;
-  return PyArg_ParseTuple(arguments, "OO&O&", &map, to_bytes, key, to_unsigned, &timeout_ns) &&
-         begin(call, map, KIND_MAP, &timeout_ns);
+  return PyArg_ParseTuple(arguments, "OO&", &map, to_bytes, key) &&
+         begin(call, map, KIND_MAP, NULL);
 }
 
 static PyObject* map_get(PyObject* module, PyObject* arguments) {
@@ -84,9 +83,7 @@ static PyObject* map_list(PyObject* module, PyObject* arguments) {
 
 static PyObject* map_transact(PyObject* module, PyObject* arguments) {
   PyObject *map, *tuple, *result = NULL;
-  uint64_t timeout_ns;
-  if (!PyArg_ParseTuple(arguments, "OO!O&", &map, &PyTuple_Type, &tuple, to_unsigned, &timeout_ns))
-    return NULL;
+  if (!PyArg_ParseTuple(arguments, "OO!", &map, &PyTuple_Type, &tuple)) return NULL;
   const size_t count = (size_t)PyTuple_Size(tuple);
   caisson_step* const steps = PyMem_Calloc(count, sizeof *steps);
   if (steps == NULL) return PyErr_NoMemory();
@@ -98,7 +95,7 @@ static PyObject* map_transact(PyObject* module, PyObject* arguments) {
                                  to_unsigned, &step->version, to_signed, &step->by);
   }
   Call call;
-  if (converted && begin(&call, map, KIND_MAP, &timeout_ns)) {
+  if (converted && begin(&call, map, KIND_MAP, NULL)) {
     caisson_outcome outcome;
     const caisson_code code = caisson_map_transact(call.native, steps, count, &outcome);
     result = end(&call, resume(&call, code) ? tuple_of_outcome(outcome) : NULL);
@@ -184,27 +181,37 @@ static PyObject* session_close(PyObject* module, PyObject* arguments) {
   return end(&call, resume(&call, code) ? Py_NewRef(Py_None) : NULL);
 }
 
-static PyObject* acquire(PyObject* module, PyObject* arguments) {
+typedef struct {
+  uint64_t session;
+  int is_election;
+  caisson_bytes name;
+} Subject;
+
+/* From the tuple (session, (is_election, name)), which must outlive the subject. */
+static int to_subject(PyObject* tuple, void* out) {
+  Subject* const it = out;
+  return PyArg_ParseTuple(tuple, "O&(pO&)", to_unsigned, &it->session, &it->is_election, to_bytes,
+                          &it->name);
+}
+
+static PyObject* tuple_of_standing(const caisson_standing* now) {
+  return Py_BuildValue("Ky#KKKKKK", now->applied, BYTES(now->holder.value), now->holder.token.term,
+                       now->holder.token.position, now->holder.session, now->holder_heard,
+                       now->holder_ttl_ns, now->session_lasts);
+}
+
+static PyObject* enqueue(PyObject* module, PyObject* arguments) {
   PyObject* coordinator;
-  uint64_t session, timeout_ns;
-  int is_election, outlast;
-  caisson_bytes name, value;
+  Subject it;
+  caisson_bytes value;
   Call call;
-  if (!PyArg_ParseTuple(arguments, "OO&(pO&)O&O&p", &coordinator, to_unsigned, &session,
-                        &is_election, to_bytes, &name, to_bytes, &value, to_unsigned, &timeout_ns,
-                        &outlast) ||
+  if (!PyArg_ParseTuple(arguments, "OO&O&", &coordinator, to_subject, &it, to_bytes, &value) ||
       !begin(&call, coordinator, KIND_COORDINATOR, NULL))
     return NULL;
-  caisson_token token;
-  caisson_code code;
-  if (is_election) {
-    code = caisson_coordinator_campaign(call.native, session, name, value, timeout_ns, &token);
-  } else if (outlast) {
-    code = caisson_coordinator_lock_or_outlast(call.native, session, name, timeout_ns, &token);
-  } else {
-    code = caisson_coordinator_lock(call.native, session, name, timeout_ns, &token);
-  }
-  return end(&call, resume(&call, code) ? Py_BuildValue("KK", token.term, token.position) : NULL);
+  caisson_standing now;
+  const caisson_code code =
+      caisson_coordinator_enqueue(call.native, it.session, it.is_election, it.name, value, &now);
+  return end(&call, resume(&call, code) ? tuple_of_standing(&now) : NULL);
 }
 
 static PyObject* release(PyObject* module, PyObject* arguments) {
@@ -222,43 +229,55 @@ static PyObject* release(PyObject* module, PyObject* arguments) {
   return end(&call, resume(&call, code) ? Py_NewRef(Py_None) : NULL);
 }
 
-static PyObject* tuple_of_holder(caisson_holder holder) {
-  if (holder.session == 0) Py_RETURN_NONE;
-  return Py_BuildValue("y#KKK", BYTES(holder.value), holder.token.term, holder.token.position,
-                       holder.session);
-}
-
-static PyObject* leader(PyObject* module, PyObject* arguments) {
-  PyObject* coordinator;
-  caisson_bytes election;
-  Call call;
-  if (!PyArg_ParseTuple(arguments, "OO&", &coordinator, to_bytes, &election) ||
-      !begin(&call, coordinator, KIND_COORDINATOR, NULL))
-    return NULL;
-  caisson_holder holder;
-  const caisson_code code = caisson_coordinator_leader(call.native, election, &holder);
-  return end(&call, resume(&call, code) ? tuple_of_holder(holder) : NULL);
-}
-
-static PyObject* await_leader(PyObject* module, PyObject* arguments) {
-  PyObject* coordinator;
-  caisson_bytes election;
-  caisson_token after;
-  uint64_t timeout_ns;
-  Call call;
-  if (!PyArg_ParseTuple(arguments, "OO&(O&O&)O&", &coordinator, to_bytes, &election, to_unsigned,
-                        &after.term, to_unsigned, &after.position, to_unsigned, &timeout_ns) ||
-      !begin(&call, coordinator, KIND_COORDINATOR, NULL))
-    return NULL;
-  caisson_holder holder;
+/* It never waits, so it keeps the GIL. */
+static PyObject* standing_of(caisson_coordinator* coordinator, PyObject* subject) {
+  Subject it;
+  if (!to_subject(subject, &it)) return NULL;
+  caisson_standing now;
   const caisson_code code =
-      caisson_coordinator_await_leader(call.native, election, after, timeout_ns, &holder);
-  return end(&call, resume(&call, code) ? tuple_of_holder(holder) : NULL);
+      caisson_coordinator_standing(coordinator, it.session, it.is_election, it.name, &now);
+  return code == CAISSON_OK ? tuple_of_standing(&now) : raise_error(code, caisson_message());
 }
 
-PyMethodDef recipe_functions[] = {
-    FUNCTION(map_open),         FUNCTION(map_get),      FUNCTION(map_list),
-    FUNCTION(map_transact),     FUNCTION(watch_open),   FUNCTION(watch_fetch),
-    FUNCTION(coordinator_open), FUNCTION(session_open), FUNCTION(session_renew),
-    FUNCTION(session_close),    FUNCTION(acquire),      FUNCTION(release),
-    FUNCTION(leader),           FUNCTION(await_leader), {0}};
+static PyObject* standings(PyObject* module, PyObject* arguments) {
+  PyObject *coordinator, *subjects;
+  Call call;
+  if (!PyArg_ParseTuple(arguments, "OO!", &coordinator, &PyTuple_Type, &subjects) ||
+      !begin(&call, coordinator, KIND_COORDINATOR, NULL))
+    return NULL;
+  resume(&call, CAISSON_OK);
+  PyObject* all = PyList_New(0);
+  for (Py_ssize_t i = 0; all != NULL && i < PyTuple_Size(subjects); ++i) {
+    if (!deliver(all, standing_of(call.native, PyTuple_GetItem(subjects, i)))) Py_CLEAR(all);
+  }
+  return end(&call, all);
+}
+
+/* Any linearizable query brings the whole copy up to date. */
+static PyObject* coordinator_sync(PyObject* module, PyObject* arguments) {
+  PyObject* coordinator;
+  Call call;
+  if (!PyArg_ParseTuple(arguments, "O", &coordinator) ||
+      !begin(&call, coordinator, KIND_COORDINATOR, NULL))
+    return NULL;
+  caisson_holder unused;
+  const caisson_code code = caisson_coordinator_leader(call.native, (caisson_bytes){0}, &unused);
+  return end(&call, resume(&call, code) ? Py_NewRef(Py_None) : NULL);
+}
+
+static PyObject* coordinator_poll(PyObject* module, PyObject* arguments) {
+  Call call;
+  uint64_t timeout_ns;
+  if (!begin_on_coordinator(&call, arguments, &timeout_ns)) return NULL;
+  const caisson_code code = caisson_coordinator_poll(call.native, timeout_ns);
+  return end(&call, resume(&call, code) ? Py_NewRef(Py_None) : NULL);
+}
+
+PyMethodDef recipe_functions[] = {FUNCTION(map_open),         FUNCTION(map_get),
+                                  FUNCTION(map_list),         FUNCTION(map_transact),
+                                  FUNCTION(watch_open),       FUNCTION(watch_fetch),
+                                  FUNCTION(coordinator_open), FUNCTION(session_open),
+                                  FUNCTION(session_renew),    FUNCTION(session_close),
+                                  FUNCTION(enqueue),          FUNCTION(release),
+                                  FUNCTION(standings),        FUNCTION(coordinator_sync),
+                                  FUNCTION(coordinator_poll), {0}};

@@ -264,7 +264,9 @@ static PyObject* subscription_fetch(PyObject* module, PyObject* arguments) {
     bool done = resume(&call, unless_quiet(code));
     for (const caisson_entry* each = entries; done && each != entries + count; ++each)
       done = deliver(into, Py_BuildValue("KKy#", each->position, each->term, BYTES(each->payload)));
-    result = end(&call, done ? Py_NewRef(Py_None) : NULL);
+    uint64_t passed = 0; /* it stays 0 after a failure */
+    (void)caisson_subscription_passed(call.native, &passed);
+    result = end(&call, done ? PyLong_FromUnsignedLongLong(passed) : NULL);
   }
   PyMem_Free(entries);
   return result;

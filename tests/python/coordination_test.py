@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Sessions, locks and elections."""
 import signal
+import threading
 import time
 
 import pytest
@@ -36,6 +37,20 @@ def test_busy_lock_is_refused_and_leaves_no_waiter(locks, key):
     assert not lock.held
     lock.release()
     assert holder.lock(key, timeout=0).held
+
+
+def test_old_copy_of_the_lookout_grants_no_lock(locks, key):
+    first, second = locks.session(60), locks.session(60)
+    with first.lock(key):
+        with pytest.raises(caisson.Busy):
+            second.lock(key, timeout=0.5)
+        eventually(lambda: all(each.name != "caisson-lookout" for each in threading.enumerate()))
+    with second.lock(key):
+        poll = caisson._native.coordinator_poll
+        with pytest.MonkeyPatch.context() as patch, pytest.raises(caisson.Busy):
+            patch.setattr(caisson._native, "coordinator_poll",
+                          lambda *arguments: time.sleep(0.2) or poll(*arguments))
+            first.lock(key, timeout=0.5)
 
 
 def test_ctrl_c_takes_the_session_out_of_the_queue(locks, key):

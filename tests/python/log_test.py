@@ -182,3 +182,18 @@ def test_waiting_reader_delays_no_other_reader(log):
     assert entries.poll(0.02) is None and entries.seen is None
     position = log.append(b"x")
     assert first.result(PATIENCE).position == position
+
+
+def test_reader_passes_the_tail_after_its_last_entry(cluster, log):
+    positions = log.append_many([b"a", b"b", b"c"])
+    with caisson.connect(cluster.file) as other:
+        other.log().append_many([])  # a new stream is an entry of caisson's own
+    end, entries, read = log.tail(), log.follow(positions[0]), []
+    assert end > positions[-1]
+
+    def has_read_all():
+        if entry := entries.poll(0.01):
+            read.append(entry.position)
+        return entries.passed >= end
+    eventually(has_read_all)
+    assert read == positions

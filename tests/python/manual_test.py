@@ -15,3 +15,8 @@ assert PROGRAMS
 def test_program_of_the_manual_runs(cluster, monkeypatch, number):
     monkeypatch.chdir(cluster.directory.parent)
     exec(PROGRAMS[number], {})
+
+
+def test_promise_of_a_safe_repetition_names_its_limit():
+    promises = [each for each in MANUAL.split("\n\n") if "safe to repeat" in each]
+    assert promises and all("name_entries" in each for each in promises)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """No misuse crashes or hangs the interpreter."""
 import copy
+import errno
 import gc
 import math
 import os
@@ -79,6 +80,14 @@ def test_error_can_be_pickled(log):
         log.append_many([b"x", bytes(4 << 20)])
     copied = pickle.loads(pickle.dumps(caught.value))
     assert type(copied) is caisson.TooLarge and vars(copied) == vars(caught.value)
+
+
+def test_timed_out_is_a_timeout_error(log):
+    with pytest.raises(TimeoutError, match="^timed_out: ") as caught:
+        log.wait_for(1 << 40, timeout=0)
+    copied = pickle.loads(pickle.dumps(caught.value))
+    assert type(copied) is caisson.TimedOut and vars(copied) == vars(caught.value)
+    assert copied.errno == errno.ETIMEDOUT
 
 
 def test_wrong_types_are_type_errors(cluster, log, table, locks):

@@ -45,7 +45,7 @@ pytest() {
 }
 # Most tests wait, so two halves run at once.
 status=0
-half=("$here"/{faults,coordination}_test.py)
+half=("$here"/{faults,coordination,gevent}_test.py)
 pytest one "${half[@]}" >one.log 2>&1 &
 pytest other "$here" "${half[@]/#/--ignore=}" || status=1
 wait $! || status=1

@@ -9,7 +9,7 @@ import sys
 import textwrap
 import threading
 import time
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 
 import pytest
 
@@ -69,8 +69,7 @@ def in_threads(count, work):
 def waiting(work, *arguments, **keywords):
     """As in_thread(), for a call that has to wait."""
     future = in_thread(work, *arguments, **keywords)
-    with pytest.raises(TimeoutError):
-        future.result(0.1)
+    assert not wait([future], 0.1).done
     return future
 
 
@@ -108,9 +107,9 @@ def assert_ctrl_c_ends(work):
         work()
 
 
-def program(cluster, text):
+def program(cluster, text, first=""):
     """Starts a Python program that has `caisson`, short_session(), and `client` connected."""
-    head = (f"import os, sys, threading, time, caisson\nSHORT_TTL = {SHORT_TTL}\n"
+    head = (f"{first}import os, sys, threading, time, caisson\nSHORT_TTL = {SHORT_TTL}\n"
             f"{inspect.getsource(short_session)}client = caisson.connect(sys.argv[1])\n")
     return subprocess.Popen([sys.executable, "-c", head + textwrap.dedent(text), cluster.file],
                             text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)

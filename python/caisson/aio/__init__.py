@@ -5,8 +5,8 @@
         log = await client.log("main")
         position = await log.append(b"hello")
 
-Appends, subscriptions and events wait in the event loop. Every other call borrows a thread. All
-calls can be cancelled. An object belongs to the loop that has opened it.
+Appends, subscriptions, events and long waits need no thread of their own. Other calls borrow one
+from a bounded pool. All calls can be cancelled. An object belongs to the loop that has opened it.
 """
 from .client import Client, connect
 from .coordination import Coordinator, Lock, Session

@@ -5,10 +5,11 @@ import itertools
 
 from .. import _native
 from .._appending import OPEN_OUTCOMES, Options, failure, until
-from .._basics import Deadline, discard
+from .._basics import Deadline
+from .._calls import Workers, discard
 from ..errors import Code, Error, TimedOut, TooLarge, error_of
 from ..values import Bytes
-from ._waiting import Reader, Waits, in_thread
+from ._waiting import InLoop, Reader, Waits
 
 # These concern one append. After any other failure, later appends get a new stream.
 _HARMLESS = frozenset({Code.OK, Code.NOT_APPENDED, Code.IDENTITY_REUSED, Code.NO_SPACE})
@@ -66,7 +67,7 @@ class _Stream:
         if not self._open:
             self._reader.stop()
             if self.retired:
-                discard(self._handle)
+                discard(self._handle.close)
 
 
 class SharedStream:
@@ -76,6 +77,7 @@ class SharedStream:
         self._stream: _Stream | None = None
         self._gate = asyncio.Lock()  # keeps the order of the appends that wait for room
         self._waiting = 0
+        self._opener = Workers(1)
 
     async def append(self, batch: tuple[Bytes, ...], options: Options) -> int:
         deadline = Deadline(options[1])
@@ -99,12 +101,14 @@ class SharedStream:
                 while True:
                     if self._stream is None or self._stream.retired:
                         limit.reschedule(None)  # the library knows more about the cause
-                        handle = await in_thread(lambda: _native.appender_open(
-                            self._log, False, max(1, deadline.left_ns())))
+                        handle = await InLoop().call(self._opener, lambda: _native.appender_open(
+                            self._log, False, max(1, deadline.left_ns())), deadline)
                         self._stream = _Stream(handle, self._waits)
                     if future := self._stream.submit(batch, until(deadline, options)):
                         return future
                     await self._stream.progress.wait()
+        except TimedOut:  # it is a TimeoutError, too, and names its own cause
+            raise
         except TimeoutError:
             raise TimedOut(Code.AGAIN, "earlier appends have used up the time, and nothing was "
                            "taken; the log may be full, or lack a quorum: see caisson status"

@@ -8,72 +8,44 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from .. import _native
-from .._basics import Unique, in_background
-from ..errors import Error
+from .._basics import Deadline, Unique
+from .._calls import SLEEP_SECONDS_MAX, Caller, Calls
 
 _Result = TypeVar("_Result")
 _Self = TypeVar("_Self")
 
-_SHORT_CALLS_MAX = 32
 
+class InLoop(Caller):
+    """The present task."""
 
-async def in_thread(work: Callable[[], _Result],
-                    undo: Callable[[_Result], object] | None = None) -> _Result:
-    """Run `work`, whose waits end when the task is cancelled. `undo` gets an unwanted result.
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._rung = asyncio.Event()
 
-    The thread is no executor's: long waits would use up its threads, and delay the exit.
-    """
-    loop = asyncio.get_running_loop()
-    future: asyncio.Future[_Result] = loop.create_future()
-    scope = _native.Scope()
-
-    def drop(result: _Result) -> None:
-        def quietly() -> None:
-            with contextlib.suppress(Error):
-                if undo is not None:
-                    undo(result)
-        in_background(quietly, "caisson-undo")
-
-    def succeed(result: _Result) -> None:
-        if not future.cancelled():
-            future.set_result(result)
-        elif undo is not None:
-            drop(result)
-
-    def fail(error: Exception) -> None:
-        if not future.cancelled():
-            future.set_exception(error)
-
-    def run() -> None:
+    def ring(self) -> None:
         with contextlib.suppress(RuntimeError):  # the loop is closed
-            try:
-                result = scope.run(work)
-            except Exception as error:
-                loop.call_soon_threadsafe(fail, error)
-            else:
-                loop.call_soon_threadsafe(succeed, result)
+            self._loop.call_soon_threadsafe(self._rung.set)
 
-    in_background(run, "caisson-call")
-    try:
-        return await future
-    except asyncio.CancelledError:
-        scope.cancel()
-        if undo is not None and not future.cancelled() and future.exception() is None:
-            drop(future.result())
-        raise
+    async def sleep(self, seconds: float | None) -> None:
+        seconds = SLEEP_SECONDS_MAX if seconds is None else min(seconds, SLEEP_SECONDS_MAX)
+        timer = self._loop.call_later(seconds, self._rung.set)
+        try:
+            await self._rung.wait()
+        finally:
+            timer.cancel()
+            self._rung.clear()
 
 
 class Waits:
     """The waits of one client."""
 
-    def __init__(self) -> None:
+    def __init__(self, calls: Calls) -> None:
         self.readers: set[Reader] = set()  # those that the loop watches
-        self._short_calls = asyncio.Semaphore(_SHORT_CALLS_MAX)
+        self._calls = calls
 
-    async def call(self, work: Callable[[], _Result]) -> _Result:
-        """As in_thread(), for a call that waits only for a node. Their number is bounded."""
-        async with self._short_calls:
-            return await in_thread(work)
+    async def call(self, work: Callable[[], _Result], deadline: Deadline | None = None) -> _Result:
+        """Run a call that waits only for a node, by default within the timeout of the client."""
+        return await InLoop().call(self._calls.workers, work, deadline or self._calls.deadline())
 
 
 class Reader:

@@ -4,11 +4,12 @@ from collections.abc import Iterable
 
 from .. import _native
 from .. import client as blocking
-from .._lease import close_leases
+from .._calls import connectors
+from .._lease import close_leases, leases_of
 from ..catalogue import Changed, LogListing, Quorum
 from ..client import Path
 from ..values import ClientState
-from ._waiting import Closable, Waits, in_thread
+from ._waiting import Closable, InLoop, Waits
 from .log import Log
 
 
@@ -17,7 +18,7 @@ class Client(Closable):
 
     def __init__(self, client: blocking.Client) -> None:
         self._client = client
-        self._waits = Waits()
+        self._waits = Waits(client._calls)
         self._logs: dict[str, Log] = {}
 
     @property
@@ -81,7 +82,7 @@ class Client(Closable):
         """Close the client and all that it has opened. Calls of other tasks raise Closed."""
         handle = self._client._handle
         try:
-            await in_thread(lambda: close_leases(handle))
+            await close_leases(InLoop(), leases_of(handle))
         finally:
             for reader in self._waits.readers.copy():
                 reader.abort()
@@ -93,6 +94,7 @@ async def connect(configuration: Path | None = None, *, addresses: Iterable[str]
                   key_file: Path | None = None, timeout: float | None = None,
                   no_quorum_after: float = 2.0) -> Client:
     """Connect to a cluster. The arguments are those of caisson.connect()."""
-    return Client(await in_thread(lambda: blocking.connect(
+    return Client(await InLoop().call(connectors, lambda: blocking.connect(
         configuration, addresses=addresses, ca_file=ca_file, certificate_file=certificate_file,
-        key_file=key_file, timeout=timeout, no_quorum_after=no_quorum_after)))
+        key_file=key_file, timeout=timeout, no_quorum_after=no_quorum_after),
+        *blocking._connect_limits(timeout)))

@@ -7,10 +7,11 @@ import contextlib
 from collections.abc import Callable
 
 from .. import coordination as blocking
-from .._basics import Deadline, Unique, nanoseconds
+from .._basics import Deadline, Unique, bytes_of, key_of, nanoseconds
+from .._lease import close_leases
 from ..errors import Error
 from ..values import Bytes, Key, Leader, Token
-from ._waiting import Closable, Waits, in_thread
+from ._waiting import Closable, InLoop, Waits
 
 
 class Coordinator(Unique):
@@ -34,8 +35,7 @@ class Coordinator(Unique):
                     loop.call_soon_threadsafe(on_lost)
 
         told = tell_loop if callable(on_lost) else on_lost
-        return Session(await in_thread(lambda: self._coordinator.session(ttl, on_lost=told),
-                                       blocking.Session.close))
+        return Session(await self._waits.call(lambda: self._coordinator.session(ttl, on_lost=told)))
 
     async def leader(self, election: Key) -> Leader | None:
         """Return the leader of an election, or None."""
@@ -44,8 +44,7 @@ class Coordinator(Unique):
     async def await_leader(self, election: Key, *, after: Token | None = None,
                            timeout: float | None = None) -> Leader:
         """Wait for a leader with a token above `after`; for ever, unless `timeout` is given."""
-        return await in_thread(
-            lambda: self._coordinator.await_leader(election, after=after, timeout=timeout))
+        return await self._coordinator._await_leader(InLoop(), election, after, timeout)
 
 
 class Session(Closable):
@@ -90,14 +89,13 @@ class Session(Closable):
 
     async def close(self) -> None:
         """End the session, and free its locks."""
-        await in_thread(self._session.close)
+        await close_leases(InLoop(), [self._session._lease])
 
     async def _acquire(self, is_election: bool, name: Key, value: Bytes, timeout: float | None,
                        outlast: bool = False) -> Lock:
-        task = asyncio.current_task()
-        return Lock(self, await in_thread(
-            lambda: self._session._acquire(is_election, name, value, timeout, task, outlast),
-            blocking.Lock.release))
+        return Lock(self, await self._session._acquire(
+            InLoop(), asyncio.current_task(), (is_election, key_of(name)), bytes_of(value), timeout,
+            outlast))
 
 
 class Lock(Unique):
@@ -115,7 +113,7 @@ class Lock(Unique):
 
     async def release(self) -> None:
         """Free the lock. LeaseLost means that it had not lasted until now."""
-        await in_thread(self._lock.release)
+        await self._lock._release(InLoop())
 
     async def __aenter__(self) -> Lock:
         return self

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The asynchronous iterators that wait for news: entries, events, and the changes of a map."""
 import asyncio
+import contextlib
 from collections.abc import AsyncIterator
 from typing import Generic, TypeVar
 
 from .. import feeds as blocking
 from .._basics import Deadline, nanoseconds
-from ..errors import Closed
+from .._calls import REQUESTS_NS
+from ..errors import Closed, TimedOut
 from ..values import Change, Entry, Event, Token
-from ._waiting import Closable, Reader, Waits, in_thread
+from ._waiting import Closable, InLoop, Reader, Waits
 
 _Item = TypeVar("_Item")
 
@@ -86,6 +88,11 @@ class Subscription(_FeedWithDescriptor[Entry]):
         """The token of the last delivered entry."""
         return self._subscription.seen
 
+    @property
+    def passed(self) -> int:
+        """Every entry through this position is delivered, or is one of caisson's own."""
+        return self._subscription.passed
+
 
 class Events(_FeedWithDescriptor[Event]):
     """As caisson.Events."""
@@ -99,4 +106,6 @@ class Watch(Feed[Change]):
         self.initial = watch.initial
 
     async def _fill(self, deadline: Deadline) -> None:
-        await in_thread(lambda: self._feed._fill(deadline.left_ns()))
+        with contextlib.suppress(TimedOut):  # another task has waited all the time
+            await InLoop().call(self._feed._workers, lambda: self._feed._fill(deadline.left_ns()),
+                                deadline, REQUESTS_NS)

@@ -7,10 +7,11 @@ from typing import Any
 
 from .. import log as blocking
 from .._appending import Pipeline, batch_of
-from .._basics import Unique, discard
+from .._basics import Deadline, Unique, nanoseconds
+from .._calls import discard
 from ..values import Bytes, Durability, Key, Marks, Token
 from ._shared_stream import SharedStream
-from ._waiting import Reader, Waits, in_thread
+from ._waiting import InLoop, Reader, Waits
 from .coordination import Coordinator
 from .feeds import Events, Subscription
 from .map import Map
@@ -43,7 +44,8 @@ class Log(Unique):
                           timeout: float | None = None) -> tuple[int, bool]:
         """As append with a name. Also return whether this call has added the entry."""
         return await self._waits.call(
-            lambda: self._log.append_once(name, payload, timeout=timeout))
+            lambda: self._log.append_once(name, payload, timeout=timeout),
+            self._log._deadline(timeout))
 
     async def append_many(self, payloads: Iterable[Bytes], *,
                           durability: Durability = Durability.PERSISTED,
@@ -51,21 +53,18 @@ class Log(Unique):
         """Append any number of entries in order and without a gap, and return their positions."""
         pipeline = Pipeline(payloads)
         options = self._streams.options(durability, timeout)
-        if self._streams.idle:
-            stream = self._streams.idle.pop()
-        else:
-            stream, _ = await self._waits.call(lambda: self._streams.take(options))
+        stream = await self._streams.await_stream(InLoop(), Deadline(options[1]))
         try:
-            reader = Reader(stream, self._waits)
+            reader = Reader(stream.handle, self._waits)
             while not pipeline.finished():
-                if pipeline.advance(stream, options, 0):
+                if pipeline.advance(stream.handle, options, 0):
                     await asyncio.sleep(0)
                 else:
                     await reader.wait(None)
         except BaseException:
-            discard(stream)
+            discard(stream.close)
             raise
-        self._streams.idle.append(stream)
+        self._streams.give_back(stream)
         return pipeline.positions
 
     async def append_batch(self, payloads: Iterable[Bytes], *,
@@ -91,11 +90,12 @@ class Log(Unique):
 
     async def tail(self, *, timeout: float | None = None) -> int:
         """Return a committed position at or above every append that was persisted before."""
-        return await self._waits.call(lambda: self._log.tail(timeout=timeout))
+        return await self._waits.call(lambda: self._log.tail(timeout=timeout),
+                                      self._log._deadline(timeout))
 
     async def wait_for(self, position: int, *, timeout: float | None = None) -> None:
         """Wait until a position is committed; for ever, unless `timeout` is given."""
-        await in_thread(lambda: self._log.wait_for(position, timeout=timeout))
+        await self._log._commits.wait_for(InLoop(), position, Deadline(nanoseconds(timeout)))
 
     async def position_at(self, time: datetime.datetime) -> int:
         """Return the position of the first entry from this time on. The log needs an archive."""

@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A linearizable key-value map on a log."""
+import asyncio
+
 from .. import map as blocking
+from .._basics import NEVER
+from .._calls import closers
 from ..values import Bytes, Key, Outcome, Value
-from ._waiting import Closable, Waits, in_thread
+from ._waiting import Closable, InLoop, Waits
 from .feeds import Watch
 
 
@@ -56,4 +60,4 @@ class Map(Closable):
 
     async def close(self) -> None:
         """Close the map. Calls of other tasks raise Closed."""
-        await in_thread(self._map.close)
+        await asyncio.shield(InLoop().call(closers, self._map.close, NEVER))
