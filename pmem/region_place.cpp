@@ -45,15 +45,16 @@ struct NoDisk {
 };
 constexpr const char* kRemote =
     "a network file system, where replicas may share one failure, and locks are not reliable";
+// A number stands where the headers of some kernels have no name.
 constexpr std::array kNoDisks{
     NoDisk{TMPFS_MAGIC, "tmpfs, which keeps nothing through a loss of power"},
     NoDisk{RAMFS_MAGIC, "ramfs, which keeps nothing through a loss of power"},
-    NoDisk{FUSE_SUPER_MAGIC, "a FUSE file system, whose flush may reach no disk"},
+    NoDisk{0x65735546, "a FUSE file system, whose flush may reach no disk"},
     NoDisk{NFS_SUPER_MAGIC, kRemote},
     NoDisk{SMB_SUPER_MAGIC, kRemote},
-    NoDisk{CIFS_SUPER_MAGIC, kRemote},
-    NoDisk{SMB2_SUPER_MAGIC, kRemote},
-    NoDisk{CEPH_SUPER_MAGIC, kRemote},
+    NoDisk{0xff534d42, kRemote},  // CIFS
+    NoDisk{0xfe534d42, kRemote},  // SMB 2
+    NoDisk{0x00c36400, kRemote},  // Ceph
     NoDisk{AFS_FS_MAGIC, kRemote},
     NoDisk{V9FS_MAGIC, kRemote},
     NoDisk{0x0bd00bd0, kRemote},   // Lustre

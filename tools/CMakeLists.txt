@@ -21,7 +21,7 @@ endforeach()
 
 # processor.cpp reports a processor that cannot run the rest of a program, so it must run there itself.
 add_library(caisson_processor OBJECT processor.cpp)
-target_link_libraries(caisson_processor PRIVATE caisson_flags)
+target_link_libraries(caisson_processor PRIVATE caisson_flags tl::expected)
 set_source_files_properties(processor.cpp PROPERTIES COMPILE_OPTIONS -mno-sse3)
 
 add_executable(caisson_program main.cpp)

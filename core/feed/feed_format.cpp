@@ -27,7 +27,7 @@ tl::unexpected<Error> refuse(std::string_view what) {
 template <class Message>
 std::string framed(Kind kind, uint64_t number, const Message& message) {
   std::string frame(sizeof(Prefix), '\0');
-  message.AppendToString(&frame);
+  (void)message.AppendToString(&frame);  // fails only above 2 GiB
   const Prefix prefix{static_cast<uint32_t>(frame.size() - sizeof(Prefix)), kind, 0, number, 0};
   std::memcpy(frame.data(), &prefix, sizeof prefix);
   return frame;

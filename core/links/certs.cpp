@@ -231,12 +231,15 @@ Result<Certificate> unsigned_certificate(const ClusterUuid& cluster, const std::
   }
   Certificate certificate(X509_new());
   if (!certificate) return openssl_failed("making a certificate");
-  X509_NAME* subject = X509_get_subject_name(certificate.get());
+  const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> subject(X509_NAME_new(),
+                                                                      X509_NAME_free);
   const bool made =
-      X509_set_version(certificate.get(), X509_VERSION_3) == 1 &&
+      subject != nullptr && X509_set_version(certificate.get(), X509_VERSION_3) == 1 &&
       set_random_serial(certificate.get()) && set_validity(certificate.get(), validity) &&
-      add_name(subject, "O", "caisson " + to_hex(cluster)) &&
-      add_name(subject, "CN", common_name) && X509_set_pubkey(certificate.get(), key) == 1;
+      add_name(subject.get(), "O", "caisson " + to_hex(cluster)) &&
+      add_name(subject.get(), "CN", common_name) &&
+      X509_set_subject_name(certificate.get(), subject.get()) == 1 &&
+      X509_set_pubkey(certificate.get(), key) == 1;
   if (!made) return openssl_failed("making a certificate");
   return certificate;
 }

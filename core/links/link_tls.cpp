@@ -271,12 +271,13 @@ std::optional<CertificateEnds> certificate_ends(SSL_CTX* context) {
   if (own == nullptr) return std::nullopt;
   CertificateEnds ends{time_of(X509_get0_notBefore(own)), time_of(X509_get0_notAfter(own)), {}};
   // Among several authorities, and several certificates of one, the one that lasts longest counts.
-  const STACK_OF(X509_OBJECT)* objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
-  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    X509* authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
-    if (authority == nullptr || X509_check_issued(authority, own) != X509_V_OK) continue;
+  STACK_OF(X509)* const authorities = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_num(authorities); ++i) {
+    X509* authority = sk_X509_value(authorities, i);
+    if (X509_check_issued(authority, own) != X509_V_OK) continue;
     ends.authority = std::max(ends.authority, time_of(X509_get0_notAfter(authority)));
   }
+  sk_X509_pop_free(authorities, X509_free);
   if (ends.authority == Time{})
     ends.authority = ends.own;  // no authority signed it; the links will report that
   return ends;
@@ -301,9 +302,10 @@ bool still_accepts_client(asio::ssl::context& context, SSL* ssl) {
   if (!use) return false;
   // With the same authorities only the time can have changed the result, and signatures are dear.
   const STACK_OF(X509)* const chain = SSL_get0_verified_chain(ssl);
+  const time_t now = ::time(nullptr);
   bool unchanged = SSL_get_SSL_CTX(ssl) == context.native_handle();
   for (int i = 0; i < sk_X509_num(chain); ++i)
-    unchanged &= X509_cmp_current_time(X509_get0_notAfter(sk_X509_value(chain, i))) > 0;
+    unchanged &= ASN1_TIME_cmp_time_t(X509_get0_notAfter(sk_X509_value(chain, i)), now) > 0;
   return unchanged || verification_of(context.native_handle(), SSL_get0_peer_certificate(ssl),
                                       SSL_get_peer_cert_chain(ssl)) == X509_V_OK;
 }
