@@ -56,6 +56,29 @@ sanitized_tests() {
     -E "$only_in_release|^recipes/Killed|^rocksdb/RocksKills"
 }
 
+# Each turn also builds for one other system (tests/systems).
+case $turn in
+  0) system=(clang-19) ;;
+  2) system=(newest-gcc --client) ;;
+  *) system=(aarch64) ;;
+esac
+# A download that fails or stalls says nothing about the change. The full check accepts no such gap.
+unfetched=''
+fetch_system() {
+  local status=0
+  timeout 180 tests/systems/fetch "${system[0]}" </dev/null || status=$?
+  ((status == 77 || status == 124)) || return "$status"
+  unfetched="SKIPPED: ${system[0]}, whose packages could not be downloaded. Run scripts/check-all ${system[0]}"
+}
+start_system() { [[ -n $unfetched ]] || start system tests/systems/build "${system[@]}"; }
+other_system() {
+  if [[ -n $unfetched ]]; then echo "$unfetched" && return; fi
+  finish system
+  sync  # or elections would wait for the files of the build
+  build/tests/own_network tests/systems/client "${system[0]}"
+  [[ ${system[0]} != clang-19 ]] || build/tests/own_network tests/systems/engine clang-19
+}
+
 release_tests() { scripts/test --quiet | tee "$logs/release"; }
 
 # Elections wait for the disk, so nothing else may write meanwhile.
@@ -87,7 +110,8 @@ mutants() {
 }
 
 # No package is installed later, while other programs run.
-check 'set up' scripts/setup --packages --machines-with-faults --machines-with-sshd
+check 'set up' scripts/setup --packages --machines-with-faults --machines-with-sshd --cross
+check "packages of ${system[0]}" fetch_system
 base=$(scripts/changes --base)
 echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
 check 'build' scripts/build release
@@ -95,6 +119,7 @@ start sanitizer scripts/build "$sanitizer" "${targets[@]}"
 start models tests/model/run --ci
 start tidy scripts/tidy --turn "$commits"
 check 'tests in release' release_tests
+start_system
 check 'RDMA on three virtual machines' small_quickstart
 check 'bench qualify over ssh and SoftRoCE' scripts/guest/qualify
 # The release build runs the other kinds of the conformance suite on the mock adapter.
@@ -109,7 +134,9 @@ check "tests under $sanitizer" sanitized_tests
 [[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
 check 'packages' installed_packages
 check 'clang-tidy' finish tidy
+check "on ${system[*]}" other_system
 check 'tests on TCP, TLS, disks and archives' tests_as_init
 check 'mutants' mutants
+[[ -z $unfetched ]] || echo "$unfetched"
 printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"
 sed -n '/ tests passed, /,$p' "$logs/release"

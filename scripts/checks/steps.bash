@@ -9,7 +9,7 @@ labels() { (IFS='|' && echo "^($*)\$"); }
 areas_without_threads=(core health wire config base pmem transport feed catalogue)
 areas_with_threads=(shm links engine client changes)
 # These need the program caisson, or a thousand clients.
-only_in_release='^health/faults_test$|^recipes/examples_test$|^rocksdb/programs_test$|^rocksdb/RocksBackup|^recipes/Claims_S22'
+only_in_release='^health/faults_test$|^recipes/(examples|sqlite_store)_test$|^rocksdb/programs_test$|^rocksdb/RocksBackup|^recipes/Claims_S22'
 
 # PRESET AREA…: builds and runs the tests of these areas under a sanitizer. Debian's RocksDB is not built for TSan.
 sanitized() {
@@ -45,6 +45,21 @@ operations() { tests/operations/campaign --seeds "$((commits * 1001))..$((commit
 over_dpdk() {
   scripts/build release
   CAISSON_TEST_DPDK=af_packet scripts/ethernet scripts/run-tests --quiet release -L '^engine$'
+}
+
+# SYSTEM
+on_system() {
+  scripts/build release caisson_cli
+  tests/systems/build "$1"
+  tests/systems/client "$1" --all
+  [[ $1 == aarch64 ]] || tests/systems/engine "$1"
+}
+
+archive_in_debian_13() {
+  local made
+  scripts/build release caisson_cli
+  made=$(scripts/package/archive)
+  scripts/package/test-archive "${made%%$'\n'*}" 13
 }
 
 # The benchmarks only have to run here, and so are brief.
@@ -97,6 +112,10 @@ step service 'the packaged service in a virtual machine' scripts/package/test-se
 for debian in 12 13; do
   step "debian-$debian" "the commands of the README in a bare Debian $debian" "scripts/bare $debian"
 done
+step archive-13 'the archive with the program, in a bare Debian 13' archive_in_debian_13
+step newest-gcc 'the newest GCC, CMake and libraries of conda-forge' 'rm -rf build-systems/newest-gcc; on_system newest-gcc'
+step clang-19 "Debian 13's clang, without PMDK and rdma-core" 'on_system clang-19'
+step aarch64 'the light client and Python for aarch64, under qemu-user' 'on_system aarch64'
 
 step bench-rdma 'the benchmark of three virtual machines' scripts/guest/bench
 step bench-dpdk 'the benchmark over DPDK' 'scripts/bench-dpdk --seconds 1'
