@@ -183,16 +183,28 @@ bool StateTarget::adopt(const control::StateFrame& give, uint64_t now_ns) {
   const StateSnapshot theirs{give.identity, give.position, give.state_bytes};
   const StateSnapshot& ours = report_.snapshot;
   const bool begins = ours.identity == 0;
-  const bool same = theirs.identity == ours.identity && theirs.position == ours.position &&
-                    theirs.bytes == ours.bytes;
+  const auto is_same = [](const StateSnapshot& a, const StateSnapshot& b) {
+    return a.identity == b.identity && a.position == b.position && a.bytes == b.bytes;
+  };
   if (theirs.position < report_.wanted || give.bytes.size() > options_.piece_bytes ||
-      (!begins && !same)) {
+      (!begins && !is_same(ours, theirs))) {
     next_source(now_ns,
                 {Code::invalid,
                  formatted("replica {} gives another state than it was asked for", give.from)});
     return false;
   }
   if (report_.phase != StatePhase::copying) {
+    // The source that was given up may be back, with the snapshot of which a part is here.
+    const StatePart part = begins ? hook_.held() : StatePart{};
+    if (part.bytes != 0 && part.bytes < theirs.bytes && is_same(part.snapshot, theirs) &&
+        !resumed_) {
+      resumed_ = true;
+      report_.snapshot = theirs;
+      report_.done_bytes = part.bytes;
+      ask(now_ns);
+      return false;
+    }
+    resumed_ = false;
     if (begins) {
       if (const auto begun = hook_.begin_writing(theirs); !begun) {
         pause(now_ns, begun.error());

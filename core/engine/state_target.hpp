@@ -62,6 +62,7 @@ class StateTarget {
   uint64_t nonce_;            // of the questions to the present source
   uint64_t asked_bytes_ = 0;  // the end of the pieces that were asked for
   bool asked_ = false;
+  bool resumed_ = false;  // and the source has not yet given the next piece
   uint32_t asks_ = 0;
   uint64_t asked_ns_ = 0;
   ReplicaSet untried_;  // sources

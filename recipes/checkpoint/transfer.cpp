@@ -117,6 +117,7 @@ Result<size_t> Transfer::read(uint64_t offset, std::span<std::byte> out) {
 }
 
 Result<void> Transfer::begin_writing(const StateSnapshot& snapshot) {
+  held_ = {};
   checksums_.clear();
   incoming_head_.clear();
   incoming_.reset();
@@ -127,7 +128,7 @@ Result<void> Transfer::begin_writing(const StateSnapshot& snapshot) {
                 formatted("the state has {} bytes, but {} has room for {}. Free some space there",
                           snapshot.bytes, store_->directory(), room));
   }
-  return make_directory(store_->incoming_directory());
+  return make_directory(store_->incoming_directory()).map([&] { held_ = {snapshot, 0}; });
 }
 
 // Takes the bytes that belong to the length and the listing, and leaves the rest.
@@ -163,7 +164,12 @@ Result<void> Transfer::write_part(Position id, uint64_t offset_bytes, std::strin
 Result<void> Transfer::write(uint64_t offset, std::span<const std::byte> bytes) {
   if (offset != incoming_bytes_) return bad_checkpoint(Code::damaged, "is out of order");
   incoming_bytes_ += bytes.size();
-  std::string_view rest = as_text(bytes);
+  auto taken = take(as_text(bytes));
+  held_ = taken ? StatePart{held_.snapshot, incoming_bytes_} : StatePart{};
+  return taken;
+}
+
+Result<void> Transfer::take(std::string_view rest) {
   if (!incoming_) {
     if (auto taken = take_head(rest); !taken) return taken;
     if (!incoming_) return {};
@@ -178,6 +184,7 @@ Result<void> Transfer::write(uint64_t offset, std::span<const std::byte> bytes) 
 }
 
 Result<void> Transfer::finish() {
+  held_ = {};
   if (!incoming_ || incoming_bytes_ != incoming_head_.size() + incoming_->bytes()) {
     return bad_checkpoint(Code::damaged, "is not as long as its list of files says");
   }

@@ -25,6 +25,7 @@ class Transfer final : public StateHook {
   void end_reading() override { outgoing_.reset(); }
 
   Position installed() override { return store_->covered(); }
+  StatePart held() override { return held_; }
   Result<void> begin_writing(const StateSnapshot& snapshot) override;
   Result<void> write(uint64_t offset, std::span<const std::byte> bytes) override;
   Result<void> finish() override;
@@ -38,6 +39,7 @@ class Transfer final : public StateHook {
   bool of_snapshots() const { return store_->checkpoint()->kind == CheckpointKind::snapshot; }
   Result<void> read_part(Position id, uint64_t offset_bytes, std::span<char> out);
   Result<void> write_part(Position id, uint64_t offset_bytes, std::string_view part);
+  Result<void> take(std::string_view rest);
   Result<void> take_head(std::string_view& bytes);
 
   const std::shared_ptr<CheckpointDirectory> store_;
@@ -48,6 +50,7 @@ class Transfer final : public StateHook {
   std::map<Position, Listed> sent_;  // the part of each file that was read
 
   // At a target.
+  StatePart held_;  // empty after a failure, and after a restart
   std::string incoming_head_;
   std::optional<Listing> incoming_;         // once the head is complete
   std::map<Position, uint32_t> checksums_;  // of the bytes that have arrived

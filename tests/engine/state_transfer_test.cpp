@@ -312,14 +312,15 @@ TEST(StateTransfer, SeveralPiecesTravelAtOnce) {
 }
 
 TEST(StateTransfer, SourceThatPausesForSecondsCostsNoSecondTransfer) {
-  Line line(1);
-  ASSERT_TRUE(line.until([&] { return line.target->report().done_bytes != 0; }));
-  line.on_post = [&](const StateFrame&, std::string& bytes) {
-    if (line.now_ns < 5'000 * kMillisecondNs) bytes.clear();
-  };
-  ASSERT_TRUE(line.arrives());
-  EXPECT_EQ(line.target->report().attempts, 1U);
-  EXPECT_EQ(line.disk.begun, 1U);
+  for (uint64_t seconds = 1; seconds < 30; ++seconds) {
+    Line line(1);
+    ASSERT_TRUE(line.until([&] { return line.target->report().done_bytes != 0; }));
+    line.on_post = [&](const StateFrame&, std::string& bytes) {
+      if (line.now_ns < seconds * 1'000 * kMillisecondNs) bytes.clear();
+    };
+    ASSERT_TRUE(line.arrives());
+    EXPECT_EQ(line.disk.begun, 1U) << "after " << seconds << " s";
+  }
 }
 
 TEST(StateTransfer, HoldLastsWhileTheTargetFetchesTheEntriesAfterTheSnapshot) {

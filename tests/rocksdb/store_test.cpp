@@ -5,6 +5,7 @@
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/checkpoint/transfer.hpp"
 #include "recipes/checkpoint/whereabouts.hpp"
+#include "recipes/rocksdb/checkpoint_store.hpp"
 #include "tests/rocksdb/support.hpp"
 
 namespace caisson::rocks_test {
