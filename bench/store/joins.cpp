@@ -6,7 +6,6 @@
 
 #include "base/deadline.hpp"
 #include "base/text.hpp"
-#include "bench/resident_memory.hpp"
 #include "bench/store/bare_copy.hpp"
 #include "bench/store/run.hpp"
 
@@ -46,10 +45,14 @@ Result<void> await_step(const StoreCluster& cluster, const std::string& step,
   return {};
 }
 
+// Rings are shared memory, and so do not count.
 uint64_t memory_of(pid_t process) {
-  std::ostringstream smaps;
-  smaps << std::ifstream(formatted("/proc/{}/smaps", process)).rdbuf();
-  return resident_beyond_rings(smaps.str());
+  std::ifstream status(formatted("/proc/{}/status", process));
+  uint64_t kib = 0;
+  for (std::string word; status >> word;) {
+    if (word == "RssAnon:") status >> kib;
+  }
+  return kib << 10;
 }
 
 Result<void> admit(const StoreCluster& cluster, ReplicaId id, const tools::Spawned& node,

@@ -21,7 +21,7 @@ void report_transfers(recipes::Store& store) {
   uint64_t ended_ns = 0;
   monitoring::StateTransferStatus last;
   while (ended_ns == 0 || store.status().applied <= store.status().snapshot) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    std::this_thread::sleep_for(std::chrono::milliseconds(begun_ns == 0 ? 2 : 20));
     const auto status = store.log().status();
     if (!status) return;
     const monitoring::StateTransferStatus& now = status->state_transfer;

@@ -73,11 +73,10 @@ std::string encode_state(const StateFrame& frame) {
   header.bytes_max = frame.bytes_max;
   header.payload_bytes = static_cast<uint32_t>(frame.bytes.size());
   header.checksum = checksum_of(header, frame.bytes);
-  std::string out(sizeof header + frame.bytes.size(), '\0');
-  std::memcpy(out.data(), &header, sizeof header);
-  if (!frame.bytes.empty()) {
-    std::memcpy(out.data() + sizeof header, frame.bytes.data(), frame.bytes.size());
-  }
+  std::string out;
+  out.reserve(sizeof header + frame.bytes.size());
+  out.append(reinterpret_cast<const char*>(&header), sizeof header);
+  out.append(reinterpret_cast<const char*>(frame.bytes.data()), frame.bytes.size());
   return out;
 }
 

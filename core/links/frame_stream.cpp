@@ -242,6 +242,8 @@ void FrameStream::pump() {
     if (last_words_) linger();
     return;
   }
+  // Record by record, the buffer would be copied twice, and grow too large to be kept.
+  if (tls_) output_.reserve(bytes + bytes / 256);
   asio::error_code error = tls_ ? tls_->encrypt(frames_) : asio::error_code();
   if (!error) error = send();
   empty(frames_);
