@@ -10,7 +10,8 @@ namespace caisson::recipes::store {
 
 namespace {
 
-constexpr size_t kWindowCommands = 1024;
+// The stream takes 1,024 of them. The others wait for it, or are being applied.
+constexpr size_t kWindowCommands = 4096;
 constexpr uint64_t kWindowBytes = 16 << 20;
 // While commands are outstanding, a failed stream is noticed after this time at the latest.
 constexpr uint64_t kTendNs = kSecondNs / 100;
@@ -130,6 +131,11 @@ void Proposer::make(Calls& calls) const {
   }
 }
 
+void Proposer::refill() {
+  const std::lock_guard lock(mutex_);
+  if (handed_ < window_.size()) collect();
+}
+
 void Proposer::deliver(std::vector<Outcome>& outcomes, Position applied) {
   Calls calls;
   calls.reserve(outcomes.size());
@@ -146,7 +152,7 @@ void Proposer::deliver(std::vector<Outcome>& outcomes, Position applied) {
     }
     applied_ = std::max(applied_, applied);
     hand_over();
-    if (!window_.empty()) collect();
+    if (handed_ < window_.size()) collect();
   }
   outcomes.clear();
   room_.notify_all();

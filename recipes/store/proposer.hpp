@@ -37,6 +37,8 @@ class Proposer {
 
   // ---- The thread that applies ----
   uint64_t client() const { return client_; }
+  // Entries are committed, so the log can take further commands while these are applied.
+  void refill();
   // Takes all outcomes through `applied`.
   void deliver(std::vector<Outcome>& outcomes, Position applied);
   // The machine goes on after this position, whatever it had reached.

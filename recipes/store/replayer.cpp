@@ -10,6 +10,7 @@ namespace {
 constexpr uint64_t kIdleLookNs = kSecondNs / 20;
 // Answers and queries wait for the end of a turn.
 constexpr uint64_t kTurnNs = 200'000;
+constexpr uint64_t kCommandsPerLook = 16;
 constexpr uint64_t kEntryOverheadBytes = 2 * kCacheLineBytes;  // header and padding, at most
 // A peer mostly repairs a corrupt entry sooner, which is cheaper than a snapshot.
 constexpr uint64_t kUnreadableLooks = 30;
@@ -119,14 +120,18 @@ Result<void> Replayer::apply_some(Subscription& entries) {
   // Until then, the subscription may not have compared the snapshot's last entry with the log.
   if (!at_end && entries.passed() <= before) return {};
   shared_.snapshots->set_confirmed(true);
+  proposer_.refill();
 
   Result<void> done;
   {
     GuardedMachine::Turn turn(shared_.machine);
-    for (const uint64_t end_ns = deadline_in(kTurnNs); code == Code::ok;
-         code = entries.next(entry)) {
+    const uint64_t end_ns = deadline_in(kTurnNs);
+    for (uint64_t count = 1; code == Code::ok; code = entries.next(entry), ++count) {
       done = apply(turn.machine(), entry);
-      if (!done || monotonic_ns() >= end_ns) break;
+      // A quick command costs less than a look at the clock.
+      if (!done ||
+          ((count < kCommandsPerLook || count % kCommandsPerLook == 0) && monotonic_ns() >= end_ns))
+        break;
     }
     reached_.log_bytes += (entries.seen().position - before) * kEntryOverheadBytes;
     reached_.applied = done ? entries.seen() : Token{};  // half of a command may be applied

@@ -93,7 +93,7 @@ class Store {
 
   // Returns the answer of this replica's apply(). A quorum has then persisted the command.
   Result<Answer> submit(std::string_view command);
-  // Waits only while 1,024 commands or 16 MiB are outstanding. After ok, `done` is called once, on
+  // Waits only while 4,096 commands or 16 MiB are outstanding. After ok, `done` is called once, on
   // any thread; it must be quick, and must not throw. Commands are applied in the order of the
   // calls.
   Result<void> submit_async(std::string_view command, Done done);
