@@ -3,7 +3,7 @@
 
 #include <fcntl.h>
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -78,4 +78,4 @@ Result<Listing> verify_checkpoint(const std::string& directory) {
   return listing;
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -8,7 +8,7 @@
 
 #include "recipes/checkpoint/checkpoint_files.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 class CheckpointCopy {
  public:
@@ -35,4 +35,4 @@ class CheckpointCopy {
 // Reads every listed byte of a directory that no replica uses. Codes as CheckpointCopy::catch_up().
 Result<Listing> verify_checkpoint(const std::string& directory);
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

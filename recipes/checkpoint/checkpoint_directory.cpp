@@ -10,7 +10,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 Result<LocalFile> lock_directory(const std::string& directory) {
   if (auto made = make_directory(directory); !made) return tl::unexpected(made.error());
@@ -160,4 +160,4 @@ Result<void> CheckpointDirectory::place(Position id, const Listed& file, const s
   });
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -7,7 +7,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -63,4 +63,4 @@ tl::unexpected<Error> damaged_file(const std::string& path, const Listed& listed
                   ", is missing or does not match its checksum. Use another copy of the data");
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

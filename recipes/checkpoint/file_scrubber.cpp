@@ -3,7 +3,7 @@
 
 #include "base/own_thread.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -55,4 +55,4 @@ void FileScrubber::run() {
   }
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

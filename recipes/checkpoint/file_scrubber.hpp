@@ -10,7 +10,7 @@
 
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 class FileScrubber {
  public:
@@ -31,4 +31,4 @@ class FileScrubber {
   std::thread thread_;
 };
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 template <class T>
 void put_field(const T& value, std::string& out) {
@@ -29,4 +29,4 @@ inline tl::unexpected<Error> other_version(uint8_t version, uint8_t newest) {
       formatted("has format {}, and the newest that this program reads is {}", version, newest));
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

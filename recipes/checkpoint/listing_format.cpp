@@ -9,7 +9,7 @@
 
 #include "recipes/checkpoint/fixed_fields.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 uint64_t Listing::bytes() const {
   uint64_t sum = 0;
@@ -113,4 +113,4 @@ Result<Listing> decode_listing(std::string_view bytes) {
   return listing;
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -12,7 +12,7 @@
 
 #include "base/errors.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -170,4 +170,4 @@ Result<void> sync_directory(const std::string& path) {
   return outcome("persist", path, sync_names(path));
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

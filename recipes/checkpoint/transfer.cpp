@@ -8,7 +8,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -202,4 +202,4 @@ Result<void> Transfer::finish() {
   return remove_tree(store_->incoming_directory());
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

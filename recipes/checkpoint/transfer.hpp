@@ -14,7 +14,7 @@
 #include "caisson/state_transfer.hpp"
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 class Transfer final : public StateHook {
  public:
@@ -57,4 +57,4 @@ class Transfer final : public StateHook {
   uint64_t incoming_bytes_ = 0;             // received so far, the head included
 };
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

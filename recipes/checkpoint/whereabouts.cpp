@@ -7,7 +7,7 @@
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 namespace {
 
@@ -77,4 +77,4 @@ Result<void> take_restored(CheckpointKind kind, const EngineOptions& node, const
   return taken ? remove_restored(restored) : Result<void>{};
 }
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -13,7 +13,7 @@
 #include "caisson/options.hpp"
 #include "recipes/checkpoint/listing_format.hpp"
 
-namespace caisson::recipes {
+namespace caisson::recipes::inline checkpoint {
 
 std::string note_path(CheckpointKind kind, const EngineOptions& node, const std::string& log);
 std::string restored_directory(CheckpointKind kind, const EngineOptions& node,
@@ -31,4 +31,4 @@ Result<std::string> find_directory(CheckpointKind kind, const EngineOptions& nod
 Result<void> take_restored(CheckpointKind kind, const EngineOptions& node, const std::string& log,
                            const std::string& directory);
 
-}  // namespace caisson::recipes
+}  // namespace caisson::recipes::inline checkpoint

@@ -152,7 +152,8 @@ Result<void> CheckpointStore::check_out() {
     const std::string target = database_directory() + "/" + file.name;
     // RocksDB never changes these files, so they can share their bytes with the checkpoint.
     const bool constant = file.name.ends_with(".sst") || file.name.ends_with(".blob");
-    if (auto placed = place(id, file, target, constant); !placed) return placed;
+    if (auto placed = place(id, file, target, constant); !placed)
+      return tl::unexpected(damage().value_or(placed.error()));
   }
   return {};
 }

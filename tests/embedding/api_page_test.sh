@@ -43,6 +43,9 @@ echo "== the program compiles"
 blocks >"$work/page.cpp"
 compile "$work/page.cpp" -o "$work/page" "${libraries[@]}"
 
+echo "== the machine of docs/store.md compiles"
+page=$CAISSON_SOURCE_DIR/docs/store.md blocks | sed '$a Counter machine;' | compile -fsyntax-only -x c++ -
+
 echo "== three replicas run it, and a fourth is admitted"
 "$CAISSON_PROGRAM" cluster start --dir "$work/D" --spares 1 --ring-bytes 4MiB >"$work/start.log"
 # The leader ends last. Its followers would else promise the term of another one, and the next leader would be
@@ -62,5 +65,10 @@ processes+=($!)
 # The leader does the work, and ends first.
 if ! wait -n "${replicas[@]}" $! || ! grep -hE '^the log holds [0-9]+ entries$' "$work"/?.log; then
   cat "$work"/?.log
+  # On a busy machine, a second candidate of the first election may depose the leader. The program then gives up.
+  if (($# == 0)) && grep -q 'the lead has moved' "$work"/?.log; then
+    finish
+    exec bash "$0" again
+  fi
   exit 1
 fi

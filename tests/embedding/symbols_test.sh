@@ -62,7 +62,7 @@ public() {
     grep -E '^((recipes|monitoring)::)?([A-Z]|[a-z_]+(\[abi:cxx11\])?\()' | sort -u
 }
 diff <(printf '%s\n' Appender::claim Appender::submit CheckpointedState Claim Engine Mirror read_configuration \
-  read_mirror_configuration recipes::EarlyAppender | sort) \
+  read_mirror_configuration recipes::EarlyAppender recipes::Store | sort) \
   <(comm -23 <(public "$archive") <(public "$light") |
-    sed -E 's/^(CheckpointedState|Claim|Engine|Mirror|recipes::EarlyAppender)::.*/\1/; s/\(.*//' | sort -u)
+    sed -E 's/^(CheckpointedState|Claim|Engine|Mirror|recipes::(EarlyAppender|Store))::.*/\1/; s/\(.*//' | sort -u)
 exit $status
