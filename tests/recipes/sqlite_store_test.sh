@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The store of examples/sqlite on a cluster of `cluster init`: with kills, a resize, a backup and its restore.
-set -euo pipefail
+set -Eeuo pipefail
 # shellcheck source=tests/support/patience.bash
 source "$CAISSON_SOURCE_DIR/tests/support/patience.bash"
 work=$(mktemp -d -p /var/tmp)
 processes=()
 clean_up() {
-  (($? == 0)) || tail -n 20 "$work"/errors-*
+  (($? == 0)) || tail -n 8 "$work"/errors-*
   kill -9 "${processes[@]}" 2>/dev/null || true
   wait 2>/dev/null
   rm -rf "$work"
@@ -68,7 +68,7 @@ patiently is_green
 answers 1 'add tea 1' 4
 
 echo '== a larger ring'
-caisson log resize main --ring-bytes 2MiB "${client[@]}"
+caisson log resize main --ring-bytes 2MiB --reopen "${client[@]}"
 patiently is_green
 fill
 for i in 1 2 3; do answers "$i" 'add tea 1' $((4 + i)); done

@@ -28,7 +28,7 @@ ArchivedWorld::ArchivedWorld(WorldOptions options, const ArchivedOptions& archiv
   }
   world_.set_archives([this](const Machine& m, Position p, log::EntryView& entry) {
     Node& node = nodes_[m.id.value];
-    return node.reader && node.life == m.life ? node.reader->read(p, entry) : Code::not_yet;
+    return node.reader ? node.reader->read(p, entry) : Code::not_yet;
   });
   turn_all();
 }
