@@ -69,6 +69,9 @@ Result<RingLimits> limits_of(const Log& log) {
                           status->ring_trimmed.has_value()};
   if (limits.entry_bytes_max < 1024)
     return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
+  if (status->state_transfer.hook && status->state_transfer.replays)
+    return of_log(
+        log, {Code::invalid, "it holds a store, which would trim a recipe away: name another log"});
   if (status->retention) {
     return of_log(log, {Code::invalid,
                         "its retention would drop the only snapshot of a recipe: remove "

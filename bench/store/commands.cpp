@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include <atomic>
+
 #include "base/deadline.hpp"
 #include "bench/append_load.hpp"
 #include "bench/store/run.hpp"

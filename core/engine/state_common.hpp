@@ -25,7 +25,7 @@ class StateLog {
   // The application will read entries that the archive has yet to fetch.
   virtual bool fetches() const = 0;
   virtual Position committed() const = 0;
-  virtual bool votes() const = 0;  // here, as a sound and admitted replica
+  virtual bool counts() const = 0;  // here, as a sound and admitted voter or standby
   virtual ReplicaSet peers() const = 0;
   virtual ReplicaSet suspected() const = 0;
   virtual ReplicaId leader() const = 0;  // 0: not known

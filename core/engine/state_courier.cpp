@@ -81,11 +81,11 @@ class LogOfCourier final : public StateLog {
     return applies_from_archive(log_) && log_.parts().archivist->past() != replication::Past::whole;
   }
   Position committed() const override { return log_.state().committed(); }
-  bool votes() const override {
+  bool counts() const override {
     const replication::ReplicaStatus now = log_.published();
     const log::Membership& view = now.membership;
-    return !log_.closed() && now.role != replication::Role::damaged && view.voters.has(self_) &&
-           view.births[self_.value] == now.birth;
+    return !log_.closed() && now.role != replication::Role::damaged &&
+           (view.voters | view.standbys).has(self_) && view.births[self_.value] == now.birth;
   }
   ReplicaSet peers() const override { return log_.other_hosts.load(); }
   ReplicaSet suspected() const override { return log_.poller().suspected_by_node(); }

@@ -12,7 +12,7 @@ StateSource::StateSource(StateLog& log, StateHook* hook, ReplicaId self, StateSe
 Result<void> StateSource::open(const control::StateFrame& ask) {
   if (hook_ == nullptr) return fail(Code::unsupported, "no application state is served here");
   // A replica that was never admitted, is damaged or was removed cannot vouch for a state.
-  if (!log_.votes()) return fail(Code::not_leader, "this replica has no vote");
+  if (!log_.counts()) return fail(Code::not_leader, "this replica has no vote");
   const bool suits = reading_ && report_.snapshot.position >= ask.position;
   if (suits && (ask.identity == 0 || ask.identity == report_.snapshot.identity)) return {};
   rest();

@@ -54,7 +54,7 @@ class CheckpointDirectory {
   void demand(Position position) { demanded_ = position; }
 
   // The troubles of the threads that use this directory, with its damage.
-  StateCondition condition() const;
+  virtual StateCondition condition() const;
   void note_apply_error(std::optional<Error> error, Position wanted = {});
   void note_save_error(std::optional<Error> error);
 

@@ -44,7 +44,9 @@ GuardedMachine::Turn::Turn(GuardedMachine& of, Position at_least, uint64_t deadl
   });
   of.waiting_.erase(place);
   code_ = is_closed() ? Code::closed : in_time ? Code::ok : Code::timed_out;
-  if (code_ == Code::ok) of.taken_ = true;
+  if (code_ != Code::ok) return;
+  of.taken_ = true;
+  of.taken_ns_ = monotonic_ns();
 }
 
 GuardedMachine::Turn::~Turn() {
@@ -61,6 +63,12 @@ void GuardedMachine::Turn::publish(const Progress& progress) {
 GuardedMachine::Progress GuardedMachine::progress() const {
   const std::lock_guard lock(mutex_);
   return progress_;
+}
+
+bool GuardedMachine::hangs() const {
+  constexpr uint64_t kHangsAfterNs = 5 * kSecondNs;
+  const std::lock_guard lock(mutex_);
+  return taken_ && monotonic_ns() - taken_ns_ >= kHangsAfterNs;
 }
 
 void GuardedMachine::close() {

@@ -59,6 +59,7 @@ class GuardedMachine {
   explicit GuardedMachine(StoreMachine& machine) : machine_(machine) {}
 
   Progress progress() const;
+  bool hangs() const;  // the present turn has lasted for seconds
   // Held through a whole save and a whole load, and taken before a turn.
   std::mutex& files_mutex() { return files_mutex_; }
   void close();
@@ -73,6 +74,7 @@ class GuardedMachine {
   std::list<const Turn*> waiting_;
   Progress progress_;
   bool taken_ = false;
+  uint64_t taken_ns_ = 0;
   std::atomic<bool> closed_{false};
 };
 

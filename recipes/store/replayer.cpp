@@ -155,7 +155,8 @@ tl::unexpected<Error> Replayer::unreadable(Code code, Position passed) {
         code,
         formatted(
             "the log is trimmed through position {}, and {} has no sound snapshot that reaches so "
-            "far. This replica fetches one from another voter. If none has one, restore a backup",
+            "far. This replica fetches one from a voter or standby. If none has one, make a "
+            "learner a voter, or restore a backup",
             wanted_, directory));
   }
   if (code == Code::set_back) {

@@ -98,16 +98,21 @@ Result<Position> Saver::save(uint64_t deadline_ns) {
   const std::lock_guard files(shared_.machine.files_mutex());
   const std::string directory = snapshots.saving_directory();
   GuardedMachine::Progress at;
+  snapshots.set_saving(true);
   Result<void> done = remove_tree(directory);
   if (done) done = make_directory(directory);
   if (done) done = write_files(deadline_ns, at);
   if (done) done = snapshots.adopt(at.applied);
   (void)remove_tree(directory);  // the next save reports a failure
+  snapshots.set_saving(false);
   if (!done) {
     if (done.error().code == Code::damaged) shared_.spoilt = true;
     if (done.error().code != Code::timed_out) snapshots.note_save_error(done.error());
     return tl::unexpected(done.error());
   }
+  // A fetched snapshot does not end this trouble, or the replica would vote and hold the ring
+  // again.
+  snapshots.note_save_error(std::nullopt);
   note_snapshot(at.log_bytes);
   return at.applied.position;
 }

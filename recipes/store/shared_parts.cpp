@@ -24,7 +24,7 @@ Result<void> SharedParts::open_log() {
 std::string SharedParts::why_behind() const {
   if (const auto error = snapshots->condition().apply_error) return error->message;
   if (log().leadership().leader == ReplicaId{})
-    return "this replica knows no leader. Start the other voters, or see caisson status";
+    return "this replica knows no leader. Start the other voters, or admit it; see caisson status";
   const Position applied = machine.progress().applied.position;
   const Position tail = log().tail();
   if (applied >= tail)

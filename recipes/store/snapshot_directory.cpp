@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "base/chance.hpp"
+#include "base/deadline.hpp"
 #include "base/text.hpp"
 
 namespace caisson::recipes::store {
@@ -15,6 +16,8 @@ namespace {
 
 // A machine may have missed a failed write, so no snapshot counts that leaves less room than this.
 constexpr uint64_t kRoomLeftBytesMin = 1 << 20;
+// A listing has only files, so this one stands for an empty folder. No load() sees it.
+constexpr char kEmptyFolderMark[] = ".caisson-empty";
 
 Listing initial_state(const LogIdentity& log) {
   return {
@@ -50,7 +53,13 @@ Result<std::vector<std::string>> files_below(const std::string& directory) {
   for (std::filesystem::recursive_directory_iterator at(directory, error), end; !error && at != end;
        at.increment(error)) {
     const auto type = at->symlink_status(error).type();
-    if (type == std::filesystem::file_type::directory) continue;
+    if (type == std::filesystem::file_type::directory) {
+      if (!is_empty(at->path(), error)) continue;
+      // The next step enters the folder.
+      const auto mark = LocalFile::open(at->path() / kEmptyFolderMark, O_WRONLY | O_CREAT);
+      if (!mark) return tl::unexpected(mark.error());
+      continue;
+    }
     paths.push_back(at->path().lexically_relative(directory));
     if (type != std::filesystem::file_type::regular || !is_file_path(paths.back())) {
       return fail(
@@ -73,7 +82,8 @@ ino_t inode_of(const std::string& path) {
 }  // namespace
 
 Result<std::shared_ptr<SnapshotDirectory>> SnapshotDirectory::open(const std::string& directory,
-                                                                   const LogIdentity& log) {
+                                                                   const LogIdentity& log,
+                                                                   const GuardedMachine& machine) {
   auto lock = lock_directory(directory);
   if (!lock) return tl::unexpected(lock.error());
   const auto saved = read_listing(directory);
@@ -86,7 +96,7 @@ Result<std::shared_ptr<SnapshotDirectory>> SnapshotDirectory::open(const std::st
                                          "RocksDB. Move it away, or name another directory");
   }
   auto opened = std::make_shared<SnapshotDirectory>(directory, std::move(*lock),
-                                                    saved.value_or(initial_state(log)));
+                                                    saved.value_or(initial_state(log)), machine);
   Result<void> done = saved ? Result<void>() : expect_only_own_files(directory);
   if (done) done = make_directory(directory + "/" + kFilesName);
   // A process may have died between renaming the listing and persisting that name.
@@ -117,6 +127,29 @@ std::shared_ptr<const Listing> SnapshotDirectory::usable() const {
   const bool corrupt = damage().has_value();
   const auto latest = checkpoint();
   return corrupt ? std::make_shared<const Listing>(initial_state(latest->log)) : latest;
+}
+
+StateCondition SnapshotDirectory::condition() const {
+  StateCondition now = CheckpointDirectory::condition();
+  if (!now.apply_error && machine_.hangs()) {
+    now.apply_error = {Code::timed_out,
+                       "a call of its machine, or a query, has not returned for 5 s. If that "
+                       "lasts, restart this replica"};
+    now.stalled = true;
+  }
+  if (!now.snapshot_error && monotonic_ns() >= save_overdue_ns_) {
+    now.snapshot_error = {Code::timed_out, "its save takes long. If the files in " +
+                                               saving_directory() +
+                                               " do not grow, restart this replica"};
+    now.stalled = true;
+  }
+  return now;
+}
+
+// A save has a minute, and the time of the last snapshot at 10 MB/s.
+void SnapshotDirectory::set_saving(bool saving) {
+  save_overdue_ns_ =
+      saving ? deadline_in(60'000'000'000 + 100 * checkpoint()->bytes()) : kNoDeadline;
 }
 
 Result<void> SnapshotDirectory::install(const Listing& listing) {
@@ -169,12 +202,13 @@ Result<void> SnapshotDirectory::take_over(const Listing& listing,
                                           const std::function<std::string(Position id)>& place_of) {
   const std::lock_guard guard(mutex_);
   if (listing.position < covered()) return {};  // a save and a transfer have overlapped
+  // The directory may have been deleted, and the machine then has the only state.
+  if (auto made = make_directory(directory() + "/" + kFilesName); !made) return made;
   for (const auto& [id, file] : listing.files) {
     if (auto moved = rename_file(place_of(id), path_of(id)); !moved) return moved;
   }
   if (auto committed = commit(listing); !committed) return committed;
   forget_findings();
-  note_save_error(std::nullopt);
   return {};
 }
 
@@ -185,6 +219,7 @@ Result<void> SnapshotDirectory::check_out(const Listing& listing) {
   for (const auto& [id, file] : listing.files) {
     const std::filesystem::path target = loading_directory() + "/" + file.name;
     if (done) done = make_directory(target.parent_path());
+    if (target.filename() == kEmptyFolderMark) continue;
     // A linked file that has grown since is cut by a copy.
     const bool exact = file_bytes(path_of(id)) == file.bytes;
     if (done) done = place(id, file, target, exact);

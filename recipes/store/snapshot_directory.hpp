@@ -6,6 +6,7 @@
 #pragma once
 
 #include "recipes/checkpoint/checkpoint_directory.hpp"
+#include "recipes/store/guarded_machine.hpp"
 
 namespace caisson::recipes::store {
 
@@ -13,9 +14,12 @@ class SnapshotDirectory final : public CheckpointDirectory {
  public:
   // A corrupt listing counts as the initial state. exists · busy · wrong_cluster · wrong_version.
   static Result<std::shared_ptr<SnapshotDirectory>> open(const std::string& directory,
-                                                         const LogIdentity& log);
-  SnapshotDirectory(std::string directory, LocalFile lock, Listing saved)
-      : CheckpointDirectory(std::move(directory), std::move(lock), std::move(saved)) {}
+                                                         const LogIdentity& log,
+                                                         const GuardedMachine& machine);
+  SnapshotDirectory(std::string directory, LocalFile lock, Listing saved,
+                    const GuardedMachine& machine)
+      : CheckpointDirectory(std::move(directory), std::move(lock), std::move(saved)),
+        machine_(machine) {}
   // Gives a new directory its listing, which a backup needs.
   Result<void> begin();
 
@@ -23,6 +27,9 @@ class SnapshotDirectory final : public CheckpointDirectory {
   std::shared_ptr<const Listing> usable() const;
   Position covered() const override { return usable()->position; }
   Result<void> install(const Listing& listing) override;
+  // Also with the calls that hang, because their threads cannot report that.
+  StateCondition condition() const override;
+  void set_saving(bool saving);
 
   std::string saving_directory() const { return directory() + "/saving"; }
   // Makes the files in saving/ the durable snapshot of the state after `last`. damaged: one of them
@@ -40,6 +47,9 @@ class SnapshotDirectory final : public CheckpointDirectory {
   Result<Listing> list_saved_files(Token last);
   Result<void> take_over(const Listing& listing,
                          const std::function<std::string(Position id)>& place_of);
+
+  const GuardedMachine& machine_;
+  std::atomic<uint64_t> save_overdue_ns_{kNoDeadline};
 };
 
 }  // namespace caisson::recipes::store

@@ -43,7 +43,7 @@ Result<void> Store::Parts::open_directory(const EngineOptions& node, uint64_t lo
   if (!directory) return tl::unexpected(directory.error());
   return take_restored(CheckpointKind::snapshot, node, options.log, *directory)
       .and_then([&] {
-        return store::SnapshotDirectory::open(*directory, {node.cluster, log_id});
+        return store::SnapshotDirectory::open(*directory, {node.cluster, log_id}, shared.machine);
       })
       .map([&](auto opened) { shared.snapshots = std::move(opened); });
 }

@@ -24,7 +24,7 @@ class FakeLog final : public engine::StateLog {
   Position base_wanted() const override { return wanted; }
   Position committed() const override { return end; }
   bool fetches() const override { return fetching; }
-  bool votes() const override { return voter; }
+  bool counts() const override { return voter; }
   ReplicaSet peers() const override { return {0b1110}; }
   ReplicaSet suspected() const override { return silent; }
   ReplicaId leader() const override { return ReplicaId{1}; }

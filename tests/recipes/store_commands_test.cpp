@@ -129,6 +129,13 @@ TEST_P(StoreCommands, ApplyThatThrowsOnTheLeaderStopsNoOtherReplica) {
   expect_whole();
 }
 
+TEST_P(StoreCommands, MachineThatHangsIsNamed) {
+  start();
+  must(store(3).read(
+      [&] { EXPECT_THAT(await_trouble("apply", 3), HasSubstr("has not returned")); }));
+  EXPECT_FALSE(store(3).status().error);
+}
+
 INSTANTIATE_TEST_SUITE_P(With, StoreCommands, testing::Bool(), archive_kind);
 
 }  // namespace

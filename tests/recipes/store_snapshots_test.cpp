@@ -119,6 +119,9 @@ TEST_P(StoreSnapshots, SaveWithoutRoomIsNamedAndStopsNothing) {
   EXPECT_EQ(store(full).status().snapshot, kept);
   EXPECT_FALSE(cluster.until([&] { return store(full).log().marks().applied > kept; }, kSecondNs));
   fill(full % 3 + 1, 2 * kRingBytes);
+  const Position trimmed = store(full % 3 + 1).log().marks().trimmed;
+  await("state", [&] { return store(full).status().snapshot >= trimmed; });
+  EXPECT_TRUE(store(full).status().error) << "a fetched snapshot mends no save";
   machine(full).save_throws = false;
   expect_whole();
 }
@@ -161,6 +164,32 @@ TEST_P(StoreSnapshots, SnapshotOfAnotherHistoryIsRefused) {
   stores.erase(3);
   fs::remove_all(snapshots(3));
   open(3);
+  expect_whole();
+}
+
+TEST_P(StoreSnapshots, DeletedDirectoryIsMadeAgain) {
+  start();
+  trim_all();
+  for (const int id : {1, 2, 3}) fs::remove_all(cluster.home(id) + "/snapshot");
+  trim_all();
+  stores.clear();
+  start();
+  expect_whole();
+}
+
+TEST_P(StoreSnapshots, StandbyGivesTheLastSnapshot) {
+  start();
+  open(kSpare);
+  const ReplicaSet spare = just(replica(kSpare));
+  for (const MemberChange& change : {MemberChange{.learn = spare}, MemberChange{.standby = spare}})
+    await("standby",
+          [&] { return store(leader()).log().change_members(change, kSecondNs) == Code::ok; });
+  trim_all();
+  for (const int id : {1, 2, 3}) {
+    stores.erase(id);
+    fs::remove_all(snapshots(id));
+  }
+  start();
   expect_whole();
 }
 

@@ -37,7 +37,7 @@ struct Tally final : recipes::StoreMachine {
       ++saves;
       save_waits.wait(true);
       if (save_throws) throw std::system_error(ENOSPC, std::generic_category());
-      create_directory(directory / "deep");
+      create_directories(directory / "deep/folder");
       std::ofstream(directory / "deep/ballast") << std::string(kBallastBytes, 'b');
       std::ofstream(directory / "tally") << pinned;
       std::ofstream(directory / "empty").close();
@@ -53,6 +53,7 @@ struct Tally final : recipes::StoreMachine {
     std::ifstream(directory / "deep/ballast") >> ballast;
     EXPECT_TRUE(ballast == std::string(kBallastBytes, 'b'));
     EXPECT_TRUE(exists(directory / "empty"));
+    EXPECT_TRUE(exists(directory / "deep/folder") && is_empty(directory / "deep/folder"));
     std::ifstream(directory / "tally") >> count >> digest;
   }
   std::string state() const { return std::to_string(count) + " " + std::to_string(digest); }

@@ -105,7 +105,8 @@ class Store {
   // The same without a word with other replicas, so the state may be old. It includes `at_least`.
   Result<void> read_stale(const std::function<void()>& query, Position at_least = {});
 
-  // Saves a snapshot now, and returns its position. That shortens the next start.
+  // Saves a snapshot now, and returns its position. That shortens the next start. No time limit
+  // ends a save, or the wait for an earlier one.
   Result<Position> snapshot();
 
   StoreStatus status() const;
