@@ -93,7 +93,8 @@ void add_backup(Commands& commands) {
   group->require_subcommand(1);
   auto make = std::make_shared<BackupMakeOptions>();
   CLI::App* command = commands.add(
-      *group, "make", "copy a replica's logs up to a consistent cut, with their RocksDB files",
+      *group, "make",
+      "copy a replica's logs up to a consistent cut, with their stores and RocksDBs",
       "  caisson backup make --dir D --to B\n"
       "  caisson backup make --dir D --to TUESDAY --base MONDAY\n"
       "  caisson backup make --config node.toml --log main --to B\n\n"

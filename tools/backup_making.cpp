@@ -215,8 +215,8 @@ Result<void> expect_checkpoint_to_fit(CopyJob& job) {
       return fail(Code::again,
                   what + " needs entries that have left the ring. Include the archive");
     return fail(Code::again, what + " is older than the first entry of log '" + job.name +
-                                 "'. Repeat the command. " + name_the_directory(job) +
-                                 " that is up to date");
+                                 "'. Repeat the command, or copy another replica. " +
+                                 name_the_directory(job) + ", if it has moved");
   }
   return fail(Code::wrong_cluster, what + " is not of this replica's log '" + job.name +
                                        "', or of another history of it. " +

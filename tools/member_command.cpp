@@ -9,6 +9,7 @@
 #include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/member_change.hpp"
+#include "tools/member_states.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/log_client.hpp"
@@ -249,6 +250,25 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
   return view;
 }
 
+// A replica with a state leaves only once its successor has one.
+Result<SeenView> reach_with_states(const Cluster& cluster, const std::string& log,
+                                   const std::vector<Goal>& goals, Clock::time_point deadline,
+                                   Progress& progress) {
+  const MemberChange& last = goals.back().change;
+  const ReplicaSet added = last.add | last.standby;
+  const auto needed = needs_states(cluster, log, added, deadline);
+  if (!needed) return tl::unexpected(needed.error());
+  const bool split = *needed && has_application(cluster, log, last.remove - last.add);
+  auto view = reach_in_turn(cluster, log, split ? std::vector{Goal{{.add = last.add}}} : goals,
+                            deadline, progress);
+  if (!view || !*needed) return view;
+  const auto ready = await_states(cluster, log, added, deadline, progress);
+  progress.clear();
+  if (!ready) return tl::unexpected(ready.error());
+  return split ? reach_in_turn(cluster, log, {Goal{{.remove = last.remove}}}, deadline, progress)
+               : view;
+}
+
 // held: the replicas to be removed may have the only copy of a part of the archive.
 Result<void> expect_history_to_stay(const Cluster& cluster,
                                     const std::vector<ReplicaReport>& reports,
@@ -299,8 +319,8 @@ Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, boo
   Progress progress(quiet);
   for (const std::string& log : *logs) {
     const bool chosen = plan.only == nullptr || plan.only->contains(log);
-    const auto view = reach_in_turn(cluster, log, chosen ? plan.goals : std::vector<Goal>(1),
-                                    plan.deadline, progress);
+    const auto view = reach_with_states(cluster, log, chosen ? plan.goals : std::vector<Goal>(1),
+                                        plan.deadline, progress);
     if (!view) return tl::unexpected(view.error());
     if (!quiet) print_view(log, *view);
     if (cluster.catalogue == nullptr) warn_of_past(cluster, log, last.add | last.standby);

@@ -16,6 +16,7 @@
 #include "core/links/founding.hpp"
 #include "core/links/links.hpp"
 #include "core/links/open_files.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "tools/catalogue_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/node_monitor.hpp"
@@ -146,6 +147,22 @@ Result<void> create_if_empty(const EngineOptions& options) {
   });
 }
 
+// Without its store, a replica would let the log be trimmed beyond its snapshot.
+Result<void> expect_no_store(const EngineOptions& node) {
+  for (const LogOptions& log : node.logs) {
+    const std::string note = recipes::note_path(recipes::CheckpointKind::snapshot, node, log.name);
+    const auto found = recipes::find_directory(recipes::CheckpointKind::snapshot, node, log.name);
+    if (!found || found->empty()) continue;
+    return fail(
+        Code::unsupported,
+        formatted(
+            "log '{}' holds a store, so start its program in place of caisson node; the regions "
+            "are ready for that. If the log holds no store any more, move {} away, and delete {}",
+            log.name, *found, note));
+  }
+  return {};
+}
+
 void refresh(engine::EngineImpl& node, const std::string& file, uint16_t metrics_port) {
   node.refresh();
   if (const auto now = engine::load_config(file)) {
@@ -190,6 +207,8 @@ Exit run_node(const NodeOptions& options, bool json) {
   if (!prepared && prepared.error().code == Code::closed && !options.readmit) return Exit::ok;
   if (!prepared) return report(with_missing_right(prepared.error(), data, Right::write), json);
   if (options.no_start) return say_created(data, json);
+  if (const auto plain = expect_no_store(*engine_options); !plain)
+    return report(plain.error(), json);
   auto engine = Engine::open(*engine_options);
   if (!engine && options.create)
     engine.error().message += ". The regions are made: start the node again without --create";

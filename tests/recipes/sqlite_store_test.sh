@@ -20,7 +20,8 @@ client=(--config demo/client/client.toml)
 
 init() {
   local port=$((20000 + RANDOM % 10000))
-  caisson cluster init --dir demo --ring-bytes "$1" --data data --archive archive 127.0.0.1:{$port,$((port + 1)),$((port + 2))} >/dev/null
+  caisson cluster init --dir demo --ring-bytes "$1" --data data --archive archive \
+    127.0.0.1:{$port,$((port + 1)),$((port + 2))} --spares 127.0.0.1:$((port + 3)) >/dev/null
 }
 # REPLICA [COMMAND…]: starts the store, under that command.
 start() {
@@ -37,18 +38,21 @@ answers() {
   echo "$2" >"in-$1"
   read -r -t 30 said <>"out-$1" && [[ $said == "$3" ]]
 }
+# WORDS ARGUMENT…: caisson fails, and says these words.
+refuses() { ! timeout 60 "$CAISSON_PROGRAM" "${@:2}" >refusal 2>&1 && grep -q "$1" refusal; }
 is_green() { caisson status "${client[@]}" --json | jq -e '.health.level == "green"' >/dev/null; }
 is_trimmed() { ! caisson read "${client[@]}" --from 2 --count 1 >/dev/null; }
 fill() { for key in {1..100}; do printf 'put %s %020000d\n' "$key" 0; done | caisson append "${client[@]}" >/dev/null; }
 
 (($(wc -l <"$CAISSON_SOURCE_DIR/examples/sqlite/store.cpp") <= 150))
 init 1MiB
-mkfifo {in,out}-{1,2,3}
+mkfifo {in,out}-{1,2,3,4}
 for i in 1 2 3; do caisson node --config "demo/node-$i/node.toml" --create --no-start >/dev/null; done
 start 1 strace -D -f -y --seccomp-bpf -o calls -e 'trace=fsync,fdatasync,/rename'
 start 2
 start 3
 patiently is_green
+refuses 'holds a store' map put key value --log main "${client[@]}"
 answers 1 'put greeting hello world' 'hello world'
 answers 2 $'get greeting\r' 'hello world'
 answers 3 'add tea 2' 2
@@ -60,6 +64,8 @@ stop 1
 order=$(grep -oP 'sync\(\d+<[^>]*snapshot/main\K[^>]*>|rename\w*\([^)]*snapshot/main/checkpoint\K\.new' calls | xargs)
 [[ $order == *'/saving/pairs.db> /files> /checkpoint.new> .new >'* ]]
 
+refuses 'holds a store' node --config demo/node-1/node.toml
+
 echo '== a replica has lost its snapshot'
 answers 2 'add tea 1' 3
 rm -r demo/node-1/data/snapshot
@@ -68,6 +74,10 @@ patiently is_green
 answers 1 'add tea 1' 4
 
 echo '== a larger ring'
+"$CAISSON_PROGRAM" node --config demo/node-4/node.toml --create >errors-4 2>&1 &
+processes[4]=$!
+patiently grep -q ready errors-4
+refuses 'does not run' member add --replica 4 "${client[@]}"
 caisson log resize main --ring-bytes 2MiB --reopen "${client[@]}"
 patiently is_green
 fill
@@ -76,7 +86,7 @@ for i in 1 2 3; do answers "$i" 'add tea 1' $((4 + i)); done
 echo '== a backup includes the snapshot'
 patiently caisson backup make --config demo/node-3/node.toml --to backup
 answers 1 'add tea 1' 8
-for i in 1 2 3; do stop "$i"; done
+for i in 1 2 3 4; do stop "$i"; done
 rm -r demo
 init 2MiB
 for i in 1 2 3; do
@@ -86,3 +96,13 @@ done
 patiently is_green
 answers 2 'get greeting' 'hello world'
 answers 1 'add tea 10' 17
+
+echo '== a voter is replaced only by one with a state'
+caisson node --config demo/node-4/node.toml --create --no-start
+mkdir -p demo/node-4/data/pairs.db/obstacle
+start 4
+patiently refuses 'load() has thrown' member replace --replica 3 --by 4 --timeout 3 "${client[@]}"
+answers 3 'add tea 1' 18
+rm -r demo/node-4/data/pairs.db
+caisson member replace --replica 3 --by 4 "${client[@]}"
+answers 4 'add tea 1' 19

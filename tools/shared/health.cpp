@@ -68,6 +68,7 @@ Json health_object(const health::Health& health) { return Json::parse(engine::js
 
 std::string verdict_text(const health::LogHealth& log) {
   if (!log.takes_appends) return log.level + ": takes no appends";
+  if (log.level == health::kRed) return log.level + ": takes appends, but has a grave trouble";
   return formatted("{}: takes appends, and survives {}", log.level,
                    log.survives == 0   ? "no further failure"
                    : log.survives == 1 ? "1 failure"
