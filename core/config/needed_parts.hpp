@@ -8,7 +8,7 @@
 namespace caisson::engine {
 
 inline Result<void> expect_parts_for(const EngineOptions& node) {
-  const bool adapter =
+  [[maybe_unused]] const bool adapter =
       node.fabric == FabricKind::verbs || !node.verbs.address.empty() || !node.verbs.device.empty();
   if (!kWithRdma && adapter) return tl::unexpected(lacks_rdma());
   if (!kWithPmdk && node.persistence == PersistenceMode::real) return tl::unexpected(lacks_pmdk());
