@@ -3,7 +3,8 @@
 
 #include <fcntl.h>
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -78,4 +79,5 @@ Result<Listing> verify_checkpoint(const std::string& directory) {
   return listing;
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -8,7 +8,8 @@
 
 #include "recipes/checkpoint/checkpoint_files.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 class CheckpointCopy {
  public:
@@ -35,4 +36,5 @@ class CheckpointCopy {
 // Reads every listed byte of a directory that no replica uses. Codes as CheckpointCopy::catch_up().
 Result<Listing> verify_checkpoint(const std::string& directory);
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -10,7 +10,8 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 Result<LocalFile> lock_directory(const std::string& directory) {
   if (auto made = make_directory(directory); !made) return tl::unexpected(made.error());
@@ -160,4 +161,5 @@ Result<void> CheckpointDirectory::place(Position id, const Listed& file, const s
   });
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -18,7 +18,8 @@
 #include "caisson/state_transfer.hpp"
 #include "recipes/checkpoint/checkpoint_files.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 // Makes the directory if it is missing, and locks it until the file is closed. busy.
 Result<LocalFile> lock_directory(const std::string& directory);
@@ -91,4 +92,5 @@ class CheckpointDirectory {
   std::atomic<Position> demanded_{Position{}};
 };
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -7,7 +7,8 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -63,4 +64,5 @@ tl::unexpected<Error> damaged_file(const std::string& path, const Listed& listed
                   ", is missing or does not match its checksum. Use another copy of the data");
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -9,7 +9,8 @@
 #include "recipes/checkpoint/listing_format.hpp"
 #include "recipes/checkpoint/local_file.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 inline constexpr const char* kListingName = "checkpoint";
 inline constexpr const char* kNextListingName = "checkpoint.new";
@@ -37,4 +38,5 @@ Result<void> verify_file(const std::string& path, const Listed& listed,
                          const TakePiece& take = nullptr);
 tl::unexpected<Error> damaged_file(const std::string& path, const Listed& listed);
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -3,7 +3,8 @@
 
 #include "base/own_thread.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -55,4 +56,5 @@ void FileScrubber::run() {
   }
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -10,7 +10,8 @@
 
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 class FileScrubber {
  public:
@@ -31,4 +32,5 @@ class FileScrubber {
   std::thread thread_;
 };
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -8,7 +8,8 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 template <class T>
 void put_field(const T& value, std::string& out) {
@@ -29,4 +30,5 @@ inline tl::unexpected<Error> other_version(uint8_t version, uint8_t newest) {
       formatted("has format {}, and the newest that this program reads is {}", version, newest));
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

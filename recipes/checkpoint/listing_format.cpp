@@ -9,7 +9,8 @@
 
 #include "recipes/checkpoint/fixed_fields.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 uint64_t Listing::bytes() const {
   uint64_t sum = 0;
@@ -113,4 +114,5 @@ Result<Listing> decode_listing(std::string_view bytes) {
   return listing;
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

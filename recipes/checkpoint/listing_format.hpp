@@ -11,7 +11,8 @@
 #include "caisson/recipes/encoding.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 inline constexpr uint64_t kListingMagic = 0x5453494c'4b525343;  // "CSRKLIST"
 inline constexpr uint8_t kBareListingVersion = 1;  // of a RocksDB, without term and checksums
@@ -98,4 +99,5 @@ bool is_file_path(std::string_view path);
 std::string encode_listing(const Listing& listing);
 Result<Listing> decode_listing(std::string_view bytes);  // damaged · wrong_version
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -12,7 +12,8 @@
 
 #include "base/errors.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -170,4 +171,5 @@ Result<void> sync_directory(const std::string& path) {
   return outcome("persist", path, sync_names(path));
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

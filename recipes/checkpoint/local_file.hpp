@@ -12,7 +12,8 @@
 #include "base/files.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 // Describes `number`, an errno, of the action `verb` on `path`.
 tl::unexpected<Error> file_error(std::string_view verb, const std::string& path, int number);
@@ -68,4 +69,5 @@ Result<void> remove_tree(const std::string& path);     // ok if nothing is there
 Result<void> rename_file(const std::string& from, const std::string& to);
 Result<void> sync_directory(const std::string& path);
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

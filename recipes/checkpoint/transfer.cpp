@@ -8,7 +8,8 @@
 
 #include "base/text.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -202,4 +203,5 @@ Result<void> Transfer::finish() {
   return remove_tree(store_->incoming_directory());
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

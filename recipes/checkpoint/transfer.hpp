@@ -14,7 +14,8 @@
 #include "caisson/state_transfer.hpp"
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 class Transfer final : public StateHook {
  public:
@@ -57,4 +58,5 @@ class Transfer final : public StateHook {
   uint64_t incoming_bytes_ = 0;             // received so far, the head included
 };
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

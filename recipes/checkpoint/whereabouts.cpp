@@ -7,7 +7,8 @@
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/checkpoint/checkpoint_directory.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 namespace {
 
@@ -77,4 +78,5 @@ Result<void> take_restored(CheckpointKind kind, const EngineOptions& node, const
   return taken ? remove_restored(restored) : Result<void>{};
 }
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -13,7 +13,8 @@
 #include "caisson/options.hpp"
 #include "recipes/checkpoint/listing_format.hpp"
 
-namespace caisson::recipes::inline checkpoint {
+namespace caisson::recipes {
+inline namespace checkpoint {
 
 std::string note_path(CheckpointKind kind, const EngineOptions& node, const std::string& log);
 std::string restored_directory(CheckpointKind kind, const EngineOptions& node,
@@ -31,4 +32,5 @@ Result<std::string> find_directory(CheckpointKind kind, const EngineOptions& nod
 Result<void> take_restored(CheckpointKind kind, const EngineOptions& node, const std::string& log,
                            const std::string& directory);
 
-}  // namespace caisson::recipes::inline checkpoint
+}  // namespace checkpoint
+}  // namespace caisson::recipes

@@ -117,7 +117,7 @@ TEST_P(StoreSnapshots, SaveWithoutRoomIsNamedAndStopsNothing) {
   EXPECT_EQ(store(full).snapshot().error().code, Code::no_space);
   EXPECT_THAT(await_trouble("snapshot", full), HasSubstr("No space left"));
   EXPECT_EQ(store(full).status().snapshot, kept);
-  EXPECT_FALSE(cluster.until([&] { return store(full).log().marks().applied > kept; }, kSecondNs));
+  ASSERT_FALSE(cluster.until([&] { return store(full).log().marks().applied > kept; }, kSecondNs));
   fill(full % 3 + 1, 2 * kRingBytes);
   const Position trimmed = store(full % 3 + 1).log().marks().trimmed;
   await("state", [&] { return store(full).status().snapshot >= trimmed; });
