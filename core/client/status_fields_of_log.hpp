@@ -179,7 +179,7 @@ void fields(Of<StateTransferStatus> /*type*/, Visit&& field) {
   field("bytes_per_s", &S::bytes_per_s, kAlways, "the rate");
   field("attempts", &S::attempts, kAlways, "transfers that were begun");
   field("serving", &S::serving, kIfSet, "the state that this replica gives to another one");
-  field("replays", &S::replays, kAlways,
+  field("replays", &S::replays, kIfSet,
         "true: entries leave the ring before the application has applied them");
   field("apply_error", &S::apply_error, kIfSet, "why the application applies no entries");
   field("snapshot_error", &S::snapshot_error, kIfSet,
