@@ -27,10 +27,10 @@ struct AppendOptions {
   Durability durability = Durability::persisted;
   // How long the caller wants to wait, beginning with the call. After that time, the completion
   // arrives as Code::timed_out. The append is *not* undone, and the entry may still be committed. A
-  // retry with the same sequence number never appends twice (R30).
+  // retry with the same sequence number never appends twice.
   uint64_t timeout_ns = kNoDeadline;
-  View view{};  // not 0: wrong_view unless this view is in force when the append is taken (R34)
-  // Names the request, with up to kRequestNameBytesMax of any bytes, such as an order number (R49).
+  View view{};  // not 0: wrong_view unless this view is in force when the append is taken
+  // Names the request, with up to kRequestNameBytesMax of any bytes, such as an order number.
   // While the log remembers the name (LogOptions::name_entries), another append with it completes
   // with the position of the first one, through any stream. Readers see the payload once. The
   // completion may also be identity_reused: the first one has other bytes · no_space: the table of
@@ -42,7 +42,7 @@ struct AppendOptions {
 // How an append ended.
 //   ok            The entry has reached its durability level, at `position`.
 //   not_appended  The entry is not in the log, and this attempt will never put it there.
-//   indefinite    The leader lost its term before the outcome was known (R13). Exactly one more
+//   indefinite    The leader lost its term before the outcome was known. Exactly one more
 //                 completion with the same tag follows:
 //                   ok, not_appended  the log of the next leader has decided
 //                   not_leader        this replica cannot find out, because the entry is trimmed or
@@ -67,7 +67,7 @@ struct Completion {
 //  - The memory is writable until the first of these: submit(), the destruction of the claim, its
 //    timeout (1 s), or the end of the leader's term.
 //  - After the last three of these events, stores go to private scratch memory, and never into the
-//    log (P1).
+//    log.
 //  - After submit() the bytes belong to the log. A store then is an error of the application, and
 //    damages the entry.
 //  - Other appends to the log wait while a claim is open.
@@ -88,7 +88,7 @@ class Claim {
 };
 
 // A stream of appends. The log holds a prefix of the submitted entries, in order and each at most
-// once (R4, R30). Log::appender opens a stream, and the destructor closes it. Outstanding appends
+// once. Log::appender opens a stream, and the destructor closes it. Outstanding appends
 // then go on, and their completions are dropped. One thread at a time may use an Appender, which
 // must not outlive its Engine.
 //
@@ -117,7 +117,7 @@ class Appender {
   [[nodiscard]] Code append_async(std::span<const std::byte> payload, uint64_t tag,
                                   const AppendOptions& options = {});
 
-  // As append_async(), for several payloads that are committed and delivered all or none (P10). The
+  // As append_async(), for several payloads that are committed and delivered all or none. The
   // batch has one completion, with the position of its last entry. too_large: the batch exceeds one
   // of these limits:
   //  - 256 entries, AppenderOptions::outstanding_max or LogOptions::outstanding_max;
@@ -138,7 +138,7 @@ class Appender {
   Result<Claim> claim(uint32_t payload_bytes);
   // Submits the first `payload_bytes` of the claim, which cannot be used again after any result.
   // fenced: the claim had already expired · again, held: a standby has meanwhile fallen too far
-  // behind (R14), and nothing was taken. Make a new claim.
+  // behind, and nothing was taken. Make a new claim.
   [[nodiscard]] Code submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
                             const AppendOptions& options = {});
 
@@ -148,7 +148,7 @@ class Appender {
   // engine has closed.
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns);
 
-  // A barrier (R3): returns once every earlier append has its outcome. Only the completions say
+  // A barrier: returns once every earlier append has its outcome. Only the completions say
   // which outcome, and they can still be taken. timed_out · closed: a close has dropped appends.
   [[nodiscard]] Code flush(uint64_t timeout_ns = kNoDeadline);
 
@@ -158,7 +158,7 @@ class Appender {
   Result<Position> flush_and_check(uint64_t timeout_ns = kNoDeadline);
 
   // As flush(), and then waits until all acknowledged appends of this stream are committed,
-  // whatever their level was (R10). ok: none of them can be lost any more · fenced: the leader that
+  // whatever their level was. ok: none of them can be lost any more · fenced: the leader that
   // acknowledged them was deposed first; open the next stream with AppenderOptions::told ·
   // timed_out · closed. See also barrier().
   [[nodiscard]] Code make_durable(uint64_t timeout_ns = kNoDeadline);
@@ -169,7 +169,7 @@ class Appender {
   // as AppenderOptions::told when it opens its next stream.
   EntryIdentity acknowledged() const;
 
-  // Appends that were acknowledged to this client and lost (R13): the apologies that waited when
+  // Appends that were acknowledged to this client and lost: the apologies that waited when
   // the stream was opened, without those that it has taken since. The log keeps the apologies over
   // failovers and trims until they are taken.
   const std::vector<Apology>& apologies() const;
@@ -217,7 +217,7 @@ struct AppenderOptions {
   bool await_leadership = false;
   // How long Log::appender() may wait in total; then it returns Code::timed_out.
   uint64_t timeout_ns = 10'000'000'000;
-  // true: the stream can be opened on any replica, and follows the lead (R48). Its appends go over
+  // true: the stream can be opened on any replica, and follows the lead. Its appends go over
   // a connection to the leader, also if that is this replica, so every voter needs
   // ServerOptions::enabled. The streams of a Client are always of this kind:
   //  - An append is sent again, in order and under the same identity, until its outcome is known.

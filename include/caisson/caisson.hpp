@@ -17,18 +17,15 @@
 // an engine first.
 //
 // Signals. The engine's threads take no signal that is sent to the process. Opening an engine
-// installs a handler for SIGBUS, which the kernel raises when a page of persistent memory is lost
-// (R44). The handler passes faults at other addresses on to the handler that was there before. A
+// installs a handler for SIGBUS, which the kernel raises when a page of persistent memory is lost.
+// The handler passes faults at other addresses on to the handler that was there before. A
 // thread that reads entries must not block SIGBUS, because the kernel then ends the process at a
 // lost page.
 //
-// Order. Entries are ordered within one log only (R1).
+// Order. Entries are ordered within one log only.
 //
 // Errors. Nothing here throws; errors are values. Each call lists the codes that it may return, and
 // Code (types.hpp) says what to do about each.
-//
-// Numbers such as R12 name requirements (tests/requirements.md), and those such as P17 name safety
-// rules (docs/protocol.md).
 #pragma once
 
 #include <cstdint>
@@ -63,13 +60,13 @@ struct HandleAccess;
 class Engine {
  public:
   // Creates the regions of a new replica, all of them or none. This happens once, when the cluster
-  // is made (P17). exists: there is a region already · amnesia: the replica may have run before,
+  // is made. exists: there is a region already · amnesia: the replica may have run before,
   // and must not start with empty regions · busy: another process runs it · invalid · unsupported:
   // this machine does not offer the configured persistence · denied · no_space · io.
   //
   // For a spare, and with Creation::joining, it creates only the regions that are missing. They are
   // empty and have no vote until they are admitted (Log::change_members). A replica that lost its
-  // regions comes back in this way (R43): the others first remove it, and then admit its new region
+  // regions comes back in this way: the others first remove it, and then admit its new region
   // id. exists: no region is missing.
   enum class Creation : uint8_t { founding, joining };
   static Result<void> create(const EngineOptions& options, Creation creation = Creation::founding);
@@ -77,8 +74,8 @@ class Engine {
                              Creation creation = Creation::founding);
 
   // Opens the regions of a replica, and runs it. If a process that ran this replica was killed, the
-  // call waits until that process is gone, up to 10 s. busy: another process runs this replica (P7)
-  // · amnesia: its region is missing (P17) · invalid · not_found: the configuration file, or a file
+  // call waits until that process is gone, up to 10 s. busy: another process runs this replica
+  // · amnesia: its region is missing · invalid · not_found: the configuration file, or a file
   // of [tls] · unsupported: the configured fabric or persistence · denied · no_space ·
   // wrong_cluster · wrong_version · damaged · io.
   static Result<std::unique_ptr<Engine>> open(const EngineOptions& options);
@@ -97,17 +94,17 @@ class Engine {
   // Waits until this replica knows a leader for every log. ok or timed_out.
   [[nodiscard]] Code wait_ready(uint64_t timeout_ns);
 
-  // The nodes that the failure detector of this engine suspects now (R27). A suspected node may
+  // The nodes that the failure detector of this engine suspects now. A suspected node may
   // still run. Log::events() reports the changes.
   ReplicaSet suspected() const;
 
-  // The state of this node: cores, NUMA nodes, persistence, fabric, logs (R36, P22). closed: in the
+  // The state of this node: cores, NUMA nodes, persistence, fabric, logs. closed: in the
   // child of a fork.
   Result<monitoring::NodeStatus> status() const;
   // The same as a JSON object; "{}" in place of an error.
   std::string status_json() const;
-  // The metrics of this node in the text format of Prometheus (docs/monitoring.md). Any thread may
-  // call it, also with an inline poller, and it never waits for a poller. closed.
+  // The metrics of this node in the text format of Prometheus (docs/operate/monitoring.md). Any
+  // thread may call it, also with an inline poller, and it never waits for a poller. closed.
   Result<std::string> metrics() const;
 
   // Waits up to timeout_ns for the asynchronous appends that are outstanding. Then it stops
@@ -126,9 +123,9 @@ class Engine {
   std::unique_ptr<engine::EngineImpl> impl_;
 };
 
-// Reads a configuration file (docs/configuration.md). An application can then add options that a
-// file cannot hold, such as a state hook. invalid: the message names line and key · not_found ·
-// denied.
+// Reads a configuration file (docs/reference/configuration.md). An application can then add options
+// that a file cannot hold, such as a state hook. invalid: the message names line and key ·
+// not_found · denied.
 Result<EngineOptions> read_configuration(const std::string& file);
 
 // The version of the linked library. CAISSON_VERSION is that of the headers.

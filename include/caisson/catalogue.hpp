@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Logs that are created, changed and removed while a cluster runs (R52). Client has the calls, and
-// docs/changes.md explains them.
+// Logs that are created, changed and removed while a cluster runs. Client has the calls, and
+// docs/operate/changes.md explains them.
 #pragma once
 
 #include <cstdint>

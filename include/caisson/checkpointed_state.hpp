@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Commits an application's state together with the position that it has applied (R33). After a
+// Commits an application's state together with the position that it has applied. After a
 // crash or a power cut, both are from the same commit. An application that replays the log from
 // there therefore applies each entry exactly once.
 //
@@ -68,7 +68,7 @@ class CheckpointedState {
 
   // Commits a state. On return it is persistent as far as persistence() says; until then load()
   // returns the previous one. too_large · invalid: `position` is lower than the last one · damaged:
-  // a page of the file is lost, or a flush has failed, and the file keeps no further commit (R44).
+  // a page of the file is lost, or a flush has failed, and the file keeps no further commit.
   [[nodiscard]] Code commit(Position position, std::span<const std::byte> bytes);
 
   uint64_t bytes_max() const;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A client: uses the logs of a cluster from a program that runs no replica (R48).
+// A client: uses the logs of a cluster from a program that runs no replica.
 //
 // A Log of a client has the calls, types and codes of an embedded one. Each call goes to the
 // leader, and to the next leader if that one fails. Reads go to a follower while there is no
@@ -90,7 +90,7 @@ class Client {
   // each address. no_quorum: no node answered in time · denied: a certificate is refused, or the
   // nodes serve no clients · wrong_cluster · wrong_version · invalid · not_found: a file or a host.
   static Result<std::unique_ptr<Client>> connect(const ClientOptions& options);
-  // The file is that of a client, or of a node on this machine (docs/configuration.md).
+  // The file is that of a client, or of a node on this machine (docs/reference/configuration.md).
   static Result<std::unique_ptr<Client>> connect(const std::string& configuration_file);
   ~Client();  // closes
   Client(const Client&) = delete;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Changes of a log's leader, members and health (R51). See caisson.hpp for threads.
+// Changes of a log's leader, members and health. See caisson.hpp for threads.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +20,13 @@ struct LogEvent {
   enum class Kind : uint8_t {
     leader = 1,     // `replica` leads `term`; replica 0: no leader is known
     view = 2,       // `view` is committed; see Log::members()
-    suspected = 3,  // the failure detector suspects the node of `replica`, member or not (R27)
+    suspected = 3,  // the failure detector suspects the node of `replica`, member or not
     recovered = 4,  // that suspicion has ended
     // Only the leader and clients get the following ones. When a leader loses its term, its reports
     // end with keeps_pace and standby_within_bound.
     slow = 5,  // `replica` is alive, but has been far behind for long
     keeps_pace = 6,
-    standby_at_bound = 7,  // appends wait for the standby `replica`, or are refused (R14)
+    standby_at_bound = 7,  // appends wait for the standby `replica`, or are refused
     standby_within_bound = 8,
   };
   Kind kind = Kind::leader;
@@ -42,7 +42,7 @@ std::string_view name(LogEvent::Kind kind);
 // misses changes that were undone meanwhile. Its events still add up to the present. A client that
 // no node has answered for a second reports `leader` with replica 0.
 //
-// Events are hints: a leader may be deposed before it hears of it. Only a token fences (R23).
+// Events are hints: a leader may be deposed before it hears of it. Only a token fences.
 // One thread at a time may use this object, which must not outlive its Engine or Client.
 class Events {
  public:

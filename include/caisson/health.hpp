@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The judgement of a cluster's health. docs/health.md explains it, and docs/status.md each field.
+// The judgement of a cluster's health. docs/operate/health.md explains it, and
+// docs/reference/status.md each field.
 #pragma once
 
 #include <cstdint>

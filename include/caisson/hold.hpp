@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps entries from being trimmed while a reader needs them (R8). See caisson.hpp for threads.
+// Keeps entries from being trimmed while a reader needs them. See caisson.hpp for threads.
 #pragma once
 
 #include <cstdint>

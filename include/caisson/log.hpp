@@ -80,7 +80,7 @@ class Log {
   Result<std::unique_ptr<Subscription>> subscribe(Position from,
                                                   const SubscribeOptions& options = {});
 
-  // The position of the first entry from this time on, by the clocks of the leaders (R53). Entries
+  // The position of the first entry from this time on, by the clocks of the leaders. Entries
   // of up to 0.1 s before it may follow, too. All earlier entries lie below that position. It is
   // never a trimmed one, and is tail() + 1 for a time in the future. unsupported: this replica has
   // neither an archive nor retention · not_yet, damaged: its archive lacks that time · closed.
@@ -102,13 +102,13 @@ class Log {
   Position tail() const;
   Marks marks() const;
   Leadership leadership() const;
-  Token token() const;  // a fencing token (R23): the term led or followed, and tail()
+  Token token() const;  // a fencing token: the term led or followed, and tail()
   // Several of these calls in one. A client whom no node answers gets an error here, and not the
   // last answer. no_quorum · denied · closed.
   Result<LogOverview> ask_overview() const;
 
   // Leader only: drops all entries through `position`, if every voter has durably applied them and
-  // no reader holds them (R8). held: `holder` names the replica that needs them, or 0 for a reader
+  // no reader holds them. held: `holder` names the replica that needs them, or 0 for a reader
   // of this process · not_leader · not_yet: `position` is not committed · again: it has not ended
   // within a second, as on a slow disk, and may still take effect; repeat the call · closed.
   [[nodiscard]] Code trim(Position position, ReplicaId* holder = nullptr);
@@ -125,7 +125,7 @@ class Log {
 
   Members members() const;  // as this replica knows them
 
-  // How far each standby is behind (R14); empty unless this replica leads.
+  // How far each standby is behind; empty unless this replica leads.
   std::vector<StandbyLag> standbys() const;
 
   // Leader only: changes the members, and returns once the new view is in force. ok also if it was
@@ -149,7 +149,7 @@ class Log {
   // `position` is not committed here · unsupported: LogOptions::auto_apply is true · closed.
   [[nodiscard]] Code mark_applied(Position position);
 
-  // The orphans in this replica's salvage area (R15). Each one is listed until it is discarded. The
+  // The orphans in this replica's salvage area. Each one is listed until it is discarded. The
   // poller's thread reads them in small pieces, so that appends go on meanwhile. closed.
   Result<Orphans> orphans(OrphanPayloads payloads = OrphanPayloads::left_out);
 

@@ -6,7 +6,7 @@
 
 namespace caisson {
 
-// How far an asynchronous standby may be behind before appends wait, or are refused (R14). `bytes`
+// How far an asynchronous standby may be behind before appends wait, or are refused. `bytes`
 // (of the ring, with headers and padding) and `entries` count all entries that the standby lacks,
 // the engine's own included. `ms`: for how long the standby may lack an entry. 0: no such bound;
 // but there is always one in bytes.
@@ -17,7 +17,7 @@ struct StandbyBounds {
   constexpr bool operator==(const StandbyBounds&) const = default;
 };
 
-// The members of a log, from `position` on (R24).
+// The members of a log, from `position` on.
 struct Members {
   View view;
   Position position;  // of the entry that names them
@@ -27,8 +27,8 @@ struct Members {
   ReplicaSet learners;  // receive the log, and have no vote
   ReplicaSet joining;   // get a vote once they have caught up
   ReplicaSet leaving;   // lose their vote with the change under way
-  uint32_t commit_quorum = 0;      // so many copies of voters commit an entry (R17)
-  uint32_t election_quorum = 0;    // so many votes elect a leader (R17)
+  uint32_t commit_quorum = 0;      // so many copies of voters commit an entry
+  uint32_t election_quorum = 0;    // so many votes elect a leader
   ReplicaSet standbys;             // the learners whose lag is bounded
   StandbyBounds standby_bounds{};  // the bounds of that lag
   ReplicaSet away{};  // lost their vote because they were absent, and get it back by themselves
@@ -51,7 +51,7 @@ struct StandbyLag {
   bool operator==(const StandbyLag&) const = default;
 };
 
-// A change of the members (R25). A new voter gets its vote only once it has caught up.
+// A change of the members. A new voter gets its vote only once it has caught up.
 struct MemberChange {
   ReplicaSet add{};     // as voters
   ReplicaSet learn{};   // as learners

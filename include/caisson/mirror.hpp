@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A mirror copies the committed entries of logs from a member or from another mirror (R57). It is
-// no member, and holds nothing back at its source. docs/mirrors.md is the manual; see caisson.hpp
-// for threads and fork.
+// A mirror copies the committed entries of logs from a member or from another mirror. It is
+// no member, and holds nothing back at its source. docs/operate/mirrors.md is the manual; see
+// caisson.hpp for threads and fork.
 #pragma once
 
 #include <array>

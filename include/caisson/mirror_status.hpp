@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a mirror, for people and monitors. docs/status.md explains each field.
+// The state of a mirror, for people and monitors. docs/reference/status.md explains each field.
 #pragma once
 
 #include "caisson/status.hpp"

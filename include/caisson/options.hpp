@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The options of an engine. A configuration file fills the same struct; docs/configuration.md
-// explains each key.
+// The options of an engine. A configuration file fills the same struct;
+// docs/reference/configuration.md explains each key.
 #pragma once
 
 #include <array>
@@ -32,7 +32,7 @@ enum class FabricKind : uint8_t {
   tcp,    // any network, through the kernel; see EngineOptions::choose_fabric()
 };
 
-// How bytes that other nodes write into a ring over RDMA become persistent (R12). A node does not
+// How bytes that other nodes write into a ring over RDMA become persistent. A node does not
 // start if its machine does not offer the chosen method.
 enum class RemotePersistence : uint8_t {
   automatic,         // the first of these that the machine offers
@@ -82,20 +82,20 @@ struct DpdkOptions {
   std::string module;
 };
 
-// The leader's reaction if appends wait for a voter that is alive but slow (R9). The log file
+// The leader's reaction if appends wait for a voter that is alive but slow. The log file
 // reports such a voter in both cases.
 enum class SlowPolicy : uint8_t {
   back_pressure,  // appends wait for it (default)
   demote,         // the voter becomes a learner; Log::change_members makes it a voter again
 };
 
-// The leader's reaction if a voter takes no entries, and the ring fills up because of it (R62).
+// The leader's reaction if a voter takes no entries, and the ring fills up because of it.
 enum class AbsentPolicy : uint8_t {
   wait,    // no trim passes the voter, so appends wait once the ring is full (default)
   demote,  // the voter becomes a learner, and gets its vote back once it has caught up
 };
 
-// How many copies of voters commit an entry, and how many votes elect a leader (R17). Every set
+// How many copies of voters commit an entry, and how many votes elect a leader. Every set
 // that commits shares a replica with every set that elects. Fixed when the log is created.
 enum class Quorums : uint8_t {
   majority,  // more than half for both; 2f+1 voters go on without f of them (default)
@@ -104,7 +104,7 @@ enum class Quorums : uint8_t {
   flexible,  // `commit_quorum` of n voters commit, and n + 1 - commit_quorum votes elect
 };
 
-// The fate of an append that would leave a standby farther behind than its bounds allow (R14).
+// The fate of an append that would leave a standby farther behind than its bounds allow.
 enum class StandbyPolicy : uint8_t {
   stall,  // the append waits, as for a full ring, up to its own deadline (default)
   error,  // the append is refused with Code::held
@@ -112,7 +112,7 @@ enum class StandbyPolicy : uint8_t {
 
 // The events that persisted entries survive. real, on persistent memory, and disk: a loss of power.
 // emulated: the death of every process, but no loss of power. There is no default, because an
-// operator has to know which of them holds (P22).
+// operator has to know which of them holds.
 enum class PersistenceMode : uint8_t { unset, emulated, real, disk };
 
 struct PeerOptions {
@@ -122,7 +122,7 @@ struct PeerOptions {
   std::string directory;  // shm: the peer's data directory on this machine
   // true: takes part in nothing until Log::change_members admits it.
   bool spare = false;
-  // Nodes of one site use EngineOptions::fabric, and nodes of different sites use TCP (R56).
+  // Nodes of one site use EngineOptions::fabric, and nodes of different sites use TCP.
   std::string site{};
   // As EngineOptions::round_trip_us, between this node and those of other sites. Of two nodes, the
   // higher value counts. 0 at both: 100 ms.
@@ -153,7 +153,7 @@ struct ServerOptions {
   uint32_t clients_max = 4096;
 };
 
-// Where `caisson node` serves metrics, liveness and readiness over HTTP (R59). An application
+// Where `caisson node` serves metrics, liveness and readiness over HTTP. An application
 // serves Engine::metrics() by its own means.
 struct MetricsOptions {
   std::string listen_host = "127.0.0.1";
@@ -175,7 +175,7 @@ struct LogOptions {
   // A devdax device (/dev/dax0.0) for the region, instead of a file in EngineOptions::directory.
   // Each log of each node needs a whole device. segment_bytes is then at least 2 MiB.
   std::string device;
-  // Carries the application's state to a replica that needs trimmed entries (R26). Only with
+  // Carries the application's state to a replica that needs trimmed entries. Only with
   // auto_apply = false. Null: the application copies the state before it opens that replica.
   std::shared_ptr<StateHook> state = nullptr;
   Quorums quorum = Quorums::majority;
@@ -188,20 +188,20 @@ struct LogOptions {
   // arrive at more than half of this rate, the leader copies at twice their rate, so that the
   // replicas still catch up. An archive fetches segments at this rate at most.
   uint64_t catch_up_bytes_per_s = 1'000'000'000;
-  // The rate at which a replica reads its entries again and verifies them (R44), mostly while it
+  // The rate at which a replica reads its entries again and verifies them, mostly while it
   // has nothing else to do. It repairs corrupt ones from a peer. 0: never.
   uint64_t scrub_bytes_per_s = 16'000'000;
   // How far a standby may be behind, and what happens at that bound. bytes 0: a quarter of the
   // ring.
   StandbyBounds standby_lag;
   StandbyPolicy standby_policy = StandbyPolicy::stall;
-  // The name of a request is remembered for so many entries after it (R49). A named request counts
+  // The name of a request is remembered for so many entries after it. A named request counts
   // as two. The table holds one name for each 4 KiB of the ring, and at most 131,072. 0: the most
   // entries with which the table cannot fill up.
   uint64_t name_entries = 0;
   LogRights rights{};
   AbsentPolicy absent = AbsentPolicy::wait;
-  // The directory of this replica's archive (R53), on an ordinary disk; empty: it has none. Once
+  // The directory of this replica's archive, on an ordinary disk; empty: it has none. Once
   // every voter has one, entries leave the rings by themselves, and readers find them there.
   std::string archive{};
   // The size of its files, 64 KiB to 1 GiB. Space is freed in whole files.
@@ -233,7 +233,7 @@ struct EngineOptions {
   // the replicas on this machine are more than its cores.
   std::vector<int> poller_cores;
   // false: the engine does not start if poller_cores names a core on another NUMA node than the
-  // ring or the adapter (R36).
+  // ring or the adapter.
   bool cross_numa = false;
   Idle idle = Idle::adaptive;
   uint64_t spin_us = 20;
@@ -243,7 +243,7 @@ struct EngineOptions {
   // or Idle::yield.
   uint32_t poller_priority = 0;
 
-  // Failure detection (R27).
+  // Failure detection.
   uint64_t suspect_after_us = 50'000;  // a peer is suspected when its poller was silent for so long
   uint64_t link_hint_us = 5'000;       // the same, once the control link to the peer has dropped
   // The longest time that a control message and its answer take between two healthy nodes,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Orphans (R15): entries that a replica held and the log does not contain. The replica keeps them
+// Orphans: entries that a replica held and the log does not contain. The replica keeps them
 // unchanged in its salvage area, until an operator or an application resubmits or discards them.
 // Only the replica that held an orphan lists it, and no replica ever merges it into the log by
 // itself.

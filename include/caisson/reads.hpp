@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How fresh a read is (R31). A linearizable read misses no entry that was acknowledged before the
+// How fresh a read is. A linearizable read misses no entry that was acknowledged before the
 // read began, at the levels persisted and all. Log::read_point() returns the position up to which
 // it has to go.
 #pragma once

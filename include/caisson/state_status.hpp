@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The status of an application's state. docs/status.md explains each field.
+// The status of an application's state. docs/reference/status.md explains each field.
 #pragma once
 
 #include <cstdint>

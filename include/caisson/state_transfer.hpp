@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How an application's state reaches a replica whose entries the others have trimmed (R26).
+// How an application's state reaches a replica whose entries the others have trimmed.
 //
 // A log no longer holds trimmed entries; their effect is in the application's state. A replica with
 // an empty region therefore needs that state before it can follow a leader. The engine carries it

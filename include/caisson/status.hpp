@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a node and of its logs, for people and monitors. docs/status.md explains each field.
-// Later releases add fields, and words to the fields that hold one of several words.
+// The state of a node and of its logs, for people and monitors. docs/reference/status.md explains
+// each field. Later releases add fields, and words to the fields that hold one of several words.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace caisson {
 
-// How far a log has got, as this replica knows it (R11). Only the leader knows submitted,
+// How far a log has got, as this replica knows it. Only the leader knows submitted,
 // replicated and persisted; a follower reports its committed mark in their place.
 struct Marks {
   Position submitted;
@@ -46,7 +46,7 @@ struct LagStatus {
   bool at_bound = false;
 };
 
-// One member of a log. docs/status.md says which fields only the leader knows.
+// One member of a log. docs/reference/status.md says which fields only the leader knows.
 struct MemberStatus {
   ReplicaId replica;
   std::string part;

@@ -34,22 +34,22 @@ struct Entry {
 };
 
 struct SubscribeOptions {
-  bool views = false;                 // deliver views, too, in order with the entries (R24)
+  bool views = false;                 // deliver views, too, in order with the entries
   std::string name = "subscription";  // a refused trim names it; at most 47 bytes are kept
   // A subscription keeps the entry delivered last, and all later ones, from being trimmed. This
   // ends once next() was not called for so long: that entry's payload may then be gone, and every
   // later next() returns `trimmed`. kNoDeadline: it never ends.
   uint64_t hold_ttl_ns = kNoDeadline;
-  // Deliver entries as soon as this replica holds them, before they are committed (R32).
+  // Deliver entries as soon as this replica holds them, before they are committed.
   bool speculative = false;
   // For a reader that goes on where an earlier one stopped: its Subscription::seen(), or the token
   // of the last entry that it took. If the log does not hold that entry any more, the subscription
-  // fails with set_back, and delivers nothing (R66). With term 0, only the position has to be
+  // fails with set_back, and delivers nothing. With term 0, only the position has to be
   // committed. Log::subscribe(Position{0}) then begins after this entry.
   Token seen{};
 };
 
-// Delivers committed entries in order, in place (R6). A subscription keeps its next entry, and all
+// Delivers committed entries in order, in place. A subscription keeps its next entry, and all
 // later ones, from being trimmed. It must not outlive its Engine.
 class Subscription {
  public:
@@ -63,7 +63,7 @@ class Subscription {
   // views if SubscribeOptions::views is set. not_yet: no new entry · timed_out · trimmed: the log
   // was trimmed beyond the next entry · set_back: the log has lost an entry that this reader has
   // seen · damaged · closed. If a page of the memory is lost while a payload is read, the page
-  // reads as zeros, and the next call returns damaged (R44). On a replica with an archive, the
+  // reads as zeros, and the next call returns damaged. On a replica with an archive, the
   // payload is a copy, and not_yet and damaged mean as much as for Log::read().
   [[nodiscard]] Code next(Entry& out);
   [[nodiscard]] Code next_wait(Entry& out, uint64_t timeout_ns);

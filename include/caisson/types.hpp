@@ -23,7 +23,7 @@ struct Strong {
   constexpr auto operator<=>(const Strong&) const = default;
 };
 
-// Index of an entry in its log: 1, 2, 3, … without gaps (R1). 0 means "before the first entry".
+// Index of an entry in its log: 1, 2, 3, … without gaps. 0 means "before the first entry".
 struct PositionTag {};
 using Position = Strong<PositionTag>;
 constexpr Position operator+(Position p, uint64_t count) { return Position{p.value + count}; }
@@ -36,11 +36,11 @@ using Offset = Strong<OffsetTag>;
 constexpr Offset operator+(Offset o, uint64_t bytes) { return Offset{o.value + bytes}; }
 constexpr uint64_t operator-(Offset a, Offset b) { return a.value - b.value; }
 
-// A leader's term. Unique by construction: term = round * 256 + replica id of the candidate (P3).
+// A leader's term. Unique by construction: term = round * 256 + replica id of the candidate.
 struct TermTag {};
 using Term = Strong<TermTag>;
 
-// Number of a view, the agreed set of a log's members. An entry of the log names each view (R24).
+// Number of a view, the agreed set of a log's members. An entry of the log names each view.
 struct ViewTag {};
 using View = Strong<ViewTag>;
 
@@ -91,7 +91,7 @@ struct LogIdentity {
   auto operator<=>(const LogIdentity&) const = default;
 };
 
-// Identity of one entry as its client knows it (R30). Client 0 is the engine itself.
+// Identity of one entry as its client knows it. Client 0 is the engine itself.
 struct EntryIdentity {
   uint64_t client = 0;
   uint32_t incarnation = 0;
@@ -99,7 +99,7 @@ struct EntryIdentity {
   auto operator<=>(const EntryIdentity&) const = default;
 };
 
-// Appends that were acknowledged below Durability::persisted, and then lost (R13). The range
+// Appends that were acknowledged below Durability::persisted, and then lost. The range
 // belongs to one incarnation of the client's stream, and includes both ends. It may also contain
 // numbers of appends that were never acknowledged, and for which nothing was promised.
 struct Apology {
@@ -110,17 +110,17 @@ struct Apology {
   bool operator==(const Apology&) const = default;
 };
 
-// Fencing token (R23): grows strictly with every entry of a log. Compare tokens of one log only.
+// Fencing token: grows strictly with every entry of a log. Compare tokens of one log only.
 struct Token {
   Term term;
   Position position;
   constexpr auto operator<=>(const Token&) const = default;
 };
 
-// How far an append must have got before it is acknowledged (R10). The level changes only the time
-// of the acknowledgement: an entry is committed and delivered only once a quorum has persisted it
-// (P8). An append that was acknowledged below `persisted` may still be lost. Its client then gets
-// an apology (R13).
+// How far an append must have got before it is acknowledged. The level changes only the time
+// of the acknowledgement: an entry is committed and delivered only once a quorum has persisted it.
+// An append that was acknowledged below `persisted` may still be lost. Its client then gets
+// an apology.
 enum class Durability : uint8_t {
   volatile_ = 0,   // the leader has given it a position
   local = 1,       // the leader has persisted the bytes
@@ -129,7 +129,7 @@ enum class Durability : uint8_t {
   all = 4,         // every voter has persisted the bytes
 };
 
-// The events that persisted bytes survive on this replica (R12, P22).
+// The events that persisted bytes survive on this replica.
 enum class Persistence : uint8_t {
   none = 0,      // nothing is claimed
   emulated = 1,  // survives the death of every process, not the loss of power
@@ -138,25 +138,25 @@ enum class Persistence : uint8_t {
   disk = 4,      // stores that are written to a disk and flushed survive power loss
 };
 
-// Result codes, each with its meaning and the remedy. docs/api.md has the same table. The first
+// Result codes, each with its meaning and the remedy. docs/use/api.md has the same table. The first
 // group is part of normal operation and never logged; the others are errors.
 enum class Code : uint8_t {
   ok = 0,  // the call has done what it says
 
   // Normal operation.
 
-  // There is no room now, or earlier appends of the stream are not resolved yet. Nothing was taken
-  // (R9). Take completions, or trim the log, and repeat the call.
+  // There is no room now, or earlier appends of the stream are not resolved yet. Nothing was taken.
+  // Take completions, or trim the log, and repeat the call.
   again,
   // Another replica leads, or none. Go on at the replica that Log::leadership() names.
   not_leader,
-  // A new leader took over (R19), or the claim had expired. Open the stream again, or make a new
+  // A new leader took over, or the claim had expired. Open the stream again, or make a new
   // claim.
   fenced,
   // The log or the engine is closed, or closing. This process does not learn the outcome of open
   // appends. Open the stream again with `resume`.
   closed,
-  // The leader lost its term, and the outcome of the append is open (R13). Wait for the second
+  // The leader lost its term, and the outcome of the append is open. Wait for the second
   // completion with the same tag.
   indefinite,
   // The timeout of the call passed first. The outcome of an append is then open: open the stream
@@ -164,20 +164,20 @@ enum class Code : uint8_t {
   timed_out,
   // The entry is not in the log, and this attempt will not put it there. Append it again.
   not_appended,
-  // The log has dropped the position (R8). Begin at a later one, with a snapshot of your state.
+  // The log has dropped the position. Begin at a later one, with a snapshot of your state.
   trimmed,
   // The position is not committed on this replica yet. Use Log::wait_for().
   not_yet,
-  // Of a trim: a replica or a reader needs the entries (R8). Trim less, or later.
-  // Of an append: a standby is as far behind as it may be (R14). Wait until it has caught up.
-  // Of Log::appender(): eight apologies wait (R13). Call Appender::take_apologies().
+  // Of a trim: a replica or a reader needs the entries. Trim less, or later.
+  // Of an append: a standby is as far behind as it may be. Wait until it has caught up.
+  // Of Log::appender(): eight apologies wait. Call Appender::take_apologies().
   held,
-  // Too few voters can be reached (R20), or the successor is not up to date. Repeat the call once
+  // Too few voters can be reached, or the successor is not up to date. Repeat the call once
   // the replicas are back.
   no_quorum,
-  // The view that the call names is not in force (R34). Look at Log::members(), and decide again.
+  // The view that the call names is not in force. Look at Log::members(), and decide again.
   wrong_view,
-  // Entries that were delivered before they were committed are not in the log (R32). Undo their
+  // Entries that were delivered before they were committed are not in the log. Undo their
   // effects.
   revoked,
 
@@ -185,7 +185,7 @@ enum class Code : uint8_t {
 
   // An argument, a message or the configuration is malformed. Correct what the message names.
   invalid,
-  // A limit is exceeded (R45). Use smaller entries or batches, or configure larger ones.
+  // A limit is exceeded. Use smaller entries or batches, or configure larger ones.
   too_large,
   // This build, machine or configuration does not offer what was asked for. Change the option that
   // the message names.
@@ -200,31 +200,31 @@ enum class Code : uint8_t {
   wrong_cluster,
   // The format or the protocol is newer than this program. Use a newer caisson.
   wrong_version,
-  // The same client has opened its stream again (R30). Stop using this Appender.
+  // The same client has opened its stream again. Stop using this Appender.
   stale_stream,
-  // An earlier append of this stream is missing in the log (R4), mostly because it was acknowledged
+  // An earlier append of this stream is missing in the log, mostly because it was acknowledged
   // below `persisted` and lost. Open the stream again, with AppenderOptions::told set to
   // Appender::acknowledged(). Appender::apologies() then lists the lost appends.
   broken_stream,
-  // The client is new, or the log has forgotten it or the entry (R30). Open the stream without
+  // The client is new, or the log has forgotten it or the entry. Open the stream without
   // `resume`.
   aged_out,
-  // The log holds other bytes under this client and sequence number (R30), or under this name
-  // (R49). Append under another client, or name.
+  // The log holds other bytes under this client and sequence number, or under this name.
+  // Append under another client, or name.
   identity_reused,
-  // A right is missing, or the identity is not authorised (R41). Grant the right that the message
+  // A right is missing, or the identity is not authorised. Grant the right that the message
   // names.
   denied,
 
   // Faults.
 
-  // Another live process runs this replica (P7). End that process first.
+  // Another live process runs this replica. End that process first.
   busy,
-  // Acknowledged bytes are gone or corrupt (P16). Read from another replica, and see
-  // docs/operations.md.
+  // Acknowledged bytes are gone or corrupt. Read from another replica, and see
+  // docs/operate/runbook.md.
   damaged,
-  // The region or both of its superblock slots are missing (P17), or the region is an older copy of
-  // itself (P27). See docs/operations.md: a replica has lost its region.
+  // The region or both of its superblock slots are missing, or the region is an older copy of
+  // itself. See docs/operate/runbook.md: a replica has lost its region.
   amnesia,
   // The device or the file system is full. Free some space. Of an append: the table of names is
   // full (LogOptions::name_entries).
@@ -233,7 +233,7 @@ enum class Code : uint8_t {
   io,
   // An invariant does not hold, which is a bug in caisson. Report it.
   internal,
-  // The log no longer holds an entry that this reader has seen (R66). A restore, a takeover or a
+  // The log no longer holds an entry that this reader has seen. A restore, a takeover or a
   // recovery gave the entry up, and other entries use its position. Undo the effects of the lost
   // entries, and read again from the first lost position, which that command has printed.
   set_back,

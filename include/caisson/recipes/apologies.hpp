@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Appends that are acknowledged before a quorum has persisted them, with a handler for those that
-// are lost afterwards (R13). Each acknowledged payload ends up in the log, or at the handler.
+// are lost afterwards. Each acknowledged payload ends up in the log, or at the handler.
 //
 // A journal on this machine keeps the payloads until they are committed, so the handler also hears
 // of losses after a crash of this process. One thread at a time may use an EarlyAppender.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Turns values into bytes and back, for commands, answers and snapshots. docs/format.md has the
-// layout.
+// Turns values into bytes and back, for commands, answers and snapshots. docs/internals/format.md
+// has the layout.
 //
 //   struct Order {
 //     std::string item;

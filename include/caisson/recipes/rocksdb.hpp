@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RocksDB with its write-ahead log in a caisson log (docs/rocksdb.md). Link caisson::rocksdb.
+// RocksDB with its write-ahead log in a caisson log (docs/use/rocksdb.md). Link caisson::rocksdb.
 //
 // The leader opens the database. Every change of the database's files becomes entries of the log.
 // Each replica applies these entries to a checkpoint on its own disk, so any later leader can open
@@ -32,7 +32,7 @@ struct RocksOpenOptions {
   // RocksReplica::open_database() sets env, wal_recovery_mode, avoid_flush_during_recovery and
   // create_missing_column_families itself. It refuses an env of the caller, wal_dir, db_paths,
   // cf_paths, manual_wal_flush and best_efforts_recovery, because they would bypass the log. Set
-  // create_if_missing for the first opening. docs/rocksdb-options.md lists all differences.
+  // create_if_missing for the first opening. docs/use/rocksdb-options.md lists all differences.
   rocksdb::Options rocksdb{};
   // Column families to create if they are missing. Families that exist and are not named here are
   // opened with `rocksdb`.

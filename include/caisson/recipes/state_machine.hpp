@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A replicated state machine, on which the other recipes stand. docs/recipes.md is the manual.
+// A replicated state machine, on which the other recipes stand. docs/use/recipes.md is the manual.
 //
 // A recipe has a log of its own, which holds its commands and its snapshots. A *handle* keeps a
 // copy of the state, and brings it up to date during its calls. It works on the Log of any replica

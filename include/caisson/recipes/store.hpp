@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A replicated state machine of any size. You write apply, save and load; docs/store.md shows how.
-// Link caisson::caisson.
+// A replicated state machine of any size. You write apply, save and load; docs/use/store.md shows
+// how. Link caisson::caisson.
 #pragma once
 
 #include <cstdint>
