@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The libraries that a build may leave out (docs/systems.md), and the errors that name them.
+// The libraries that a build may leave out (docs/start/systems.md), and the errors that name them.
 #pragma once
 
 #include "caisson/types.hpp"

@@ -35,8 +35,8 @@ struct ClusterRunOptions {
   std::filesystem::path out;  // raw samples, output of the hosts, configurations, result.json
 };
 
-// The measurements, as they are written to result.json and drawn. docs/benchmarks.md lists the
-// members.
+// The measurements, as they are written to result.json and drawn. docs/reference/benchmarks.md
+// lists the members.
 using ClusterRunResult = nlohmann::ordered_json;
 
 // Code::io, timed_out: a host could not be used; the message has its name and the end of its log.

@@ -2,7 +2,7 @@
 // A region whose ring lies in memory, and whose copy on a disk follows it in flushes (R61). One
 // flush is under way at a time, and the next one takes all that was asked for meanwhile. This code
 // decides the order of all writes. It has no thread and no clock, so the simulator runs it, too.
-// docs/durability.md has the rules that recovery relies on.
+// docs/reference/durability.md has the rules that recovery relies on.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Media layout of a region file; explained in docs/format-region.md. Little endian, fixed width.
+// Media layout of a region file; explained in docs/internals/format-region.md. Little endian, fixed
+// width.
 //
 //   superblock A/B | identity A/B | owner | control | manifest A/B | salvage | segment slots …
 #pragma once

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The recipes (docs/recipes.md). They use only the public API. The rules are pure, and need no engine, so the simulator
+# The recipes (docs/use/recipes.md). They use only the public API. The rules are pure, and need no engine, so the simulator
 # links them, too.
 file(GLOB rule_sources CONFIGURE_DEPENDS rules/*.cpp)
 caisson_add_library(caisson_rules SOURCES ${rule_sources} PUBLIC caisson_base)

@@ -97,7 +97,7 @@ void add_mirror(Commands& commands) {
                    "Prints one line once the mirror runs, also if it has no source yet.\n"
                    "SIGTERM and SIGINT end it. After SIGHUP it reopens its log file.\n",
                    options, run_mirror);
-  command->add_option("--config", options->configuration, "TOML file, see docs/mirrors.md")
+  command->add_option("--config", options->configuration, "TOML file, see docs/operate/mirrors.md")
       ->required();
   command->add_flag("--check", options->check,
                     "start nothing; print the configuration with every default");

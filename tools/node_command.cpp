@@ -244,7 +244,9 @@ void add_node(Commands& commands) {
       "After --join, admit the replica with caisson member replace, or without a vote with "
       "caisson member add.\n",
       options, run_node);
-  command->add_option("--config", options->configuration, "TOML file, see docs/configuration.md")
+  command
+      ->add_option("--config", options->configuration,
+                   "TOML file, see docs/reference/configuration.md")
       ->required();
   command->add_flag("--create", options->create,
                     "create the replica's regions; refused if they exist");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The HTTP endpoints of `caisson node` (R59; docs/monitoring.md). They answer before the engine is
-// open, so that no supervisor ends a node that scans a large ring.
+// The HTTP endpoints of `caisson node` (R59; docs/operate/monitoring.md). They answer before the
+// engine is open, so that no supervisor ends a node that scans a large ring.
 #pragma once
 
 #include <memory>

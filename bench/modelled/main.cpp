@@ -76,7 +76,7 @@ void print_help(const std::vector<Row>& rows) {
       "  --json   prints an object for each row\n"
       "  --profile FILE  takes the times of the link from a result of caisson bench qualify\n"
       "Example: timed_link --fixed 64KiB-25G\n"
-      "docs/benchmarks.md explains the model. The rows:");
+      "docs/reference/benchmarks.md explains the model. The rows:");
   for (const Row& row : rows) std::printf("  %s\n", row.name.c_str());
 }
 

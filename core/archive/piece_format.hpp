@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frames that carry pieces of a segment between two nodes (R53), beside the control messages on
 // a control link. Their first byte is 3, which begins no protobuf message. Explained in
-// docs/format.md.
+// docs/internals/format.md.
 #pragma once
 
 #include "core/archive/segment_format.hpp"

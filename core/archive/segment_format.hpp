@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The layout of a segment of an archive (R53); explained in docs/format.md.
+// The layout of a segment of an archive (R53); explained in docs/internals/format.md.
 //
 //   label | entries, as in the ring | index of points | label
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The values of messages.hpp as JSON; docs/format.md explains the file. A field with its default
-// value is left out, and an unknown one is skipped.
+// The values of messages.hpp as JSON; docs/internals/format.md explains the file. A field with its
+// default value is left out, and an unknown one is skipped.
 #pragma once
 
 #include "core/catalogue/messages.hpp"

@@ -36,7 +36,8 @@ std::string_view advice(Code code) {
              "effects";
     case Code::invalid:
       return "an argument is out of its range, or the change would leave no voter; correct it";
-    case Code::too_large: return "a limit is exceeded; see docs/limitations.md, and ask for less";
+    case Code::too_large:
+      return "a limit is exceeded; see docs/reference/limitations.md, and ask for less";
     case Code::unsupported:
       return "the call needs a replica in this process, or another configuration; see the comment "
              "on the call";
@@ -60,8 +61,9 @@ std::string_view advice(Code code) {
              "[[log]]";
     case Code::busy: return kSecondCallerMessage;
     case Code::damaged:
-      return "this copy of the entry is corrupt; read another replica, and see docs/operations.md";
-    case Code::amnesia: return "the replica has lost its region; see docs/operations.md";
+      return "this copy of the entry is corrupt; read another replica, and see "
+             "docs/operate/runbook.md";
+    case Code::amnesia: return "the replica has lost its region; see docs/operate/runbook.md";
     case Code::no_space: return "memory or a device is full; free some";
     case Code::io:
       return "the operating system has reported a failure; check the limit on open files, and the "

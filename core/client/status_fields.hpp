@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The fields of the status. Its JSON and docs/status.md are made from this table, so a new field is
-// a member in caisson/status.hpp and one row here. A released row never changes its name or form.
+// The fields of the status. Its JSON and docs/reference/status.md are made from this table, so a
+// new field is a member in caisson/status.hpp and one row here. A released row never changes its
+// name or form.
 #pragma once
 
 #include "core/client/status_fields_of_log.hpp"
@@ -99,7 +100,7 @@ void fields(Of<CatalogueStatus> /*type*/, Visit&& field) {
 template <class Visit>
 void fields(Of<Trouble> /*type*/, Visit&& field) {
   using S = Trouble;
-  field("cause", &S::cause, kAlways, "one of [these words](health.md#causes)");
+  field("cause", &S::cause, kAlways, "one of [these words](../operate/health.md#causes)");
   field("replica", &S::replica, kAlways, "the node that has it; 0: a whole log");
   field("log", &S::log, kAlways, "the log that has it; empty: a whole node");
   field("what", &S::what, kAlways, "what is wrong, for people");
@@ -152,13 +153,14 @@ void fields(Of<NodeStatus> /*type*/, Visit&& field) {
   field("links", &S::links, kAlways, "for the id of each other node: `up` or `down`");
   field("problems", &S::problems, kAlways, "what keeps it from working with another node");
   field("differences", &S::differences, kAlways,
-        "the [settings that differ](operations.md#the-settings-of-nodes-differ) from those of "
+        "the [settings that differ](../operate/runbook.md#the-settings-of-nodes-differ) from those "
+        "of "
         "another node");
   field("express", &S::express, kAlways, "control messages that went through shared memory");
   field("fabric_address", &S::fabric_address, kIfSet, "its `dpdk.address`, without the prefix");
   field("clients", &S::clients, kIfSet, "the connections of clients");
   field("health", &S::health, kIfSet,
-        "the [health](health.md) of the cluster, as this node judges it");
+        "the [health](../operate/health.md) of the cluster, as this node judges it");
   field(
       "ready", &S::ready, kIfSet,
       "true: each log has a leader, and this node is in step in each log of which it is a member");

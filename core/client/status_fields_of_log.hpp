@@ -239,7 +239,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("id", &S::id, kAlways, "of the log");
   field("role", &S::role, kAlways,
         "`leader`, `follower`, `learner`, `damaged`, `closed`; during an election `asking`, "
-        "`sealing`, `attaching` ([states](protocol.md#states-of-a-replica))");
+        "`sealing`, `attaching` ([states](../internals/protocol.md#states-of-a-replica))");
   field("leader", &S::leader, kAlways, "the leader that this replica knows; 0: none");
   field("leads", &S::leads, kAlways, "true: this replica leads, and takes appends");
   field("term", &S::term, kAlways, "of that leader");
@@ -306,10 +306,10 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
         "its file system refuses direct I/O, so the ring may take its memory twice");
   field("ring_trimmed", &S::ring_trimmed, kIfSet,
         "in a log with archives: the last entry that has left the ring");
-  field("archive", &S::archive, kIfSet, "this replica's [archive](archive.md)");
+  field("archive", &S::archive, kIfSet, "this replica's [archive](../operate/archive.md)");
   field("retention", &S::retention, kIfSet, "the limits by which it trims when it leads");
   field("mirrors", &S::mirrors, kIfSet,
-        "the [mirrors](mirrors.md) that copy from this replica, directly or not");
+        "the [mirrors](../operate/mirrors.md) that copy from this replica, directly or not");
 }
 
 }  // namespace caisson::engine::status_table

@@ -22,7 +22,7 @@ void fields(Of<MirroredLogStatus> /*type*/, Visit&& field) {
   field("id", &S::id, kAlways, "of the log");
   field("state", &S::state, kAlways,
         "`following`, `cut_off`, `searching`, `held` or `stopped` "
-        "([states](mirrors.md#watch-them))");
+        "([states](../operate/mirrors.md#watch-them))");
   field("fault", &S::fault, kIfSet, "why it cannot go on until an operator acts, and the cure");
   field("trimmed", &S::trimmed, kAlways, "it holds no entry through this one");
   field("through", &S::through, kAlways, "its last entry");

@@ -98,17 +98,18 @@ Result<ClientOptions> parse_client_config(std::string_view text, std::string_vie
   }
   ClientOptions options;
   bool of_node = false;
-  const auto read = read_toml(text, source, base, "docs/configuration.md", [&](Table& root) {
-    of_node = root.has("node");
-    if (of_node) return;
-    with_table(root, "client", [&](Table& table) { read_client(table, options); });
-    with_table(root, "cluster", [&](Table& table) { read_cluster_of_client(table, options); });
-    with_table(root, "tls", [&](Table& table) { read_tls(table, options.tls); });
-    root.finish();
-    if (root.findings().failed()) return;
-    if (const auto found = find_violation(options))
-      root.findings().refuse(found->key, found->sentence);
-  });
+  const auto read =
+      read_toml(text, source, base, "docs/reference/configuration.md", [&](Table& root) {
+        of_node = root.has("node");
+        if (of_node) return;
+        with_table(root, "client", [&](Table& table) { read_client(table, options); });
+        with_table(root, "cluster", [&](Table& table) { read_cluster_of_client(table, options); });
+        with_table(root, "tls", [&](Table& table) { read_tls(table, options.tls); });
+        root.finish();
+        if (root.findings().failed()) return;
+        if (const auto found = find_violation(options))
+          root.findings().refuse(found->key, found->sentence);
+      });
   if (!read) return tl::unexpected(read.error());
   if (!of_node) return options;
   return parse_config(text, source, base).map([](const auto& of) { return client_beside(of); });

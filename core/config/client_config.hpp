@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A client's configuration: one TOML file, explained in docs/configuration.md, that fills
+// A client's configuration: one TOML file, explained in docs/reference/configuration.md, that fills
 // ClientOptions.
 #pragma once
 

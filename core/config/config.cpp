@@ -187,7 +187,7 @@ Result<std::string> read_config_file(const std::filesystem::path& path) try {
 
 std::string to_toml(const EngineOptions& options) {
   std::ostringstream out;
-  out << "# A caisson node. Every key is explained in docs/configuration.md.\n";
+  out << "# A caisson node. Every key is explained in docs/reference/configuration.md.\n";
   keys::write(out, "[cluster]", keys::of_cluster, options);
   keys::write(out, "[node]", keys::of_node, options);
   if (options.fabric == FabricKind::dpdk) keys::write(out, "[dpdk]", keys::of_dpdk, options.dpdk);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A node's configuration: one TOML file, explained key by key in docs/configuration.md, that fills
-// EngineOptions.
+// A node's configuration: one TOML file, explained key by key in docs/reference/configuration.md,
+// that fills EngineOptions.
 //
 // Every error names the file, the line, the key, what was found, what is allowed and the cure.
 // Unknown keys are refused: a misspelt setting is never silently the default (R42).

@@ -98,14 +98,15 @@ Result<EngineOptions> parse_config(std::string_view text, std::string_view sourc
                                    const std::filesystem::path& base) {
   EngineOptions options;
   options.listen_host.clear();
-  const auto read = read_toml(text, source, base, "docs/configuration.md", [&](Table& root) {
-    read_all(root, options);
-    if (root.findings().failed()) return;
-    fill_listen(options);
-    if (const auto found = find_violation(options)) {
-      root.findings().refuse(found->key, found->sentence, found->code);
-    }
-  });
+  const auto read =
+      read_toml(text, source, base, "docs/reference/configuration.md", [&](Table& root) {
+        read_all(root, options);
+        if (root.findings().failed()) return;
+        fill_listen(options);
+        if (const auto found = find_violation(options)) {
+          root.findings().refuse(found->key, found->sentence, found->code);
+        }
+      });
   if (!read) return tl::unexpected(read.error());
   std::sort(options.peers.begin(), options.peers.end(),
             [](const PeerOptions& a, const PeerOptions& b) { return a.id < b.id; });

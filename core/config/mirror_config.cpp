@@ -171,7 +171,7 @@ bool is_mirror_config(std::string_view text) {
 Result<MirrorOptions> parse_mirror_config(std::string_view text, std::string_view source,
                                           const std::filesystem::path& base) {
   MirrorOptions options;
-  const auto read = read_toml(text, source, base, "docs/mirrors.md", [&](Table& root) {
+  const auto read = read_toml(text, source, base, "docs/operate/mirrors.md", [&](Table& root) {
     read_mirror_file(root, options);
     if (root.findings().failed()) return;
     if (const auto found = find_violation(options))
@@ -188,7 +188,7 @@ Result<MirrorOptions> load_mirror_config(const std::filesystem::path& path) {
 
 std::string to_toml(const MirrorOptions& options) {
   std::ostringstream out;
-  out << "# A caisson mirror. Every key is explained in docs/mirrors.md.\n";
+  out << "# A caisson mirror. Every key is explained in docs/operate/mirrors.md.\n";
   const EngineOptions node = as_node(options);
   keys::write(out, "[cluster]", keys::of_cluster, node);
   keys::write(out, "[mirror]", mirror_rows, options);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The configuration file of a mirror (docs/mirrors.md). Errors are as in config.hpp.
+// The configuration file of a mirror (docs/operate/mirrors.md). Errors are as in config.hpp.
 #pragma once
 
 #include "caisson/client.hpp"

@@ -3,7 +3,7 @@
 // turn. One frame in place of many matters most after the death of a node, when its peers seal all
 // logs that it led (R46). Each message is what encode() makes of an envelope. The frame's first
 // byte is 1, which begins neither a protobuf message nor a state frame. Explained in
-// docs/format.md.
+// docs/internals/format.md.
 #pragma once
 
 #include <cstddef>

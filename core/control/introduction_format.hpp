@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frame by which fabric objects of two nodes exchange connection data
 // (transport::Introducible), beside the control messages on a control link. Its first byte is 2.
-// Only the fabric reads its content. Explained in docs/format.md.
+// Only the fabric reads its content. Explained in docs/internals/format.md.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frames that carry an application's state between two nodes (R26), beside the control messages
 // on a control link. Their first byte is 0, which begins no protobuf message. Explained in
-// docs/format.md.
+// docs/internals/format.md.
 #pragma once
 
 #include <cstddef>

@@ -201,7 +201,7 @@ Result<void> expect_nothing(const EngineOptions& options, const LogOptions& log)
 }  // namespace
 
 // An eighth of the ring stays free for new entries, and for the checkpoint that a trim needs
-// (docs/protocol.md).
+// (docs/internals/protocol.md).
 uint64_t ring_bytes_for(const BackupReport& backup) {
   uint64_t ring_bytes = kRingBytesMin;
   while (backup.bytes + ring_bytes / 8 > ring_bytes) ring_bytes *= 2;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The mark of a log remembers how far its region had come. It lies outside of the data directory,
-// and stays when the directory is put back from an older copy (P27). docs/format.md, "Mark".
+// and stays when the directory is put back from an older copy (P27). docs/internals/format.md,
+// "Mark".
 #pragma once
 
 #include <array>

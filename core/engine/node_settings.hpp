@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The settings of a node that have to be equal on all nodes (R64). docs/configuration.md lists
-// them.
+// The settings of a node that have to be equal on all nodes (R64). docs/reference/configuration.md
+// lists them.
 #pragma once
 
 #include "core/engine/log_table.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The frames between a mirror and its source (docs/format.md). One connection carries one log. The
-// mirror sends Ask and Report. The source answers each Ask with a State, and repeats that as its
-// heartbeat.
+// The frames between a mirror and its source (docs/internals/format.md). One connection carries one
+// log. The mirror sends Ask and Report. The source answers each Ask with a State, and repeats that
+// as its heartbeat.
 #pragma once
 
 #include <optional>

@@ -17,7 +17,7 @@ using monitoring::Trouble;
 
 struct Cause {
   std::string_view name;
-  std::string_view runbook;  // the anchor of its case in docs/operations.md
+  std::string_view runbook;  // the anchor of its case in docs/operate/runbook.md
   enum class Kind : uint8_t {
     seen_by_peers,
     own,    // only the node that has the trouble can find it

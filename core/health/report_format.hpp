@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The frame that carries a report on a control link: the bytes "\4CHR", which begin no protobuf
-// message, and a Report of report.proto. Explained in docs/format.md.
+// message, and a Report of report.proto. Explained in docs/internals/format.md.
 #pragma once
 
 #include <string_view>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Media and wire layout of an entry; explained in docs/format.md. An entry is a 64-byte header,
-// then the payload, then zero bytes up to the next multiple of 64: no cache line ever belongs to
-// two entries, so appending never rewrites a line that is already persistent.
+// Media and wire layout of an entry; explained in docs/internals/format.md. An entry is a 64-byte
+// header, then the payload, then zero bytes up to the next multiple of 64: no cache line ever
+// belongs to two entries, so appending never rewrites a line that is already persistent.
 //
 // There are two checksums. `header_crc` covers the header alone, and tells a damaged entry from the
 // end of the log (P16). `chain` binds the entry to all entries before it (P14):

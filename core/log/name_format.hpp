@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Payloads of the entries that belong to named requests (R49); explained in docs/format.md.
+// Payloads of the entries that belong to named requests (R49); explained in
+// docs/internals/format.md.
 #pragma once
 
 #include <algorithm>

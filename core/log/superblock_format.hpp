@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a log replica that its region's superblock keeps; explained in docs/format.md. The
-// slot around it (magic, generation, checksum) belongs to pmem.
+// The state of a log replica that its region's superblock keeps; explained in
+// docs/internals/format.md. The slot around it (magic, generation, checksum) belongs to pmem.
 #pragma once
 
 #include <array>

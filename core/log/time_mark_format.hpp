@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The payload of a time mark (R53); explained in docs/format.md. A mark is a noop entry, so that
-// releases without marks read over it.
+// The payload of a time mark (R53); explained in docs/internals/format.md. A mark is a noop entry,
+// so that releases without marks read over it.
 #pragma once
 
 #include <cstring>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The members of a log from a position on (R24), and the payload of the entry that names them.
-// Explained in docs/format.md; how views follow one another in docs/protocol.md.
+// Explained in docs/internals/format.md; how views follow one another in
+// docs/internals/protocol.md.
 #pragma once
 
 #include <array>
@@ -18,7 +19,7 @@ namespace caisson::log {
 
 // A view. A place in it belongs to one region: `births` has the region ids, and answers of another
 // region do not count for that place (P17, R43). 0: a founder whose region id no view has named
-// yet; see docs/protocol.md, "Founding a log".
+// yet; see docs/internals/protocol.md, "Founding a log".
 struct Membership {
   View view;
   ReplicaSet voters;

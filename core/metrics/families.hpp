@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The metrics of a node (R59). Their names and labels are released; docs/monitoring.md lists them.
+// The metrics of a node (R59). Their names and labels are released; docs/operate/monitoring.md
+// lists them.
 #pragma once
 
 #include <string>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Fills the holes of a damaged log from other copies, without a leader (R71). It puts back only
-// entries of the very log that this replica has held. docs/storage-faults.md has the argument.
+// entries of the very log that this replica has held. docs/internals/storage-faults.md has the
+// argument.
 #pragma once
 
 #include <span>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Proofs that a term was not over when the proof began, by one-sided reads of the other replicas
-// (P19). docs/protocol.md explains why they hold.
+// (P19). docs/internals/protocol.md explains why they hold.
 #pragma once
 
 #include "caisson/types.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Media layout of the salvage area; explained in docs/format.md. A directory of slots, one cache
-// line each, comes before the ring bytes that they name. One 8-byte word decides whether a slot
-// counts, so that a record appears and disappears as a whole, whenever the power fails.
+// Media layout of the salvage area; explained in docs/internals/format.md. A directory of slots,
+// one cache line each, comes before the ring bytes that they name. One 8-byte word decides whether
+// a slot counts, so that a record appears and disappears as a whole, whenever the power fails.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a poller without sockets passes the time after a turn without work (R60).
-// docs/architecture.md has the table. This code reads no clock and changes nothing.
+// docs/internals/architecture.md has the table. This code reads no clock and changes nothing.
 #pragma once
 
 #include <cstdint>

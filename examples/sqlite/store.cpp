@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A replicated key-value store on SQLite. docs/store.md explains it. Every replica runs
+// A replicated key-value store on SQLite. docs/use/store.md explains it. Every replica runs
 //   sqlite-store NODE.TOML
 // and answers each line of its input: put KEY VALUE, add KEY NUMBER, del KEY, or get KEY.
 #include <sqlite3.h>

@@ -8,7 +8,7 @@ from . import _native
 
 
 class Code(enum.IntEnum):
-    """The result codes of the library. docs/api.md explains each."""
+    """The result codes of the library. docs/use/api.md explains each."""
 
     OK = 0
     AGAIN = 1

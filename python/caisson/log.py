@@ -167,7 +167,7 @@ class Log(Unique):
         return Marks(*self._calls.run(_native.log_marks, self._handle))
 
     def status(self) -> dict[str, Any]:
-        """Return the status of the log at the node that answers. docs/status.md has the fields."""
+        """Return the status of the log at the node that answers (docs/reference/status.md)."""
         status: dict[str, Any] = json.loads(self._calls.run(_native.log_status, self._handle))
         return status
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The list of the files of a checkpoint (docs/format.md). Numbers are little-endian.
+// The list of the files of a checkpoint (docs/internals/format.md). Numbers are little-endian.
 #pragma once
 
 #include <cstddef>

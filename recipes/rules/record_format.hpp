@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The entries in the log of a recipe: three fixed bytes, the kind, three numbers, and the rest of
-// the entry. docs/format.md has the layout.
+// the entry. docs/internals/format.md has the layout.
 #pragma once
 
 #include "caisson/recipes/encoding.hpp"

@@ -39,7 +39,7 @@ macro(caisson_find_part option module)
     pkg_check_modules(${module} IMPORTED_TARGET ${module})
     if(NOT ${module}_FOUND)
       message(FATAL_ERROR "pkg-config does not find ${module}: install its development package, or leave it out with "
-        "-D${option}=OFF (docs/systems.md)")
+        "-D${option}=OFF (docs/start/systems.md)")
     endif()
     list(APPEND CAISSON_ENGINE_MODULES ${module})
   endif()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Installs the public headers, the libraries, the programs, a CMake package and pkg-config files. Each library comes
-# whole, and light for programs that only connect (docs/packages.md). An archive holds the objects that the tree's own
+# whole, and light for programs that only connect (docs/start/packages.md). An archive holds the objects that the tree's own
 # programs link, with some of their symbols renamed.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)

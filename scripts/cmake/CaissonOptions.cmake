@@ -112,7 +112,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
 elseif(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
   message(FATAL_ERROR "caisson builds for x86-64, and its light client for aarch64, too; this is ${CMAKE_SYSTEM_PROCESSOR}")
 elseif(NOT CAISSON_CLIENT_ONLY)
-  message(FATAL_ERROR "caisson's engine needs x86-64 (docs/systems.md). For the light client, configure a new build "
+  message(FATAL_ERROR "caisson's engine needs x86-64 (docs/start/systems.md). For the light client, configure a new build "
     "directory with -DCAISSON_CLIENT_ONLY=ON")
 endif()
 

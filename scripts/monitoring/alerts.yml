@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Alert rules for Prometheus; docs/monitoring.md explains them. Each link leads to the runbook of the package caisson.
+# Alert rules for Prometheus; docs/operate/monitoring.md explains them. Each link leads to the runbook of the package caisson.
 #
 # Every node reports each trouble of its cluster. The rules therefore drop the labels of the reporting node, so that one
 # trouble is one alert. They keep cluster_id, so that clusters stay apart.
@@ -17,7 +17,7 @@ groups:
         annotations:
           summary: "Log {{ $labels.log }} has no leader"
           description: "The log takes no appends until enough voters elect a leader. Bring the missing voters back."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-log-has-no-leader
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-log-has-no-leader
 
       - alert: CaissonNoCommit
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="no_commit"})
@@ -26,7 +26,7 @@ groups:
         annotations:
           summary: "Log {{ $labels.log }} commits nothing"
           description: "A replica leads, but appends wait. caisson status says why."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-log-commits-nothing
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-log-commits-nothing
 
       - alert: CaissonRingFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="ring_full"})
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "The ring of log {{ $labels.log }} is full"
           description: "Appends wait for room. caisson status names the holder of the trim."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-ring-is-full
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#the-ring-is-full
 
       - alert: CaissonStandbyAtBound
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="standby_at_bound"})
@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: "Standby {{ $labels.replica }} stops the appends of log {{ $labels.log }}"
           description: "The standby is at the bound of its lag. Start it, or remove it."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-standby-stops-the-appends
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-standby-stops-the-appends
 
       # A node that is cut off takes all others for silent. It is not believed while these take appends.
       - alert: CaissonReplicaSilent
@@ -56,7 +56,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} does not answer"
           description: "Its node is down, frozen or out of reach, so its logs survive one failure less."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-does-not-answer
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-does-not-answer
 
       - alert: CaissonNetworkFails
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"cut_off|control_link|data_path|small_mtu|adapter|stuck"})
@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: "A network of replica {{ $labels.replica }} fails ({{ $labels.cause }})"
           description: "Entries or control messages do not arrive. caisson status names the way that fails."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-network-fails
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-network-fails
 
       - alert: CaissonSettingsDiffer
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="settings_differ"})
@@ -74,7 +74,7 @@ groups:
         annotations:
           summary: "The settings of replica {{ $labels.replica }} differ"
           description: "A setting that has to be equal on all nodes differs. caisson status names the key."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-settings-of-nodes-differ
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#the-settings-of-nodes-differ
 
       - alert: CaissonDuplicateIdentity
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"duplicate_identity|duplicate_address"})
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: "Two nodes claim to be replica {{ $labels.replica }}, or have its address ({{ $labels.cause }})"
           description: "Stop the node that is a copy, or correct its configuration."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#two-nodes-have-one-identity
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#two-nodes-have-one-identity
 
       - alert: CaissonCertificateEnds
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="certificate"})
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: "A certificate of replica {{ $labels.replica }} ends within a week, or has ended"
           description: "After its end, new connections are refused. Renew it with caisson cert renew."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#certificates-end
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#certificates-end
 
       - alert: CaissonCatalogueTrouble
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="catalogue"})
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} cannot follow or change the catalogue"
           description: "The logs go on. caisson status has the reason and the cure."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-catalogue-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#the-catalogue-has-trouble
 
       - alert: CaissonClientsFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="clients_full"})
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} takes no more clients"
           description: "Raise server.clients_max and the limit on open files, or end some clients."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-node-takes-no-more-clients
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-node-takes-no-more-clients
 
       - alert: CaissonReplicaBehind
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"behind|away|state"})
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} is not in step with log {{ $labels.log }} ({{ $labels.cause }})"
           description: "The log has one copy less until the replica has caught up."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-is-behind
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-behind
 
       - alert: CaissonReplicaSlow
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"slow|demoted"})
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} is too slow for log {{ $labels.log }} ({{ $labels.cause }})"
           description: "Look at its disk, its core, and the other programs on its machine."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-is-slow
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-slow
 
       - alert: CaissonRegionLost
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="not_admitted"})
@@ -137,7 +137,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} has a new region for log {{ $labels.log }}"
           description: "The replica takes no entries until an operator admits the region."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-has-lost-its-region
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-has-lost-its-region
 
       - alert: CaissonDiskFailed
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="disk"})
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: "The disk of replica {{ $labels.replica }} has failed for log {{ $labels.log }}"
           description: "The replica takes part in nothing. Look after the disk, and start the node again."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-disk-has-failed
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-disk-has-failed
 
       - alert: CaissonReplicaPoisoned
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="poisoned"})
@@ -155,7 +155,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} has lost memory of log {{ $labels.log }}"
           description: "A page of its region cannot be read. Replace the region by an empty one."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-is-poisoned
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-poisoned
 
       - alert: CaissonRegionDeleted
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="deleted"})
@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: "The file of replica {{ $labels.replica }} for log {{ $labels.log }} was deleted"
           description: "Its entries end with its process. Read the runbook before you stop any node."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-regions-file-is-deleted-while-its-replica-runs
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-regions-file-is-deleted-while-its-replica-runs
 
       - alert: CaissonReplicaWentBack
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="amnesia"})
@@ -173,7 +173,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} has an older copy of log {{ $labels.log }}"
           description: "Its region went back in time, so the replica takes part in nothing."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replicas-data-were-put-back-from-an-older-copy
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replicas-data-were-put-back-from-an-older-copy
 
       - alert: CaissonEntriesDiverged
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="diverged"})
@@ -182,7 +182,7 @@ groups:
         annotations:
           summary: "Only replica {{ $labels.replica }} has some acknowledged entries of log {{ $labels.log }}"
           description: "The log goes on without them. Save them before the replica comes back empty."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#acknowledged-entries-are-on-one-replica-only
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#acknowledged-entries-are-on-one-replica-only
 
       - alert: CaissonReplicaGivenUp
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"given_up|two_leaders"})
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: "Log {{ $labels.log }} has gone on without replica {{ $labels.replica }}"
           description: "Stop the node, and keep the entries that only it holds with caisson member readmit."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-old-primary-returns
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#the-old-primary-returns
 
       - alert: CaissonLogFoundedTwice
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="founded_twice"})
@@ -200,7 +200,7 @@ groups:
         annotations:
           summary: "Log {{ $labels.log }} was founded again without replica {{ $labels.replica }}"
           description: "Keep the data of this replica, which holds the earlier entries."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-log-was-founded-twice
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-log-was-founded-twice
 
       - alert: CaissonApplicationTrouble
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"apply|snapshot"})
@@ -209,7 +209,7 @@ groups:
         annotations:
           summary: "The application of replica {{ $labels.replica }} has trouble with log {{ $labels.log }} ({{ $labels.cause }})"
           description: "caisson status shows its error. The log is not trimmed meanwhile."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#an-application-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#an-application-has-trouble
 
       - alert: CaissonSalvageFull
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="salvage_full"})
@@ -218,7 +218,7 @@ groups:
         annotations:
           summary: "The salvage area of replica {{ $labels.replica }} for log {{ $labels.log }} is full"
           description: "The replica follows no leader until its orphans are resubmitted or discarded."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#orphans
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#orphans
 
       - alert: CaissonReplicaDamaged
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="damaged"})
@@ -227,7 +227,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} lacks acknowledged entries of log {{ $labels.log }}"
           description: "The replica has no vote until a leader has repaired it."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-is-damaged
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-damaged
 
       - alert: CaissonEntryCorrupt
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause="corrupt"})
@@ -236,7 +236,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.replica }} has a corrupt entry of log {{ $labels.log }}"
           description: "No peer has repaired it yet. Start the other replicas, and look after the memory."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#entries-are-corrupt
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#entries-are-corrupt
 
       - alert: CaissonArchiveTrouble
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"archive|archive_space|retention|retention_differs|fetching"})
@@ -245,7 +245,7 @@ groups:
         annotations:
           summary: "The archive or the retention of replica {{ $labels.replica }} for log {{ $labels.log }} has trouble ({{ $labels.cause }})"
           description: "If that lasts, the rings fill, and appends wait. caisson status says what is wrong."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#an-archive-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#an-archive-has-trouble
 
   # A node without metrics reports no trouble.
   - name: caisson-silence
@@ -260,7 +260,7 @@ groups:
         annotations:
           summary: "The node at {{ $labels.instance }} gives no metrics"
           description: "The node is down, or Prometheus does not reach its port."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-node-gives-no-metrics
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-node-gives-no-metrics
 
       - alert: CaissonNoMetrics
         expr: absent(caisson_build_info)
@@ -269,7 +269,7 @@ groups:
         annotations:
           summary: "No node of caisson gives metrics"
           description: "No other alert can fire. Check the nodes, and the targets of Prometheus."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-node-gives-no-metrics
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-node-gives-no-metrics
 
       - alert: CaissonClusterNotJudged
         expr: |
@@ -280,7 +280,7 @@ groups:
         annotations:
           summary: "No node of cluster {{ $labels.cluster_id }} reports its health"
           description: "All of its nodes are down, still starting, or out of the reach of Prometheus."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-node-gives-no-metrics
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-node-gives-no-metrics
 
       - alert: CaissonPollerHangs
         expr: min by (cluster_id, node_id) (caisson_live) == 0
@@ -289,7 +289,7 @@ groups:
         annotations:
           summary: "A poller of replica {{ $labels.node_id }} hangs"
           description: "The node runs, but takes part in nothing. Restart it."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-poller-hangs
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-poller-hangs
 
   # These come before a trouble. Fit their limits to your load.
   - name: caisson-early-warnings
@@ -302,7 +302,7 @@ groups:
         annotations:
           summary: "The ring of log {{ $labels.log }} is {{ $value | humanizePercentage }} full"
           description: "Appends wait once it is full. caisson_trim_held_entries names the holder of the trim."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#the-ring-is-full
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#the-ring-is-full
 
       - alert: CaissonArchiveDiskFillsUp
         expr: min by (cluster_id, node_id, log) (predict_linear(caisson_archive_free_bytes[1h], 6 * 3600)) < 0
@@ -311,7 +311,7 @@ groups:
         annotations:
           summary: "The archive disk of replica {{ $labels.node_id }} for log {{ $labels.log }} will be full within six hours"
           description: "Free some space, trim the log, or set a retention."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#an-archive-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#an-archive-has-trouble
 
       - alert: CaissonCertificateEndsSoon
         expr: min by (cluster_id, node_id) (caisson_certificate_remaining_seconds) < 30 * 86400
@@ -320,7 +320,7 @@ groups:
         annotations:
           summary: "A certificate of replica {{ $labels.node_id }} ends within 30 days"
           description: "Renew it with caisson cert renew."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#certificates-end
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#certificates-end
 
       # A rolling restart of seven voters takes seven elections at most.
       - alert: CaissonElectionsFrequent
@@ -330,7 +330,7 @@ groups:
         annotations:
           summary: "The leader of log {{ $labels.log }} changes often"
           description: "Each election pauses the appends. Look for stalled nodes and for lost packets."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#elections-are-frequent
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#elections-are-frequent
 
       - alert: CaissonFlushesSlow
         expr: |
@@ -341,7 +341,7 @@ groups:
         annotations:
           summary: "The flushes of replica {{ $labels.node_id }} for log {{ $labels.log }} are slow ({{ $labels.medium }})"
           description: "One flush in a hundred takes more than half a second. Look at the disk, and at its other users."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-is-slow
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-slow
 
       - alert: CaissonFlushHangs
         expr: max by (cluster_id, node_id, log, medium) (caisson_flush_open_seconds) > 5
@@ -350,7 +350,7 @@ groups:
         annotations:
           summary: "A flush of replica {{ $labels.node_id }} for log {{ $labels.log }} does not end ({{ $labels.medium }})"
           description: "Look at the disk. A region's disk counts as failed after 30 seconds."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-disk-has-failed
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-disk-has-failed
 
       - alert: CaissonOrphansWait
         expr: max by (cluster_id, node_id, log) (caisson_orphan_records) > 0
@@ -359,7 +359,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.node_id }} keeps orphans of log {{ $labels.log }}"
           description: "Look at them with caisson salvage list, and then resubmit or discard them."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#orphans
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#orphans
 
   - name: caisson-mirrors
     rules:
@@ -370,7 +370,7 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} does not keep up with log {{ $labels.log }}"
           description: "Its readers get no new entries, or its archive takes none. Run caisson mirror status."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-mirror-has-trouble
 
       - alert: CaissonMirrorSilent
         expr: min by (cluster_id, mirror, log) (caisson_mirror_report_age_seconds) > 120
@@ -379,7 +379,7 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} reports nothing of log {{ $labels.log }}"
           description: "It has ended, or has no source. The members forget it after ten minutes."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-mirror-has-trouble
 
       - alert: CaissonMirrorSkips
         expr: increase(caisson_mirror_skipped_entries_total[15m]) > 0
@@ -388,7 +388,7 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} has skipped entries of log {{ $labels.log }}"
           description: "No source had them any more. Give the members an archive, or the sources larger rings."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-mirror-has-trouble
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-mirror-has-trouble
 
       - alert: CaissonMirrorCertificateEnds
         expr: caisson_mirror_certificate_remaining_seconds < 30 * 86400
@@ -397,4 +397,4 @@ groups:
         annotations:
           summary: "The certificate of mirror {{ $labels.mirror }} ends within 30 days"
           description: "Renew it with caisson cert renew."
-          runbook_url: file:///usr/share/doc/caisson/docs/operations.md#certificates-end
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#certificates-end

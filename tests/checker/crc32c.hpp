@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CRC32C as docs/format.md has it: polynomial 0x1EDC6F41, reflected, no final inversion.
+// CRC32C as docs/internals/format.md has it: polynomial 0x1EDC6F41, reflected, no final inversion.
 #pragma once
 
 #include <cstddef>

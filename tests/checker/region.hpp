@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A replica's region file, decoded from docs/format.md and docs/format-region.md alone.
+// A replica's region file, decoded from docs/internals/format.md and
+// docs/internals/format-region.md alone.
 #pragma once
 
 #include <array>

@@ -159,11 +159,11 @@ TEST(Arguments, VersionAndDoctorAnswerAnywhere) {
   }
 }
 
-// docs/cli.md: | 4 | usage | bad arguments; nothing was done |
+// docs/reference/cli.md: | 4 | usage | bad arguments; nothing was done |
 TEST(ExitCodes, TheManualRepeatsTheTable) {
   const char* const source = std::getenv("CAISSON_SOURCE_DIR");
   ASSERT_NE(source, nullptr);
-  std::istringstream manual(read_file(std::filesystem::path(source) / "docs/cli.md"));
+  std::istringstream manual(read_file(std::filesystem::path(source) / "docs/reference/cli.md"));
   const std::regex row(R"(\| (\d+) \| (\w+) \| (.*) \|)");
   std::vector<std::string> found, wanted;
   for (std::string line; std::getline(manual, line);) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // R56, S18: the standby is 50 ms away, behind a link that loses 1 % of its packets. The site of the
-// voters is lost under load, and returns. The commands are those of docs/sites.md.
+// voters is lost under load, and returns. The commands are those of docs/operate/sites.md.
 #include <gmock/gmock.h>
 
 #include "base/text.hpp"

@@ -45,7 +45,7 @@ void lose_pages(const Replicas& replicas, int replica) {
   fs::resize_file(region, fs::file_size(region) / 2);
 }
 
-// Replaces a replica whose pages are lost, in the steps of docs/operations.md.
+// Replaces a replica whose pages are lost, in the steps of docs/operate/runbook.md.
 void replace(const Replicas& replicas, int lost, Exit refusal = Exit::damaged) {
   const std::string id = std::to_string(lost);
   ASSERT_EQ(replicas({"cluster", "kill", "--replica", id}).exit, 0);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The promises to the operator (docs/promises.md), on disks with archives.
+// The promises to the operator (docs/operate/promises.md), on disks with archives.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

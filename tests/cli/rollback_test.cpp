@@ -68,7 +68,7 @@ TEST_F(Rollback, AReplicaWhoseDataAreOlderThanItsMarkHasNoVote) {
   ASSERT_EQ(replicas_.append("new\n").exit, 0);
   EXPECT_EQ(replicas_.read(2), "old\nprecious\nnew\n");
 
-  // As docs/operations.md says.
+  // As docs/operate/runbook.md says.
   fs::rename(replicas_.data(3), replicas_.scratch() / "older");
   ASSERT_EQ(replicas_({"cluster", "start", "--replica", "3", "--join"}).exit, 0);
   ASSERT_EQ(replicas_({"member", "replace", "--replica", "3", "--by", "3"}).exit, 0);

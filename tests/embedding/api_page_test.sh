@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The cpp blocks of docs/api.md are one program: it compiles without a warning, and three replicas run it.
+# The cpp blocks of docs/use/api.md are one program: it compiles without a warning, and three replicas run it.
 # (The first program of that page is a c++ block, which tests/lint/install_test.sh runs.)
 # A table of that page explains every result code.
 set -euo pipefail
@@ -11,7 +11,7 @@ finish() {
   rm -rf "$work"
 }
 trap finish EXIT
-page=$CAISSON_SOURCE_DIR/docs/api.md
+page=$CAISSON_SOURCE_DIR/docs/use/api.md
 
 cache() { sed -n "s/^$1:[A-Z]*=//p" "$CAISSON_BUILD_DIR/CMakeCache.txt"; }
 sanitizer=$(cache CAISSON_SANITIZE)
@@ -43,8 +43,8 @@ echo "== the program compiles"
 blocks >"$work/page.cpp"
 compile "$work/page.cpp" -o "$work/page" "${libraries[@]}"
 
-echo "== the machine of docs/store.md compiles"
-page=$CAISSON_SOURCE_DIR/docs/store.md blocks | sed '$a Counter machine;' | compile -fsyntax-only -x c++ -
+echo "== the machine of docs/use/store.md compiles"
+page=$CAISSON_SOURCE_DIR/docs/use/store.md blocks | sed '$a Counter machine;' | compile -fsyntax-only -x c++ -
 
 echo "== three replicas run it, and a fourth is admitted"
 "$CAISSON_PROGRAM" cluster start --dir "$work/D" --spares 1 --ring-bytes 4MiB >"$work/start.log"

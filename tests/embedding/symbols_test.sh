@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The libraries share no symbol of a private dependency with a program, and each archive links into a shared object.
-# The light libraries need nothing of the engine, and lack only what docs/packages.md says.
+# The light libraries need nothing of the engine, and lack only what docs/start/packages.md says.
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

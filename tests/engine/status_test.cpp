@@ -51,12 +51,13 @@ std::string source_text(const std::string& path) {
 }
 
 TEST(StatusFields, TheManualRepeatsTheTable) {
-  const std::string page = source_text("docs/status.md") + "\n";
+  const std::string page = source_text("docs/reference/status.md") + "\n";
   for (const std::string& table :
        {manual_table<NodeStatus>(), manual_table<LogStatus>(),
         manual_table<monitoring::MirrorStatus>({"certificates", "logs[].readers", "logs[].mirrors",
                                                 "logs[].archive", "logs[].retention"})})
-    EXPECT_NE(page.find(table), std::string::npos) << "docs/status.md lacks this:\n" << table;
+    EXPECT_NE(page.find(table), std::string::npos) << "docs/reference/status.md lacks this:\n"
+                                                   << table;
 }
 
 // The files hold the answers of nodes of that release. `added` are the fields that it lacks.

@@ -127,10 +127,10 @@ TEST(Journal_R64, TroubleIsSaidOnceWhenItLastsAndOnceWhenItHasEnded) {
 TEST(Journal_R64, ManualListsEveryCauseWithItsCase) {
   const char* const root = getenv("CAISSON_SOURCE_DIR");
   std::string page;
-  std::getline(std::ifstream(std::string(root != nullptr ? root : ".") + "/docs/health.md"), page,
-               '\0');
+  std::getline(std::ifstream(std::string(root != nullptr ? root : ".") + "/docs/operate/health.md"),
+               page, '\0');
   for (const Cause& cause : kCauses)
-    EXPECT_THAT(page, ::testing::HasSubstr("| [`" + std::string(cause.name) + "`](operations.md#" +
+    EXPECT_THAT(page, ::testing::HasSubstr("| [`" + std::string(cause.name) + "`](runbook.md#" +
                                            std::string(cause.runbook) + ") |"));
 }
 

@@ -47,9 +47,9 @@ pc=$(find "$work/prefix" -name caisson.pc)
 make -C "$work/by-pkg-config" CXX="$compiler" CXXFLAGS="$flags" PKG_CONFIG_PATH="$(dirname "$pc")"
 run_consumer by-pkg-config/consumer
 
-echo "== the programs and the commands of the README, and the first program of docs/api.md"
+echo "== the programs and the commands of the README, and the first program of docs/use/api.md"
 mkdir "$work/readme"
-readme=$CAISSON_SOURCE_DIR/README.md api=$CAISSON_SOURCE_DIR/docs/api.md
+readme=$CAISSON_SOURCE_DIR/README.md api=$CAISSON_SOURCE_DIR/docs/use/api.md
 sed -n '/^```cpp$/,/^```$/{/^```/d; p}' "$readme" >"$work/readme/hello.cpp"
 sed -n '/^```c++$/,/^```$/{/^```/d; p}' "$api" >"$work/readme/first.cpp"
 sed -n '/^g++ /,/^```$/{/^```/d; p}' "$readme" "$api" |

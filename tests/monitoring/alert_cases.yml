@@ -33,7 +33,7 @@ tests:
             exp_annotations:
               summary: Replica 4 does not answer
               description: Its node is down, frozen or out of reach, so its logs survive one failure less.
-              runbook_url: file:///usr/share/doc/caisson/docs/operations.md#a-replica-does-not-answer
+              runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-does-not-answer
 
   - name: a log has no leader only if no node of its own cluster knows one
     interval: 1m

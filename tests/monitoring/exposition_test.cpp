@@ -154,7 +154,7 @@ TEST(Exposition_R59, ManualListsEveryFamilyWithItsTypeLabelsAndHelp) {
                 own_labels(lines[i + 2]) + "| " + lines[i].substr(8 + name.size()) + " |\n";
   }
   std::string listed;
-  for (const std::string& line : lines_of(read_file(source_file("docs/monitoring.md")))) {
+  for (const std::string& line : lines_of(read_file(source_file("docs/operate/monitoring.md")))) {
     if (line == "### Metrics of mirrors") break;
     if (line.starts_with("| `caisson_")) listed += line + "\n";
   }
@@ -162,7 +162,7 @@ TEST(Exposition_R59, ManualListsEveryFamilyWithItsTypeLabelsAndHelp) {
 }
 
 TEST(Exposition_R59, ManualNamesEveryFamilyOfAMirror) {
-  const std::string page = read_file(source_file("docs/monitoring.md"));
+  const std::string page = read_file(source_file("docs/operate/monitoring.md"));
   const std::string part = page.substr(page.find("### Metrics of mirrors"));
   for (const std::string& line : lines_of(metrics::text_of(monitoring::MirrorStatus{}))) {
     if (!line.starts_with("# HELP ")) continue;

@@ -37,13 +37,13 @@ std::map<std::string, std::string> rules_by_name() {
 }
 
 std::string anchor_of(const std::string& rule) {
-  const auto anchors = matches_of(rule, R"(runbook_url: \S+/docs/operations\.md#(\S+))");
+  const auto anchors = matches_of(rule, R"(runbook_url: \S+/docs/operate/runbook\.md#(\S+))");
   return anchors.empty() ? "" : anchors[0];
 }
 
 std::set<std::string> anchors_of_the_runbook() {
   std::set<std::string> anchors;
-  for (const std::string& line : lines_of(read_file(source_file("docs/operations.md")))) {
+  for (const std::string& line : lines_of(read_file(source_file("docs/operate/runbook.md")))) {
     if (!line.starts_with("##")) continue;
     std::string anchor;
     for (const char c : line.substr(line.find(' ') + 1)) {

@@ -19,7 +19,7 @@ from store import ROCKSDB, SQLITE, Store
 from system import isolate
 from world import LINES_OF_A_RING, World
 
-# By docs/health.md, the health shows a fault after this time.
+# By docs/operate/health.md, the health shows a fault after this time.
 SHOWS_AFTER_S = 5
 
 

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The programs of docs/python.md run."""
+"""The programs of docs/use/python.md run."""
 import os
 import re
 from pathlib import Path
 
 import pytest
 
-MANUAL = Path(os.environ["CAISSON_SOURCE_DIR"], "docs/python.md").read_text()
+MANUAL = Path(os.environ["CAISSON_SOURCE_DIR"], "docs/use/python.md").read_text()
 PROGRAMS = re.findall(r"^```python\n(.*?)^```", MANUAL, re.MULTILINE | re.DOTALL)
 assert PROGRAMS
 

@@ -61,7 +61,7 @@ std::vector<GuestDisk::Sector> GuestDisk::unflushed() const {
   return sectors;
 }
 
-// "CSLG" is the magic of a superblock (docs/format.md).
+// "CSLG" is the magic of a superblock (docs/internals/format.md).
 bool GuestDisk::is_writing_a_superblock() const {
   return std::ranges::any_of(unflushed(), [](const Sector& sector) {
     return sector.bytes.find("CSLG") != std::string::npos;

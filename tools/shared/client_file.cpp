@@ -79,7 +79,7 @@ Result<void> write_client_file(const Cluster& cluster) {
   }
   return write_text(cluster.client_file(),
                     "# A client of this cluster. Every key is explained in "
-                    "docs/configuration.md.\n\n[client]\naddresses = [" +
+                    "docs/reference/configuration.md.\n\n[client]\naddresses = [" +
                         addresses + "]\n" + (cluster.of_mirrors ? "mirrors = true\n" : "") +
                         "\n[tls]\nca = \"authority.crt\"\ncertificate = \"client.crt\"\nkey = "
                         "\"client.key\"\n");

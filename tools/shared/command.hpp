@@ -34,7 +34,7 @@ struct Commands {
                 Exit (*run)(const Options&, bool json)) {
     CLI::App* command = parent.add_subcommand(name, description);
     command->add_flag("--json", json, "print the result as one JSON object");
-    command->footer("Examples:\n" + examples + "\nExit codes: docs/cli.md.");
+    command->footer("Examples:\n" + examples + "\nExit codes: docs/reference/cli.md.");
     command->callback([this, options, run] {
       chosen = [options, run](bool as_json) { return run(*options, as_json); };
     });

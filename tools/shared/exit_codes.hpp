@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The exit codes of the program. docs/cli.md repeats this table, and a test keeps the two equal.
+// The exit codes of the program. docs/reference/cli.md repeats this table, and a test keeps the two
+// equal.
 #pragma once
 
 #include <array>

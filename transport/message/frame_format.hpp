@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bytes that the message fabric exchanges (docs/format.md). All numbers are little-endian.
+// The bytes that the message fabric exchanges (docs/internals/format.md). All numbers are
+// little-endian.
 #pragma once
 
 #include <array>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides by measured round trips how many frames may be on their way to one target. It follows
-// Swift (Kumar et al., SIGCOMM 2020); docs/fabrics.md says where it differs. Pure: no clock.
+// Swift (Kumar et al., SIGCOMM 2020); docs/internals/fabrics.md says where it differs. Pure: no
+// clock.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The control cells of a region file; explained in docs/format-region.md. Several processes write
-// and read them at once, word by word. They are valid only within one boot of the machine.
+// The control cells of a region file; explained in docs/internals/format-region.md. Several
+// processes write and read them at once, word by word. They are valid only within one boot of the
+// machine.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node's heartbeat file: one page that its peers map read-only; explained in
-// docs/format-region.md.
+// docs/internals/format-region.md.
 #pragma once
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node's post file: a bell, and a page for each peer that may write to this node; explained in
-// docs/format-region.md. Valid only while the node runs.
+// docs/internals/format-region.md. Valid only while the node runs.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One TCP connection that carries frames of the message fabric (docs/format.md). No call waits.
+// One TCP connection that carries frames of the message fabric (docs/internals/format.md). No call
+// waits.
 #pragma once
 
 #include <memory>

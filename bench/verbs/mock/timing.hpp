@@ -8,7 +8,7 @@
 
 namespace caisson::mock {
 
-// docs/benchmarks.md has the sources.
+// docs/reference/benchmarks.md has the sources.
 struct LinkProfile {
   double gbit = 100;
   double post_ns = 100;  // of the processor, for a doorbell; assumed

@@ -7,7 +7,7 @@
 //   settled  the new voters alone
 //
 // A view is in force once it is in the leader's log. The next one is appended only when the one
-// before is committed (docs/protocol.md).
+// before is committed (docs/internals/protocol.md).
 #pragma once
 
 #include <array>

@@ -93,7 +93,7 @@ class Writer {
 
  private:
   // While appends wait, small entries are staged in a buffer, which is written to the rings at this
-  // size (docs/decisions.md).
+  // size (docs/internals/decisions.md).
   static constexpr size_t kFanBytes = 1024;
 
   log::EntryHeader next_header(log::Kind kind, const EntryIdentity& identity, size_t payload_bytes,

@@ -20,8 +20,8 @@ std::optional<log::Superblock> superblock_of(const Machine& m) {
 }
 
 // Where damage must be noticed: behind the trim point, and below what the replica knows to be good
-// (P16). Rot of the very last batch cannot be told from a tear; docs/durability.md says so. Nor
-// what an adapter has yet to read: that is sent as it is found then.
+// (P16). Rot of the very last batch cannot be told from a tear; docs/reference/durability.md says
+// so. Nor what an adapter has yet to read: that is sent as it is found then.
 struct Stretch {
   uint64_t begin = 0;
   uint64_t end = 0;
@@ -323,7 +323,7 @@ bool Performer::memory_lost(uint8_t id) {
 }
 
 // One of the memories that a quorum can do without, as long as it is known to be older (P27). What
-// its mark does not know of is the limit that docs/durability.md states.
+// its mark does not know of is the limit that docs/reference/durability.md states.
 bool Performer::put_back(const Action& action, uint8_t id) {
   Machine& m = world_.machine(id);
   const auto then = superblock_of(m);

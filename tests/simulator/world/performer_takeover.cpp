@@ -76,7 +76,7 @@ bool Performer::take_over(const Action& action) {
   Machine& m = world_.machine(standby);
   if (!m.up() || !world_.admitted(m, now) || m.replica->status().membership != now) return false;
   // A near one that no leader has reached since an earlier term may hold what that one never
-  // committed (docs/limitations.md).
+  // committed (docs/reference/limitations.md).
   const replication::Replica& leader = *world_.machine(world_.leader()).replica;
   if (!world_.options().spares_are_far && m.replica->log().tail().term != last_term_led(world_))
     return false;

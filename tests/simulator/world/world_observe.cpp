@@ -275,7 +275,7 @@ log::Membership World::latest_view() const {
 }
 
 // Late sectors alone leave a majority of disks sound. They stop a log only if its view needs more
-// than that (docs/limitations.md).
+// than that (docs/reference/limitations.md).
 bool World::may_lack_quorum() const {
   const log::Membership latest = latest_view();
   const bool needs_more = latest.joint() || latest.voters.count() == 2;
