@@ -37,7 +37,11 @@ struct RocksHistory : RocksDirectory, testing::WithParamInterface<int> {
   Error refusal_of(int id) {
     auto opened = cluster.open(id);
     if (!opened) return opened.error();
-    RocksReplica& replica = *(replicas[id] = std::move(*opened));
+    replicas[id] = std::move(*opened);
+    return trouble_of(id);
+  }
+  Error trouble_of(int id) {
+    const RocksReplica& replica = *replicas.at(id);
     EXPECT_TRUE(eventually([&] { return replica.status().error.has_value(); }));
     return replica.status().error.value_or(Error{});
   }
@@ -54,8 +58,9 @@ TEST_P(RocksHistory, DirectoryOfEarlierRegionsIsRefusedAlsoOnceTheLogIsAsLong) {
     if (id != 3) std::filesystem::remove_all(cluster.files_directory(id));
   }
   for (int id = 1; id <= 3; ++id) ASSERT_OK(Engine::create(cluster.options(id)));
-  for (int id = 1; id <= 2; ++id) replicas[id] = cluster.open(id).value();
-  ASSERT_TRUE(is(refusal_of(3), Code::set_back, "another history"));
+  // Replica 3 starts first. With an entry of the new log, its start would already be refused.
+  for (const int id : {3, 1, 2}) replicas[id] = cluster.open(id).value();
+  ASSERT_TRUE(is(trouble_of(3), Code::set_back, "another history"));
 
   // Entries of another kind shift the positions of the new database.
   ASSERT_TRUE(eventually([&] {
