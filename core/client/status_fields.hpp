@@ -94,7 +94,7 @@ void fields(Of<CatalogueStatus> /*type*/, Visit&& field) {
         "the version that its logs and peers have been made to match");
   field("has_quorum", &S::has_quorum, kAlways,
         "true: it reaches a majority, so the cluster can change");
-  field("problems", &S::problems, kAlways, "each with its cure");
+  field("problems", &S::problems, kAlways, "each with its fix");
 }
 
 template <class Visit>
@@ -163,7 +163,7 @@ void fields(Of<NodeStatus> /*type*/, Visit&& field) {
         "the [health](../operate/health.md) of the cluster, as this node judges it");
   field(
       "ready", &S::ready, kIfSet,
-      "true: each log has a leader, and this node is in step in each log of which it is a member");
+      "true: each log has a leader, and this node is in sync in each log of which it is a member");
   field("catalogue", &S::catalogue, kIfSet, "once the cluster has one");
   field("logs", &S::logs, kAlways, "its replicas");
 }

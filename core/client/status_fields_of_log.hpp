@@ -68,7 +68,7 @@ void fields(Of<MemberStatus> /*type*/, Visit&& field) {
         "at the leader: `in_sync`, `catching_up`, `detached`, or `stalled` if it has a grant, but "
         "has taken no entries or heartbeats for 2 s");
   field("out_of_step_ms", &S::out_of_step_ms, kIfSet,
-        "at the leader: the time since it was last in step; left out if it never was in this term");
+        "at the leader: the time since it was last in sync; left out if it never was in this term");
   field("new_region", &S::new_region, kIfSet,
         "at the leader: true if it runs with a new region, which waits for its admission");
   field("suspected", &S::suspected, kIfSet, "at the leader: true if its node seems dead");
@@ -156,7 +156,7 @@ template <class Visit>
 void fields(Of<ErrorStatus> /*type*/, Visit&& field) {
   using S = ErrorStatus;
   field("code", &S::code, kAlways, "the name of the code");
-  field("message", &S::message, kAlways, "what went wrong, and the cure");
+  field("message", &S::message, kAlways, "what went wrong, and the fix");
 }
 
 template <class Visit>
@@ -248,7 +248,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("incarnation", &S::incarnation, kAlways, "how often the region was opened");
   field("marks", &S::marks, kAlways, "how far the log has got");
   field("readers_through", &S::readers_through, kIfSet,
-        "every reader of this replica is past this entry; without readers, the commit mark");
+        "every reader of this replica is past this entry; without readers, the commit index");
   field("readers", &S::readers, kAlways, "the readers that keep entries from being trimmed");
   field("members", &S::members, kAlways, "the view in force");
   field("used_bytes", &S::used_bytes, kAlways, "of the ring");
@@ -278,7 +278,7 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field(
       "stuck", &S::stuck, kAlways,
       "true: the replica cannot end the write access of other nodes, and has no vote until it can");
-  field("stuck_because", &S::stuck_because, kIfSet, "why, and the cure");
+  field("stuck_because", &S::stuck_because, kIfSet, "why, and the fix");
   field("forgot", &S::forgot, kAlways,
         "true: the region is an older copy, so the replica takes part in nothing");
   field("replaced", &S::replaced, kAlways,

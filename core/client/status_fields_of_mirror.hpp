@@ -23,7 +23,7 @@ void fields(Of<MirroredLogStatus> /*type*/, Visit&& field) {
   field("state", &S::state, kAlways,
         "`following`, `cut_off`, `searching`, `held` or `stopped` "
         "([states](../operate/mirrors.md#watch-them))");
-  field("fault", &S::fault, kIfSet, "why it cannot go on until an operator acts, and the cure");
+  field("fault", &S::fault, kIfSet, "why it cannot go on until an operator acts, and the fix");
   field("trimmed", &S::trimmed, kAlways, "it holds no entry through this one");
   field("through", &S::through, kAlways, "its last entry");
   field("behind_entries", &S::behind_entries, kAlways,

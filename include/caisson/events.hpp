@@ -37,7 +37,7 @@ struct LogEvent {
 };
 std::string_view name(LogEvent::Kind kind);
 
-// The first events describe the present: leader, view, and every trouble. Later ones describe
+// The first events describe the present: leader, view, and every problem. Later ones describe
 // changes. A reader that falls more than 255 changes behind, or a client that changes its node,
 // misses changes that were undone meanwhile. Its events still add up to the present. A client that
 // no node has answered for a second reports `leader` with replica 0.

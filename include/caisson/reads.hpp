@@ -13,7 +13,7 @@ namespace caisson {
 
 enum class ReadPath : uint8_t {
   log = 1,     // the leader commits an entry of its own, one for all readers that wait
-  leader = 2,  // the leader proves that it still leads, and names its commit mark
+  leader = 2,  // the leader proves that it still leads, and names its commit index
   proof = 3,   // this replica finds the position itself, from the memory of the others; their
                // processors take no part. A replica that is far behind asks the leader instead
 };

@@ -35,7 +35,7 @@ struct StatePart {
   uint64_t bytes = 0;      // so many of the first bytes are held durably
 };
 
-// The troubles of an application, for the health of its log. Each message names its cure.
+// The problems of an application, for the health of its log. Each message names its fix.
 struct StateCondition {
   // Not 0: the application cannot go on without a state that covers this position.
   Position wanted{};

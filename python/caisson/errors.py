@@ -49,7 +49,7 @@ class Error(Exception):
     """A call has failed.
 
     code      The library's Code.
-    message   The cause and the cure.
+    message   The cause and the fix.
     taken     True: the write was taken, and its outcome is open. It may be in the log, or get
               there later. False: this call has written nothing, except `appended`.
     appended  Of Log.append_many: the positions of the payloads before the one that has failed.
