@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # flake8 finds nothing in the Python of the package, its tests, its benchmark, the examples and the campaign, and
-# mypy --strict nothing in the package, in the campaign, in the example and in the README's lines (R67).
+# mypy --strict nothing in the package, in the campaign and in the examples (R67).
 set -euo pipefail
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 cd "$CAISSON_SOURCE_DIR"
-tests/python/readme_lines >"$work/readme.py"
 /usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/{python,changes} tests/python examples \
-  scripts/lint-plan tests/operations{,/campaign} "$work/readme.py"
-/usr/bin/python3 -m mypy --strict --scripts-are-modules --cache-dir /dev/null python/caisson examples/orders.py \
-  bench/changes scripts/lint-plan "$work/readme.py" tests/operations/{*.py,campaign}
+  scripts/lint-plan tests/operations{,/campaign}
+/usr/bin/python3 -m mypy --strict --scripts-are-modules --cache-dir /dev/null python/caisson examples/*.py \
+  bench/changes scripts/lint-plan tests/operations/{*.py,campaign}

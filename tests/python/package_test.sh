@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Builds the wheel without a network, and installs it into a new virtual environment outside of the checkout. There it
-# runs the README's lines, the example, and the tests of this folder (R67).
+# runs the examples and the tests of this folder (R67).
 set -euo pipefail
 if grep -q '^CAISSON_SANITIZE:STRING=.' "$CAISSON_BUILD_DIR/CMakeCache.txt"; then
   echo 'skipped: Python without a sanitizer cannot load this library'
@@ -22,8 +22,8 @@ packages=$(echo "$work"/venv/lib/python3*/site-packages)
 ls "$packages"/caisson/{py.typed,_native.pyi} >/dev/null
 ldd "$packages"/caisson/_native.abi3.so | grep -F "$packages/caisson/libcaisson-client-c.so.1"
 
-echo "== the README's lines"
-"$here/readme_lines" >hello.py
+echo "== the first example"
+cp "$CAISSON_SOURCE_DIR/examples/hello.py" .
 read -ra logs < <(sed -n 's/^# Needs the logs: //p' hello.py)
 "$CAISSON_PROGRAM" cluster start --dir D --ring-bytes 4MiB --logs "${logs[@]}" >/dev/null
 venv/bin/python hello.py D/client.toml >printed
