@@ -5,6 +5,6 @@
 set -euo pipefail
 cd "$CAISSON_SOURCE_DIR"
 /usr/bin/python3 -m flake8 --isolated --jobs 1 --max-line-length 100 python bench/{python,changes} tests/python examples \
-  scripts/lint-plan tests/operations{,/campaign}
+  scripts/{lint-plan,reference} tests/operations{,/campaign}
 /usr/bin/python3 -m mypy --strict --scripts-are-modules --cache-dir /dev/null python/caisson examples/*.py \
-  bench/changes scripts/lint-plan tests/operations/{*.py,campaign}
+  bench/changes scripts/{lint-plan,reference} tests/operations/{*.py,campaign}
