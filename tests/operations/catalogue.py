@@ -115,6 +115,8 @@ def change_amid_power_cuts(world: World) -> Work:
     change("remove", False, "--i-accept-loss")
 
 
+# Plays docs/operate/runbook.md#add-or-remove-a-node
+# Plays docs/operate/runbook.md#replace-a-machine
 def write_node(world: World, host: str, *options: object) -> Outcome:
     made = attempt("caisson", "member", "init", "--dir", world.files, host, *options, "--json",
                    "--timeout", 10)
@@ -124,6 +126,7 @@ def write_node(world: World, host: str, *options: object) -> Outcome:
     return made
 
 
+# Plays docs/operate/runbook.md#add-or-remove-a-node
 @chore
 def grow_and_shrink(world: World) -> Work:
     number = next(world.further_machines, None)
@@ -144,6 +147,7 @@ def grow_and_shrink(world: World) -> Work:
     node.destroy()
 
 
+# Plays docs/operate/runbook.md#replace-a-machine
 @chore
 def replace_a_key(world: World) -> Work:
     yield Promise.SUCCESS
@@ -156,7 +160,8 @@ def replace_a_key(world: World) -> Work:
     expect(not node.caisson("append", "--timeout", 2), Promise.SUCCESS, "a replaced key works")
     for name in ("node.crt", "node.key"):
         shutil.copy(world.files / f"node-{node}" / name, node.home)
-    node.start("--create-if-empty")
+    world.tell("node", "--create", "--join", "--no-start", at=node)
+    node.start()
     world.everywhere = 0
     insist(world, "member", "replace", "--replica", node, "--by", node)
 

@@ -38,6 +38,7 @@ def stop_one(world: World) -> Machine | None:
     return node
 
 
+# Plays docs/operate/runbook.md#move-the-lead
 @chore
 def move_the_lead(world: World) -> Work:
     world.tell("leader", "transfer", "--to", world.chance.choice(world.voters), timeout_s=3)
@@ -61,6 +62,7 @@ def let_a_crowd_in(world: World) -> Work:
     yield None
 
 
+# Plays docs/operate/runbook.md#restart-the-nodes-one-by-one
 @chore
 def restart_in_turn(world: World) -> Work:
     for node in world.at_hand():
@@ -72,6 +74,7 @@ def restart_in_turn(world: World) -> Work:
     yield None
 
 
+# Plays docs/operate/runbook.md#start-a-replica-with-an-empty-region
 @chore
 def replace_machines(world: World) -> Work:
     """Destroys one machine after the other, as long as the health says that the logs survive it."""
@@ -125,6 +128,7 @@ def replace_an_archive(world: World) -> Work:
         yield Promise.GREEN
 
 
+# Plays docs/operate/runbook.md#the-ring-is-full
 @chore
 def trim(world: World) -> Work:
     # The mirror and the readers have passed this position.
@@ -155,6 +159,7 @@ def expect_restore(world: World, backup: Path, through: int) -> None:
     shutil.rmtree(restored)
 
 
+# Plays docs/operate/runbook.md#backups
 @chore
 def back_up(world: World) -> Work:
     backup = world.desk.path / "backup"
@@ -162,6 +167,8 @@ def back_up(world: World) -> Work:
     if made:
         expect_durable(world, "backup make")
         if not made.json()["warnings"]:
+            sound = attempt("caisson", "backup", "verify", "--from", backup, "--strict")
+            expect(sound, Promise.SUCCESS, f"a new backup is not sound ({sound})")
             expect_restore(world, backup, max(world.everywhere, made.json()["logs"][0]["through"]))
         shutil.rmtree(backup)
         yield None
@@ -180,18 +187,20 @@ def back_up_an_archive(world: World) -> Work:
         yield Promise.ONE_COPY
 
 
+# Plays docs/operate/runbook.md#certificates-end
 @chore
 def renew_certificates(world: World) -> Work:
-    renewed = {node: world.files / f"node-{node}/node.crt" for node in world.at_hand()}
-    must("caisson", "cert", "renew", "--authority", world.files / "authority", *renewed.values())
+    must("caisson", "cert", "renew", "--dir", world.files)
     expect_durable(world, "cert renew")
-    for node, file in renewed.items():
-        shutil.copy(file, node.home)
+    for node in world.at_hand():
+        for file in (world.files / f"node-{node}").glob("*.crt"):
+            shutil.copy(file, node.home)
         if world.ask("status", "--replica", node):  # SIGHUP ends a process that is just starting
             node.send(signal.SIGHUP)
     yield None
 
 
+# Plays docs/operate/runbook.md#orphans
 @chore
 def decide_on_orphans(world: World) -> Work:
     yield Promise.SUCCESS
@@ -215,6 +224,8 @@ def go_on_with(world: World, survivor: Machine, lost: dict[str, range]) -> None:
     expect_service(world, Promise.SUCCESS)
 
 
+# Plays docs/operate/runbook.md#the-old-primary-returns
+# Plays docs/operate/runbook.md#a-majority-is-lost-for-good
 def readmit(world: World, node: Machine, *part: str) -> None:
     if world.tell("member", "readmit", at=node):
         node.start()
@@ -223,6 +234,7 @@ def readmit(world: World, node: Machine, *part: str) -> None:
     insist(world, "member", "add", "--replica", node, *part)
 
 
+# Plays docs/operate/runbook.md#a-majority-is-lost-for-good
 @chore
 def go_on_alone(world: World) -> Work:
     """All machines but one voter are given up, and return later."""
@@ -243,6 +255,8 @@ def go_on_alone(world: World) -> Work:
         readmit(world, world.standby, "--standby")
 
 
+# Plays docs/operate/runbook.md#the-primary-is-lost
+# Plays docs/operate/runbook.md#a-standby
 @chore
 def take_over(world: World) -> Work:
     """The voters' site is lost as soon as the fault has passed, and returns later."""

@@ -13,11 +13,13 @@ from world import World
 DAMAGED, AMNESIA = 3, 15
 
 
+# Plays docs/operate/runbook.md#start-a-replica-with-an-empty-region
 def start_empty(world: World, node: Machine, log: str = "") -> None:
     world.say(f"replica {node} starts with empty regions of {log or 'all logs'}")
     node.stop()
     shutil.rmtree(node.disk.path / (f"data/logs/{log}" if log else "data"), ignore_errors=True)
-    node.start("--create", "--join")
+    world.tell("node", "--create", "--join", "--no-start", at=node)
+    node.start()
     world.everywhere = 0
 
 

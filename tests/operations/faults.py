@@ -60,6 +60,7 @@ def calm(world: World, victim: Machine) -> Lasting:
     yield Promise.MINORITY
 
 
+# Plays docs/operate/runbook.md#a-replica-does-not-answer
 @fault
 def kill(world: World, victim: Machine) -> Lasting:
     victim.kill()
@@ -67,6 +68,7 @@ def kill(world: World, victim: Machine) -> Lasting:
     victim.start()
 
 
+# Plays docs/operate/runbook.md#a-replica-does-not-answer
 @fault
 def pause(world: World, victim: Machine) -> Lasting:
     victim.send(signal.SIGSTOP)
@@ -177,6 +179,7 @@ def full_disk(world: World, victim: Machine) -> Lasting:
     disk.flush()  # else a power cut brings the file back
 
 
+# Plays docs/operate/runbook.md#a-disk-has-failed
 @fault
 def failed_disk(world: World, victim: Machine) -> Lasting:
     """Each read, write and flush fails, until the machine is restarted."""
@@ -205,6 +208,7 @@ def hung_log_file(world: World, victim: Machine) -> Lasting:
     victim.start()
 
 
+# Plays docs/operate/runbook.md#a-regions-file-is-deleted-while-its-replica-runs
 @fault
 def deleted_region(world: World, victim: Machine) -> Lasting:
     victim.region().unlink()
@@ -212,6 +216,7 @@ def deleted_region(world: World, victim: Machine) -> Lasting:
     mend(world)
 
 
+# Plays docs/operate/runbook.md#a-replicas-data-were-put-back-from-an-older-copy
 @fault
 def older_copy(world: World, victim: Machine) -> Lasting:
     data, copy = victim.disk.path / "data", victim.home / "copy"
@@ -228,6 +233,7 @@ def older_copy(world: World, victim: Machine) -> Lasting:
     mend(world)
 
 
+# Plays docs/operate/runbook.md#a-replica-has-lost-its-region
 @fault
 def wipe(world: World, victim: Machine) -> Lasting:
     victim.destroy()
@@ -266,6 +272,7 @@ def cut_segments(world: World, victim: Machine) -> Lasting:
     yield Promise.ONE_COPY
 
 
+# Plays docs/operate/runbook.md#entries-are-corrupt
 @fault
 def corrupt_regions(world: World, victim: Machine) -> Lasting:
     hit = [victim, *world.at_hand()][:world.chance.randint(1, 3)]

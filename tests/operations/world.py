@@ -101,6 +101,7 @@ class World:
         """The voters on which the operator can work, in a random order."""
         return [each for each in self.chance.sample(self.voters, 3) if each not in self.struck]
 
+    # Plays docs/operate/runbook.md#restart-the-nodes-one-by-one
     def may_stop(self, node: Machine) -> bool:
         return bool(self.tell("member", "may-stop", "--replica", node, timeout_s=4))
 
