@@ -86,11 +86,23 @@ void follow_all(const std::string& text) {
   }
 }
 
-OddCluster::OddCluster(const Arguments& more)
-    : directory_(scratch_.path() / "a disk" / ("it's " + scratch_.path().filename().string())) {
-  Arguments start{"cluster", "start", "--ring-bytes", "1MiB", "--json"};
-  start.insert(start.end(), more.begin(), more.end());
-  const Outcome started = (*this)(start);
+OddCluster::OddCluster(const Arguments& more, bool on_disk)
+    : scratch_(on_disk),
+      directory_(scratch_.path() / "a disk" / ("it's " + scratch_.path().filename().string())) {
+  Arguments shape{"--ring-bytes", "1MiB"};
+  if (on_disk) shape.insert(shape.end(), {"--persistence", "disk"});
+  shape.insert(shape.end(), more.begin(), more.end());
+  start(shape);
+}
+
+void OddCluster::restart() {
+  EXPECT_EQ((*this)({"cluster", "stop"}).exit, 0);
+  start({});
+}
+
+void OddCluster::start(Arguments more) {
+  more.insert(more.begin(), {"cluster", "start", "--json"});
+  const Outcome started = (*this)(more);
   EXPECT_EQ(started.exit, 0) << started.output;
   if (started.exit != 0) return;
   for (const Json& replica : started.json()["replicas"]) processes_.push_back(replica["pid"]);

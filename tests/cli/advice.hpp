@@ -25,7 +25,7 @@ void follow_all(const std::string& text);
 // little is left of its files.
 class OddCluster {
  public:
-  explicit OddCluster(const Arguments& more = {});
+  explicit OddCluster(const Arguments& more = {}, bool on_disk = false);
   ~OddCluster();
   OddCluster(const OddCluster&) = delete;
   OddCluster& operator=(const OddCluster&) = delete;
@@ -35,8 +35,12 @@ class OddCluster {
   std::filesystem::path data(int replica) const;
   std::filesystem::path region(int replica) const;
   Outcome operator()(Arguments arguments, const std::string& input = "") const;
+  // Afterwards, no process is the one that has created its region.
+  void restart();
 
  private:
+  void start(Arguments more);
+
   Scratch scratch_;
   std::filesystem::path directory_;
   std::vector<pid_t> processes_;

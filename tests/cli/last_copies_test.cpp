@@ -17,6 +17,7 @@ using tools::Exit;
 
 class LastCopies : public testing::Test {
  protected:
+  explicit LastCopies(bool on_disk = false) : cluster_({}, on_disk) {}
   void SetUp() override {
     for (int i = 1; i <= 1'000; ++i) lines_ += std::to_string(i) + "\n";
     ASSERT_EQ(cluster_({"append"}, lines_).exit, 0);
@@ -45,22 +46,45 @@ class LastCopies : public testing::Test {
     EXPECT_TRUE(read.output == lines_) << read.errors;
     EXPECT_EQ(run({"cluster", "stop", "--dir", made_.back()}).exit, 0);
   }
+  // Returns the status once it names all three replicas.
+  std::string delete_every_region() {
+    for (int replica = 1; replica <= 3; ++replica) fs::remove(cluster_.region(replica));
+    std::string status;
+    EXPECT_TRUE(eventually([&] {
+      status = cluster_({"status"}).output;
+      return status.find("replica 1, 2, 3") != std::string::npos;
+    })) << status;
+    return status;
+  }
   static std::string unquoted(const std::string& word) {
     return follow("printf %s " + word).output;
   }
 
-  const OddCluster cluster_;
+  OddCluster cluster_;
   std::string lines_;
   std::vector<std::string> made_;
 };
 
+struct LastCopiesOnDisks : LastCopies {
+  LastCopiesOnDisks() : LastCopies(true) {}
+};
+
+TEST_F(LastCopiesOnDisks, AreSavedFromProcessesThatDidNotCreateThem) {
+  cluster_.restart();
+  const std::string status = delete_every_region();
+  EXPECT_EQ(cluster_({"cluster", "stop"}).exit, static_cast<int>(Exit::busy));
+  save_and_read(status);
+}
+
+TEST_F(LastCopies, AdviceToAClientAsksForTheFileOfANode) {
+  delete_every_region();
+  const Outcome status = run({"status", "--config", cluster_.directory() / "client.toml"});
+  EXPECT_THAT(status.output, HasSubstr("with the file of its node: caisson backup make\n"));
+  EXPECT_THAT(status.output, Not(HasSubstr("backup make --config")));
+}
+
 TEST_F(LastCopies, AreSavedByTheAdviceWhenEveryRegionIsDeleted) {
-  for (int replica = 1; replica <= 3; ++replica) fs::remove(cluster_.region(replica));
-  std::string status;
-  ASSERT_TRUE(eventually([&] {
-    status = cluster_({"status"}).output;
-    return status.find("replica 1, 2, 3") != std::string::npos;
-  })) << status;
+  const std::string status = delete_every_region();
   EXPECT_THAT(status, HasSubstr("do not stop"));
   EXPECT_THAT(status, Not(HasSubstr("--join"))) << "the cure for one would destroy the last copies";
   const Outcome stopped = cluster_({"cluster", "stop"});

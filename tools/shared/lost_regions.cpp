@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <utility>
 
+#include "base/files.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/engine/catalogue/node_options.hpp"
@@ -46,7 +48,13 @@ pid_t process_in(const fs::path& entry) {
   return error == std::errc() && end == name.data() + name.size() ? pid : 0;
 }
 
-bool runs_replica(const std::string& through, pid_t pid) {
+// The owner of a region holds its exclusive lock. Not every kernel shows locks, and only a region
+// in memory records its owner, so either sign counts.
+bool runs_replica(const fs::path& through, pid_t pid) {
+  std::string info;
+  if (read_file(formatted("/proc/{}/fdinfo/{}", pid, through.filename().string()), info) == 0 &&
+      info.find(formatted("FLOCK  ADVISORY  WRITE {} ", pid)) != std::string::npos)
+    return true;
   const auto file = pmem::BackingFile::open(through, pmem::BackingFile::Access::peer);
   return file && pmem::recorded_owner(*file).pid == static_cast<uint64_t>(pid);
 }
@@ -63,7 +71,7 @@ bool was_enlarged(const fs::path& name, const std::string& through) {
 
 // Adds the regions that `pid` has open, each once.
 void look_into(pid_t pid, const std::string& directory, std::vector<OpenRegion>& found) {
-  std::set<std::pair<dev_t, ino_t>> seen;
+  std::map<std::pair<dev_t, ino_t>, size_t> places;  // in `found`
   std::error_code error;
   const fs::path descriptors = formatted("/proc/{}/fd", pid);
   for (fs::directory_iterator it(descriptors, error), end; !error && it != end;
@@ -77,14 +85,16 @@ void look_into(pid_t pid, const std::string& directory, std::vector<OpenRegion>&
       continue;
     }
     struct stat info {};
-    if (::stat(it->path().c_str(), &info) != 0 || !S_ISREG(info.st_mode) ||
-        !seen.emplace(info.st_dev, info.st_ino).second) {
-      continue;
-    }
+    if (::stat(it->path().c_str(), &info) != 0 || !S_ISREG(info.st_mode)) continue;
     const std::string through = it->path().string();
     if (info.st_nlink == 0 && was_enlarged(path, through)) continue;
-    found.push_back({name, path.parent_path().filename().string(), through, pid, info.st_nlink == 0,
-                     runs_replica(through, pid)});
+    const auto [place, is_new] = places.try_emplace({info.st_dev, info.st_ino}, found.size());
+    if (is_new) {
+      found.push_back(
+          {name, path.parent_path().filename().string(), through, pid, info.st_nlink == 0, false});
+    }
+    // Only one of several descriptors shows the lock.
+    found[place->second].owned |= runs_replica(through, pid);
   }
 }
 
@@ -194,6 +204,8 @@ std::string rescue_command(const std::string& directory) {
 }
 
 std::string rescue_command(const Cluster& cluster) {
+  if (cluster.node && cluster.node->replica == ReplicaId{})
+    return "# where each of them runs, with the file of its node: caisson backup make";
   return "caisson backup make " + cluster.option() + " --to " +
          shell_word(place_for(cluster.directory.string()));
 }
