@@ -140,7 +140,8 @@ void add_cert(Commands& commands) {
       "  caisson cert make --authority ca --new-authority\n"
       "  caisson cert make --authority ca --node 2 --out node-2\n\n"
       "Files: authority.crt and authority.key in the --authority directory; OUT.crt and OUT.key.\n"
-      "Nothing is ever overwritten. A cluster's directory is its authority's directory.\n",
+      "Nothing is ever overwritten. The authority is in D after cluster start, and in D/authority\n"
+      "after cluster init.\n",
       make, run_cert_make);
   command->add_option("--authority", make->authority, "directory of the authority")->required();
   CLI::Option* fresh =
