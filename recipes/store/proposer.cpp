@@ -210,7 +210,11 @@ void Proposer::reopen(uint64_t deadline_ns) {
   stream_.reset();
   Log& log = shared_.log();
   const Leadership known = log.leadership();
-  if (known.leader == ReplicaId{}) return;
+  if (known.leader == ReplicaId{}) {
+    const std::lock_guard lock(mutex_);
+    trouble_.clear();  // the end of the stream is no longer the reason
+    return;
+  }
   const bool forwards = !known.is_self;
   auto opened = log.appender({.client = client_,
                               .timeout_ns = time_left_ns(deadline_ns),

@@ -14,6 +14,8 @@ constexpr uint64_t kCommandsPerLook = 16;
 constexpr uint64_t kEntryOverheadBytes = 2 * kCacheLineBytes;  // header and padding, at most
 // A peer mostly repairs a corrupt entry sooner, which is cheaper than a snapshot.
 constexpr uint64_t kUnreadableLooks = 30;
+// Half of the time for which a caller waits by default.
+constexpr uint64_t kLagMaxNs = 5 * kSecondNs;
 
 }  // namespace
 
@@ -45,7 +47,20 @@ bool Replayer::is_outdated() const {
   return shared_.spoilt || shared_.snapshots->covered() > reached_.applied.position;
 }
 
+// A state is as old as the latest look at the log whose end it has reached. A loaded one has no age
+// yet, so a rolling restart waits for its replay.
+void Replayer::note_lag() {
+  const Position applied = reached_.applied.position;
+  if (applied < goal_) return;
+  goal_ = shared_.log().tail();
+  const uint64_t due_ns = std::exchange(goal_due_ns_, deadline_in(kLagMaxNs));
+  shared_.snapshots->set_behind_from(applied >= goal_ ? kNoDeadline : due_ns);
+}
+
 void Replayer::forget_state() {
+  goal_ = {};
+  goal_due_ns_ = 0;
+  shared_.snapshots->set_behind_from(0);
   reached_.applied = {};
   GuardedMachine::Turn(shared_.machine).publish(reached_);
 }
@@ -103,6 +118,7 @@ Result<void> Replayer::apply(StoreMachine& machine, const Entry& entry) try {
 
 // Waits for entries, and applies them for one turn.
 Result<void> Replayer::apply_some(Subscription& entries) {
+  note_lag();
   const Position before = reached_.applied.position;
   // Unlike next_wait(), this also ends for an entry of the engine, which a query may wait for.
   const bool awaited = shared_.log().wait_for(before + 1, kIdleLookNs) == Code::ok;

@@ -20,6 +20,7 @@ class Replayer {
   Result<void> load(const Listing& snapshot);
   Result<void> apply_some(Subscription& entries);
   Result<void> apply(StoreMachine& machine, const Entry& entry);
+  void note_lag();
   void forget_state();
   bool is_outdated() const;
   tl::unexpected<Error> unreadable(Code code, Position passed);
@@ -32,9 +33,11 @@ class Replayer {
   // Only the thread uses these.
   GuardedMachine::Progress reached_;  // also before the log has confirmed the snapshot
   std::vector<Proposer::Outcome> outcomes_;
-  uint64_t failures_ = 0;  // in a row
-  Position failed_at_;     // the trouble ends once this entry is applied
-  Position wanted_;        // see StateCondition
+  uint64_t failures_ = 0;     // in a row
+  Position failed_at_;        // the trouble ends once this entry is applied
+  Position wanted_;           // see StateCondition
+  Position goal_;             // the end of the log at an earlier look
+  uint64_t goal_due_ns_ = 0;  // then a state that has only reached goal_ is too old
   uint64_t pause_ns_ = kRetryMinNs;
   uint64_t resume_ns_ = 0;
   Worker worker_;

@@ -22,7 +22,8 @@ Result<void> SharedParts::open_log() {
 }
 
 std::string SharedParts::why_behind() const {
-  if (const auto error = snapshots->condition().apply_error) return error->message;
+  const auto error = snapshots->condition().apply_error;
+  if (error && error->code != Code::again) return error->message;
   if (log().leadership().leader == ReplicaId{})
     return "this replica knows no leader. Start the other voters, or admit it; see caisson status";
   const Position applied = machine.progress().applied.position;

@@ -137,6 +137,12 @@ StateCondition SnapshotDirectory::condition() const {
                        "lasts, restart this replica"};
     now.stalled = true;
   }
+  // Such a replica makes progress, so it keeps its vote.
+  if (!now.apply_error && monotonic_ns() >= behind_from_ns_) {
+    now.apply_error = {Code::again,
+                       "its application is behind the log, and its callers wait. Keep the other "
+                       "replicas until it has caught up. If it never does, send fewer commands"};
+  }
   if (!now.snapshot_error && monotonic_ns() >= save_overdue_ns_) {
     now.snapshot_error = {Code::timed_out, "its save takes long. If the files in " +
                                                saving_directory() +

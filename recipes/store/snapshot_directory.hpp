@@ -30,6 +30,8 @@ class SnapshotDirectory final : public CheckpointDirectory {
   // Also with the calls that hang, because their threads cannot report that.
   StateCondition condition() const override;
   void set_saving(bool saving);
+  // From this time on, the machine counts as behind the log.
+  void set_behind_from(uint64_t time_ns) { behind_from_ns_ = time_ns; }
 
   std::string saving_directory() const { return directory() + "/saving"; }
   // Makes the files in saving/ the durable snapshot of the state after `last`. damaged: one of them
@@ -50,6 +52,7 @@ class SnapshotDirectory final : public CheckpointDirectory {
 
   const GuardedMachine& machine_;
   std::atomic<uint64_t> save_overdue_ns_{kNoDeadline};
+  std::atomic<uint64_t> behind_from_ns_{0};
 };
 
 }  // namespace caisson::recipes::store

@@ -136,6 +136,30 @@ TEST_P(StoreCommands, MachineThatHangsIsNamed) {
   EXPECT_FALSE(store(3).status().error);
 }
 
+TEST_P(StoreCommands, RestartedReplicaIsNoWholeCopyUntilItHasReplayed) {
+  start();
+  for (int i = 0; i < 200; ++i) submit(1, "slow");
+  state(3);
+  stores.erase(3);
+  machine(3).pause = std::chrono::milliseconds(100);
+  open(3);
+  await("replay", [&] { return store(3).status().applied > Position{10}; });
+  EXPECT_EQ(store(3).status().error.value_or(Error{}).code, Code::again);
+  EXPECT_THAT(await_trouble("apply", 3), HasSubstr("is behind the log"));
+  machine(3).pause = std::chrono::milliseconds(0);
+  expect_whole();
+}
+
+TEST_P(StoreCommands, MachineThatFallsBehindIsNamed) {
+  start();
+  const int slow = follower();
+  machine(slow).pause = std::chrono::milliseconds(100);
+  for (int i = 0; i < 400; ++i) submit(leader(), "slow");
+  EXPECT_THAT(await_trouble("apply", slow), HasSubstr("is behind the log"));
+  machine(slow).pause = std::chrono::milliseconds(0);
+  expect_whole();
+}
+
 INSTANTIATE_TEST_SUITE_P(With, StoreCommands, testing::Bool(), archive_kind);
 
 }  // namespace
