@@ -15,6 +15,8 @@
 #include "core/engine/stopped_log.hpp"
 #include "core/health/report.hpp"
 #include "core/health/ways.hpp"
+#include "recipes/checkpoint/checkpoint_files.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 #include "tools/catalogue_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/advice.hpp"
@@ -447,6 +449,25 @@ Result<std::vector<engine::WentOn>> ways_gone(const RecoverOptions& options, Uns
   return told;
 }
 
+// A store would refuse a snapshot that includes entries which the log has given up, but only once
+// it has its vote back. Its restart could then stop a log that has few voters.
+void set_snapshot_aside(const EngineOptions& node, const std::string& log, Position agreed) {
+  const std::string directory =
+      recipes::find_directory(recipes::CheckpointKind::snapshot, node, log).value_or("");
+  if (directory.empty()) return;
+  const auto listing = recipes::read_listing(directory);
+  if (!listing || listing->position <= agreed) return;
+  const std::string aside = formatted("{}.through-{}", directory, listing->position);
+  const auto moved = recipes::rename_file(directory, aside).and_then([&] {
+    return recipes::sync_directory(std::filesystem::path(directory).parent_path());
+  });
+  const std::string outcome =
+      moved ? "It is now in " + aside
+            : "Empty that directory before you start the replica: " + moved.error().message;
+  std::fprintf(stderr, "caisson: log '%s': the snapshot in %s includes lost entries. %s\n",
+               log.c_str(), directory.c_str(), outcome.c_str());
+}
+
 Exit run_readmit(const RecoverOptions& options, bool json) {
   UnseenPeers peers(options, true);
   return over_files(
@@ -456,6 +477,7 @@ Exit run_readmit(const RecoverOptions& options, bool json) {
           return engine::readmit_log(engine, log, trial, told);
         });
         if (!agreed) return tl::unexpected(agreed.error());
+        if (trial == engine::Trial::no) set_snapshot_aside(engine, log.name, *agreed);
         if (!json && trial == engine::Trial::no) {
           std::printf("log %s: replica %u agrees through position %" PRIu64
                       "; later entries are in its salvage area\n",

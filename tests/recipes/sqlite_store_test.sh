@@ -106,3 +106,28 @@ answers 3 'add tea 1' 18
 rm -r demo/node-4/data/pairs.db
 caisson member replace --replica 3 --by 4 "${client[@]}"
 answers 4 'add tea 1' 19
+
+echo '== a voter that was given up returns without its snapshot of lost entries'
+for i in 1 2 3 4; do stop "$i"; done
+rm -r demo
+init 4MiB
+for i in 1 2 3; do
+  caisson node --config "demo/node-$i/node.toml" --create --no-start >/dev/null
+  start "$i"
+done
+patiently is_green
+answers 3 'add tea 1' 1
+stop 3
+fill
+has_snapshot() { caisson status "${client[@]}" --replica 1 --json | jq -e '.replicas[0].logs[0].marks.applied > 20' >/dev/null; }
+patiently has_snapshot
+stop 1
+stop 2
+caisson member recover --config demo/node-3/node.toml --i-accept-loss
+start 3
+answers 3 'add tea 1' 2
+caisson member readmit --config demo/node-1/node.toml
+compgen -G 'demo/node-1/data/snapshot/main.through-*/checkpoint'
+start 1
+patiently caisson member add --replica 1 "${client[@]}"
+answers 1 'add tea 1' 3
