@@ -164,9 +164,12 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
       if (done->code != Code::ok && !later && !patient) {
         return tl::unexpected(refusal(cluster, done->code, goal, log));
       }
-      last = {Code::timed_out,
-              "log '" + log + "': the change is not complete yet, and goes on by itself; see " +
-                  command_on(cluster, "member list")};
+      last = {
+          Code::timed_out,
+          "log '" + log +
+              "': the change is not complete yet. It goes on in this log, but the other logs and "
+              "the catalogue need this command again, so repeat it until it succeeds; see " +
+              command_on(cluster, "member list")};
     }
     pause();
   }
@@ -554,8 +557,8 @@ void add_member(Commands& commands) {
                    "never far behind\n\n"
                    "The replica's node has to run. With a standby, appends wait if it falls too "
                    "far behind.\n"
-                   "If you interrupt the command, the change goes on. Run it again to wait for "
-                   "the result.\n"
+                   "If you interrupt the command, run it again: it changes one log after the "
+                   "other.\n"
                    "If the replica has lost its region since, this admits the new region.\n",
                    admit, run_add);
   add_choice(command, admit->choice);
