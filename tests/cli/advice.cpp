@@ -105,7 +105,8 @@ void OddCluster::start(Arguments more) {
   const Outcome started = (*this)(more);
   EXPECT_EQ(started.exit, 0) << started.output;
   if (started.exit != 0) return;
-  for (const Json& replica : started.json()["replicas"]) processes_.push_back(replica["pid"]);
+  const Json result = started.json();
+  for (const Json& replica : result["replicas"]) processes_.push_back(replica["pid"]);
 }
 
 OddCluster::~OddCluster() {

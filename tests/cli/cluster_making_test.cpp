@@ -68,7 +68,9 @@ TEST_F(ClusterMaking, ReplicasThatHaveRunAreNeverRemoved) {
 TEST_F(ClusterMaking, NodesWorkInDirectoriesOfTheirOwn) {
   const Outcome started = on({"cluster", "start", "--ring-bytes", "1MiB", "--json"});
   ASSERT_EQ(started.exit, 0) << started.output;
-  for (const Json& replica : started.json()["replicas"]) {
+  const Json result = started.json();
+  ASSERT_FALSE(result["replicas"].empty());
+  for (const Json& replica : result["replicas"]) {
     const std::string process = std::to_string(replica["pid"].get<int>());
     EXPECT_EQ(fs::read_symlink("/proc/" + process + "/cwd"),
               directory_ / ("replica-" + std::to_string(replica["id"].get<int>())));
