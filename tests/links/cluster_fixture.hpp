@@ -258,9 +258,14 @@ class LinksTest : public ::testing::Test {
     return options;
   }
 
+  // Below the range from which the kernel gives ports to the other nodes of a test.
   uint16_t vacant_port() {
     NodeRecorder ignored;
-    return start(node_options(one_), ignored)->port();
+    auto options = node_options(one_);
+    for (options.listen_port = 20'000; options.listen_port < 20'100; ++options.listen_port) {
+      if (engine::Links::start(options, ignored)) break;
+    }
+    return start(options, ignored)->port();
   }
 
   static void connect_both(engine::Links& a, ReplicaId a_id, engine::Links& b, ReplicaId b_id) {
