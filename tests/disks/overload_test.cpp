@@ -38,6 +38,16 @@ void expect_sleeps_in_a_second_below(Cluster& cluster, long limit) {
   EXPECT_TRUE(cluster.until(quiet, 15 * kSecondNs)) << sleeps;
 }
 
+// A leader may serve before its followers have dialled each other. They pause for at most 0.5 s.
+bool all_have_dialled(Cluster& cluster) {
+  const uint64_t before = g_kernel.connects;
+  std::this_thread::sleep_for(1s);
+  for (int id = 1; id <= cluster.shape().replicas; ++id) {
+    if (!cluster.engine(id).suspected().empty()) return false;
+  }
+  return g_kernel.connects == before;
+}
+
 Shape one_quick_node() {
   g_kernel.flush_us = 1;
   Shape shape = on_disks(1);
@@ -48,7 +58,8 @@ Shape one_quick_node() {
 TEST(Overload_R73, NodeThatGetsNoCoreKeepsItsConnectionsForAWhile) {
   g_kernel.flush_us = 1;
   ServedCluster cluster(on_disks(1));
-  const int leader = cluster.leader(), late = leader % 3 + 1;
+  ASSERT_TRUE(cluster.until([&] { return all_have_dialled(cluster); }));
+  const int late = cluster.leader() % 3 + 1;
   const uint64_t before = g_kernel.connects;
   const auto began = std::chrono::steady_clock::now();
   const HeldPoller held(cluster.engine(late));
