@@ -40,5 +40,17 @@ for turn in 100 101 102; do [[ $(plan --turn "$turn" | wc -l) -eq 8 ]]; done
 diff - <(for turn in 100 101 102; do plan --turn "$turn"; done | sort -u) <<<"$all"
 diff - <(plan --clean | sort) <<<"$all"
 
+# To include a moved header by its new path is no change. A further header is one, and so is any other line.
+add {first,second}.hpp
+for name in new-0{3,4,5}.cpp; do printf '#include "%s"\n' first.hpp second.hpp >>"$name"; done
+commit
+CAISSON_BASE=$(git rev-parse HEAD)
+mkdir third
+git mv first.hpp third
+sed -i -e '/first.hpp/d' -e '$a#include "third/first.hpp"' new-0{3,4,5}.cpp
+echo '#include "inner.hpp"' >>new-04.cpp
+sed -i '3s/$/ changed/' new-05.cpp
+diff <(printf '%s\t\n' new-0{4,5}.cpp) <(plan)
+
 said=$(CAISSON_BASE=0123456789abcdef plan 2>&1) && exit 1
 [[ $said == *'lacks the base 0123456789abcdef'* ]]
