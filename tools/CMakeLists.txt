@@ -3,8 +3,8 @@
 # speed. They are compiled in large units, because most of the time goes into the templates of CLI11 and JSON, once for
 # each unit.
 file(GLOB shared CONFIGURE_DEPENDS shared/*.cpp)
-file(GLOB commands CONFIGURE_DEPENDS *.cpp)
-list(FILTER commands EXCLUDE REGEX "/main\\.cpp$|/processor\\.cpp$")
+file(GLOB_RECURSE commands CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+list(FILTER commands EXCLUDE REGEX "^(shared/|main\\.cpp$|processor\\.cpp$)")
 if(NOT CAISSON_WITH_RDMA)
   list(FILTER commands EXCLUDE REGEX "/doctor_(adapters|verbs)\\.cpp$")
 endif()

@@ -12,7 +12,7 @@
 #include "base/parts.hpp"
 #include "caisson/caisson.hpp"
 #include "tools/commands.hpp"
-#include "tools/lease_guard.hpp"
+#include "tools/recipes/lease_guard.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/command_line.hpp"

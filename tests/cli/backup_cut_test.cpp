@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // R65: a backup of several logs splits no atomic commit, and `backup verify` says so.
-#include "tools/backup_cut.hpp"
+#include "tools/backup/backup_cut.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/doctor_choice.hpp"
+#include "tools/doctor/doctor_choice.hpp"
 
 #include <gmock/gmock.h>
 

@@ -5,7 +5,7 @@
 
 #include "tests/support/made_up_machine.hpp"
 #include "tests/support/program.hpp"
-#include "tools/doctor.hpp"
+#include "tools/doctor/doctor.hpp"
 
 namespace caisson::test {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The findings of `caisson doctor` for hardware that no machine of the tests has.
-#include "tools/doctor.hpp"
+#include "tools/doctor/doctor.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,9 +11,9 @@
 
 #include "tests/pmem/scratch.hpp"
 #include "tests/support/program.hpp"
-#include "tools/doctor_deletions.hpp"
-#include "tools/doctor_times.hpp"
-#include "tools/doctor_verbs.hpp"
+#include "tools/doctor/doctor_deletions.hpp"
+#include "tools/doctor/doctor_times.hpp"
+#include "tools/doctor/doctor_verbs.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {

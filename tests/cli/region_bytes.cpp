@@ -11,7 +11,7 @@
 #include "pmem/checksum.hpp"
 #include "pmem/file_region.hpp"
 #include "pmem/region_format.hpp"
-#include "tools/verify.hpp"
+#include "tools/verify/verify.hpp"
 
 namespace caisson::test {
 

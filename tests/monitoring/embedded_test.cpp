@@ -10,7 +10,7 @@
 #include "core/engine/fault_hooks.hpp"
 #include "tests/engine/engine_cluster.hpp"
 #include "tests/monitoring/scrape.hpp"
-#include "tools/node_monitor.hpp"
+#include "tools/node/node_monitor.hpp"
 
 namespace {
 std::atomic<bool> disks_stall{false};

@@ -9,7 +9,7 @@
 #include "base/files.hpp"
 #include "bench/loopback_socket.hpp"
 #include "tests/monitoring/scrape.hpp"
-#include "tools/http_server.hpp"
+#include "tools/node/http_server.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
