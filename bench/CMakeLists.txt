@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The sources beside this file are the program caisson-bench, which `caisson bench` starts. Only the loops that it times
-# are compiled for speed. The rest is compiled as tools/ is.
+# The program caisson-bench, which `caisson bench` starts. Only the loops that it times are compiled for speed. The rest
+# is compiled as tools/ is.
 add_subdirectory(verbs)
-file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp agents/*.cpp store/*.cpp)
+set(folders agents append archive baselines client costs harness hosts leadership mirrors recipes store)
+list(TRANSFORM folders APPEND /*.cpp)
+file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp ${folders})
 # allocations.cpp defines malloc() and others, which headers that follow in a unity build declare otherwise.
-set_source_files_properties(allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set(timed allocations append_load cluster_leader features_run floor floor_stores frame_loop history_run load_run paced_load
-  reads_run recipes_run samples scan_run store/commands tcp_floor)
+set_source_files_properties(harness/allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set(timed append/load_run archive/history_run baselines/floor baselines/floor_stores baselines/frame_loop baselines/tcp_floor
+  costs/features_run costs/reads_run costs/scan_run harness/allocations harness/append_load harness/paced_load harness/samples
+  hosts/cluster_leader recipes/recipes_run store/commands)
 list(TRANSFORM timed APPEND .cpp)
-set(model mirror_model.cpp model_member.cpp)
+set(model mirrors/mirror_model.cpp mirrors/model_member.cpp)
 list(REMOVE_ITEM benchmarks main.cpp ${timed} ${model})
 if(NOT CAISSON_WITH_RDMA)
-  list(REMOVE_ITEM benchmarks bare_follower.cpp agents/pair_end.cpp)
+  list(REMOVE_ITEM benchmarks baselines/bare_follower.cpp agents/pair_end.cpp)
 endif()
 caisson_add_library(caisson_mirror_model SOURCES ${model} PUBLIC caisson_engine)
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)

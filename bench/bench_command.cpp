@@ -4,11 +4,11 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "bench/append_run.hpp"
-#include "bench/failover_run.hpp"
-#include "bench/idle_run.hpp"
-#include "bench/scan_run.hpp"
-#include "bench/succession_command.hpp"
+#include "bench/append/append_run.hpp"
+#include "bench/costs/idle_run.hpp"
+#include "bench/costs/scan_run.hpp"
+#include "bench/leadership/failover_run.hpp"
+#include "bench/leadership/succession_command.hpp"
 #include "core/config/config.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/command.hpp"

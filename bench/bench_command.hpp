@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "bench/media.hpp"
-#include "bench/samples.hpp"
+#include "bench/harness/media.hpp"
+#include "bench/harness/samples.hpp"
 #include "tools/shared/command.hpp"
 
 namespace caisson::tools {

@@ -3,14 +3,14 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "bench/append/load_run.hpp"
 #include "bench/bench_command.hpp"
-#include "bench/features_run.hpp"
-#include "bench/load_run.hpp"
-#include "bench/member_run.hpp"
-#include "bench/reads_run.hpp"
-#include "bench/revoke_run.hpp"
-#include "bench/succession_command.hpp"
-#include "bench/transfer_run.hpp"
+#include "bench/costs/features_run.hpp"
+#include "bench/costs/reads_run.hpp"
+#include "bench/leadership/member_run.hpp"
+#include "bench/leadership/revoke_run.hpp"
+#include "bench/leadership/succession_command.hpp"
+#include "bench/leadership/transfer_run.hpp"
 #include "tools/shared/files.hpp"
 
 namespace caisson::tools {

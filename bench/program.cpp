@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "bench/bench_command.hpp"
-#include "bench/client_peers.hpp"
-#include "bench/load_node.hpp"
+#include "bench/client/client_peers.hpp"
+#include "bench/harness/load_node.hpp"
+#include "bench/harness/system_call_tracer.hpp"
+#include "bench/harness/system_calls.hpp"
 #include "bench/store/node.hpp"
-#include "bench/system_call_tracer.hpp"
-#include "bench/system_calls.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/command_line.hpp"
 

@@ -52,7 +52,7 @@ set(layers_embedding caisson_recipes caisson_c)
 set(layers_rocksdb caisson_rocksdb)
 set(layers_monitoring caisson_test_support caisson_tools caisson_benchmarks)
 set(layers_peers caisson_peers_report)
-set(layers_allocations caisson_benchmarks)  # which holds bench/allocations.cpp
+set(layers_allocations caisson_benchmarks)  # which holds bench/harness/allocations.cpp
 
 # These areas use the clusters of tests/engine/engine_cluster.hpp.
 set(areas_with_engines engine changes client disks recipes embedding monitoring cli allocations)

@@ -6,7 +6,7 @@
 
 #include "base/chance.hpp"
 #include "base/text.hpp"
-#include "bench/append_load.hpp"
+#include "bench/harness/append_load.hpp"
 #include "core/log/crc32c.hpp"
 #include "tools/shared/options.hpp"
 

@@ -7,7 +7,7 @@
 
 #include "base/clock.hpp"
 #include "base/text.hpp"
-#include "bench/append_load.hpp"
+#include "bench/harness/append_load.hpp"
 
 namespace caisson::bench::agents {
 

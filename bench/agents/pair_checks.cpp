@@ -7,7 +7,7 @@
 
 #include "base/clock.hpp"
 #include "base/text.hpp"
-#include "bench/samples.hpp"
+#include "bench/harness/samples.hpp"
 
 namespace caisson::bench::agents {
 

@@ -5,7 +5,7 @@
 
 #include "base/clock.hpp"
 #include "bench/agents/pair_checks.hpp"
-#include "bench/samples.hpp"
+#include "bench/harness/samples.hpp"
 #include "bench/verbs/command_times.hpp"
 #include "core/engine/engine_directory.hpp"
 #include "core/engine/fabrics/verbs_fabric.hpp"

@@ -9,7 +9,7 @@
 #include "bench/agents/logs_node.hpp"
 #include "bench/agents/logs_trials.hpp"
 #include "bench/agents/pair_checks.hpp"
-#include "bench/bench_link.hpp"
+#include "bench/hosts/bench_link.hpp"
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/process.hpp"
 

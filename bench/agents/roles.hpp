@@ -2,7 +2,7 @@
 // The hidden command that runs agents, their nodes and their conductor on the hosts.
 #pragma once
 
-#include "bench/cluster_follower.hpp"
+#include "bench/hosts/cluster_follower.hpp"
 
 namespace caisson::bench::agents {
 

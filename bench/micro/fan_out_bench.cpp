@@ -10,8 +10,8 @@
 #include <memory>
 #include <vector>
 
-#include "bench/floor.hpp"
-#include "bench/floor_stores.hpp"
+#include "bench/baselines/floor.hpp"
+#include "bench/baselines/floor_stores.hpp"
 #include "pmem/file_region.hpp"
 #include "transport/shm/shm_endpoint.hpp"
 

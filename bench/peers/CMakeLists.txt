@@ -22,7 +22,7 @@ find_program(grpc_plugin grpc_cpp_plugin REQUIRED)
 caisson_add_library(caisson_peers_load SOURCES load.cpp
   PUBLIC tl::expected CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Only the clock, without the rest of caisson_benchmarks, whose counting allocator would slow the peers down.
-caisson_add_library(caisson_peers_clock SOURCES ${PROJECT_SOURCE_DIR}/bench/samples.cpp
+caisson_add_library(caisson_peers_clock SOURCES ${PROJECT_SOURCE_DIR}/bench/harness/samples.cpp
   PUBLIC tl::expected nlohmann_json::nlohmann_json)
 
 set(generated ${PROJECT_BINARY_DIR}/generated)
@@ -51,6 +51,6 @@ caisson_add_load(redis caisson_peers_clock PkgConfig::hiredis)
 caisson_add_load(etcd caisson_peers_clock caisson_etcd_messages)
 caisson_add_load(libraft caisson_peers_clock PkgConfig::raft PkgConfig::libuv)
 caisson_add_load(caisson-client caisson_peers_clock caisson_recipes)
-target_sources(caisson-load-caisson-client PRIVATE ${PROJECT_SOURCE_DIR}/bench/verified_rate.cpp)
+target_sources(caisson-load-caisson-client PRIVATE ${PROJECT_SOURCE_DIR}/bench/harness/verified_rate.cpp)
 target_compile_definitions(caisson-load-libpmemlog PRIVATE PEER_VERSION="${libpmemlog_VERSION}")
 target_compile_definitions(caisson-load-libraft PRIVATE PEER_VERSION="${raft_VERSION}")

@@ -2,8 +2,8 @@
 // Appends to a cluster of caisson through the client library, or puts into a map through it.
 #include <deque>
 
+#include "bench/harness/verified_rate.hpp"
 #include "bench/peers/load.hpp"
-#include "bench/verified_rate.hpp"
 #include "caisson/caisson.hpp"
 #include "caisson/recipes/map.hpp"
 

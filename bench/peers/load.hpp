@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "bench/samples.hpp"
-#include "bench/ticks.hpp"
+#include "bench/harness/samples.hpp"
+#include "bench/harness/ticks.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::bench::peers {

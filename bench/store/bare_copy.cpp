@@ -7,8 +7,8 @@
 
 #include "base/deadline.hpp"
 #include "base/files.hpp"
-#include "bench/bare_tls.hpp"
-#include "bench/loopback_socket.hpp"
+#include "bench/baselines/bare_tls.hpp"
+#include "bench/baselines/loopback_socket.hpp"
 
 namespace caisson::bench {
 

@@ -2,7 +2,7 @@
 #include <atomic>
 
 #include "base/deadline.hpp"
-#include "bench/append_load.hpp"
+#include "bench/harness/append_load.hpp"
 #include "bench/store/run.hpp"
 
 namespace caisson::bench {

@@ -4,9 +4,9 @@
 
 #include <functional>
 
-#include "bench/peer_processes.hpp"
-#include "bench/samples.hpp"
-#include "bench/scratch_directory.hpp"
+#include "bench/harness/peer_processes.hpp"
+#include "bench/harness/samples.hpp"
+#include "bench/harness/scratch_directory.hpp"
 #include "bench/store/node.hpp"
 #include "tools/shared/cluster.hpp"
 

@@ -13,7 +13,7 @@
 #include <cerrno>
 #include <cstddef>
 
-#include "bench/allocations.hpp"
+#include "bench/harness/allocations.hpp"
 
 namespace {
 

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <set>
 
-#include "bench/bench_link.hpp"
+#include "bench/hosts/bench_link.hpp"
 #include "tests/support/dpdk_ports.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/encoding.hpp"

@@ -2,8 +2,8 @@
 // The ways to name the hosts of a benchmark.
 #include <gmock/gmock.h>
 
-#include "bench/hosts_option.hpp"
-#include "bench/perftest.hpp"
+#include "bench/hosts/hosts_option.hpp"
+#include "bench/hosts/perftest.hpp"
 #include "tests/support/must.hpp"
 #include "tests/support/program.hpp"
 

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
-#include "bench/append_load.hpp"
+#include "bench/harness/append_load.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/status.hpp"
 

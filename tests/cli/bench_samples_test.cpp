@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <gtest/gtest.h>
 
-#include "bench/samples.hpp"
-#include "bench/ticks.hpp"
+#include "bench/harness/samples.hpp"
+#include "bench/harness/ticks.hpp"
 
 namespace caisson::test {
 namespace {

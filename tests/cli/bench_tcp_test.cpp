@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "bench/resident_memory.hpp"
-#include "bench/scratch_directory.hpp"
+#include "bench/harness/resident_memory.hpp"
+#include "bench/harness/scratch_directory.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/exit_codes.hpp"
 

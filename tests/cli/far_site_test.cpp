@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "base/text.hpp"
-#include "bench/made_network.hpp"
+#include "bench/mirrors/made_network.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
 #include "tests/support/must.hpp"

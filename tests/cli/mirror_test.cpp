@@ -5,7 +5,7 @@
 
 #include <regex>
 
-#include "bench/http_get.hpp"
+#include "bench/costs/http_get.hpp"
 #include "tests/support/must.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/cluster.hpp"

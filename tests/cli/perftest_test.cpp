@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reports as versions of perftest write them.
-#include "bench/perftest.hpp"
+#include "bench/hosts/perftest.hpp"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "bench/mirror_model.hpp"
+#include "bench/mirrors/mirror_model.hpp"
 #include "tests/support/must.hpp"
 
 namespace caisson::feed_test {

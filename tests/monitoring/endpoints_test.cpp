@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "base/files.hpp"
-#include "bench/loopback_socket.hpp"
+#include "bench/baselines/loopback_socket.hpp"
 #include "tests/monitoring/scrape.hpp"
 #include "tools/node/http_server.hpp"
 #include "tools/shared/exit_codes.hpp"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "bench/http_get.hpp"
+#include "bench/costs/http_get.hpp"
 #include "tests/support/must.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/cluster.hpp"

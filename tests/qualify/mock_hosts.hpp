@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 
 #include "bench/agents/pair_checks.hpp"
+#include "bench/harness/scratch_directory.hpp"
 #include "bench/micro/counts/mock_nodes.hpp"
-#include "bench/scratch_directory.hpp"
 #include "bench/verbs/mock/plugs.hpp"
 
 namespace caisson::bench::agents {

@@ -2,7 +2,7 @@
 #include <fstream>
 
 #include "bench/agents/adapter_facts.hpp"
-#include "bench/qualify_run.hpp"
+#include "bench/hosts/qualify_run.hpp"
 #include "tests/qualify/mock_hosts.hpp"
 
 namespace caisson::bench::agents {

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The load of `caisson bench append`. It appends in the leader's process and trims in between,
+// so that the ring is lapped again and again.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "bench/harness/samples.hpp"
+#include "bench/harness/verified_rate.hpp"
+#include "caisson/caisson.hpp"
+
+namespace caisson::bench {
+
+// Back-pressure that lasts longer is a failure.
+inline constexpr uint64_t kStallNs = 5'000'000'000;
+inline constexpr uint64_t kTrimsPerLap = 32;
+// Eighths of the ring that a trim keeps behind the tail, because followers publish their applied
+// position only every sixteenth of a ring.
+inline constexpr uint64_t kKeptEighths = 3;
+
+// Each offered load runs for this share of the time of its point.
+inline constexpr double kOfferedShareOfTime = 0.25;
+
+struct LoadOptions {
+  uint64_t payload_bytes = 64;
+  uint32_t inflight = 1;
+  uint32_t batch = 1;  // entries of one atomic append; at most inflight
+  Durability durability = Durability::persisted;
+  uint64_t ring_bytes = 0;
+  uint64_t verification_patience_ns = kVerificationPatienceNs;
+  uint64_t trims_per_lap = kTrimsPerLap;  // 4 at least, or the ring fills up between two trims
+  bool trims = true;                      // false: an archive makes the room
+};
+
+class Load {
+ public:
+  // The load polls `inline_engine`; null: the engine has a poller thread.
+  Load(const LoadOptions& options, Engine* inline_engine, Log& log,
+       std::unique_ptr<Appender> appender);
+
+  // Appends for about this long; latencies go to `samples`, unless null. All appends are resolved
+  // on return.
+  Result<void> run_for(uint64_t slice_ns, Samples* samples);
+  // As run_for(), again and again while `more` says so, and then waits for the followers.
+  Result<VerifiedRate> run_verified(uint64_t run_ns, Samples* samples,
+                                    const std::function<bool()>& more = {});
+  // Entries are due at even intervals, whatever the log does. Each latency counts from that moment,
+  // and none is left out, so the run takes longer if the log cannot keep up.
+  Result<VerifiedRate> run_offered(double entries_per_s, uint64_t run_ns, Samples& samples);
+  // Exactly `count` appends.
+  Result<void> run_count(uint64_t count, Samples* samples);
+
+  // Trims all but an eighth of the ring. A load takes all entries to be as long as its own, so the
+  // next one could otherwise fill the ring unawares.
+  Result<void> make_room();
+
+  uint64_t appended() const { return acknowledged_; }
+  uint64_t stalls() const { return stalls_; }
+  Position last() const { return last_; }
+  Term term() const { return term_; }
+  uint64_t entry_bytes() const { return entry_bytes_; }
+
+ private:
+  static constexpr uint64_t kSampled = 16;  // pipelined: one append in 16 is timed
+  static constexpr size_t kTagsMax = 1u << 16;
+
+  template <class More>
+  Result<void> run(More more, Samples* samples);
+  template <class More>
+  Result<void> run_synchronous(More more, Samples* samples);
+  template <class More>
+  Result<void> run_pipelined(More more, Samples* samples);
+  Result<void> drain(Samples* samples);
+  Code take_completions(Samples* samples);
+  void await_room();
+  void let_engine_run();
+  bool trim_behind(uint64_t kept_bytes);
+  Result<void> await_trim(uint64_t kept_bytes);
+  Result<void> trim_if_due();
+  std::span<const std::byte> next_payload();
+  Code submit();
+  Error failure(Code code) const;
+
+  const LoadOptions options_;
+  const uint64_t entry_bytes_;
+  const uint64_t trim_every_;  // appends
+  Engine* const inline_engine_;
+  Log& log_;
+  std::unique_ptr<Appender> appender_;
+  AppendOptions append_options_;
+  std::vector<std::byte> payload_;
+  std::vector<std::span<const std::byte>> batch_;  // pieces of payload_
+  std::vector<uint64_t> submitted_at_;             // by tag, of those that are timed
+  std::array<Completion, 256> completions_{};
+  uint64_t submitted_ = 0;
+  uint64_t acknowledged_ = 0;
+  uint64_t trim_at_ = 0;
+  Position trimmed_;
+  uint64_t stalls_ = 0;
+  Position last_;
+  Term term_;
+};
+
+}  // namespace caisson::bench

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include <bit>
+#include <cinttypes>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+
+#include "bench/agents/roles.hpp"
+#include "bench/bench_command.hpp"
+#include "bench/hosts/cluster_leader.hpp"
+#include "bench/hosts/cluster_run.hpp"
+#include "bench/hosts/host_cluster.hpp"
+#include "bench/hosts/hosts_option.hpp"
+#include "bench/verbs/bare_loop.hpp"
+#include "tools/shared/bench_program.hpp"
+#include "tools/shared/files.hpp"
+#include "tools/shared/options.hpp"
+
+namespace caisson::tools {
+
+namespace {
+
+struct ClusterOptions {
+  bench::ClusterRunOptions run;
+  bench::HostsChoice choice;
+  std::vector<std::string> sizes{"64", "4KiB", "64KiB"};
+  std::string out;
+  std::string html;
+};
+
+Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
+  bench::ClusterRunOptions run = given.run;
+  auto hosts = bench::chosen_hosts(given.choice);
+  if (!hosts) return tl::unexpected(hosts.error());
+  run.hosts = std::move(*hosts);
+  if (run.lose_percent > 0 && run.hosts.fabric != FabricKind::dpdk) {
+    return fail(Code::invalid,
+                "--lose drops frames, which only fabric = \"dpdk\" has: leave it out");
+  }
+  if (run.poller != "inline" && run.hosts.fabric == FabricKind::dpdk)
+    return fail(Code::invalid,
+                "--poller: the bare loop of DPDK needs the inline one: leave it out");
+  if (run.failovers != 0 &&
+      (run.replicas.empty() ? run.hosts.hosts.size() : std::ranges::min(run.replicas)) < 3)
+    return fail(Code::invalid,
+                "--failover needs three replicas at least: name more hosts, or raise --replicas");
+  if (!std::has_single_bit(run.ring_bytes))
+    return fail(Code::invalid, "--ring-bytes is no power of two: use 64MiB, for example");
+  if (std::ranges::min(run.batches) > std::ranges::max(run.inflight))
+    return fail(
+        Code::invalid,
+        "no --batch fits into an --inflight, so there is nothing to measure: raise --inflight");
+  run.logs = given.choice.logs;
+  std::erase(run.offered, 0);
+  std::ranges::sort(run.offered);
+  run.sizes.clear();
+  for (const std::string& text : given.sizes) {
+    const auto bytes = parse_bytes(text);
+    if (!bytes) return fail(Code::invalid, "--size: " + bytes.error().message);
+    if (*bytes == 0 || *bytes > run.ring_bytes / 16) {
+      return fail(Code::too_large, "--size " + text +
+                                       " is not from 1 to a sixteenth of the ring (" +
+                                       std::to_string(run.ring_bytes / 16) + ")");
+    }
+    for (const uint32_t batch : run.batches) {
+      if ((*bytes + 128) * batch <= transport::verbs::kBareBytes) continue;
+      return fail(Code::too_large, "--batch " + std::to_string(batch) + " of " + text +
+                                       " is more than " +
+                                       std::to_string(transport::verbs::kBareBytes) + " bytes");
+    }
+    run.sizes.push_back(*bytes);
+  }
+  for (const uint32_t replicas : run.replicas) {
+    if (replicas <= run.hosts.hosts.size()) continue;
+    return fail(Code::invalid,
+                "--replicas " + std::to_string(replicas) + ": " +
+                    (given.choice.hosts.empty() ? "the Slurm job" : given.choice.hosts) +
+                    " names " + std::to_string(run.hosts.hosts.size()) + " hosts");
+  }
+  for (const std::string& durability : run.durabilities) {
+    if (const auto known = parse_durability(durability); !known) {
+      return fail(Code::invalid, "--durability: " + known.error().message);
+    }
+  }
+  run.out = std::filesystem::absolute(given.out.empty() ? samples_directory("") / "cluster"
+                                                        : std::filesystem::path(given.out));
+  if (const auto made = make_directories(run.out); !made) return tl::unexpected(made.error());
+  std::error_code ignored;
+  if (const auto place = std::filesystem::path(given.html).parent_path();
+      !place.empty() && !is_directory(place, ignored))
+    return fail(Code::not_found, "--html: make the directory '" + place.string() + "' first");
+  return run;
+}
+
+double ratio_of(const Json& point, const char* key) { return point.value(key, 0.0); }
+
+// Says where a figure of the row means less than it seems to.
+void print_doubts(const Json& point) {
+  constexpr uint64_t kSamplesOfAP99 = 100;
+  constexpr double kClearlyAbove = 1.1;
+  if (const auto samples = point["caisson"].value("samples", kSamplesOfAP99);
+      samples < kSamplesOfAP99)
+    std::printf("%18s only %" PRIu64 " samples: allow more --seconds\n", "", samples);
+  const double bare_of_line = ratio_of(point, "ratio_line") / ratio_of(point, "ratio_rate");
+  if (point.contains("ratio_rate") && bare_of_line > kClearlyAbove) {
+    std::printf(
+        "%18s the bare loop carries %.0f %% of ib_write_bw, so that is not the line's limit: go by "
+        "rate/bare\n",
+        "", 100 * bare_of_line);
+  }
+}
+
+void print_offered(const Json& point) {
+  for (const Json& load : point.value("offered", Json::array())) {
+    std::printf("%18s offered %3g %% (%s/s, reached %s/s): p50 %s, p99 %s\n", "",
+                load.value("percent", 0.0), human_count(load["offered_per_s"]).c_str(),
+                human_count(load["per_s"]).c_str(), human_ns(load["p50_ns"]).c_str(),
+                human_ns(load["p99_ns"]).c_str());
+  }
+}
+
+void print_cluster(const Json& result) {
+  std::printf("%8s %9s %6s %12s %-11s %5s %10s %10s %12s %9s %9s %9s\n", "replicas", "bytes",
+              "batch", "outstanding", "level", "numa", "p50", "p99", "entries/s", "p50/bare",
+              "rate/bare", "of line");
+  for (const Json& point : result["points"]) {
+    const Json& engine = point["caisson"];
+    std::printf("%8u %9" PRIu64 " %6u %12u %-11s %5s %10s %10s %12s", point.value("replicas", 0u),
+                point.value("bytes", uint64_t{0}), point.value("batch", 0u),
+                point.value("inflight", 0u), point.value("durability", "").c_str(),
+                point.value("numa", "").c_str(), human_ns(engine.value("p50_ns", 0.0)).c_str(),
+                human_ns(engine.value("p99_ns", 0.0)).c_str(),
+                human_count(engine.value("per_s", 0.0)).c_str());
+    if (point.contains("ratio_p50")) {
+      std::printf(" %8.2fx %7.1f %%", ratio_of(point, "ratio_p50"),
+                  100 * ratio_of(point, "ratio_rate"));
+    } else {
+      std::printf(" %9s %9s", "-", "-");
+    }
+    point.contains("ratio_line") ? std::printf(" %7.1f %%\n", 100 * ratio_of(point, "ratio_line"))
+                                 : std::printf(" %9s\n", "-");
+    print_doubts(point);
+    print_offered(point);
+    if (point.contains("lossy")) std::printf("%18s %s\n", "", bench::loss_text(point).c_str());
+  }
+  for (const Json& point : result["spread"]) {
+    std::printf("  %s\n", bench::spread_text(point).c_str());
+    print_offered(point);
+  }
+  for (const Json& trial : result["failover"])
+    std::printf("  failover, %u replicas: %s\n", trial.value("replicas", 0U),
+                bench::failover_text(trial).c_str());
+  for (const Json& leader : result["leaders"]) {
+    std::printf(
+        "  %u replicas, numa %s: leader on core %d (node %d), adapter %s (node %d); "
+        "%" PRIu64 " acknowledged while every follower was stopped; persists by %s\n",
+        leader.value("replicas", 0u), leader.value("numa", "").c_str(), leader.value("core", -1),
+        leader.value("core_numa_node", -1), leader.value("adapter", "none").c_str(),
+        leader.value("adapter_numa_node", -1),
+        leader.value("acknowledged_while_stopped", uint64_t{0}),
+        leader.value("persists_by", "store").c_str());
+  }
+  for (const Json& floor : result["perftest"]) {
+    if (floor.contains("strict_bw_bytes_per_s")) {
+      std::printf(
+          "  perftest, %" PRIu64
+          " bytes: %.0f %% of its rate with the strict PCIe order of a ring\n",
+          floor.value("bytes", uint64_t{0}),
+          100 * ratio_of(floor, "strict_bw_bytes_per_s") / ratio_of(floor, "bw_bytes_per_s"));
+    }
+    if (!floor.contains("why_not")) continue;
+    std::printf("  perftest, %" PRIu64 " bytes: not measured: %s\n",
+                floor.value("bytes", uint64_t{0}), floor.value("why_not", "").c_str());
+  }
+  if (result.contains("unfinished"))
+    std::printf("  UNFINISHED: %s\n", result.value("unfinished", "").c_str());
+  std::printf("  everything: %s\n", result.value("samples_path", "").c_str());
+}
+
+struct Measured {
+  Json result;
+};
+Json to_json(const Measured& measured) { return measured.result; }
+
+Exit run_bench_cluster(const ClusterOptions& given, bool json) {
+  const auto options = complete(given);
+  if (!options) return report(options.error(), json);
+  bool missed = false;
+  const Exit exit = play_benchmark(
+      json,
+      [&](const auto& progress) -> Result<Measured> {
+        auto result = bench::run_cluster(*options, progress);
+        if (!result) return tl::unexpected(result.error());
+        const std::string page = bench::cluster_page(*result);
+        for (const std::filesystem::path& to :
+             {options->out / "report.html", std::filesystem::path(given.html)}) {
+          if (to.empty()) continue;
+          if (const auto written = write_text(to, page); !written) {
+            return tl::unexpected(written.error());
+          }
+        }
+        missed = !result->value("ok", false);
+        return Measured{std::move(*result)};
+      },
+      [](const Measured& measured) { print_cluster(measured.result); });
+  return missed ? Exit::missed : exit;
+}
+
+}  // namespace
+
+void add_bench_cluster(Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<ClusterOptions>();
+  bench::ClusterRunOptions& run = options->run;
+  CLI::App* command = commands.add(
+      group, "cluster", "appends on several machines, beside the limits of their network",
+      "  caisson bench cluster --hosts node1,node2,node3\n"
+      "  caisson bench cluster --hosts hosts.toml --html report.html\n"
+      "  caisson bench cluster --hosts hosts.toml --size 64,64KiB --inflight 1,256 --replicas 3,5\n"
+      "  caisson bench cluster --hosts hosts.toml --durability replicated,persisted,all --json\n"
+      "  caisson bench cluster --hosts hosts.toml --logs 6 --poller default --failover 10\n"
+      "  caisson bench cluster --hosts hosts.toml --numa near,far\n\n"
+      "The hosts file names the machines, and the launcher (ssh, srun, mpirun) that runs commands "
+      "on\n"
+      "them. The first machine leads. Each point is measured in turns with a bare loop of writes "
+      "to\n"
+      "the same followers. ib_write_bw and ib_write_lat (perftest) run between the same machines.\n"
+      "docs/reference/benchmarks.md explains the file.\n",
+      options, run_bench_cluster);
+  bench::add_hosts_choice(command, options->choice,
+                          "also measure so many logs at once, led by the machines in turn (1)");
+  command->add_option("--size", options->sizes, "payloads of entries (64,4KiB,64KiB)")
+      ->delimiter(',');
+  command->add_option("--replicas", run.replicas, "how many of the machines (all)")
+      ->delimiter(',')
+      ->check(CLI::Range(1, 7));
+  command->add_option("--batch", run.batches, "entries of one atomic append (1)")
+      ->delimiter(',')
+      ->check(CLI::Range(1, 256));
+  command->add_option("--inflight", run.inflight, "appends outstanding (1,64)")
+      ->delimiter(',')
+      ->check(CLI::Range(1, 1024));
+  command->add_option("--durability", run.durabilities, "levels (persisted)")->delimiter(',');
+  command->add_option("--numa", run.numa, "where the leader's thread runs: any, near, far (any)")
+      ->delimiter(',')
+      ->check(CLI::IsMember({"any", "near", "far"}));
+  command
+      ->add_option("--poller", run.poller,
+                   "of the leader: inline, or a thread as by default (inline)")
+      ->check(CLI::IsMember({"inline", "default"}));
+  command
+      ->add_option("--offered", run.offered,
+                   "percentages of the full rate, for latency against load; 0: none (10,50,75,90)")
+      ->delimiter(',')
+      ->check(CLI::Range(0.0, 150.0));
+  command
+      ->add_option("--failover", run.failovers, "also kill and pause the leader so many times (0)")
+      ->check(CLI::Range(0, 1000));
+  command->add_option("--seconds", run.seconds, "how long the engine appends at each point")
+      ->check(CLI::Range(0.1, 3600.0))
+      ->capture_default_str();
+  command
+      ->add_option("--lose", run.lose_percent,
+                   "with DPDK: also measure while this percentage of frames is lost")
+      ->check(CLI::Range(0.0, 20.0));
+  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
+  command->add_flag("!--no-perftest", run.perftest, "do not run ib_write_bw and ib_write_lat");
+  command->add_option(
+      "--out", options->out,
+      "directory for result.json, report.html, raw samples and the output of the hosts");
+  command->add_option("--html", options->html, "write the page to this file, too");
+}
+
+// `bench cluster` runs this on the machines. It is not for people, and therefore not in the help.
+std::optional<int> run_bench_host(int argc, const char* const* argv) {
+  const std::string_view name = argc > 1 ? argv[1] : "";
+  if (!is_bench_host_command(name)) return std::nullopt;
+  CLI::App app;
+  bench::HostOptions options;
+  app.add_option("--config", options.configuration)->required();
+  app.add_option("--secret", options.secret)->required();
+  app.add_option("--port", options.port);
+  app.add_option("--scratch", options.scratch);
+  app.add_flag("--scratch-device", options.scratch_device);
+  app.add_option("--points", options.points);
+  app.add_option("--followers", options.followers);
+  app.add_option("--samples", options.samples);
+  app.add_option("--numa", options.numa);
+  app.add_option("--poller", options.poller);
+  app.add_option("--task", options.task);
+  try {
+    app.parse(argc - 1, argv + 1);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error);
+  }
+  if (name == kBenchAgentCommand) return bench::agents::run_role(options);
+  return name == kBenchLeadCommand ? bench::run_cluster_leader(options)
+                                   : bench::run_cluster_follower(options);
+}
+
+}  // namespace caisson::tools
