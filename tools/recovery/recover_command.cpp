@@ -449,11 +449,11 @@ Result<std::vector<engine::WentOn>> ways_gone(const RecoverOptions& options, Uns
   return told;
 }
 
-// A store would refuse a snapshot that includes entries which the log has given up, but only once
-// it has its vote back. Its restart could then stop a log that has few voters.
-void set_snapshot_aside(const EngineOptions& node, const std::string& log, Position agreed) {
-  const std::string directory =
-      recipes::find_directory(recipes::CheckpointKind::snapshot, node, log).value_or("");
+// A store or a RocksDB would refuse files that include entries which the log has given up, but only
+// once it has its vote back. Its restart could then stop a log that has few voters.
+void set_state_aside(recipes::CheckpointKind kind, const EngineOptions& node,
+                     const std::string& log, Position agreed) {
+  const std::string directory = recipes::find_directory(kind, node, log).value_or("");
   if (directory.empty()) return;
   const auto listing = recipes::read_listing(directory);
   if (!listing || listing->position <= agreed) return;
@@ -464,8 +464,21 @@ void set_snapshot_aside(const EngineOptions& node, const std::string& log, Posit
   const std::string outcome =
       moved ? "It is now in " + aside
             : "Empty that directory before you start the replica: " + moved.error().message;
-  std::fprintf(stderr, "caisson: log '%s': the snapshot in %s includes lost entries. %s\n",
-               log.c_str(), directory.c_str(), outcome.c_str());
+  std::fprintf(stderr, "caisson: log '%s': the %s in %s includes lost entries. %s\n", log.c_str(),
+               recipes::title_of(kind).c_str(), directory.c_str(), outcome.c_str());
+}
+
+// Returns the position through which the replica agrees with its peers.
+Result<Position> readmit(const RecoverOptions& options, UnseenPeers& peers,
+                         const EngineOptions& node, const LogOptions& log, engine::Trial trial) {
+  auto agreed = ways_gone(options, peers, node, log).and_then([&](const auto& told) {
+    return engine::readmit_log(node, log, trial, told);
+  });
+  if (agreed && trial == engine::Trial::no) {
+    for (const auto kind : recipes::kCheckpointKinds)
+      set_state_aside(kind, node, log.name, *agreed);
+  }
+  return agreed;
 }
 
 Exit run_readmit(const RecoverOptions& options, bool json) {
@@ -473,11 +486,8 @@ Exit run_readmit(const RecoverOptions& options, bool json) {
   return over_files(
       options, json,
       [&](const EngineOptions& engine, const LogOptions& log, engine::Trial trial) -> Result<Json> {
-        const auto agreed = ways_gone(options, peers, engine, log).and_then([&](const auto& told) {
-          return engine::readmit_log(engine, log, trial, told);
-        });
+        const auto agreed = readmit(options, peers, engine, log, trial);
         if (!agreed) return tl::unexpected(agreed.error());
-        if (trial == engine::Trial::no) set_snapshot_aside(engine, log.name, *agreed);
         if (!json && trial == engine::Trial::no) {
           std::printf("log %s: replica %u agrees through position %" PRIu64
                       "; later entries are in its salvage area\n",
@@ -524,9 +534,7 @@ Result<void> readmit_node(const std::string& configuration) {
     const auto answers = peers.of(log.name);
     if (std::ranges::any_of(answers, [&](const auto& it) { return it.second.id != log.id; }))
       continue;
-    const auto agreed = ways_gone(options, peers, node, log).and_then([&](const auto& told) {
-      return engine::readmit_log(node, log, engine::Trial::no, told);
-    });
+    const auto agreed = readmit(options, peers, node, log, engine::Trial::no);
     if (!agreed && agreed.error().code != Code::not_found) return tl::unexpected(agreed.error());
     if (agreed)
       std::fprintf(stderr,
@@ -551,7 +559,7 @@ void add_recover(Commands& commands) {
       options, run_recover);
   add_offline(command, *options, "the survivor")
       ->add_flag("--i-accept-loss", options->accept_loss,
-                 "confirm that no quorum will ever come back");
+                 "required: confirms that no quorum will ever come back");
   command
       ->add_option("--lost", options->lost,
                    "a replica to give up, although it answers, or its region is damaged or cannot "
@@ -587,7 +595,7 @@ void add_recover(Commands& commands) {
       promote, run_promote);
   add_offline(command, *promote, "the standby")
       ->add_flag("--i-accept-loss", promote->accept_loss,
-                 "confirm that the primary will not come back");
+                 "required: confirms that the primary will not come back");
   add_highest_token(command, promote->highest);
 }
 
