@@ -119,8 +119,9 @@ patiently is_green
 answers 3 'add tea 1' 1
 stop 3
 fill
-has_snapshot() { caisson status "${client[@]}" --replica 1 --json | jq -e '.replicas[0].logs[0].marks.applied > 20' >/dev/null; }
-patiently has_snapshot
+has_snapshot() { caisson status "${client[@]}" --replica "$1" --json | jq -e '.replicas[0].logs[0].marks.applied > 20' >/dev/null; }
+patiently has_snapshot 1
+patiently has_snapshot 2
 stop 1
 stop 2
 caisson member recover --config demo/node-3/node.toml --i-accept-loss
@@ -131,3 +132,13 @@ compgen -G 'demo/node-1/data/snapshot/main.through-*/checkpoint'
 start 1
 patiently caisson member add --replica 1 "${client[@]}"
 answers 1 'add tea 1' 3
+refuses 'holds a store' node --config demo/node-2/node.toml --readmit
+compgen -G 'demo/node-2/data/snapshot/main.through-*/checkpoint'
+start 2
+patiently caisson member add --replica 2 "${client[@]}"
+answers 2 'add tea 1' 4
+
+echo '== a further node is told to run the store'
+caisson member init --dir demo 127.0.0.1:19999 >advice
+grep -q -e '--create --join --no-start$' advice
+grep -q 'start your program' advice

@@ -2,6 +2,7 @@
 // `member init`: writes the directory of a further node beside those of `cluster init`, and enters
 // the node in the catalogue. Until that is done the directory is unfinished/node-N, and a
 // repetition goes on with its key.
+#include <algorithm>
 #include <cstdio>
 
 #include "base/files.hpp"
@@ -14,6 +15,7 @@
 #include "tools/cluster/init_files.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/files.hpp"
+#include "tools/shared/status.hpp"
 
 namespace caisson::tools {
 
@@ -199,6 +201,15 @@ Result<Changed> init_member(const MemberInitOptions& options, catalogue::Node& n
       });
 }
 
+// Whether the nodes are programs with a state of their own, such as a store.
+bool runs_application(const MemberInitOptions& options) {
+  const auto cluster = load_cluster_of_file(options.client_file());
+  return cluster && std::ranges::any_of(ask_cluster_once(*cluster), [](const ReplicaReport& node) {
+           return std::ranges::any_of(node.logs,
+                                      [](const LogStatus& log) { return log.state_transfer.hook; });
+         });
+}
+
 Exit run_member_init(const MemberInitOptions& options, bool json) {
   catalogue::Node node;
   const auto changed = init_member(options, node);
@@ -210,16 +221,23 @@ Exit run_member_init(const MemberInitOptions& options, bool json) {
   said.update({{"replica", node.id.value},
                {"address", address},
                {"directory", options.home(node.id).string()}});
+  if (json) {
+    print_json(said);
+    return Exit::ok;
+  }
+  const char* const start =
+      runs_application(options)
+          ? "--create --join --no-start\nthen start your program there, with that file"
+          : "--create-if-empty";
   const std::string admit =
       options.replaces != 0
           ? formatted("replace --replica {} --by {}", node.id, node.id)
           : formatted("add --replica {}{}", node.id, options.site.empty() ? "" : " --standby");
-  json ? print_json(said)
-       : print_text(
-             formatted("copy {} to {}, and run there: caisson node --config node-{}/node.toml "
-                       "--create-if-empty\nthen admit it: caisson member {} --config {}\n",
-                       shell_word(options.home(node.id).string()), node.host, node.id, admit,
-                       shell_word(options.client_file().string())));
+  print_text(
+      formatted("copy {} to {}, and run there: caisson node --config node-{}/node.toml {}\n"
+                "then admit it: caisson member {} --config {}\n",
+                shell_word(options.home(node.id).string()), node.host, node.id, start, admit,
+                shell_word(options.client_file().string())));
   return Exit::ok;
 }
 
@@ -242,7 +260,7 @@ void add_member_init(Commands& commands) {
           ->add_option("--replaces", options->replaces,
                        "take the id of this stopped replica, whose key is refused from now on")
           ->check(CLI::Range(1, 63));
-  command->add_option("--site", options->site, "if it is not that of the voters")
+  command->add_option("--site", options->site, "the node's site, if it is not that of the voters")
       ->excludes(replaces);
   command->add_option("--like", options->like, "the node.toml to take paths and policies from")
       ->type_name("FILE");
