@@ -120,6 +120,7 @@ TEST(OnDisks_R61, DoctorTimesTheDiskAndThePeers) {
   EXPECT_THAT(found.output, HasSubstr("ok    flush of 4 KiB in "));
   EXPECT_THAT(found.output, HasSubstr("ok    round trip to replica 3: "));
   EXPECT_THAT(found.output, HasSubstr("time limits: round_trip_us = 5000"));
+  EXPECT_THAT(found.output, testing::Not(HasSubstr("RemoveIPC")));
   EXPECT_THAT(read_file(replicas.directory() / "replica-3/log"),
               testing::Not(HasSubstr("hung up")));
 }

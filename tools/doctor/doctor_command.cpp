@@ -67,7 +67,9 @@ Exit run_doctor(const DoctorOptions& options, bool json) {
   }
   std::vector<Finding> findings = examine(directory);
   if (cluster && cluster->persistence == PersistenceMode::disk) {
-    std::erase_if(findings, [](const Finding& one) { return one.subject == "persistence domain"; });
+    std::erase_if(findings, [](const Finding& one) {
+      return one.subject == "persistence domain" || one.subject.ends_with("(RemoveIPC)");
+    });
   }
   examine_times(findings, directory, has_data ? &*cluster->node : nullptr);
   if (has_data) examine_needs(findings, *cluster->node, directory);
