@@ -88,7 +88,9 @@ Result<void> Replayer::load(const Listing& snapshot) {
   proposer_.skip_to(snapshot.position);
   const bool repeats = pause_ns_ != kRetryMinNs;
   if (!repeats)
-    snapshots.note_apply_error(Error{Code::not_yet, "its application is loading a snapshot. Wait"});
+    snapshots.note_apply_error(
+        Error{Code::not_yet,
+              "its application is loading a snapshot. Wait, or restart it if load() hangs"});
   Result<void> done = snapshots.check_out(snapshot);
   try {
     if (done) GuardedMachine::Turn(shared_.machine).machine().load(snapshots.loading_directory());
@@ -189,11 +191,11 @@ tl::unexpected<Error> Replayer::unreadable(Code code, Position passed) {
   }
   failed_at_ = std::max(failed_at_, code == Code::closed ? Position{} : passed + 1);
   if (code == Code::damaged && failures_ >= kUnreadableLooks) wanted_ = passed + 1;
+  // An archive that is still fetching an entry, or has no room for it, answers `damaged`, too.
   return fail(
       code,
-      formatted(
-          "its application cannot read entry {} ({}). Mend the other troubles of this replica",
-          passed + 1, name(code)));
+      formatted("its application cannot read entry {} ({}). Fix the other problems of this replica",
+                passed + 1, code == Code::damaged ? "missing or corrupt" : name(code)));
 }
 
 }  // namespace caisson::recipes::store

@@ -23,6 +23,7 @@ Result<void> SharedParts::open_log() {
 
 std::string SharedParts::why_behind() const {
   const auto error = snapshots->condition().apply_error;
+  // `again` is only a lag, of which the lines below say more.
   if (error && error->code != Code::again) return error->message;
   if (log().leadership().leader == ReplicaId{})
     return "this replica knows no leader. Start the other voters, or admit it; see caisson status";
