@@ -120,8 +120,8 @@ void add_access(Commands& commands) {
   group->require_subcommand(1);
   const auto list = std::make_shared<LogChoice>();
   add_cluster_choice(
-      commands.add(*group, "list", "print them", "  caisson access list --config client.toml\n",
-                   list, run_access_list),
+      commands.add(*group, "list", "print the rights of clients, and the refused certificates",
+                   "  caisson access list --config client.toml\n", list, run_access_list),
       *list);
 
   const auto add = [&](AccessRequest kind, const char* name, const char* what,

@@ -116,7 +116,8 @@ void add_cluster_recover(Commands& commands) {
       "No log changes. member recover and standby promote do this, too, unless they get --log.\n",
       options, run_cluster_recover);
   command->add_option("--config", options->configuration, "the file of that node")->required();
-  command->add_flag("--i-accept-loss", options->accept_loss, "of changes that it has missed");
+  command->add_flag("--i-accept-loss", options->accept_loss,
+                    "required: gives up the changes that this node has missed");
 }
 
 }  // namespace caisson::tools

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// `cert renew`: gives the certificates of a cluster a new term, in place and while its nodes run.
+// `cert renew`: extends the validity of a cluster's certificates, in place and while its nodes run.
 #include <cstdio>
 
 #include "core/links/certs.hpp"
@@ -134,7 +134,7 @@ Exit run_renew(const RenewOptions& options, bool json) {
 void add_cert_renew(Commands& commands, CLI::App& group) {
   auto options = std::make_shared<RenewOptions>();
   CLI::App* command =
-      commands.add(group, "renew", "give certificates a new term; their keys stay",
+      commands.add(group, "renew", "extend the validity of certificates; their keys stay",
                    "  caisson cert renew --dir D                          all of a cluster's\n"
                    "  caisson cert renew --authority ca node-1.crt node-2.crt alice.crt\n"
                    "  caisson cert renew --authority ca                   the authority's own\n\n"

@@ -516,14 +516,18 @@ void add_start(Commands& commands, CLI::App& group) {
                 "the cluster's directory, which holds all of its state");
   require_cluster(command, LogsMeant::all);
   options->replicas_given =
-      command->add_option("--replicas", options->replicas, "how many")->check(CLI::Range(1, 7));
+      command->add_option("--replicas", options->replicas, "the number of voters; 3 if not given")
+          ->check(CLI::Range(1, 7));
   options->spares_given =
       command
           ->add_option("--spares", options->spares,
                        "further nodes, which take part in nothing until caisson member add")
           ->check(CLI::Range(0, 15));
   options->logs_given =
-      command->add_option("--logs", options->logs, "names, [a-z0-9_-]")->delimiter(',');
+      command
+          ->add_option("--logs", options->logs,
+                       "the names of the logs, with commas: [a-z0-9_-]; main if not given")
+          ->delimiter(',');
   options->ring_given = add_bytes(command, "--ring-bytes", options->ring_bytes,
                                   "of each log: a power of two (64MiB)");
   options->quorum_given =
@@ -570,7 +574,7 @@ void add_kill(Commands& commands, CLI::App& group) {
   command->add_option(
       "--log", options->log,
       "with --replica leader: the log whose leader is meant; the first one if not given");
-  command->add_option("--signal", options->signal, "which")
+  command->add_option("--signal", options->signal, "the signal to send")
       ->check(CLI::IsMember({"KILL", "STOP", "CONT", "TERM"}))
       ->capture_default_str();
 }

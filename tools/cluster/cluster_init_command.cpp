@@ -255,11 +255,12 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
   command->add_option("--quorum", options->quorum, kQuorumHelp)->capture_default_str();
   CLI::Option* const standby = command->add_option("--standby", options->standby,
                                                    "a host at another site, with TCP and a disk");
-  command->add_option("--round-trip-ms", options->round_trip_ms, "to that site, at most")
+  command
+      ->add_option("--round-trip-ms", options->round_trip_ms, "the longest round trip to that site")
       ->check(CLI::Range(engine::kFarRoundTripUsMin / 1000, uint64_t{3000}))
       ->needs(standby)
       ->capture_default_str();
-  command->add_option("--port", options->port, "of hosts that name none")
+  command->add_option("--port", options->port, "the port of hosts that name none")
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
   command
@@ -272,7 +273,8 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
                           "DATA/archive unless it is given");
   command->add_flag("--no-archive", options->no_archive, "the rings hold all entries")
       ->excludes(archive);
-  command->add_option("--logs", options->logs, "names, with commas")
+  command
+      ->add_option("--logs", options->logs, "the names of the logs, with commas; main if not given")
       ->delimiter(',')
       ->allow_extra_args(false);
   add_bytes(command, "--ring-bytes", options->ring_bytes, "of each log: a power of two (256MiB)");

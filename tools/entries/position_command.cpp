@@ -214,7 +214,7 @@ void add_status(Commands& commands) {
   auto options = std::make_shared<StatusOptions>();
   CLI::App* command =
       commands.add(commands.app, "status",
-                   "print the health, the state of each replica, and the commands that mend it",
+                   "print the health, the state of each replica, and the commands that fix it",
                    "  caisson status --dir D\n"
                    "  caisson status --dir D --replica 2 --json\n"
                    "  caisson status --dir D --strict >/dev/null || echo 'needs attention'\n\n"

@@ -100,7 +100,7 @@ void add_mirror(Commands& commands) {
   command->add_option("--config", options->configuration, "TOML file, see docs/operate/mirrors.md")
       ->required();
   command->add_flag("--check", options->check,
-                    "start nothing; print the configuration with every default");
+                    "start nothing; check the configuration, and print it");
   command->add_flag("--with-parent", options->with_parent,
                     "also end when the process that started this one has ended");
   add_mirror_status(commands, *group);

@@ -219,7 +219,7 @@ void add_mirror_init(Commands& commands, CLI::App& group) {
   command->add_option("--fan-out", options->fan_out, "mirrors that each one feeds; 1 makes a chain")
       ->check(CLI::Range(size_t{1}, feed::kMirrorsListedMax))
       ->capture_default_str();
-  command->add_option("--port", options->port, "of hosts that name none")
+  command->add_option("--port", options->port, "the port of hosts that name none")
       ->check(CLI::Range(1, 65535))
       ->capture_default_str();
   command->add_option("--logs", options->logs, "names, with commas; all if not given")

@@ -259,8 +259,7 @@ void add_node(Commands& commands) {
                  "with --create: end once the regions are made, so that a service can run the node")
       ->needs("--create");
   command
-      ->add_flag("--check", options->check,
-                 "start nothing; print the configuration with every default")
+      ->add_flag("--check", options->check, "start nothing; check the configuration, and print it")
       ->excludes("--create");
   command
       ->add_flag("--create-if-empty", options->create_if_empty,
