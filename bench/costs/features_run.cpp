@@ -15,7 +15,7 @@
 #include "bench/harness/verified_rate.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/engine_impl.hpp"
-#include "core/engine/poller.hpp"
+#include "core/engine/poller/poller.hpp"
 #include "core/log/entry_format.hpp"
 #include "tools/shared/files.hpp"
 

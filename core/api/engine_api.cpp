@@ -9,7 +9,7 @@
 #include "core/api/handle_access.hpp"
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/appender_impl.hpp"
+#include "core/engine/appends/appender_impl.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/metrics/families.hpp"
 #include "core/server/node_server.hpp"

@@ -3,7 +3,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/steward.hpp"
 #include "core/engine/engine_impl.hpp"
-#include "core/engine/health_keeper.hpp"
+#include "core/engine/reports/health_keeper.hpp"
 
 namespace caisson::engine {
 

@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {

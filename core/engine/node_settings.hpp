@@ -3,7 +3,7 @@
 // lists them.
 #pragma once
 
-#include "core/engine/log_table.hpp"
+#include "core/engine/logs/log_table.hpp"
 #include "core/links/settings.hpp"
 
 namespace caisson::engine {

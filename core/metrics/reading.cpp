@@ -6,7 +6,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/archivist.hpp"
+#include "core/engine/archive/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
 
 namespace caisson::metrics {

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/process_mark.hpp"
-#include "core/engine/engine_housekeeper.hpp"
-#include "core/engine/feeder.hpp"
+#include "core/engine/feeds/feeder.hpp"
+#include "core/engine/reports/engine_housekeeper.hpp"
 #include "core/links/certificate_keeper.hpp"
 #include "core/mirror/mirrored_log.hpp"
 #include "core/server/server.hpp"

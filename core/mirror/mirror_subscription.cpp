@@ -3,7 +3,7 @@
 
 #include "base/deadline.hpp"
 #include "base/text.hpp"
-#include "core/engine/log_subscription.hpp"
+#include "core/engine/readers/log_subscription.hpp"
 
 namespace caisson::engine {
 

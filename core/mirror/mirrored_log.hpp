@@ -5,9 +5,9 @@
 #include <mutex>
 
 #include "caisson/mirror.hpp"
-#include "core/engine/archivist.hpp"
+#include "core/engine/archive/archivist.hpp"
 #include "core/engine/fabrics/one_sided_feed.hpp"
-#include "core/engine/readable_log.hpp"
+#include "core/engine/readers/readable_log.hpp"
 #include "core/mirror/known_cluster.hpp"
 #include "core/mirror/memory_ring.hpp"
 #include "core/mirror/source_wires.hpp"

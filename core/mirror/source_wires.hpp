@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "core/engine/feed_socket.hpp"
+#include "core/engine/feeds/feed_socket.hpp"
 #include "core/feed/upstream.hpp"
 #include "core/mirror/dial_queue.hpp"
 

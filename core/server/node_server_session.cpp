@@ -8,7 +8,7 @@
 #include "core/client/advice.hpp"
 #include "core/client/status_json.hpp"
 #include "core/engine/catalogue/steward.hpp"
-#include "core/engine/health_keeper.hpp"
+#include "core/engine/reports/health_keeper.hpp"
 
 namespace caisson::engine {
 

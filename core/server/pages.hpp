@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/client/client_protocol.hpp"
-#include "core/engine/entry_source.hpp"
+#include "core/engine/readers/entry_source.hpp"
 
 namespace caisson::engine {
 

@@ -6,7 +6,7 @@
 #include <deque>
 #include <optional>
 
-#include "core/engine/continuity.hpp"
+#include "core/engine/readers/continuity.hpp"
 #include "core/server/caller.hpp"
 #include "core/server/server.hpp"
 

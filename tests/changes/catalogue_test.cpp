@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "core/client/catalogue_calls.hpp"
+#include "core/engine/backup/engine_rescue.hpp"
 #include "core/engine/catalogue/log_files.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_rescue.hpp"
 #include "tests/changes/changing_cluster.hpp"
 
 namespace caisson::engine_test {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The ring of a log grows.
-#include "core/engine/enlargement.hpp"
+#include "core/engine/files/enlargement.hpp"
 
 #include <gmock/gmock.h>
 

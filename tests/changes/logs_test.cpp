@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Logs of a running engine come, go, and get other settings.
-#include "core/engine/archivist.hpp"
+#include "core/engine/archive/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "tests/changes/changing_cluster.hpp"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Events, in the engine's process and at a client (R51).
-#include "core/engine/condition_journal.hpp"
+#include "core/engine/reports/condition_journal.hpp"
 #include "tests/client/served_cluster.hpp"
 
 namespace caisson::engine_test {

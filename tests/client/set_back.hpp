@@ -2,7 +2,7 @@
 // Sets the log of a cluster back, as a recovery does.
 #pragma once
 
-#include "core/engine/engine_recovery.hpp"
+#include "core/engine/recovery/engine_recovery.hpp"
 #include "tests/client/served_cluster.hpp"
 
 namespace caisson::engine_test {

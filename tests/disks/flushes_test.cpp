@@ -6,9 +6,9 @@
 #include <future>
 
 #include "base/files.hpp"
-#include "core/engine/archive_lock.hpp"
-#include "core/engine/engine_directory.hpp"
-#include "core/engine/memory_limit.hpp"
+#include "core/engine/archive/archive_lock.hpp"
+#include "core/engine/files/engine_directory.hpp"
+#include "core/engine/files/memory_limit.hpp"
 #include "tests/disks/kernel.hpp"
 
 namespace caisson::engine_test {

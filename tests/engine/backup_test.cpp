@@ -8,9 +8,9 @@
 #include <fstream>
 #include <thread>
 
-#include "core/engine/engine_restore.hpp"
-#include "core/engine/log_backend.hpp"
-#include "core/engine/peer_regions.hpp"
+#include "core/engine/backup/engine_restore.hpp"
+#include "core/engine/fabrics/peer_regions.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {

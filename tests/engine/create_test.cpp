@@ -6,8 +6,8 @@
 
 #include <fstream>
 
-#include "core/engine/log_backend.hpp"
-#include "core/engine/peer_regions.hpp"
+#include "core/engine/fabrics/peer_regions.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "pmem/file_region.hpp"
 #include "tests/engine/engine_cluster.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The death of a node ends the sleep of the node that stands for election first (R60).
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/poller.hpp"
+#include "core/engine/poller/poller.hpp"
 #include "tests/engine/pollers.hpp"
 #include "tests/support/replica_sets.hpp"
 

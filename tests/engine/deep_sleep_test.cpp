@@ -2,7 +2,7 @@
 // A poller that has long had nothing to do wakes mostly for its heartbeat only (R60).
 #include <fstream>
 
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "tests/engine/pollers.hpp"
 #include "transport/shm/heartbeat_format.hpp"
 

@@ -2,7 +2,7 @@
 // R56 through the API: three voters on any fabric, and a fourth replica at another site.
 #include <gtest/gtest.h>
 
-#include "core/engine/engine_recovery.hpp"
+#include "core/engine/recovery/engine_recovery.hpp"
 #include "tests/engine/engine_cluster.hpp"
 #include "tests/pmem/scratch.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/engine/reader_holds.hpp"
+#include "core/engine/readers/reader_holds.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {

@@ -7,9 +7,9 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/engine/engine_events.hpp"
-#include "core/engine/engine_housekeeper.hpp"
 #include "core/engine/fabrics/fabric.hpp"
+#include "core/engine/reports/engine_events.hpp"
+#include "core/engine/reports/engine_housekeeper.hpp"
 
 namespace caisson::engine {
 namespace {

@@ -6,7 +6,7 @@
 #include <fstream>
 #include <future>
 
-#include "core/engine/engine_housekeeper.hpp"
+#include "core/engine/reports/engine_housekeeper.hpp"
 #include "tests/engine/pollers.hpp"
 
 namespace caisson::engine_test {

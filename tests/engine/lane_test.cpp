@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/engine/lane.hpp"
+#include "core/engine/appends/lane.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The mark beside a data directory, which stays when the directory is put back from a copy (P27).
-#include "core/engine/memory_mark.hpp"
+#include "core/engine/files/memory_mark.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

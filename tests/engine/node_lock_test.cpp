@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "tests/support/small_disk.hpp"
 
 namespace caisson::engine {

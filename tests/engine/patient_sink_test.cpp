@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/engine/patient_sink.hpp"
+#include "core/engine/reports/patient_sink.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

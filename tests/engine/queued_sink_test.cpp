@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/engine/queued_sink.hpp"
+#include "core/engine/reports/queued_sink.hpp"
 
 #include <gtest/gtest.h>
 #include <spdlog/logger.h>

@@ -3,7 +3,7 @@
 // are refused and admitted again.
 #include <gmock/gmock.h>
 
-#include "core/engine/engine_recovery.hpp"
+#include "core/engine/recovery/engine_recovery.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "core/engine/seal_echoes.hpp"
+#include "core/engine/messages/seal_echoes.hpp"
 
 #include <gtest/gtest.h>
 

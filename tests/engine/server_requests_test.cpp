@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "core/replication/salvage.hpp"
 #include "tests/engine/server_fixture.hpp"
 

@@ -5,8 +5,8 @@
 #include <deque>
 #include <map>
 
-#include "core/engine/state_source.hpp"
-#include "core/engine/state_target.hpp"
+#include "core/engine/state/state_source.hpp"
+#include "core/engine/state/state_target.hpp"
 #include "tests/engine/toy_state.hpp"
 
 namespace caisson::engine_test {

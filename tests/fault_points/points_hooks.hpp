@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/poller.hpp"
+#include "core/engine/poller/poller.hpp"
 #include "core/links/links.hpp"
 
 namespace caisson::points {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Arbitrary bytes in the slot of a peer: dropped, unless they are the very bytes that the peer
 // sealed; and those are believed once.
-#include "core/engine/direct_messages.hpp"
+#include "core/engine/messages/direct_messages.hpp"
 #include "tests/fuzz/fuzz.hpp"
 #include "tests/fuzz/own_post.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/mark_format.hpp"
+#include "core/engine/files/mark_format.hpp"
 #include "core/links/greeting.hpp"
 #include "tests/fuzz/own_post.hpp"
 #include "tests/fuzz/seeds.hpp"

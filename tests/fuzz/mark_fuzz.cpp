@@ -2,7 +2,7 @@
 // Arbitrary bytes as the file of a mark: nothing, or a mark that would be written just so.
 #include <algorithm>
 
-#include "core/engine/mark_format.hpp"
+#include "core/engine/files/mark_format.hpp"
 #include "tests/fuzz/fuzz.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

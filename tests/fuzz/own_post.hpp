@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "core/engine/direct_messages.hpp"
+#include "core/engine/messages/direct_messages.hpp"
 #include "tests/support/test_postbox.hpp"
 
 namespace caisson::fuzz {

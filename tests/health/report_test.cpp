@@ -2,7 +2,7 @@
 // A report as it is made from a status, and the node's log over a series of judgements.
 #include <fstream>
 
-#include "core/engine/step_watch.hpp"
+#include "core/engine/reports/step_watch.hpp"
 #include "core/health/journal.hpp"
 #include "core/health/report_format.hpp"
 #include "tests/health/reports.hpp"

@@ -8,7 +8,7 @@
 
 #include "caisson/client.hpp"
 #include "caisson/mirror.hpp"
-#include "core/engine/feeder.hpp"
+#include "core/engine/feeds/feeder.hpp"
 #include "core/feed/store.hpp"
 #include "core/mirror/known_cluster.hpp"
 #include "core/mirror/memory_ring.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A message that the postbox brings is believed only if the other end of the link sealed it (R41).
-#include "core/engine/direct_messages.hpp"
+#include "core/engine/messages/direct_messages.hpp"
 
 #include <gtest/gtest.h>
 

@@ -28,7 +28,7 @@ allowed() {
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
       echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|catalogue|client))/|transport/[^/]+$)' ;;
-    core/engine/fabrics/* | core/engine/peer_regions.cpp)
+    core/engine/fabrics/*)
       echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
       echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine))/|^transport/[^/]+$' ;;
@@ -104,9 +104,9 @@ sample core/config/a.cpp <<<'#include "core/threads/clock.hpp"'
 caught '^core/config/a.cpp: '
 sample core/threads/a.cpp <<<'#include "core/config/config.hpp"'
 caught '^core/threads/a.cpp: '
-sample core/links/a.cpp <<<'#include "core/engine/poller.hpp"'
+sample core/links/a.cpp <<<'#include "core/engine/poller/poller.hpp"'
 caught '^core/links/a.cpp: '
-sample core/client/a.cpp <<<'#include "core/engine/poller.hpp"'
+sample core/client/a.cpp <<<'#include "core/engine/poller/poller.hpp"'
 caught '^core/client/a.cpp: '
 sample tools/a.cpp <<<'#include "tests/support/cluster.hpp"'
 caught '^tools/a.cpp: '
@@ -132,7 +132,7 @@ sample tests/checker/a.cpp <<<'#include "tests/simulator/world/history.hpp"'
 caught '^tests/checker/a.cpp: '
 sample core/log/a.cpp <<<'#include "ring.hpp"'
 caught '^core/log/a.cpp: '
-sample recipes/a.cpp <<<'#include "core/engine/log_impl.hpp"'
+sample recipes/a.cpp <<<'#include "core/engine/logs/log_impl.hpp"'
 caught '^recipes/a.cpp: '
 sample recipes/rules/a.cpp <<<'#include "recipes/deadline.hpp"'
 caught '^recipes/rules/a.cpp: '

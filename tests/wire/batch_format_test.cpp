@@ -7,7 +7,7 @@
 #include <cstring>
 #include <random>
 
-#include "core/engine/message_batcher.hpp"
+#include "core/engine/messages/message_batcher.hpp"
 
 namespace caisson::control {
 namespace {

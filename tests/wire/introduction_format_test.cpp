@@ -10,7 +10,7 @@
 
 #include "core/control/batch_format.hpp"
 #include "core/control/state_format.hpp"
-#include "core/engine/endpoint_exchange.hpp"
+#include "core/engine/messages/endpoint_exchange.hpp"
 
 namespace caisson::control {
 namespace {

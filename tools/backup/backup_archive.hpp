@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "core/engine/engine_backup.hpp"
+#include "core/engine/backup/engine_backup.hpp"
 
 namespace caisson::tools {
 

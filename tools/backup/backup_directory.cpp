@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "tools/backup/backup_cut.hpp"
 #include "tools/shared/files.hpp"

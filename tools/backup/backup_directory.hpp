@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "core/catalogue/catalogue.hpp"
-#include "core/engine/engine_backup.hpp"
+#include "core/engine/backup/engine_backup.hpp"
 #include "recipes/rocksdb/rocksdb_format.hpp"
 #include "tools/shared/command.hpp"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "caisson/recipes/transactions.hpp"
-#include "core/engine/engine_backup.hpp"
+#include "core/engine/backup/engine_backup.hpp"
 
 namespace caisson::tools {
 

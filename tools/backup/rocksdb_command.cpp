@@ -3,7 +3,7 @@
 #include <cinttypes>
 #include <cstdio>
 
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/rocksdb/checkpoint_store.hpp"
 #include "tools/backup/backup_directory.hpp"

@@ -7,9 +7,9 @@
 #include "base/text.hpp"
 #include "core/catalogue/catalogue_format.hpp"
 #include "core/catalogue/rules.hpp"
+#include "core/engine/backup/engine_restore.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_directory.hpp"
-#include "core/engine/engine_restore.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "tools/commands.hpp"
 #include "tools/shared/status.hpp"
 

@@ -14,7 +14,7 @@
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/fabrics/verbs_fabric.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "transport/verbs/device.hpp"
 #include "transport/verbs/queue_pair.hpp"
 

@@ -10,7 +10,7 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "tools/catalogue/catalogue_client.hpp"
 #include "tools/cluster/init_files.hpp"
 #include "tools/commands.hpp"

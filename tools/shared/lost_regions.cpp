@@ -13,9 +13,9 @@
 #include "base/files.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
+#include "core/engine/backup/engine_rescue.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_directory.hpp"
-#include "core/engine/engine_rescue.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "pmem/backing_file.hpp"
 #include "tools/shared/cluster.hpp"
 

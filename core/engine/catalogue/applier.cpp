@@ -4,7 +4,7 @@
 #include "base/clock.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/archivist.hpp"
+#include "core/engine/archive/archivist.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_impl.hpp"
 

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "core/engine/catalogue/log_files.hpp"
-#include "core/engine/enlargement.hpp"
-#include "core/engine/log_table.hpp"
+#include "core/engine/files/enlargement.hpp"
+#include "core/engine/logs/log_table.hpp"
 
 namespace caisson::engine {
 

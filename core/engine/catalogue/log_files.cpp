@@ -10,11 +10,11 @@
 #include "base/text.hpp"
 #include "core/archive/lineage.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/backup/engine_rescue.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/engine_rescue.hpp"
-#include "core/engine/enlargement.hpp"
-#include "core/engine/log_backend.hpp"
-#include "core/engine/memory_mark.hpp"
+#include "core/engine/files/enlargement.hpp"
+#include "core/engine/files/log_backend.hpp"
+#include "core/engine/files/memory_mark.hpp"
 
 namespace caisson::engine {
 

@@ -11,8 +11,8 @@
 #include "core/catalogue/catalogue_format.hpp"
 #include "core/config/address.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/engine_directory.hpp"
-#include "core/engine/engine_rescue.hpp"
+#include "core/engine/backup/engine_rescue.hpp"
+#include "core/engine/files/engine_directory.hpp"
 
 namespace caisson::engine {
 

@@ -5,11 +5,11 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
-#include "core/engine/archive_place.hpp"
-#include "core/engine/archivist.hpp"
+#include "core/engine/archive/archive_place.hpp"
+#include "core/engine/archive/archivist.hpp"
 #include "core/engine/catalogue/log_files.hpp"
 #include "core/engine/catalogue/node_options.hpp"
-#include "core/engine/memory_limit.hpp"
+#include "core/engine/files/memory_limit.hpp"
 #include "core/links/open_files.hpp"
 
 namespace caisson::engine {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/catalogue/catalogue.hpp"
-#include "core/engine/log_table.hpp"
+#include "core/engine/logs/log_table.hpp"
 
 namespace caisson::engine {
 

@@ -6,7 +6,7 @@
 
 #include "core/config/sites.hpp"
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "transport/no_postbox.hpp"
 
 namespace caisson::engine {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "caisson/options.hpp"
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "core/links/socket_ends.hpp"
 #include "core/threads/placement.hpp"
 #include "pmem/disk_file.hpp"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "core/threads/clock.hpp"
 #include "transport/message/message_endpoint.hpp"
 #include "transport/message/message_heartbeats.hpp"

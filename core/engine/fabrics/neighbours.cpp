@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "core/engine/engine_directory.hpp"
+#include "core/engine/files/engine_directory.hpp"
 
 namespace caisson::engine {
 

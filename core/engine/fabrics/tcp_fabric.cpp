@@ -6,7 +6,7 @@
 #include "core/config/sites.hpp"
 #include "core/engine/fabrics/message_fabric.hpp"
 #include "core/engine/fault_hooks.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "core/threads/clock.hpp"
 #include "transport/message/message_heartbeats.hpp"
 #include "transport/message/system_platform.hpp"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/engine/fabrics/fabric.hpp"
-#include "core/engine/log_backend.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "transport/no_postbox.hpp"
 #include "transport/verbs/adapter.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
