@@ -113,11 +113,9 @@ class LogImpl final : public ReadableLog {
   }
   Code read(Position position, std::vector<std::byte>& out, Token* token) const;
   Code wait_for(Position position, uint64_t timeout_ns) const;
-  // ---- log_impl_past.cpp ----
   std::string why_unreadable(Position position) const override;
   Result<Position> position_at(int64_t wall_ns, bool ends_span) const override;
   Result<Position> position_at_and_wait(int64_t wall_ns) const;
-  // ---- log_impl_reads.cpp ----
   Code read_at_least(Position position, const ReadOptions& options, std::vector<std::byte>& out,
                      Token* token) const;
   // `done` is called once, on the poller's thread (or within the call). See Replica::read_point.
