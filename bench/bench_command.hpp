@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Shared parts of the `caisson bench` commands, and the commands that measure changes under a load,
-// and reads.
+// Shared parts of the `caisson bench` commands. Each command lies beside its measurement.
 #pragma once
 
 #include <filesystem>
@@ -48,10 +47,13 @@ void add_priority(CLI::App* command, std::optional<uint32_t>& priority);
 void add_samples(CLI::App* command, std::string& samples);
 
 void add_bench(Commands& commands);  // all of them
+void add_bench_append(Commands& commands, CLI::App& group);
 void add_bench_archive(Commands& commands, CLI::App& group);
 void add_bench_client(Commands& commands, CLI::App& group);
 void add_bench_cluster(Commands& commands, CLI::App& group);
+void add_bench_failover(Commands& commands, CLI::App& group);
 void add_bench_features(Commands& commands, CLI::App& group);
+void add_bench_idle(Commands& commands, CLI::App& group);
 void add_bench_load(Commands& commands, CLI::App& group);
 void add_bench_member(Commands& commands, CLI::App& group);
 void add_bench_metrics(Commands& commands, CLI::App& group);
@@ -60,6 +62,7 @@ void add_bench_qualify(Commands& commands, CLI::App& group);
 void add_bench_reads(Commands& commands, CLI::App& group);
 void add_bench_recipes(Commands& commands, CLI::App& group);
 void add_bench_revoke(Commands& commands, CLI::App& group);
+void add_bench_scan(Commands& commands, CLI::App& group);
 void add_bench_store(Commands& commands, CLI::App& group);
 void add_bench_tcp(Commands& commands, CLI::App& group);
 void add_bench_transfer(Commands& commands, CLI::App& group);
