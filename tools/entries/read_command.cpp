@@ -59,7 +59,7 @@ std::string freshness_of(const ReadOptions& options) {
   return options.minimum != 0 || options.wait_for != 0 ? "session" : "stale";
 }
 
-std::optional<ReadPath> path_of(const std::string& text) {
+std::optional<ReadPath> read_path_of(const std::string& text) {
   for (const ReadPath path : {ReadPath::log, ReadPath::leader, ReadPath::proof}) {
     if (text == name(path)) return path;
   }
@@ -144,7 +144,7 @@ Exit run_read(const ReadOptions& options, bool json) {
       options.after != Token{} ? options.after.position + 1 : Position{options.from};
   session_options.to = Position{options.to};
   session_options.wait_for = Position{std::max(options.wait_for, options.minimum)};
-  session_options.linearizable = path_of(options.linearizable);
+  session_options.linearizable = read_path_of(options.linearizable);
   session_options.follow = options.follow;
   session_options.timeout = milliseconds_of(options.timeout_s);
   const auto history = open_history(options.history);
