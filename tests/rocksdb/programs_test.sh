@@ -74,7 +74,9 @@ has_saved() { caisson status --replica 1 --json | jq -e ".replicas[0].logs[0].ma
 patiently has_saved
 stop 1
 stop 2
+for i in 1 2; do mv "$work/demo/replica-$i/data"{,.away}; done
 caisson member recover --replica 3 --i-accept-loss
+for i in 1 2; do mv "$work/demo/replica-$i/data"{.away,}; done
 start 3
 patiently caisson tail
 caisson member readmit --replica 1
