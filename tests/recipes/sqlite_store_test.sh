@@ -124,10 +124,12 @@ patiently has_snapshot 1
 patiently has_snapshot 2
 stop 1
 stop 2
-caisson member recover --config demo/node-3/node.toml --i-accept-loss
+caisson member recover --config demo/node-3/node.toml --i-accept-loss >advice
+grep -q 'start your program with .*node-3/node.toml$' advice
 start 3
 answers 3 'add tea 1' 2
-caisson member readmit --config demo/node-1/node.toml
+caisson member readmit --config demo/node-1/node.toml >advice
+grep -q 'start your program with .*node-1/node.toml$' advice
 compgen -G 'demo/node-1/data/snapshot/main.through-*/checkpoint'
 start 1
 patiently caisson member add --replica 1 "${client[@]}"

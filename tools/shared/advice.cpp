@@ -6,6 +6,7 @@
 
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
+#include "recipes/checkpoint/whereabouts.hpp"
 
 namespace caisson::tools {
 
@@ -13,6 +14,16 @@ namespace {
 
 std::string elsewhere(ReplicaId id, const std::string& what) {
   return formatted("# where replica {} runs: {}", id, what);
+}
+
+// True if this node has run a store or a RocksDB. All other nodes then have to run it, too.
+bool runs_program(const EngineOptions& node) {
+  if (node.directory.empty()) return false;  // the file of a client
+  return std::ranges::any_of(node.logs, [&](const LogOptions& log) {
+    return std::ranges::any_of(recipes::kCheckpointKinds, [&](recipes::CheckpointKind kind) {
+      return !recipes::find_directory(kind, node, log.name).value_or("").empty();
+    });
+  });
 }
 
 }  // namespace
@@ -40,10 +51,14 @@ std::string stop_command(const Cluster& cluster, ReplicaId id) {
 std::string start_command(const Cluster& cluster, ReplicaId id, Memory memory) {
   const bool empty = memory == Memory::empty;
   if (!cluster.node) return command_on(cluster, "cluster start", id) + (empty ? " --join" : "");
-  const std::string create = empty ? " --create --join" : "";
   const std::filesystem::path file = cluster.configuration(id);
-  if (file.empty()) return elsewhere(id, "caisson node" + create);
-  return "caisson node --config " + shell_word(file.string()) + create;
+  const std::string word = file.empty() ? "ITS-FILE" : shell_word(file.string());
+  std::string command = "caisson node --config " + word + (empty ? " --create --join" : "");
+  if (runs_program(*cluster.node)) {
+    if (!empty) return elsewhere(id, "start your program with " + word);
+    command += " --no-start  # and then start your program";
+  }
+  return file.empty() ? elsewhere(id, command) : command;
 }
 
 std::vector<std::string> readmit_commands(const Cluster& cluster, ReplicaId id) {
