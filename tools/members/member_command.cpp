@@ -52,6 +52,8 @@ struct Goal {
   bool reached(const SeenView& view) const {
     bool all = view.settled;
     for_each(change.add, [&](ReplicaId id) { all = all && view.part(id) == "voter"; });
+    // If the change was lost with its leader, the voter of that id is still the lost region.
+    for_each(anew(), [&](ReplicaId id) { all = all && view.state(id) != "detached"; });
     for_each(change.learn, [&](ReplicaId id) {
       const std::string part = view.part(id);
       all = all && (part == "learner" || (or_standby && part == "standby"));
