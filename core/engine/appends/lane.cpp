@@ -10,14 +10,14 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kRingBytesMin = 256 << 10;
+constexpr uint64_t kLaneBytesMin = 256 << 10;
 constexpr uint64_t kCachedBytes = 64 << 10;  // see return_to_start()
 
 // Has room for several of the largest entries, so that the next one need not wait for the one
 // before.
 uint64_t submission_ring_bytes(uint64_t payload_bytes_max) {
   if (payload_bytes_max == 0) return 0;
-  return std::bit_ceil(std::max(kRingBytesMin, 3 * Lane::ring_bytes_of(payload_bytes_max)));
+  return std::bit_ceil(std::max(kLaneBytesMin, 3 * Lane::ring_bytes_of(payload_bytes_max)));
 }
 
 // So many records and their payloads stay in the first-level cache until they are written.
