@@ -12,17 +12,28 @@
 namespace caisson::engine {
 
 // The connection to one address. Closing its stream ends all calls of it.
-struct Dial::Attempt final : FrameStream::Owner {
+struct Dial::Attempt {
+  // A stream keeps its owner alive. If that were the attempt, the two would outlive a dial whose
+  // io_context ends.
+  struct Listener final : FrameStream::Owner {
+    explicit Listener(const std::shared_ptr<Attempt>& of) : dial(of->dial), attempt(of) {}
+    void on_stream_frame(std::string frame) override {
+      const auto its = attempt.lock();
+      if (const auto alive = dial.lock(); alive && its) alive->on_welcome(*its, frame);
+    }
+    void on_stream_closed(const Error& why) override {
+      const auto its = attempt.lock();
+      if (const auto alive = dial.lock(); alive && its) alive->lose(*its, why);
+    }
+
+    const std::weak_ptr<Dial> dial;
+    const std::weak_ptr<Attempt> attempt;
+  };
+
   explicit Attempt(const std::shared_ptr<Dial>& of)
       : dial(of),
         stream(std::make_shared<FrameStream>(of->io_, FrameStream::Socket(of->io_),
                                              of->options_.tls, of->who_)) {}
-  void on_stream_frame(std::string frame) override {
-    if (const auto alive = dial.lock()) alive->on_welcome(*this, frame);
-  }
-  void on_stream_closed(const Error& why) override {
-    if (const auto alive = dial.lock()) alive->lose(*this, why);
-  }
 
   const std::weak_ptr<Dial> dial;
   std::shared_ptr<FrameStream> stream;  // null: the attempt is over
@@ -194,7 +205,7 @@ void Dial::greet() {
   queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
                               options_.socket, options_.process, options_.brief,
                               options_.catalogue_version}));
-  stream->open(attempt, std::move(queue), kGreetingBytesMax);
+  stream->open(std::make_shared<Attempt::Listener>(attempt), std::move(queue), kGreetingBytesMax);
   stream->pump();
 }
 

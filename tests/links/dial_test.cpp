@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Dials to names. The test plays the name server, and gives each address a port of its own.
 #include <gmock/gmock.h>
+#include <poll.h>
 
 #include <future>
 #include <list>
@@ -95,6 +96,24 @@ TEST_F(DialToAName, AddressThatIsSilentAfterAPlainGreetingIsPassed) {
   auto options = to({frozen(), serving(plain)});
   options.tls = nullptr;
   EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
+}
+
+TEST_F(DialToAName, DialThatAwaitsAWelcomeHangsUpWhenItsContextEnds) {
+  asio::io_context node_io;
+  asio::ip::tcp::acceptor node(node_io, at(0));
+  asio::ip::tcp::socket connection(node_io);
+  auto options = to({});
+  options.host = "127.0.0.1";
+  options.port = node.local_endpoint().port();
+  options.tls = nullptr;
+  {
+    asio::io_context io(1);
+    engine::Dial::start(io, options, [](const Result<engine::Dialled>&) { ADD_FAILURE(); });
+    node.accept(connection);
+    while (connection.available() == 0) io.run_one_for(std::chrono::milliseconds(10));
+  }
+  pollfd end{connection.native_handle(), POLLRDHUP, 0};
+  EXPECT_EQ(poll(&end, 1, 30'000), 1);
 }
 
 TEST_F(DialToAName, LateAttemptGoesOnAndWins) {
