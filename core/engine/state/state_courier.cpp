@@ -242,7 +242,7 @@ void StateCourier::run() {
 
 uint64_t StateCourier::serve(std::deque<Arrival> arrivals, uint64_t now_ns) {
   const std::lock_guard serving(serving_);
-  for (const Arrival& arrival : arrivals) take(arrival, now_ns);
+  for (; !arrivals.empty(); arrivals.pop_front()) take(arrivals.front(), now_ns);
   answer_asked(now_ns);
   for (const auto& post : posts_) {
     post->source.keep(now_ns);
