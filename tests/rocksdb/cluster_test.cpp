@@ -46,7 +46,9 @@ TEST_F(RocksCluster, WriteAfterALostLeadFailsAlsoIfTheLeadComesBack) {
   ASSERT_DONE(db().Put({}, "key", "again"));
 }
 
-TEST_F(RocksCluster, LogIsNotTrimmedBeyondTheCheckpointOfAFollower) {
+using RocksFullRing = WithBoundedRing<RocksCluster>;
+
+TEST_F(RocksFullRing, LogIsNotTrimmedBeyondTheCheckpointOfAFollower) {
   const int broken = follower();
   const std::string obstacle = break_checkpoints(broken);
   const std::string refusal = fill_until_refused();
@@ -75,8 +77,6 @@ TEST_F(RocksCluster, LeaderWhoseCheckpointIsBehindDoesNotOpenTheDatabase) {
   ASSERT_OK(open());
   EXPECT_EQ(get("key"), "only in the log");
 }
-
-using RocksFullRing = WithBoundedRing<RocksCluster>;
 
 TEST_F(RocksFullRing, DrainsOnceTheAbsentVoterIsRemoved) {
   const int absent = follower();

@@ -62,7 +62,9 @@ TEST_F(RocksImport, DatabaseIsImportedOnceAndReachesTheNextLeader) {
   EXPECT_EQ(get("later"), "kept");
 }
 
-TEST_F(RocksImport, InterruptedImportIsNeverOpenedAndBeginsAnew) {
+using RocksImportIntoAFullRing = WithBoundedRing<RocksImport>;
+
+TEST_F(RocksImportIntoAFullRing, InterruptedImportIsNeverOpenedAndBeginsAnew) {
   plain.reset();
   const std::string obstacle = break_checkpoints(follower());
   options.write_timeout_ns = 300'000'000;
