@@ -3,10 +3,10 @@
 
 The library blocks the thread that calls it. So a greenlet leaves its calls to such a thread.
 """
+import _thread
 import contextlib
 import importlib
 import os
-import queue
 import sys
 import threading
 from collections.abc import Callable
@@ -53,17 +53,21 @@ def in_this_hub(work: Callable[[], object]) -> Callable[[], object]:
 
 
 class Bell:
-    """Wakes one thread. Unlike threading.Event, a finalizer or a signal handler may ring it."""
+    """Wakes one thread. Unlike threading.Event, a finalizer or a signal handler may ring it.
+
+    It is no queue.SimpleQueue, whose get() in Python 3.11 may wait for ever in spite of a timeout.
+    """
 
     def __init__(self) -> None:
-        self._rings: queue.SimpleQueue[None] = _original("queue", "SimpleQueue")()
+        self._silent: _thread.LockType = _original("_thread", "allocate_lock")()
+        self._silent.acquire()
 
     def ring(self) -> None:
-        self._rings.put(None)
+        with contextlib.suppress(RuntimeError):  # it has rung already
+            self._silent.release()
 
     def wait(self, seconds: float | None) -> None:
-        with contextlib.suppress(queue.Empty):
-            self._rings.get(timeout=None if seconds is None else max(0.0, seconds))
+        self._silent.acquire(timeout=-1 if seconds is None else max(0.0, seconds))
 
 
 class GreenBell:

@@ -12,8 +12,8 @@ import signal
 import pytest
 
 import caisson
-from support import (PROMPTLY, assert_ctrl_c_ends, ending_of, eventually, in_thread, program,
-                     signalled, waiting)
+from support import (PATIENCE, PROMPTLY, assert_ctrl_c_ends, ending_of, eventually, in_thread,
+                     program, signalled, waiting)
 
 
 def open_all(client):
@@ -118,6 +118,12 @@ def test_numbers_out_of_range_are_invalid(cluster, log, table, locks):
     assert log.follow(2**64 - 1).poll() is None
     with pytest.raises(caisson.TooLarge), locks.session() as session:
         session.lock(bytes(1 << 20))
+
+
+def test_wait_ends_if_its_time_runs_out_as_it_begins(locks):
+    session = locks.session(60)
+    waits = in_thread(lambda: [session.wait_ended(n * 1e-8) for n in range(3000)])
+    assert not any(waits.result(PATIENCE))
 
 
 def test_ctrl_c_ends_every_wait(client):

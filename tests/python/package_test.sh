@@ -43,11 +43,10 @@ pytest() {
   PYTHONPATH=$packages /usr/bin/python3 -B -m pytest -q -p no:cacheprovider --basetemp "$work/$1" -o faulthandler_timeout=100 \
     -W error::pytest.PytestUnhandledThreadExceptionWarning -W error::pytest.PytestUnraisableExceptionWarning "${@:2}"
 }
-# Most tests wait, so two halves run at once.
+# Most tests wait, so two halves run at once. Both print as they go, so that a test that hangs shows its stack.
 status=0
 half=("$here"/{faults,coordination,gevent}_test.py)
-pytest one "${half[@]}" >one.log 2>&1 &
+pytest one "${half[@]}" &
 pytest other "$here" "${half[@]/#/--ignore=}" || status=1
 wait $! || status=1
-cat one.log
 exit $status
