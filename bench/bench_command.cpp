@@ -5,6 +5,22 @@
 
 namespace caisson::tools {
 
+Exit play_benchmark(bool json, const std::function<Result<Json>(const bench::ShowProgress&)>& run,
+                    std::string (*text)(const Json&)) {
+  Progress progress(json);
+  const auto result = run([&](const std::string& line) {
+    if (progress.due()) progress.show(line);
+  });
+  progress.clear();
+  if (!result) return report(result.error(), json);
+  if (json) {
+    print_json(*result);
+  } else {
+    print_text(text(*result));
+  }
+  return Exit::ok;
+}
+
 void add_bench(Commands& commands) {
   CLI::App* group = add_bench_group(commands);
   add_bench_append(commands, *group);

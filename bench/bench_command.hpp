@@ -7,35 +7,24 @@
 #include <string>
 
 #include "bench/harness/media.hpp"
-#include "bench/harness/samples.hpp"
+#include "bench/harness/report.hpp"
 #include "tools/shared/command.hpp"
 
 namespace caisson::tools {
 
-// Runs `run` and shows its progress, and then prints the result by `print` or as JSON.
-template <class Run, class Print>
-Exit play_benchmark(bool json, const Run& run, const Print& print) {
-  Progress progress(json);
-  const auto result = run([&](const std::string& line) {
-    if (progress.due()) progress.show(line);
-  });
-  progress.clear();
-  if (!result) return report(result.error(), json);
-  if (json) {
-    print_json(to_json(*result));
-  } else {
-    print(*result);
-  }
-  return Exit::ok;
+// Runs `run` and shows its progress, and then prints the result as JSON or as `text` words it.
+Exit play_benchmark(bool json, const std::function<Result<Json>(const bench::ShowProgress&)>& run,
+                    std::string (*text)(const Json&));
+// The same as the action of a command.
+template <auto run, auto text, class Options>
+Exit play(const Options& options, bool json) {
+  return play_benchmark(
+      json, [&](const auto& progress) { return run(options, progress); }, text);
 }
 
 // Without --samples, all runs write their raw samples to the same place. Each run replaces the
 // samples of the one before, so that they do not fill the disk.
 std::filesystem::path samples_directory(const std::string& given);
-
-// Prints how long it took until a replica led again. `did`: what ended the old lead, and how often.
-void print_succession(const std::string& did, uint64_t ring_bytes,
-                      const std::optional<uint32_t>& priority, const bench::Percentiles& latency);
 
 void add_place(CLI::App* command, std::filesystem::path& directory);
 void add_persistence(CLI::App* command, PersistenceMode& persistence);
@@ -43,6 +32,8 @@ void add_persistence(CLI::App* command, PersistenceMode& persistence);
 void add_media(CLI::App* command, bench::Media& media);
 void add_replicas(CLI::App* command, uint32_t& replicas, int least);
 void add_rounds(CLI::App* command, uint32_t& rounds, const std::string& of_what);
+void add_seconds(CLI::App* command, double& seconds, double least, double most,
+                 const std::string& of_what);
 void add_priority(CLI::App* command, std::optional<uint32_t>& priority);
 void add_samples(CLI::App* command, std::string& samples);
 

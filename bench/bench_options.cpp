@@ -2,8 +2,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cstdio>
-
 #include "bench/bench_command.hpp"
 #include "core/config/config.hpp"
 
@@ -16,18 +14,6 @@ std::filesystem::path samples_directory(const std::string& given) {
   if (::lstat(directory.c_str(), &found) == 0 && found.st_uid != ::geteuid())
     directory += "-" + std::to_string(::geteuid());
   return directory;
-}
-
-void print_succession(const std::string& did, uint64_t ring_bytes,
-                      const std::optional<uint32_t>& priority, const bench::Percentiles& latency) {
-  const std::string pollers = priority.value_or(0) == 0
-                                  ? "without priority (default)"
-                                  : "of priority " + std::to_string(*priority);
-  std::printf("%s under load, rings of %s, pollers %s\n", did.c_str(),
-              human_bytes(static_cast<double>(ring_bytes)).c_str(), pollers.c_str());
-  std::printf("  to the first new acknowledged append: p50 %s, p99 %s, max %s\n",
-              human_ns(latency.p50_ns).c_str(), human_ns(latency.p99_ns).c_str(),
-              human_ns(latency.max_ns).c_str());
 }
 
 void add_place(CLI::App* command, std::filesystem::path& directory) {
@@ -65,6 +51,13 @@ void add_replicas(CLI::App* command, uint32_t& replicas, int least) {
 void add_rounds(CLI::App* command, uint32_t& rounds, const std::string& of_what) {
   command->add_option("--rounds", rounds, of_what)
       ->check(CLI::Range(1, 1'000'000))
+      ->capture_default_str();
+}
+
+void add_seconds(CLI::App* command, double& seconds, double least, double most,
+                 const std::string& of_what) {
+  command->add_option("--seconds", seconds, of_what)
+      ->check(CLI::Range(least, most))
       ->capture_default_str();
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The command `caisson bench append`.
-#include <cinttypes>
-#include <cstdio>
+#include <algorithm>
 
 #include "bench/append/append_run.hpp"
 #include "bench/bench_command.hpp"
@@ -43,61 +42,11 @@ Result<void> check_append(const bench::AppendRunOptions& run) {
   return {};
 }
 
-void print_inline_details(const bench::AppendRunResult& result) {
-  if (const auto attainable = result.ratio_attainable()) {
-    std::printf("    one core verifies %s entries/s; against the floor or half of that: %.1f %%\n",
-                human_count(*result.verified_per_s).c_str(), 100 * *attainable);
-  }
-  const auto per_append = [](const std::optional<double>& value) {
-    return value ? std::to_string(*value) : std::string("not measured");
-  };
-  std::printf("    per append: %s system calls, %s allocations; %" PRIu64
-              " acknowledged while every follower was stopped\n",
-              per_append(result.system_calls_per_append).c_str(),
-              per_append(result.allocations_per_append).c_str(), result.acknowledged_while_stopped);
-}
-
-void print_append(const bench::AppendRunResult& result) {
-  const uint32_t batch = result.options.batch;
-  const std::string batches = batch > 1 ? " in batches of " + std::to_string(batch) : "";
-  std::printf("%" PRIu64 " B, %u replicas, %u outstanding%s, %s, ring %s, persistence %s\n",
-              result.options.payload_bytes, result.options.replicas, result.options.inflight,
-              batches.c_str(), std::string(name(result.options.durability)).c_str(),
-              human_bytes(static_cast<double>(result.options.ring_bytes)).c_str(),
-              result.persistence.c_str());
-  std::printf("  %-34s %10s %10s %10s %10s %12s\n", "", "p50", "p99", "p99.9", "max", "appends/s");
-  const auto row = [](const std::string& what, const bench::Percentiles& p, double rate) {
-    std::printf("  %-34s %10s %10s %10s %10s %12s\n", what.c_str(), human_ns(p.p50_ns).c_str(),
-                human_ns(p.p99_ns).c_str(), human_ns(p.p999_ns).c_str(), human_ns(p.max_ns).c_str(),
-                human_count(rate).c_str());
-  };
-  for (const auto& [title, run] : result.runs())
-    row("caisson: " + title, run.latency, run.rate.per_s());
-  for (const bench::FloorVariant& variant : result.floor) {
-    row("floor: " + variant.name, variant.samples.percentiles(), variant.entries_per_s());
-  }
-  for (const auto& [title, run] : result.runs()) {
-    const bench::FloorRatios ratios = result.ratios(run);
-    std::printf("  %s, against the floor: p50 %.2fx, p99 %.2fx, goodput %.1f %%\n", title.c_str(),
-                ratios.p50, ratios.p99, 100 * ratios.bytes);
-    std::printf("    %.1f laps in %.1f s, %" PRIu64
-                " entries validated and delivered by every follower%s\n",
-                run.laps, run.rate.seconds, run.verified_entries,
-                run.all_verified ? "" : " (NOT ALL)");
-  }
-  if (result.inline_poller) print_inline_details(result);
-  if (result.leads_lost != 0) {
-    std::printf("  runs with the default options that were repeated after an election: %u\n",
-                result.leads_lost);
-  }
-  std::printf("  samples: %s\n", result.options.samples.c_str());
-}
-
-Result<void> write_reports(const bench::AppendRunResult& result, const std::string& html) {
-  const auto written =
-      write_text(result.options.samples / "result.json", bench::to_json(result).dump(2) + "\n");
+Result<void> write_reports(const Json& result, const std::filesystem::path& samples,
+                           const std::string& html) {
+  const auto written = write_text(samples / "result.json", result.dump(2) + "\n");
   if (!written || html.empty()) return written;
-  return write_text(html, bench::to_html(result));
+  return write_text(html, bench::append_page(result));
 }
 
 Exit run_bench_append(const BenchAppendOptions& given, bool json) {
@@ -113,16 +62,15 @@ Exit run_bench_append(const BenchAppendOptions& given, bool json) {
     return report(possible.error(), json);
   }
   bool all_verified = false;
-  const auto run = [&](const auto& progress) -> Result<bench::AppendRunResult> {
-    auto result = bench::run_append(options, progress);
-    if (!result) return result;
-    all_verified = result->all_verified();
-    if (const auto written = write_reports(*result, given.html); !written) {
-      return tl::unexpected(written.error());
-    }
-    return result;
+  const auto run = [&](const auto& progress) {
+    return bench::run_append(options, progress).and_then([&](const Json& result) {
+      all_verified = std::ranges::all_of(bench::append_runs(result), [](const Json& each) {
+        return each.at("all_verified") == true;
+      });
+      return write_reports(result, options.samples, given.html).map([&] { return result; });
+    });
   };
-  const Exit exit = play_benchmark(json, run, print_append);
+  const Exit exit = play_benchmark(json, run, bench::append_text);
   return exit == Exit::ok && !all_verified ? Exit::missed : exit;
 }
 
@@ -159,11 +107,8 @@ void add_bench_append(Commands& commands, CLI::App& group) {
                    "volatile, local, replicated, persisted or all")
       ->capture_default_str();
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
-  command
-      ->add_option("--seconds", run.seconds,
-                   "with each poller at least; a run also goes on for --laps laps of the ring")
-      ->check(CLI::Range(0.1, 3600.0))
-      ->capture_default_str();
+  add_seconds(command, run.seconds, 0.1, 3600.0,
+              "with each poller at least; a run also goes on for --laps laps of the ring");
   command->add_option("--laps", run.laps_min, "at least so many laps of the ring")
       ->capture_default_str();
   command

@@ -5,19 +5,9 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
-#include "bench/baselines/floor.hpp"
-#include "bench/harness/bench_cluster.hpp"
-#include "bench/harness/samples.hpp"
-#include "bench/harness/system_calls.hpp"
-#include "bench/harness/verified_rate.hpp"
-#include "caisson/caisson.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -38,69 +28,12 @@ struct AppendRunOptions {
   uint64_t counted_appends = 1'000'000;  // of the phase that counts system calls and allocations
 };
 
-// The appends with one kind of poller.
-struct PollerRun {
-  Percentiles latency;
-  VerifiedRate rate;
-  double laps = 0;
-  uint64_t stalls = 0;            // times an append met back-pressure first
-  uint64_t verified_entries = 0;  // validated and delivered by every follower, with the warm-up
-  bool all_verified = false;
-  Term term;
-};
+Result<Json> run_append(const AppendRunOptions& options, const ShowProgress& progress);
 
-// The figures of one run, divided by those of the floor.
-struct FloorRatios {
-  double p50 = 0;
-  double p99 = 0;
-  double bytes = 0;
-};
-
-struct AppendRunResult {
-  AppendRunOptions options;
-  std::optional<PollerRun> default_poller;
-  uint32_t leads_lost = 0;  // runs with the default poller that were repeated for this reason
-  std::optional<PollerRun> inline_poller;
-  std::optional<PollerRun> own_core_poller;
-  std::optional<PollerRun> named_core_poller;
-  std::string persistence;
-
-  // With the inline poller.
-  uint64_t counted = 0;
-  std::optional<double> system_calls_per_append;  // of the appending thread
-  std::string system_calls_how;
-  nlohmann::ordered_json system_calls_by_thread;
-  std::optional<double> allocations_per_append;  // of the appending thread
-
-  uint64_t acknowledged_while_stopped = 0;
-  double follower_cpu_while_stopped_s = 0;
-  double follower_cpu_s = 0;  // in the timed run: validation and delivery
-  int leader_core = -1;
-  std::vector<int> follower_cores;
-
-  std::vector<FloorVariant> floor;
-  size_t floor_latency = 0;  // index of the variant with the lowest median
-  size_t floor_rate = 0;     // … with the most entries a second
-
-  // Of batches: entries that one core verifies in a second, as `bench scan` measures it.
-  std::optional<double> verified_per_s;
-
-  // The runs that were measured, with their titles. The default poller is the first.
-  std::vector<std::pair<std::string, PollerRun>> runs() const;
-  bool all_verified() const;
-  FloorRatios ratios(const PollerRun& run) const;
-  // The inline poller's share of the lower of two limits: the floor, and two followers that verify
-  // on one core.
-  std::optional<double> ratio_attainable() const;
-};
-
-// `progress` gets a line now and then.
-Result<AppendRunResult> run_append(const AppendRunOptions& options,
-                                   const std::function<void(const std::string&)>& progress);
-
-nlohmann::ordered_json to_json(const AppendRunResult& result);
+// The runs of a result, each with a `title`. The default poller is the first.
+Json append_runs(const Json& result);
 // One page that loads nothing from elsewhere.
-std::string to_html(const AppendRunResult& result);
-std::string processor_name();
+std::string append_page(const Json& result);
+std::string append_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The command `caisson bench tcp`.
 #include <algorithm>
-#include <cstdio>
 
 #include "base/text.hpp"
 #include "bench/append/tcp_run.hpp"
@@ -40,54 +39,6 @@ Result<void> check_tcp_load(const bench::TcpLoad& load, uint64_t ring_bytes) {
                         load.payload_bytes * load.batch, ring_bytes));
 }
 
-void print_tcp_line(const std::string& title, const std::optional<bench::Percentiles>& latency,
-                    double per_s, uint64_t payload_bytes) {
-  std::printf("    %-8s %10s %10s %12s %12s/s", title.c_str(),
-              latency ? human_ns(latency->p50_ns).c_str() : "-",
-              latency ? human_ns(latency->p99_ns).c_str() : "-", human_count(per_s).c_str(),
-              human_bytes(per_s * static_cast<double>(payload_bytes)).c_str());
-}
-
-void print_tcp_row(const bench::TcpRow& row) {
-  const bench::TcpLoad& load = row.load;
-  const std::string batches = load.batch > 1 ? formatted(" in batches of {}", load.batch) : "";
-  std::printf(
-      "  %s\n",
-      formatted("{} B, {} outstanding{}", load.payload_bytes, load.inflight, batches).c_str());
-  print_tcp_line("caisson", row.latency, row.rate.per_s(), load.payload_bytes);
-  std::printf("\n");
-  if (!row.floor) return;
-  print_tcp_line("floor", row.floor->latency, row.floor->appends_per_s, load.payload_bytes);
-  std::printf("  %s\n", row.floor->what.c_str());
-  const auto ratio = [&](double bench::Percentiles::*at) {
-    if (row.floor->latency) {
-      std::printf(" %9.2fx", row.latency.*at / (*row.floor->latency).*at);
-    } else {
-      std::printf(" %10s", "-");
-    }
-  };
-  std::printf("    %-8s", "ratio");
-  ratio(&bench::Percentiles::p50_ns);
-  ratio(&bench::Percentiles::p99_ns);
-  std::printf(" %10.1f %%\n", 100 * row.rate.per_s() / row.floor->appends_per_s);
-}
-
-void print_tcp(const bench::TcpRunResult& result) {
-  const auto bytes = [](uint64_t count) { return human_bytes(static_cast<double>(count)); };
-  std::printf("3 replicas over TCP %s TLS, persistence %s, ring %s%s\n",
-              result.options.plain ? "without" : "with",
-              std::string(engine::name(result.options.persistence)).c_str(),
-              bytes(result.options.ring_bytes).c_str(),
-              result.options.archives() ? ", archives" : "");
-  std::printf("    %-8s %10s %10s %12s %14s\n", "", "p50", "p99", "appends/s", "goodput");
-  for (const bench::TcpRow& row : result.rows) print_tcp_row(row);
-  std::printf("  resident beyond the ring: the leader with this benchmark %s",
-              bytes(result.leader_resident_bytes).c_str());
-  for (const uint64_t each : result.follower_resident_bytes)
-    std::printf("; a follower %s", bytes(each).c_str());
-  std::printf("\n");
-}
-
 Exit run_bench_tcp(const BenchTcpOptions& given, bool json) {
   bench::TcpRunOptions options = given.run;
   if (std::ranges::any_of(given.load_options, [](const auto* each) { return each->count() != 0; }))
@@ -96,8 +47,7 @@ Exit run_bench_tcp(const BenchTcpOptions& given, bool json) {
     if (const auto possible = check_tcp_load(load, options.ring_bytes); !possible)
       return report(possible.error(), json);
   }
-  return play_benchmark(
-      json, [&](const auto& progress) { return bench::run_tcp(options, progress); }, print_tcp);
+  return play<bench::run_tcp, bench::tcp_text>(options, json);
 }
 
 }  // namespace
@@ -122,9 +72,7 @@ void add_bench_tcp(Commands& commands, CLI::App& group) {
                     "with disks: without the archives of `cluster init`");
   command->add_option("--logs", run.logs, "all but the first one stay quiet (1)")
       ->check(CLI::Range(size_t{1}, engine::kLogsMax));
-  command->add_option("--seconds", run.seconds, "of each load, and again of its floor")
-      ->check(CLI::Range(0.05, 3600.0))
-      ->capture_default_str();
+  add_seconds(command, run.seconds, 0.05, 3600.0, "of each load, and again of its floor");
   command->add_flag("!--no-floor", run.floor, "measure only caisson");
   add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
   options->load_options = {

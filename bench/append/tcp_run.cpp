@@ -9,13 +9,11 @@
 #include <memory>
 #include <thread>
 
-#include "bench/append/append_run.hpp"
 #include "bench/baselines/tcp_floor.hpp"
-#include "bench/harness/append_load.hpp"
-#include "bench/harness/bench_cluster.hpp"
+#include "bench/harness/own_leader.hpp"
 #include "bench/harness/resident_memory.hpp"
 #include "bench/harness/scratch_directory.hpp"
-#include "core/config/config.hpp"
+#include "bench/harness/timing.hpp"
 #include "pmem/region_place.hpp"
 
 namespace caisson::bench {
@@ -35,29 +33,44 @@ Result<uint64_t> resident_bytes_of(pid_t process) {
       .map([](const std::string& smaps) { return resident_beyond_rings(smaps); });
 }
 
-TcpRowFloor best_of(const std::vector<BareTurns>& ways, const TcpLoad& load, uint64_t entry_bytes) {
+// The best figures of all ways that bound a load. It has latencies only with one append
+// outstanding.
+Json best_of(const std::vector<BareTurns>& ways, const TcpLoad& load, uint64_t entry_bytes) {
   const BareTurns& fastest = *std::ranges::max_element(ways, {}, &BareTurns::bytes_per_s);
-  TcpRowFloor floor{std::string(describe(fastest.way)), std::nullopt,
-                    fastest.bytes_per_s() / static_cast<double>(entry_bytes)};
+  Json floor{{"what", describe(fastest.way)},
+             {"appends_per_s", fastest.bytes_per_s() / static_cast<double>(entry_bytes)}};
   if (load.inflight > 1) return floor;
-  for (const BareTurns& turns : ways) {
-    const Percentiles latency = turns.latency.percentiles();
-    if (floor.latency && floor.latency->p50_ns <= latency.p50_ns) continue;
-    floor.latency = latency;
-    floor.what = describe(turns.way);
-  }
+  const BareTurns& quickest = *std::ranges::min_element(
+      ways, {}, [](const BareTurns& way) { return way.latency.percentiles().p50_ns; });
+  floor["what"] = describe(quickest.way);
+  floor.update(latency_json(quickest.latency.percentiles()));
   return floor;
+}
+
+Json tcp_row(const TcpLoad& load, const Percentiles& latency, const VerifiedRate& rate,
+             uint64_t stalls, const Json& floor) {
+  Json row{{"size_bytes", load.payload_bytes}, {"inflight", load.inflight}, {"batch", load.batch}};
+  row.update(latency_json(latency, {"samples"}));
+  row.update({{"appends", rate.entries},
+              {"measured_s", rate.seconds},
+              {"appends_per_s", rate.per_s()},
+              {"goodput_bytes_per_s", rate.per_s() * static_cast<double>(load.payload_bytes)},
+              {"stalls", stalls}});
+  if (floor.is_null()) return row;
+  row["floor"] = floor;
+  row["ratio_rate"] = ratio_of(rate.per_s(), floor.at("appends_per_s"));
+  if (!floor.contains("p50_ns")) return row;
+  row["ratio_p50"] = ratio_of(latency.p50_ns, floor.at("p50_ns"));
+  row["ratio_p99"] = ratio_of(latency.p99_ns, floor.at("p99_ns"));
+  return row;
 }
 
 class TcpMeasurement {
  public:
-  TcpMeasurement(const TcpRunOptions& options,
-                 const std::function<void(const std::string&)>& progress)
-      : options_(options), progress_(progress), directory_(options.directory, "caisson-tcp") {
-    result_.options = options;
-  }
+  TcpMeasurement(const TcpRunOptions& options, const ShowProgress& progress)
+      : options_(options), progress_(progress), directory_(options.directory, "caisson-tcp") {}
 
-  Result<TcpRunResult> operator()() {
+  Result<Json> operator()() {
     Result<void> done = open();
     for (const TcpLoad& load : options_.loads) {
       if (done) done = measure(load);
@@ -77,34 +90,32 @@ class TcpMeasurement {
     }
     if (!done) return done;
     progress_("starting 3 replicas");
-    auto cluster =
-        BenchCluster::open({.directory = directory_.path() / "cluster",
-                            .ring_bytes = options_.ring_bytes,
-                            .pollers = Pollers::defaults,
-                            .media = media,
-                            .tls = !options_.plain,
-                            .archives = options_.archives() ? directory_.path() / "archives" : "",
-                            .logs = options_.logs});
-    if (!cluster) return tl::unexpected(cluster.error());
-    cluster_ = std::move(*cluster);
-    done = engine::load_config(cluster_->layout().configuration(ReplicaId{1}))
+    auto leader = OwnLeader::open({.directory = directory_.path(),
+                                   .name = "cluster",
+                                   .logs = numbered_logs(options_.logs),
+                                   .ring_bytes = options_.ring_bytes,
+                                   .media = media,
+                                   .tls = !options_.plain,
+                                   .archive = options_.archives()},
+                                  Pollers::defaults);
+    if (!leader) return tl::unexpected(leader.error());
+    leader_ = std::move(*leader);
+    done = engine::load_config(leader_->layout().configuration(ReplicaId{1}))
                .and_then([&](const EngineOptions& node) { return floor_->use_tls(node.tls); });
     if (!done) return done;
-    return cluster_->log().status().map([&](const monitoring::LogStatus& status) {
+    return leader_->log().status().map([&](const monitoring::LogStatus& status) {
       term_ = status.term;
       view_ = status.view;
     });
   }
 
   Result<void> measure(const TcpLoad& wanted) {
-    auto appender = cluster_->log().appender();
-    if (!appender) return judged(tl::unexpected(appender.error()));
-    Load load({.payload_bytes = wanted.payload_bytes,
-               .inflight = wanted.inflight,
-               .batch = wanted.batch,
-               .ring_bytes = options_.ring_bytes,
-               .trims = false},
-              nullptr, cluster_->log(), std::move(*appender));
+    auto opened = leader_->load({.payload_bytes = wanted.payload_bytes,
+                                 .inflight = wanted.inflight,
+                                 .batch = wanted.batch,
+                                 .trims = false});
+    if (!opened) return judged(tl::unexpected(opened.error()));
+    Load& load = *opened;
     std::jthread trimmer;
     if (!options_.archives())
       trimmer = std::jthread(
@@ -112,10 +123,10 @@ class TcpMeasurement {
     std::vector<BareTurns> ways;
     if (options_.floor) ways = floor_->ways_for(load.entry_bytes(), wanted.inflight);
     Samples samples(kTcpSamplesMax);
-    TcpRow row{wanted, {}, {}, 0, {}};
+    VerifiedRate rate;
     const double turn_s = options_.floor ? kTurnSeconds : kLoneTurnSeconds;
     const auto turns = static_cast<uint64_t>(std::ceil(options_.seconds / turn_s));
-    const uint64_t turn_ns = static_cast<uint64_t>(options_.seconds * 1e9) / turns;
+    const uint64_t turn_ns = ns_of(options_.seconds) / turns;
     Result<void> done =
         load.run_verified(std::min(turn_ns, kTcpWarmUpNs), nullptr).map([](const auto&) {});
     for (uint64_t turn = 1; done && turn <= turns; ++turn) {
@@ -124,23 +135,21 @@ class TcpMeasurement {
       for (BareTurns& way : ways) {
         if (done) done = floor_->run(way, turn_ns / ways.size());
       }
-      if (done) done = append(load, turn_ns, samples, row.rate);
+      if (done) done = append(load, turn_ns, samples, rate);
       if (done && options_.archives()) done = empty_ring(load.last());  // or the disk would fill
     }
     trimmer = {};
     if (done) done = await_followers(load.last());
     if (done) done = empty_ring(load.last());
     if (const auto sound = judged(done); !sound) return sound;
-    row.latency = samples.percentiles();
-    row.stalls = load.stalls();
-    if (!ways.empty()) row.floor = best_of(ways, wanted, load.entry_bytes());
-    result_.rows.push_back(std::move(row));
+    const Json floor = ways.empty() ? Json() : best_of(ways, wanted, load.entry_bytes());
+    result_["rows"].push_back(tcp_row(wanted, samples.percentiles(), rate, load.stalls(), floor));
     return {};
   }
 
   // On a thread of its own, because a trim waits for flushes, and the floor's load makes no pause.
   void keep_trimming(const std::stop_token& stop, uint64_t entry_bytes) {
-    Log& log = cluster_->log();
+    Log& log = leader_->log();
     while (!stop.stop_requested()) {
       const uint64_t used_bytes = (log.tail() - log.marks().trimmed) * entry_bytes;
       const bool due = used_bytes >= options_.ring_bytes / kTcpTrimsPerLap;
@@ -157,7 +166,7 @@ class TcpMeasurement {
   }
 
   Result<void> await_followers(Position last) {
-    return cluster_->await_delivery(last, kTcpDeliveryMs)
+    return leader_->await_delivery(last, kTcpDeliveryMs)
         .and_then([&](Position delivered) -> Result<void> {
           if (delivered >= last) return {};
           return fail(Code::no_quorum, "a follower has not delivered all entries within 10 s");
@@ -166,15 +175,15 @@ class TcpMeasurement {
 
   // The next load takes all entries to be as long as its own.
   Result<void> empty_ring(Position last) {
-    await_trimmable(cluster_->log(), last);
-    const Code code = cluster_->log().trim(cluster_->log().trimmable());
+    await_trimmable(leader_->log(), last);
+    const Code code = leader_->log().trim(leader_->log().trimmable());
     if (code == Code::ok) return {};
     return fail(code, "the trim after a load ended with '" + std::string(name(code)) + "'");
   }
 
   // Figures count only for one term with three voters. The loss of either explains other errors.
   Result<void> judged(const Result<void>& done) {
-    const auto status = cluster_->log().status();
+    const auto status = leader_->log().status();
     if (!status) return tl::unexpected(status.error());
     const std::string cure =
         " during the run: stop other programs that use the processors or the "
@@ -188,69 +197,65 @@ class TcpMeasurement {
   Result<void> note_memory() {
     floor_.reset();
     malloc_trim(0);  // the samples and buffers of the benchmark have been freed
-    for (const tools::ProcessId& follower : cluster_->followers()) {
+    for (const tools::ProcessId& follower : leader_->followers()) {
       const auto bytes = resident_bytes_of(follower.pid);
       if (!bytes) return tl::unexpected(bytes.error());
-      result_.follower_resident_bytes.push_back(*bytes);
+      result_["follower_resident_bytes"].push_back(*bytes);
     }
     return resident_bytes_of(getpid()).map(
-        [&](uint64_t bytes) { result_.leader_resident_bytes = bytes; });
+        [&](uint64_t bytes) { result_["leader_resident_bytes"] = bytes; });
   }
 
   const TcpRunOptions& options_;
-  const std::function<void(const std::string&)>& progress_;
+  const ShowProgress& progress_;
   ScratchDirectory directory_;  // outlives the processes that use it
   std::optional<TcpFloor> floor_{std::in_place};
-  std::unique_ptr<BenchCluster> cluster_;
+  std::unique_ptr<OwnLeader> leader_;
   Term term_;
   View view_;
-  TcpRunResult result_;
+  Json result_{{"ok", true},
+               {"benchmark", "tcp"},
+               {"persistence", engine::name(options_.persistence)},
+               {"tls", !options_.plain},
+               {"archive", options_.archives()},
+               {"logs", options_.logs},
+               {"ring_bytes", options_.ring_bytes},
+               {"seconds", options_.seconds},
+               {"cpu", processor_name()}};
 };
-
-nlohmann::ordered_json row_json(const TcpRow& row) {
-  const auto payload_bytes = static_cast<double>(row.load.payload_bytes);
-  nlohmann::ordered_json all{{"size_bytes", row.load.payload_bytes},
-                             {"inflight", row.load.inflight},
-                             {"batch", row.load.batch}};
-  all.update(latency_json(row.latency));
-  all.update({{"samples", row.latency.count},
-              {"appends", row.rate.entries},
-              {"measured_s", row.rate.seconds},
-              {"appends_per_s", row.rate.per_s()},
-              {"goodput_bytes_per_s", row.rate.per_s() * payload_bytes},
-              {"stalls", row.stalls}});
-  if (!row.floor) return all;
-  all["floor"] = {{"what", row.floor->what}, {"appends_per_s", row.floor->appends_per_s}};
-  all["ratio_rate"] = row.rate.per_s() / row.floor->appends_per_s;
-  if (!row.floor->latency) return all;
-  all["floor"].update(latency_json(*row.floor->latency));
-  all["ratio_p50"] = row.latency.p50_ns / row.floor->latency->p50_ns;
-  all["ratio_p99"] = row.latency.p99_ns / row.floor->latency->p99_ns;
-  return all;
-}
 
 }  // namespace
 
-Result<TcpRunResult> run_tcp(const TcpRunOptions& options,
-                             const std::function<void(const std::string&)>& progress) {
+Result<Json> run_tcp(const TcpRunOptions& options, const ShowProgress& progress) {
   return TcpMeasurement(options, progress)();
 }
 
-nlohmann::ordered_json to_json(const TcpRunResult& result) {
-  nlohmann::ordered_json rows = nlohmann::ordered_json::array();
-  for (const TcpRow& row : result.rows) rows.push_back(row_json(row));
-  return {{"ok", true},
-          {"benchmark", "tcp"},
-          {"persistence", engine::name(result.options.persistence)},
-          {"tls", !result.options.plain},
-          {"archive", result.options.archives()},
-          {"logs", result.options.logs},
-          {"ring_bytes", result.options.ring_bytes},
-          {"seconds", result.options.seconds},
-          {"cpu", processor_name()},
-          {"rows", rows},
-          {"leader_resident_bytes", result.leader_resident_bytes},
-          {"follower_resident_bytes", result.follower_resident_bytes}};
+std::string tcp_text(const Json& result) {
+  const Json& rows = result.at("rows");
+  std::string text =
+      result.at("tls") ? "3 replicas over TCP with TLS" : "3 replicas over TCP without TLS";
+  text += filled(result, ", persistence {persistence}, ring {ring_bytes}");
+  text += result.at("archive") ? ", archives\n" : "\n";
+  text += text_table(rows, {{"entry", "{size_bytes}"},
+                            {"outstanding", "{inflight}"},
+                            {"batch", "{batch}"},
+                            {"p50", "{p50_ns}"},
+                            {"p99", "{p99_ns}"},
+                            {"appends/s", "{appends_per_s}"},
+                            {"goodput", "{goodput_bytes_per_s}"}});
+  if (rows.front().contains("floor")) {
+    text += "the floor of each load, and caisson's figures divided by it\n";
+    text += text_table(rows, {{"p50", "{floor.p50_ns}"},
+                              {"ratio", "{ratio_p50}"},
+                              {"p99", "{floor.p99_ns}"},
+                              {"ratio", "{ratio_p99}"},
+                              {"appends/s", "{floor.appends_per_s}"},
+                              {"ratio", "{ratio_rate %}"},
+                              {"", "{floor.what}", true}});
+  }
+  return text + filled(result,
+                       "resident beyond the ring: the leader with this benchmark "
+                       "{leader_resident_bytes}; the followers {follower_resident_bytes}\n");
 }
 
 }  // namespace caisson::bench

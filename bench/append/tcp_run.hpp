@@ -5,16 +5,11 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "bench/harness/samples.hpp"
-#include "bench/harness/verified_rate.hpp"
+#include "bench/harness/report.hpp"
 #include "caisson/options.hpp"
-#include "caisson/types.hpp"
 
 namespace caisson::bench {
 
@@ -37,33 +32,9 @@ struct TcpRunOptions {
   std::vector<TcpLoad> loads{{64, 1}, {64, 1024}, {65'536, 64}};
 };
 
-// The best figures of all ways that bound a load.
-struct TcpRowFloor {
-  std::string what;
-  std::optional<Percentiles> latency;  // only with one append outstanding
-  double appends_per_s = 0;
-};
-
-struct TcpRow {
-  TcpLoad load;
-  Percentiles latency;
-  VerifiedRate rate;
-  uint64_t stalls = 0;
-  std::optional<TcpRowFloor> floor;
-};
-
-struct TcpRunResult {
-  TcpRunOptions options;
-  std::vector<TcpRow> rows;
-  // Beyond the ring, after the last load. The leader's process is this one.
-  uint64_t leader_resident_bytes = 0;
-  std::vector<uint64_t> follower_resident_bytes;
-};
-
-// unsupported: disks are wanted, and the directory is on none · not_leader: there was an election ·
-// no_quorum: a follower has lost its vote, or lacks entries.
-Result<TcpRunResult> run_tcp(const TcpRunOptions& options,
-                             const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const TcpRunResult& result);
+// unsupported: disks are wanted, and the directory is on none · not_leader: there was an election
+// · no_quorum: a follower has lost its vote, or lacks entries.
+Result<Json> run_tcp(const TcpRunOptions& options, const ShowProgress& progress);
+std::string tcp_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -5,14 +5,11 @@
 
 #include <future>
 
-#include "base/clock.hpp"
 #include "base/errors.hpp"
 #include "base/files.hpp"
-#include "base/text.hpp"
-#include "bench/harness/append_load.hpp"
-#include "bench/harness/bench_cluster.hpp"
+#include "bench/harness/own_leader.hpp"
 #include "bench/harness/scratch_directory.hpp"
-#include "core/config/config.hpp"
+#include "bench/harness/timing.hpp"
 #include "pmem/region_place.hpp"
 
 namespace caisson::bench {
@@ -64,134 +61,119 @@ Result<double> bare_writers(const fs::path& in, uint32_t writers, uint64_t run_n
 
 class ArchivedAppends {
  public:
-  ArchivedAppends(const fs::path& disk, ArchiveRunResult& result)
-      : options_(result.options),
-        run_ns_(static_cast<uint64_t>(options_.seconds * 1e9)),
-        disk_(disk),
-        regions_(options_.persistence == PersistenceMode::disk ? disk : "/dev/shm",
-                 "caisson-regions"),
-        result_(result) {}
+  ArchivedAppends(const ArchiveRunOptions& options, fs::path disk)
+      : options_(options), disk_(std::move(disk)) {}
 
-  Result<void> latencies() {
-    auto with = regions_.make().and_then([&] { return open("with", disk_ / "archives"); });
+  Result<void> latencies(Json& result) {
+    auto with = open("archived", true);
     if (!with) return tl::unexpected(with.error());
-    cluster_ = std::move(*with);
-    const auto without = open("without", {});
-    auto archived =
-        without.and_then([&](const auto& /*opened*/) { return load_on(*cluster_, 64, 1); });
-    if (!archived) return tl::unexpected(archived.error());
-    auto trimmed = load_on(**without, 64, 1);
+    leader_ = std::move(*with);
+    const auto without = open("unarchived", false);
+    auto trimmed = without.and_then([](const auto& leader) { return leader->load({}); });
     if (!trimmed) return tl::unexpected(trimmed.error());
+    auto archived = leader_->load({.trims = false});
+    if (!archived) return tl::unexpected(archived.error());
     Samples samples(kLatencySamplesMax);
     Samples samples_without(kLatencySamplesMax);
     Result<void> done;
     for (uint64_t turn = 0; done && turn < kLatencyTurns; ++turn) {
-      done = (*trimmed)->run_for(run_ns_ / kLatencyTurns, &samples_without);
-      if (done) done = (*archived)->run_for(run_ns_ / kLatencyTurns, &samples);
-      if (done) done = await_archive(cluster_->log(), (*archived)->last());
+      done = trimmed->run_for(run_ns_ / kLatencyTurns, &samples_without);
+      if (done) done = archived->run_for(run_ns_ / kLatencyTurns, &samples);
+      if (done) done = await_archive(leader_->log(), archived->last());
     }
-    result_.latency = samples.percentiles();
-    result_.latency_without = samples_without.percentiles();
+    const Percentiles latency = samples.percentiles();
+    const Percentiles latency_without = samples_without.percentiles();
+    result.update({{"latency", latency_json(latency)},
+                   {"latency_without", latency_json(latency_without)},
+                   {"ratio_p50", ratio_of(latency.p50_ns, latency_without.p50_ns)}});
     return done;
   }
 
   // The floor runs before and after the log, whose time ends when its archive has all entries.
-  Result<void> rates() {
-    result_.writers = options_.persistence == PersistenceMode::disk ? 6 : 3;
-    auto load = load_on(*cluster_, kLargeBytes, 32);
-    const auto before = load.and_then(
-        [&](const auto& /*made*/) { return bare_writers(disk_, result_.writers, run_ns_ / 2); });
+  Result<void> rates(Json& result) {
+    const uint32_t writers = media_.on_disks() ? 6 : 3;  // the files to which each entry goes
+    auto load = leader_->load({.payload_bytes = kLargeBytes, .inflight = 32, .trims = false});
+    if (!load) return tl::unexpected(load.error());
+    const auto before = bare_writers(disk_, writers, run_ns_ / 2);
     if (!before) return tl::unexpected(before.error());
     const uint64_t start_ns = monotonic_ns();
-    auto done = (*load)->run_for(run_ns_, nullptr).and_then([&] {
-      return await_archive(cluster_->log(), (*load)->last());
+    auto done = load->run_for(run_ns_, nullptr).and_then([&] {
+      return await_archive(leader_->log(), load->last());
     });
-    result_.bytes_per_s = 1e9 * static_cast<double>((*load)->appended() * (*load)->entry_bytes()) /
-                          static_cast<double>(monotonic_ns() - start_ns);
-    return done.and_then([&] { return bare_writers(disk_, result_.writers, run_ns_ / 2); })
-        .map([&](double after) { result_.bare_bytes_per_s = (*before + after) / 2; });
+    const double per_s = 1e9 * static_cast<double>(load->appended() * load->entry_bytes()) /
+                         static_cast<double>(monotonic_ns() - start_ns);
+    return done.and_then([&] { return bare_writers(disk_, writers, run_ns_ / 2); })
+        .map([&](double after) {
+          const double bare_per_s = (*before + after) / 2;
+          result.update({{"writers", writers},
+                         {"bytes_per_s", per_s},
+                         {"bare_bytes_per_s", bare_per_s},
+                         {"ratio_rate", per_s / bare_per_s}});
+        });
   }
 
  private:
-  Result<std::unique_ptr<BenchCluster>> open(const std::string& name,
-                                             const fs::path& archives) const {
-    return BenchCluster::open({.directory = regions_.path() / name,
-                               .ring_bytes = options_.ring_bytes,
-                               .pollers = Pollers::defaults,
-                               .media = {false, options_.persistence},
-                               .archives = archives});
-  }
-  Result<std::unique_ptr<Load>> load_on(BenchCluster& cluster, uint64_t payload_bytes,
-                                        uint32_t inflight) const {
-    const LoadOptions load{.payload_bytes = payload_bytes,
-                           .inflight = inflight,
-                           .ring_bytes = options_.ring_bytes,
-                           .trims = &cluster != cluster_.get()};
-    return cluster.log().appender().map([&](std::unique_ptr<Appender> appender) {
-      return std::make_unique<Load>(load, nullptr, cluster.log(), std::move(appender));
-    });
+  Result<std::unique_ptr<OwnLeader>> open(const char* name, bool archive) const {
+    return OwnLeader::open({.directory = media_.on_disks() ? disk_ : "/dev/shm",
+                            .name = name,
+                            .ring_bytes = options_.ring_bytes,
+                            .media = media_,
+                            .archive = archive,
+                            .archives_in = archive ? disk_ / "archives" : ""},
+                           Pollers::defaults);
   }
 
   const ArchiveRunOptions& options_;
-  const uint64_t run_ns_;
+  const uint64_t run_ns_ = ns_of(options_.seconds);
+  const Media media_{false, options_.persistence};
   const fs::path disk_;
-  ScratchDirectory regions_;  // outlives the processes that use it
-  std::unique_ptr<BenchCluster> cluster_;
-  ArchiveRunResult& result_;
+  std::unique_ptr<OwnLeader> leader_;  // with archives
 };
-
-nlohmann::ordered_json history_json(const HistoryRow& row) {
-  return {{"history_bytes", row.history_bytes},
-          {"start_ns", row.start_ns},
-          {"resident_bytes", row.resident_bytes},
-          {"by_position", latency_json(row.by_position)},
-          {"by_time", latency_json(row.by_time)},
-          {"read_bytes_per_s", row.read_bytes_per_s},
-          {"bare_read_bytes_per_s", row.bare_read_bytes_per_s},
-          {"ratio_read", row.read_bytes_per_s / row.bare_read_bytes_per_s}};
-}
 
 }  // namespace
 
-Result<ArchiveRunResult> run_archive(const ArchiveRunOptions& options,
-                                     const std::function<void(const std::string&)>& progress) {
-  ArchiveRunResult result;
-  result.options = options;
+Result<Json> run_archive(const ArchiveRunOptions& options, const ShowProgress& progress) {
+  Json result{{"ok", true},
+              {"benchmark", "archive"},
+              {"persistence", engine::name(options.persistence)},
+              {"ring_bytes", options.ring_bytes}};
   Result<void> done;
   {
     ScratchDirectory disk(options.directory, "caisson-archive");
-    ArchivedAppends appends(disk.path(), result);
+    ArchivedAppends appends(options, disk.path());
     progress("appends of 64 B, with and without archives");
     done = disk.make().and_then([&] { return pmem::expect_local_disk(options.directory); });
-    if (done) done = appends.latencies();
+    if (done) done = appends.latencies(result);
     progress("appends of 64 KiB, and bare writers");
-    if (done) done = appends.rates();
+    if (done) done = appends.rates(result);
   }
   return done
       .and_then([&] {
         return run_history(options.directory, options.ring_bytes, options.history, progress);
       })
-      .map([&](std::vector<HistoryRow> rows) {
-        result.history = std::move(rows);
+      .map([&](const Json& rows) {
+        result["history"] = rows;
         return result;
       });
 }
 
-nlohmann::ordered_json to_json(const ArchiveRunResult& result) {
-  nlohmann::ordered_json history = nlohmann::ordered_json::array();
-  for (const HistoryRow& row : result.history) history.push_back(history_json(row));
-  return {{"ok", true},
-          {"benchmark", "archive"},
-          {"persistence", engine::name(result.options.persistence)},
-          {"ring_bytes", result.options.ring_bytes},
-          {"latency", latency_json(result.latency)},
-          {"latency_without", latency_json(result.latency_without)},
-          {"ratio_p50", result.latency.p50_ns / result.latency_without.p50_ns},
-          {"writers", result.writers},
-          {"bytes_per_s", result.bytes_per_s},
-          {"bare_bytes_per_s", result.bare_bytes_per_s},
-          {"ratio_rate", result.bytes_per_s / result.bare_bytes_per_s},
-          {"history", history}};
+std::string archive_text(const Json& result) {
+  return filled(result,
+                "3 replicas with archives, persistence {persistence}\n"
+                "  64 B, one at a time: p50 {latency.p50_ns}, without archives "
+                "{latency_without.p50_ns}: {ratio_p50}x; p99 {latency.p99_ns} and "
+                "{latency_without.p99_ns}\n"
+                "  64 KiB, pipelined: {bytes_per_s} into each of {writers} files, bare writers "
+                "{bare_bytes_per_s}: {ratio_rate %}\n"
+                "1 replica, with no segment in the cache\n") +
+         text_table(result.at("history"),
+                    {{"history", "{history_bytes}"},
+                     {"start", "{start_ns}"},
+                     {"memory", "{resident_bytes}"},
+                     {"by position: p50, max", "{by_position.p50_ns}, {by_position.max_ns}"},
+                     {"by time: p50, max", "{by_time.p50_ns}, {by_time.max_ns}"},
+                     {"read", "{read_bytes_per_s}"},
+                     {"of bare", "{ratio_read %}"}});
 }
 
 }  // namespace caisson::bench

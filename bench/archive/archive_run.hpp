@@ -3,11 +3,10 @@
 #pragma once
 
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
+#include <string>
 
 #include "bench/archive/history_run.hpp"
-#include "bench/harness/samples.hpp"
+#include "bench/harness/report.hpp"
 #include "caisson/options.hpp"
 
 namespace caisson::bench {
@@ -20,18 +19,7 @@ struct ArchiveRunOptions {
   HistoryOptions history;
 };
 
-struct ArchiveRunResult {
-  ArchiveRunOptions options;
-  Percentiles latency;
-  Percentiles latency_without;
-  uint32_t writers = 0;    // the files to which each entry goes
-  double bytes_per_s = 0;  // of entries, into each of them
-  double bare_bytes_per_s = 0;
-  std::vector<HistoryRow> history;
-};
-
-Result<ArchiveRunResult> run_archive(const ArchiveRunOptions& options,
-                                     const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const ArchiveRunResult& result);
+Result<Json> run_archive(const ArchiveRunOptions& options, const ShowProgress& progress);
+std::string archive_text(const Json& result);
 
 }  // namespace caisson::bench

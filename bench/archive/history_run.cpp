@@ -13,10 +13,9 @@
 #include "base/files.hpp"
 #include "base/text.hpp"
 #include "bench/harness/append_load.hpp"
+#include "bench/harness/bench_cluster.hpp"
 #include "bench/harness/resident_memory.hpp"
 #include "bench/harness/scratch_directory.hpp"
-#include "core/config/config.hpp"
-#include "tools/shared/cluster.hpp"
 
 namespace caisson::bench {
 
@@ -33,8 +32,8 @@ class HistoryMeasurement {
   HistoryMeasurement(EngineOptions node, const HistoryOptions& options)
       : node_(std::move(node)), options_(options) {}
 
-  Result<HistoryRow> at(uint64_t history_bytes) {
-    HistoryRow row;
+  Result<Json> at(uint64_t history_bytes) {
+    Json row;
     Result<void> done = engine_ == nullptr ? open() : Result<void>();
     if (done) done = fill(history_bytes);
     if (done) done = restart(row);
@@ -43,7 +42,7 @@ class HistoryMeasurement {
     malloc_trim(0);
     return done.and_then([] { return tools::read_text("/proc/self/smaps"); })
         .map([&](const std::string& smaps) {
-          row.resident_bytes = resident_beyond_rings(smaps);
+          row["resident_bytes"] = resident_beyond_rings(smaps);
           return row;
         });
   }
@@ -111,48 +110,52 @@ class HistoryMeasurement {
   }
 
   // Only the first start has to verify a long segment, so the longest one counts.
-  Result<void> restart(HistoryRow& row) {
+  Result<void> restart(Json& row) {
+    double longest_ns = 0;
     for (size_t i = 0; i < kStarts; ++i) {
       engine_.reset();
       const auto took =
           timed(1, [&] { return open().and_then([&] { return first_entry(Position{1}); }); });
       if (!took) return tl::unexpected(took.error());
-      row.start_ns = std::max(row.start_ns, took->max_ns);
+      longest_ns = std::max(longest_ns, took->max_ns);
     }
+    row["start_ns"] = longest_ns;
     return {};
   }
 
-  Result<void> first_entries(HistoryRow& row) {
+  Result<void> first_entries(Json& row) {
     const auto by_position =
         timed(kFirstEntries, [&] { return first_entry(Position{1 + random_() % last_.value}); });
     if (!by_position) return tl::unexpected(by_position.error());
-    row.by_position = *by_position;
+    row["by_position"] = latency_json(*by_position);
     const auto by_time = [&] {
       return log_->position_at(times_[random_() % times_.size()]).and_then([&](Position p) {
         return first_entry(std::min(p, last_));
       });
     };
-    return timed(kFirstEntries, by_time).map([&](const Percentiles& took) { row.by_time = took; });
+    return timed(kFirstEntries, by_time).map([&](const Percentiles& took) {
+      row["by_time"] = latency_json(took);
+    });
   }
 
   // Returns the bytes in a second.
-  double read_bare(HistoryRow& row) const {
+  double read_bare(uint64_t& bytes) const {
     std::vector<char> buffer(kBareReadBytes);
     const auto files = uncached_files();
     const uint64_t start_ns = monotonic_ns();
-    row.history_bytes = 0;
+    bytes = 0;
     for (const auto& path : files) {
       const Descriptor file(path, O_RDONLY);
       for (ssize_t got = 0; (got = read(file.fd(), buffer.data(), buffer.size())) > 0;)
-        row.history_bytes += static_cast<uint64_t>(got);
+        bytes += static_cast<uint64_t>(got);
     }
-    return 1e9 * static_cast<double>(row.history_bytes) /
-           static_cast<double>(monotonic_ns() - start_ns);
+    return 1e9 * static_cast<double>(bytes) / static_cast<double>(monotonic_ns() - start_ns);
   }
 
   // The bare read runs before and after the subscription.
-  Result<void> read_all(HistoryRow& row) {
-    const double before = read_bare(row);
+  Result<void> read_all(Json& row) {
+    uint64_t bytes = 0;
+    const double before = read_bare(bytes);
     const auto took = timed(1, [&] {
       return log_->subscribe(Position{1}).and_then([&](const auto& subscription) -> Result<void> {
         Code code = Code::ok;
@@ -163,9 +166,13 @@ class HistoryMeasurement {
         return {};
       });
     });
-    row.bare_read_bytes_per_s = (before + read_bare(row)) / 2;
+    const double bare_per_s = (before + read_bare(bytes)) / 2;
     return took.map([&](const Percentiles& read) {
-      row.read_bytes_per_s = 1e9 * static_cast<double>(row.history_bytes) / read.max_ns;
+      const double per_s = 1e9 * static_cast<double>(bytes) / read.max_ns;
+      row.update({{"history_bytes", bytes},
+                  {"read_bytes_per_s", per_s},
+                  {"bare_read_bytes_per_s", bare_per_s},
+                  {"ratio_read", per_s / bare_per_s}});
     });
   }
 
@@ -193,27 +200,24 @@ Result<void> await_archive(const Log& log, Position last) {
   }
 }
 
-Result<std::vector<HistoryRow>> run_history(
-    const std::filesystem::path& disk, uint64_t ring_bytes, const HistoryOptions& options,
-    const std::function<void(const std::string&)>& progress) {
+Result<Json> run_history(const std::filesystem::path& disk, uint64_t ring_bytes,
+                         const HistoryOptions& options, const ShowProgress& progress) {
   ScratchDirectory archives(disk, "caisson-history");
-  ScratchDirectory regions("/dev/shm", "caisson-history-regions");
-  tools::ClusterShape shape;
-  shape.directory = regions.path() / "cluster";
-  shape.replicas = 1;
-  shape.ring_bytes = ring_bytes;
-  shape.archive = true;
-  shape.archives_in = archives.path();
-  auto node = archives.make()
-                  .and_then([&] { return regions.make(); })
-                  .and_then([&] { return tools::create_cluster(shape); })
-                  .and_then([](const tools::Cluster& cluster) {
-                    return engine::load_config(cluster.configuration(ReplicaId{1}));
-                  });
+  const auto cluster = archives.make().and_then([&] {
+    return BenchCluster::make({.directory = "/dev/shm",
+                               .name = "history-regions",
+                               .replicas = 1,
+                               .ring_bytes = ring_bytes,
+                               .archive = true,
+                               .archives_in = archives.path()});
+  });
+  auto node = cluster.and_then([](const auto& made) {
+    return engine::load_config(made->layout().configuration(ReplicaId{1}));
+  });
   if (!node) return tl::unexpected(node.error());
   node->log_level = "error";
   HistoryMeasurement measurement(std::move(*node), options);
-  std::vector<HistoryRow> rows;
+  Json rows = Json::array();
   for (const uint64_t bytes : {options.bytes / 10, options.bytes}) {
     progress(formatted("a history of {} MiB", bytes >> 20));
     const auto row = measurement.at(bytes);

@@ -4,10 +4,8 @@
 #pragma once
 
 #include <filesystem>
-#include <functional>
-#include <vector>
 
-#include "bench/harness/samples.hpp"
+#include "bench/harness/report.hpp"
 #include "caisson/log.hpp"
 
 namespace caisson::bench {
@@ -17,19 +15,9 @@ struct HistoryOptions {
   uint64_t payload_bytes = 1024;
 };
 
-struct HistoryRow {
-  uint64_t history_bytes = 0;
-  double start_ns = 0;  // from Engine::open() to the first entry of the log
-  uint64_t resident_bytes = 0;
-  Percentiles by_position;  // from subscribe() to the first entry
-  Percentiles by_time;      // the same after position_at()
-  double read_bytes_per_s = 0;
-  double bare_read_bytes_per_s = 0;
-};
-
-Result<std::vector<HistoryRow>> run_history(
-    const std::filesystem::path& disk, uint64_t ring_bytes, const HistoryOptions& options,
-    const std::function<void(const std::string&)>& progress);
+// Returns a row for each length.
+Result<Json> run_history(const std::filesystem::path& disk, uint64_t ring_bytes,
+                         const HistoryOptions& options, const ShowProgress& progress);
 
 // Waits until the archive of this replica has flushed `last`. timed_out.
 Result<void> await_archive(const Log& log, Position last);

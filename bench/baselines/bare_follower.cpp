@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "bench/harness/bench_cluster.hpp"
+#include "bench/harness/machine.hpp"
 #include "core/engine/fabrics/verbs_fabric.hpp"
 #include "core/threads/idle_policy.hpp"
 #include "core/threads/scheduling.hpp"

@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/client/client_run.hpp"
 
-#include "bench/append/append_run.hpp"
+#include <array>
+
+#include "bench/client/client_crowd.hpp"
 #include "bench/client/client_peers.hpp"
-#include "bench/harness/append_load.hpp"
-#include "bench/harness/bench_cluster.hpp"
-#include "bench/harness/loaded_cluster.hpp"
-#include "bench/harness/product_node.hpp"
-#include "bench/harness/scratch_directory.hpp"
-#include "bench/harness/ticks.hpp"
+#include "bench/harness/own_leader.hpp"
+#include "bench/harness/timing.hpp"
 #include "core/links/open_files.hpp"
 
 namespace caisson::bench {
 
 namespace {
 
-constexpr uint64_t kClientRingBytes = uint64_t{64} << 20;
 constexpr uint64_t kClientSliceNs = 100'000'000;
 constexpr uint32_t kClientOutstanding = 4096;
 constexpr uint32_t kClientLargeOutstanding = 64;
 constexpr uint64_t kClientLargeSliceNs = 500'000'000;
+// Trims are rare, because each one is a round trip behind the pipeline.
+constexpr uint64_t kClientTrimsPerLap = 4;
+constexpr uint64_t kClientStarvedNs = 100'000'000;
+constexpr size_t kRoundTripSamplesMax = size_t{1} << 20;
 // With a thousand threads on a few cores, the kernel lets single ones wait for more than a second.
 // In a short run that wait would decide which share the slowest client gets.
 constexpr double kCrowdLonger = 3;
@@ -27,17 +28,10 @@ constexpr uint64_t kFilesOfClient = 6;  // three for its events, and a socket fo
 
 class ClientRun {
  public:
-  explicit ClientRun(const ClientRunOptions& options)
-      : directory_(options.directory, "caisson-client"),
-        run_ns_(static_cast<uint64_t>(options.seconds * 1e9)) {
-    result_.options = options;
-  }
-  ~ClientRun() { remove_cluster(cluster_); }
-  ClientRun(const ClientRun&) = delete;
-  ClientRun& operator=(const ClientRun&) = delete;
+  explicit ClientRun(const ClientRunOptions& options) : options_(options) {}
 
-  Result<ClientRunResult> run(const std::function<void(const std::string&)>& progress) {
-    Result<void> done = directory_.make();
+  Result<Json> run(const ShowProgress& progress) {
+    Result<void> done;
     for (const auto& [part, title, step] :
          {std::tuple<std::string_view, const char*, Result<void> (ClientRun::*)()>{
               "small", "the embedded appender", &ClientRun::time_embedded},
@@ -46,7 +40,7 @@ class ClientRun {
           {"small", "one append at a time", &ClientRun::time_round_trips},
           {"large", "large entries", &ClientRun::time_large},
           {"crowd", "many clients", &ClientRun::time_crowd}}) {
-      if (!part.empty() && !result_.options.has(part)) continue;
+      if (!part.empty() && !options_.has(part)) continue;
       progress(title);
       if (done) done = (this->*step)();
     }
@@ -56,118 +50,88 @@ class ClientRun {
  private:
   // As `caisson bench append --poller inline --inflight 1024`.
   Result<void> time_embedded() {
-    const std::vector<int> cores = usable_cores();
-    const auto cluster = BenchCluster::open(
-        {.directory = directory_.path() / "embedded", .ring_bytes = kClientRingBytes});
-    auto appender = cluster.and_then([](const auto& made) { return made->log().appender(); });
-    if (!appender) return tl::unexpected(appender.error());
-    Load load({kClientPayloadBytes, 1024, 1, Durability::persisted, kClientRingBytes},
-              (*cluster)->inline_engine(), (*cluster)->log(), std::move(*appender));
-    const auto rate = load.run_verified(run_ns_, nullptr);
-    pin_this_thread(cores);
-    return rate.map(
-        [&](const VerifiedRate& verified) { result_.embedded_per_s = verified.per_s(); });
+    const auto leader = OwnLeader::open({.directory = options_.directory, .name = "embedded"});
+    return leader
+        .and_then([](const auto& opened) {
+          return opened->load({kClientPayloadBytes, 1024});
+        })
+        .and_then([&](Load load) { return load.run_verified(run_ns_, nullptr); })
+        .map([&](const VerifiedRate& rate) { result_["embedded_appends_per_s"] = rate.per_s(); });
   }
 
   Result<void> start() {
-    tools::ClusterShape shape;
-    shape.directory = directory_.path() / "cluster";
-    shape.ring_bytes = kClientRingBytes;
-    if (auto started = start_nodes(shape, cluster_); !started) return started;
-    return Client::connect(cluster_.client_file())
-        .and_then([&](std::unique_ptr<Client> client) {
-          client_ = std::move(client);
-          return client_->open_log(cluster_.logs.front().name);
+    return BenchCluster::make({.directory = options_.directory,
+                               .name = "client",
+                               .suspect_after_us = kPatientSuspectAfterUs})
+        .and_then([&](auto made) { return (cluster_ = std::move(made))->start_all(); })
+        .and_then([&] { return cluster_->connect(); })
+        .and_then([&](auto client) {
+          return (client_ = std::move(client))->open_log(cluster_->first_log());
         })
         .and_then([&](Log* log) {
           log_ = log;
-          return log->appender({.outstanding_max = kClientOutstanding});
-        })
-        .and_then([&](std::unique_ptr<Appender> appender) {
-          appender_ = std::move(appender);
-          return start_tls_echo(cluster_);
+          return start_tls_echo(cluster_->layout());
         })
         .map([&](std::unique_ptr<TlsPeer> peer) {
           tls_ = std::move(peer);
-          result_.tls_group = tls_->group();
+          result_["tls_group"] = tls_->group();
         });
   }
 
   // The systems take turns, so that all meet the same noise.
   Result<void> time_round_trips() {
-    const auto redis = result_.options.redis.empty()
+    const auto redis = options_.redis.empty()
                            ? nullptr
-                           : start_redis(result_.options.redis, directory_.path());
+                           : start_redis(options_.redis, cluster_->layout().directory);
     if (!redis) return tl::unexpected(redis.error());
-    Code code = Code::ok;
-    std::vector<std::function<bool()>> trips{
-        [&] {
-          return (code = appender_->append(payload_, {.timeout_ns = kStallNs}).code) == Code::ok;
-        },
-        [&] { return tls_->run(); }};
-    if (*redis) trips.emplace_back([&] { return (*redis)->run(); });
-    std::vector<std::vector<uint64_t>> times(trips.size());
-    for (uint64_t spent_ns = 0; spent_ns < run_ns_; spent_ns += kClientSliceNs) {
+    const auto appender = log_->appender();
+    if (!appender) return tl::unexpected(appender.error());
+    const std::array<std::byte, kClientPayloadBytes> payload{};
+    const auto time_peer = [](RoundTrip& peer, Samples& samples, const char* failure) {
+      return time_calls(kClientSliceNs, samples,
+                        [&] { return peer.run() ? Result<void>() : fail(Code::io, failure); });
+    };
+    Samples appends(kRoundTripSamplesMax), echoes(kRoundTripSamplesMax),
+        of_redis(kRoundTripSamplesMax);
+    Result<void> done;
+    for (uint64_t spent_ns = 0; done && spent_ns < run_ns_; spent_ns += kClientSliceNs) {
       trim();
-      for (size_t i = 0; i < trips.size(); ++i) {
-        for (uint64_t now_ns = monotonic_ns(), end_ns = now_ns + kClientSliceNs; now_ns < end_ns;
-             now_ns = monotonic_ns()) {
-          if (!trips[i]())
-            return i == 0 ? fail(code, appender_->explain(code))
-                          : fail(Code::io, i == 1 ? "the TLS echo has ended" : "Redis has failed");
-          times[i].push_back(monotonic_ns() - now_ns);
-        }
-      }
+      done = time_calls(kClientSliceNs, appends,
+                        [&] { return append_once(**appender, payload, kStallNs); });
+      if (done) done = time_peer(*tls_, echoes, "the TLS echo has ended");
+      if (done && *redis) done = time_peer(**redis, of_redis, "Redis has failed");
     }
-    result_.append = percentiles_of(times[0]);
-    result_.tls = percentiles_of(times[1]);
-    if (*redis) result_.redis = percentiles_of(times[2]);
-    return {};
+    result_["append"] = latency_json(appends.percentiles());
+    result_["tls_round_trip"] = latency_json(echoes.percentiles());
+    result_["redis"] = *redis ? latency_json(of_redis.percentiles()) : Json();
+    return done;
   }
 
-  Result<VerifiedRate> pipeline(std::span<const std::byte> payload, uint32_t outstanding,
-                                uint64_t run_ns) {
-    const uint64_t trim_every = kClientRingBytes / 4 / (payload.size() + 64);  // entries
-    std::vector<Completion> done(outstanding);
-    uint64_t submitted = 0;
-    uint64_t completed = 0;
-    uint64_t trim_at = trim_every;
-    Position last;
-    const uint64_t since = ticks();
-    const uint64_t begun_ns = monotonic_ns();
-    for (bool more = true; more || completed != submitted;
-         more = monotonic_ns() < begun_ns + run_ns) {
-      for (; more && submitted - completed < outstanding; ++submitted) {
-        if (const Code code = appender_->append_async(payload, submitted); code != Code::ok)
-          return fail(code, appender_->explain(code));
-      }
-      const size_t count = appender_->completions_wait(done, kStallNs);
-      if (count == 0) return fail(Code::timed_out, appender_->explain(Code::timed_out));
-      for (const Completion& each : std::span(done).first(count)) {
-        if (each.code != Code::ok) return fail(each.code, appender_->explain(each.code));
-        last = each.position;
-      }
-      if ((completed += count) < trim_at) continue;
-      trim_at = completed + trim_every;
-      trim();
-    }
-    return await_verified(*log_, nullptr, {since, completed, last});
+  Result<Load> pipeline(uint64_t payload_bytes, uint32_t outstanding) {
+    const uint64_t ring_bytes = cluster_->layout().logs.front().ring_bytes;
+    return Load::open({.payload_bytes = payload_bytes,
+                       .inflight = outstanding,
+                       .ring_bytes = ring_bytes,
+                       .trims_per_lap = kClientTrimsPerLap,
+                       .starved_ns = kClientStarvedNs},
+                      nullptr, *log_);
   }
 
   Result<void> time_pipelined() {
-    return pipeline(payload_, kClientOutstanding, run_ns_).map([&](const VerifiedRate& rate) {
-      result_.pipelined_per_s = rate.per_s();
-    });
+    return pipeline(kClientPayloadBytes, kClientOutstanding)
+        .and_then([&](Load load) { return load.run_verified(run_ns_, nullptr); })
+        .map([&](const VerifiedRate& rate) { result_["pipelined_appends_per_s"] = rate.per_s(); });
   }
 
   // The client and the bare stream take turns.
   Result<void> time_large() {
-    const std::vector<std::byte> payload(kClientLargeBytes, std::byte{'x'});
+    auto load = pipeline(kClientLargeBytes, kClientLargeOutstanding);
+    if (!load) return tl::unexpected(load.error());
     const uint64_t slice_ns = std::min(run_ns_, kClientLargeSliceNs);
     VerifiedRate appended, streamed;
+    trim();
     for (uint64_t spent_ns = 0; spent_ns < run_ns_; spent_ns += slice_ns) {
-      trim();
-      const auto rate = pipeline(payload, kClientLargeOutstanding, slice_ns);
+      const auto rate = load->run_verified(slice_ns, nullptr);
       if (!rate) return tl::unexpected(rate.error());
       appended = {appended.entries + rate->entries, appended.seconds + rate->seconds};
       const uint64_t begun_ns = monotonic_ns();
@@ -177,50 +141,42 @@ class ClientRun {
                   streamed.seconds + static_cast<double>(monotonic_ns() - begun_ns) / 1e9};
     }
     trim();
-    result_.large_bytes_per_s = appended.per_s() * kClientLargeBytes;
-    result_.tls_bytes_per_s = streamed.per_s() * kClientLargeBytes;
+    result_["large"] = {{"payload_bytes", kClientLargeBytes},
+                        {"bytes_per_s", appended.per_s() * kClientLargeBytes},
+                        {"tls_stream_bytes_per_s", streamed.per_s() * kClientLargeBytes}};
     return {};
   }
 
   Result<void> time_crowd() {
-    const ClientRunOptions& options = result_.options;
-    return run_crowd(cluster_, *log_, options.clients, options.seconds,
-                     kCrowdLonger * options.seconds, options.history)
-        .map([&](const CrowdResult& crowd) { result_.crowd = crowd; });
+    return run_crowd(cluster_->layout(), *log_, options_.clients, options_.seconds,
+                     kCrowdLonger * options_.seconds, options_.history)
+        .map([&](const CrowdResult& crowd) {
+          result_["crowd"] = {{"clients", options_.clients},
+                              {"appends_per_s", crowd.appends_per_s},
+                              {"slowest_of_mean", crowd.slowest_of_mean},
+                              {"failover_s", crowd.failover_s},
+                              {"verified_entries", crowd.verified}};
+        });
   }
 
   void trim() { (void)log_->trim(log_->trimmable()); }  // the next one makes up for a failure
 
-  ScratchDirectory directory_;
-  const uint64_t run_ns_;
-  const std::array<std::byte, kClientPayloadBytes> payload_{};
-  tools::Cluster cluster_;
+  const ClientRunOptions& options_;
+  const uint64_t run_ns_ = ns_of(options_.seconds);
+  std::unique_ptr<BenchCluster> cluster_;
   std::unique_ptr<Client> client_;
   Log* log_ = nullptr;
-  std::unique_ptr<Appender> appender_;
   std::unique_ptr<TlsPeer> tls_;
-  ClientRunResult result_;
+  Json result_{{"ok", true},
+               {"benchmark", "client"},
+               {"cpu", processor_name()},
+               {"payload_bytes", kClientPayloadBytes},
+               {"seconds", options_.seconds}};
 };
 
 }  // namespace
 
-Result<void> start_nodes(tools::ClusterShape shape, tools::Cluster& cluster) {
-  // A thousand threads may keep a poller from its core for long. A death is still noticed at once.
-  shape.suspect_after_us = 2'000'000;
-  const auto made = tools::create_cluster(shape);
-  if (!made) return tl::unexpected(made.error());
-  cluster = *made;
-  for (const auto& replica : cluster.replicas) {
-    const auto started = start_product_node(
-        cluster, replica.id,
-        {{}, {"node", "--config", cluster.configuration(replica.id), "--json", "--with-parent"}});
-    if (!started) return tl::unexpected(started.error());
-  }
-  return {};
-}
-
-Result<ClientRunResult> run_client(const ClientRunOptions& options,
-                                   const std::function<void(const std::string&)>& progress) {
+Result<Json> run_client(const ClientRunOptions& options, const ShowProgress& progress) {
   engine::raise_open_files();
   if (const uint64_t needed = kFilesOfClient * (options.clients + 10);
       options.has("crowd") && engine::open_files().left < needed) {
@@ -231,34 +187,39 @@ Result<ClientRunResult> run_client(const ClientRunOptions& options,
   return ClientRun(options).run(progress);
 }
 
-nlohmann::ordered_json to_json(const ClientRunResult& result) {
-  const ClientRunOptions& options = result.options;
-  nlohmann::ordered_json json{{"ok", true},
-                              {"benchmark", "client"},
-                              {"cpu", processor_name()},
-                              {"payload_bytes", kClientPayloadBytes},
-                              {"seconds", options.seconds},
-                              {"tls_group", result.tls_group}};
-  if (options.has("small")) {
-    json["append"] = latency_json(result.append);
-    json["tls_round_trip"] = latency_json(result.tls);
-    json["redis"] = result.redis ? latency_json(*result.redis) : nullptr;
-    json["pipelined_appends_per_s"] = result.pipelined_per_s;
-    json["embedded_appends_per_s"] = result.embedded_per_s;
+std::string client_text(const Json& result) {
+  std::string pattern;
+  if (result.contains("append")) {
+    pattern +=
+        "64 B through a client, persisted on a quorum of 3 replicas of this machine\n"
+        "  one at a time     p50 {append.p50_ns}, p99 {append.p99_ns}\n"
+        "    TLS round trip  p50 {tls_round_trip.p50_ns}; an append takes "
+        "{append.p50_ns / tls_round_trip.p50_ns} times as long\n";
+    pattern += result.at("redis").is_null()
+                   ? "    Redis           not measured; see --redis\n"
+                   : "    Redis           p50 {redis.p50_ns}; an append takes "
+                     "{append.p50_ns / redis.p50_ns} times as long\n";
+    pattern +=
+        "  pipelined         {pipelined_appends_per_s} appends/s, "
+        "{pipelined_appends_per_s / embedded_appends_per_s %} of an inline leader's "
+        "{embedded_appends_per_s}\n";
   }
-  if (options.has("large")) {
-    json["large"] = {{"payload_bytes", kClientLargeBytes},
-                     {"bytes_per_s", result.large_bytes_per_s},
-                     {"tls_stream_bytes_per_s", result.tls_bytes_per_s}};
+  if (result.contains("large")) {
+    pattern +=
+        "64 KiB through a client\n"
+        "  pipelined         {large.bytes_per_s}, "
+        "{large.bytes_per_s / large.tls_stream_bytes_per_s %} of a bare TLS stream's "
+        "{large.tls_stream_bytes_per_s}\n";
   }
-  if (options.has("crowd")) {
-    json["crowd"] = {{"clients", options.clients},
-                     {"appends_per_s", result.crowd.appends_per_s},
-                     {"slowest_of_mean", result.crowd.slowest_of_mean},
-                     {"failover_s", result.crowd.failover_s},
-                     {"verified_entries", result.crowd.verified}};
+  if (result.contains("crowd")) {
+    pattern +=
+        "64 B through {crowd.clients} clients, whose key exchange is {tls_group}\n"
+        "  at once           {crowd.appends_per_s} appends/s, no error; the slowest gets "
+        "{crowd.slowest_of_mean %} of the mean\n"
+        "  leader killed     the longest append takes {crowd.failover_s}; {crowd.verified_entries} "
+        "entries are there once and in order\n";
   }
-  return json;
+  return filled(result, pattern);
 }
 
 }  // namespace caisson::bench

@@ -1,23 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/costs/features_run.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <memory>
 
-#include "bench/append/append_run.hpp"
-#include "bench/harness/append_load.hpp"
-#include "bench/harness/bench_cluster.hpp"
-#include "bench/harness/scratch_directory.hpp"
-#include "bench/harness/ticks.hpp"
-#include "bench/harness/verified_rate.hpp"
-#include "core/config/config.hpp"
+#include "bench/harness/own_leader.hpp"
+#include "bench/harness/timing.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/poller/poller.hpp"
 #include "core/log/entry_format.hpp"
-#include "tools/shared/files.hpp"
 
 namespace caisson::bench {
 
@@ -28,61 +20,50 @@ constexpr uint64_t kWarmUpRounds = 5;
 constexpr uint64_t kClient = 77;
 constexpr uint64_t kOpenTag = UINT64_MAX;
 
-uint64_t ticks_of(uint64_t ns) {
-  return static_cast<uint64_t>(static_cast<double>(ns) * ticks_per_ns());
-}
-
-double median(std::vector<double> values) {
-  std::sort(values.begin(), values.end());
-  return values.empty() ? 0 : values[values.size() / 2];
-}
+struct FeatureSet {
+  std::string name;
+  bool identified = false;  // client, incarnation and sequence, each checked; else client 0
+  Durability durability = Durability::volatile_;
+  bool in_view = false;         // only if a certain view is in force
+  std::vector<double> rates{};  // appends a second, of every slice
+};
 
 // Appends to the replica directly, because every append through the API has an identity.
 class FeaturesMeasurement {
  public:
-  FeaturesMeasurement(const FeaturesRunOptions& options,
-                      const std::function<void(const std::string&)>& progress)
-      : progress_(progress),
-        directory_(options.directory, "caisson-features"),
+  FeaturesMeasurement(const FeaturesRunOptions& options, const ShowProgress& progress)
+      : options_(options),
+        progress_(progress),
         entry_bytes_(log::entry_bytes(options.payload_bytes)),
-        payload_(std::max<uint64_t>(options.payload_bytes, sizeof(uint64_t))) {
-    result_.options = options;
-    result_.sets = {{"none", false, Durability::volatile_, false},
-                    {"deduplication", true, Durability::volatile_, false},
-                    {"persisted", false, Durability::persisted, false},
-                    {"view", false, Durability::volatile_, true},
-                    {"all", true, Durability::persisted, true}};
-  }
+        payload_(std::max<uint64_t>(options.payload_bytes, sizeof(uint64_t))) {}
 
-  Result<FeaturesRunResult> operator()() {
+  Result<Json> operator()() {
     Result<void> done = open();
     for (uint64_t round = 0; done && round < kWarmUpRounds; ++round) done = play(false);
-    const uint64_t until = monotonic_ns() + static_cast<uint64_t>(result_.options.seconds * 1e9);
+    const uint64_t until = monotonic_ns() + ns_of(options_.seconds);
     const uint64_t before = appended_;
     const uint64_t since = ticks();
     while (done && monotonic_ns() < until) {
-      progress_("round " + std::to_string(result_.sets.front().rates.size() + 1));
+      progress_("round " + std::to_string(sets_.front().rates.size() + 1));
       done = play(true);
     }
     if (!done) return tl::unexpected(done.error());
     count_verified({since, appended_ - before, last_});
-    result_.persistence = engine::name(cluster_->layout().persistence);
-    return std::move(result_);
+    return result();
   }
 
  private:
-  const FeaturesRunOptions& options() const { return result_.options; }
   replication::Replica& replica() { return log_->replica(); }
 
   Result<void> open() {
-    progress_("starting " + std::to_string(options().replicas) + " replicas");
-    if (const auto made = directory_.make(); !made) return made;
-    auto cluster = BenchCluster::open({.directory = directory_.path() / "cluster",
-                                       .replicas = options().replicas,
-                                       .ring_bytes = options().ring_bytes});
-    if (!cluster) return tl::unexpected(cluster.error());
-    cluster_ = std::move(*cluster);
-    log_ = &engine::EngineAccess::of(cluster_->engine()).logs().find(cluster_->log().name())->log;
+    progress_("starting " + std::to_string(options_.replicas) + " replicas");
+    auto leader = OwnLeader::open({.directory = options_.directory,
+                                   .name = "features",
+                                   .replicas = options_.replicas,
+                                   .ring_bytes = options_.ring_bytes});
+    if (!leader) return tl::unexpected(leader.error());
+    leader_ = std::move(*leader);
+    log_ = &engine::EngineAccess::of(leader_->engine()).logs().find(leader_->log().name())->log;
     const uint64_t until = monotonic_ns() + kStallNs;
     Code code = replica().open_stream({kClient, false, 0, 0}, kOpenTag);
     outstanding_ = 1;
@@ -96,13 +77,13 @@ class FeaturesMeasurement {
   // machine's speed affects all sets alike.
   Result<void> play(bool counts) {
     backwards_ = !backwards_;
-    const size_t count = result_.sets.size();
+    const size_t count = sets_.size();
     for (size_t i = 0; i < count; ++i) {
-      FeatureSet& set = result_.sets[backwards_ ? count - 1 - i : i];
+      FeatureSet& set = sets_[backwards_ ? count - 1 - i : i];
       const auto rate = slice(set);
       if (!rate) return tl::unexpected(rate.error());
       if (counts) set.rates.push_back(*rate);
-      cluster_->engine().poll();  // all appends are resolved, so it takes none of their completions
+      leader_->engine().poll();  // all appends are resolved, so it takes none of their completions
     }
     return {};
   }
@@ -113,8 +94,8 @@ class FeaturesMeasurement {
     const double per_s = static_cast<double>(acknowledged.entries) * 1e9 * ticks_per_ns() /
                          static_cast<double>(ticks() - acknowledged.since_ticks);
     const double share =
-        await_verified(cluster_->log(), cluster_->inline_engine(), acknowledged).per_s() / per_s;
-    for (FeatureSet& set : result_.sets) {
+        await_verified(leader_->log(), leader_->inline_engine(), acknowledged).per_s() / per_s;
+    for (FeatureSet& set : sets_) {
       for (double& rate : set.rates) rate *= share;
     }
   }
@@ -134,15 +115,15 @@ class FeaturesMeasurement {
   // has to be repeated.
   void trim_if_due(bool starved) {
     if (appended_ < trim_at_ && !starved) return;
-    trim_at_ = appended_ + options().ring_bytes / kTrimsPerLap / entry_bytes_;
-    const uint64_t kept = options().ring_bytes * kKeptEighths / 8 / entry_bytes_;
+    trim_at_ = appended_ + options_.ring_bytes / kTrimsPerLap / entry_bytes_;
+    const uint64_t kept = options_.ring_bytes * kKeptEighths / 8 / entry_bytes_;
     if (last_.value > kept) (void)replica().trim(Position{last_.value - kept}, nullptr);
   }
 
   Code submit(const FeatureSet& set) {
     replication::Submission submission;
     if (set.identified) submission.identity = {kClient, incarnation_, sequence_ + 1};
-    const replication::Payload payload{payload_.data(), options().payload_bytes};
+    const replication::Payload payload{payload_.data(), options_.payload_bytes};
     submission.payloads = {&payload, 1};
     submission.level = set.durability;
     submission.tag = appended_;
@@ -158,14 +139,14 @@ class FeaturesMeasurement {
 
   // Returns appends a second.
   Result<double> slice(const FeatureSet& set) {
-    view_ = cluster_->log().members().view;
+    view_ = leader_->log().members().view;
     const uint64_t before = appended_;
     const uint64_t begun_ns = monotonic_ns();
     const uint64_t until = ticks() + ticks_of(kFeatureSliceNs);
     uint64_t moved = __rdtsc();
     for (bool more = true; more || outstanding_ > 0;) {
       Code code = Code::ok;
-      while (more && outstanding_ < options().inflight && code == Code::ok) code = submit(set);
+      while (more && outstanding_ < options_.inflight && code == Code::ok) code = submit(set);
       const bool refused = code == Code::again;
       const uint64_t waiting = outstanding_;
       if (code == Code::ok || code == Code::again) code = take();
@@ -192,11 +173,45 @@ class FeaturesMeasurement {
            static_cast<double>(monotonic_ns() - begun_ns) * 1e9;
   }
 
-  const std::function<void(const std::string&)>& progress_;
-  ScratchDirectory directory_;  // outlives the cluster in it
+  Json result() const {
+    const std::vector<double>& plain = sets_.front().rates;
+    Json sets = Json::array();
+    for (const FeatureSet& set : sets_) {
+      sets.push_back({{"name", set.name},
+                      {"identified", set.identified},
+                      {"durability", name(set.durability)},
+                      {"in_view", set.in_view},
+                      {"appends_per_s", median(set.rates)},
+                      {"ratio", ratio_of(median(set.rates), median(plain))},
+                      {"slices", set.rates}});
+    }
+    std::vector<double> costs(plain.size());
+    for (size_t i = 0; i < costs.size(); ++i) costs[i] = 1 - sets_.back().rates[i] / plain[i];
+    return {{"ok", true},
+            {"benchmark", "features"},
+            {"size_bytes", options_.payload_bytes},
+            {"replicas", options_.replicas},
+            {"inflight", options_.inflight},
+            {"ring_bytes", options_.ring_bytes},
+            {"fabric", "shm"},
+            {"persistence", engine::name(leader_->layout().persistence)},
+            {"cpu", processor_name()},
+            {"cost", median(costs)},
+            {"sets", sets},
+            {"what",
+             "appends handed to one leader, in slices of 10 ms that take turns; cost: 1 minus the "
+             "rate with everything over that with nothing, the median of all rounds"}};
+  }
+
+  const FeaturesRunOptions& options_;
+  const ShowProgress& progress_;
   const uint64_t entry_bytes_;
-  FeaturesRunResult result_;
-  std::unique_ptr<BenchCluster> cluster_;
+  std::vector<FeatureSet> sets_{{"none", false, Durability::volatile_, false},
+                                {"deduplication", true, Durability::volatile_, false},
+                                {"persisted", false, Durability::persisted, false},
+                                {"view", false, Durability::volatile_, true},
+                                {"all", true, Durability::persisted, true}};
+  std::unique_ptr<OwnLeader> leader_;
   engine::LogImpl* log_ = nullptr;
   std::vector<std::byte> payload_;
   std::array<replication::Resolution, 256> resolutions_{};
@@ -212,47 +227,18 @@ class FeaturesMeasurement {
 
 }  // namespace
 
-double FeatureSet::median_rate() const { return median(rates); }
-
-double FeaturesRunResult::cost() const {
-  std::vector<double> costs;
-  for (size_t i = 0; i < sets.front().rates.size(); ++i) {
-    costs.push_back(1 - sets.back().rates[i] / sets.front().rates[i]);
-  }
-  return median(std::move(costs));
-}
-
-Result<FeaturesRunResult> run_features(const FeaturesRunOptions& options,
-                                       const std::function<void(const std::string&)>& progress) {
+Result<Json> run_features(const FeaturesRunOptions& options, const ShowProgress& progress) {
   return FeaturesMeasurement(options, progress)();
 }
 
-nlohmann::ordered_json to_json(const FeaturesRunResult& result) {
-  nlohmann::ordered_json sets = nlohmann::ordered_json::array();
-  const double plain = result.sets.front().median_rate();
-  for (const FeatureSet& set : result.sets) {
-    sets.push_back({{"name", set.name},
-                    {"identified", set.identified},
-                    {"durability", name(set.durability)},
-                    {"in_view", set.in_view},
-                    {"appends_per_s", set.median_rate()},
-                    {"ratio", plain > 0 ? set.median_rate() / plain : 0},
-                    {"slices", set.rates}});
-  }
-  return {{"ok", true},
-          {"benchmark", "features"},
-          {"size_bytes", result.options.payload_bytes},
-          {"replicas", result.options.replicas},
-          {"inflight", result.options.inflight},
-          {"ring_bytes", result.options.ring_bytes},
-          {"fabric", "shm"},
-          {"persistence", result.persistence},
-          {"cpu", processor_name()},
-          {"cost", result.cost()},
-          {"sets", std::move(sets)},
-          {"what",
-           "appends handed to one leader, in slices of 10 ms that take turns; cost: 1 minus the "
-           "rate with everything over that with nothing, the median of all rounds"}};
+std::string features_text(const Json& result) {
+  return filled(result,
+                "{size_bytes}, {replicas} replicas, {inflight} outstanding, persistence "
+                "{persistence}\n") +
+         text_table(
+             result.at("sets"),
+             {{"", "{name}", true}, {"appends/s", "{appends_per_s}"}, {"of none", "{ratio %}"}}) +
+         filled(result, "  all of them cost {cost %} of the throughput\n");
 }
 
 }  // namespace caisson::bench

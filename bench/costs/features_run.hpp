@@ -5,12 +5,9 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
 #include <string>
-#include <vector>
 
-#include "caisson/types.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -23,25 +20,7 @@ struct FeaturesRunOptions {
   double seconds = 5;
 };
 
-struct FeatureSet {
-  std::string name;
-  bool identified = false;  // client, incarnation and sequence, each checked; else client 0
-  Durability durability = Durability::volatile_;
-  bool in_view = false;         // only if a certain view is in force
-  std::vector<double> rates{};  // appends a second, of every slice
-  double median_rate() const;
-};
-
-struct FeaturesRunResult {
-  FeaturesRunOptions options;
-  std::vector<FeatureSet> sets;  // the first one has no feature, the last one has all
-  std::string persistence;
-  // The share of the throughput that all features together cost: the median of all rounds.
-  double cost() const;
-};
-
-Result<FeaturesRunResult> run_features(const FeaturesRunOptions& options,
-                                       const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const FeaturesRunResult& result);
+Result<Json> run_features(const FeaturesRunOptions& options, const ShowProgress& progress);
+std::string features_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -2,7 +2,6 @@
 #include "bench/costs/idle_run.hpp"
 
 #include <time.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -10,10 +9,9 @@
 #include <numeric>
 #include <thread>
 
-#include "bench/append/append_run.hpp"
-#include "bench/harness/loaded_cluster.hpp"
-#include "bench/harness/product_node.hpp"
-#include "bench/harness/ticks.hpp"
+#include "base/clock.hpp"
+#include "bench/harness/bench_cluster.hpp"
+#include "bench/harness/machine.hpp"
 #include "caisson/caisson.hpp"
 #include "core/threads/idle_policy.hpp"
 #include "core/threads/waiting.hpp"
@@ -22,7 +20,6 @@ namespace caisson::bench {
 
 namespace {
 
-constexpr std::chrono::seconds kLeaderTimeout{30};
 // A node that has just started is not idle yet.
 constexpr std::chrono::seconds kSettle{3};
 
@@ -65,11 +62,11 @@ double bare_wake_ups(uint32_t count, FabricKind fabric, double span_s) {
 }
 
 struct Watcher {
-  Result<void> watch(const tools::Cluster& cluster) {
-    auto connected = Client::connect(cluster.client_file());
+  Result<void> watch(const BenchCluster& cluster) {
+    auto connected = cluster.connect();
     if (!connected) return tl::unexpected(connected.error());
     client = std::move(*connected);
-    const auto log = client->open_log(cluster.logs.front().name);
+    const auto log = client->open_log(cluster.first_log());
     if (!log) return tl::unexpected(log.error());
     return (*log)
         ->subscribe(Position{})
@@ -84,94 +81,67 @@ struct Watcher {
   std::unique_ptr<Events> events;
 };
 
-class IdleCluster {
- public:
-  explicit IdleCluster(tools::Cluster cluster) : cluster_(std::move(cluster)) {}
-  ~IdleCluster() { remove_cluster(cluster_); }
-  IdleCluster(const IdleCluster&) = delete;
-  IdleCluster& operator=(const IdleCluster&) = delete;
-
-  Result<void> start() {
-    for (const auto& replica : cluster_.replicas) {
-      const auto process = start_product_node(cluster_, replica.id);
-      if (!process) return tl::unexpected(process.error());
-      if (clock_getcpuclockid(process->pid, &clocks_.emplace_back()) != 0) {
-        return fail(Code::unsupported, "the processor time of a node cannot be read");
-      }
-    }
-    const auto until = std::chrono::steady_clock::now() + kLeaderTimeout;
-    while (tools::leader_of(tools::ask_cluster_once(cluster_), cluster_.logs.front().name).value ==
-           0) {
-      if (std::chrono::steady_clock::now() > until) {
-        return fail(Code::no_quorum, "no replica leads after 30 s");
-      }
-      std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    }
-    return {};
+// The share of a processor that each process takes in this time.
+Result<std::vector<double>> shares_of(const std::vector<tools::ProcessId>& nodes, double seconds) {
+  std::vector<clockid_t> clocks(nodes.size());
+  std::vector<uint64_t> before_ns(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (clock_getcpuclockid(nodes[i].pid, &clocks[i]) != 0)
+      return fail(Code::unsupported, "the processor time of a node cannot be read");
+    before_ns[i] = monotonic_ns(clocks[i]);
   }
-
-  std::vector<uint64_t> processor_ns() const {
-    std::vector<uint64_t> used;
-    used.reserve(clocks_.size());
-    for (const clockid_t clock : clocks_) used.push_back(monotonic_ns(clock));
-    return used;
-  }
-
- private:
-  const tools::Cluster cluster_;
-  std::vector<clockid_t> clocks_;
-};
+  const uint64_t begun_ns = monotonic_ns();
+  std::this_thread::sleep_for(std::chrono::duration<double>(seconds));
+  const auto elapsed_ns = static_cast<double>(monotonic_ns() - begun_ns);
+  std::vector<double> shares(nodes.size());
+  for (size_t i = 0; i < nodes.size(); ++i)
+    shares[i] = static_cast<double>(monotonic_ns(clocks[i]) - before_ns[i]) / elapsed_ns;
+  return shares;
+}
 
 }  // namespace
 
-double IdleRunResult::sum() const { return std::accumulate(shares.begin(), shares.end(), 0.0); }
-
-Result<IdleRunResult> run_idle(const IdleRunOptions& options,
-                               const std::function<void(const std::string&)>& progress) {
-  tools::ClusterShape shape;
-  shape.directory = options.directory / ("caisson-idle-" + std::to_string(getpid()));
-  shape.replicas = options.replicas;
-  options.media.choose_for(shape);
-  const auto made = tools::create_cluster(shape);
+Result<Json> run_idle(const IdleRunOptions& options, const ShowProgress& progress) {
+  const auto made = BenchCluster::make({.directory = options.directory,
+                                        .name = "idle",
+                                        .replicas = options.replicas,
+                                        .media = options.media});
   if (!made) return tl::unexpected(made.error());
-  IdleCluster cluster(*made);
+  const BenchCluster& cluster = **made;
   progress("waking threads that do nothing else");
-  const double floor =
-      bare_wake_ups(options.replicas, made->fabric, std::min(options.seconds, kFloorSecondsMax));
+  const double floor = bare_wake_ups(options.replicas, options.media.fabric(),
+                                     std::min(options.seconds, kFloorSecondsMax));
+
   progress("starting " + std::to_string(options.replicas) + " replicas");
-  if (const auto started = cluster.start(); !started) return tl::unexpected(started.error());
   Watcher watcher;
-  if (options.watched) {
-    if (const auto watching = watcher.watch(*made); !watching)
-      return tl::unexpected(watching.error());
-  }
+  Result<void> done = cluster.start_all().and_then([&] { return cluster.await_leader(); });
+  if (done && options.watched) done = watcher.watch(cluster);
+  if (!done) return tl::unexpected(done.error());
   std::this_thread::sleep_for(kSettle);
+
   progress("nothing happens");
-  const std::vector<uint64_t> before = cluster.processor_ns();
-  const uint64_t begun = monotonic_ns();
-  std::this_thread::sleep_for(std::chrono::duration<double>(options.seconds));
-  const std::vector<uint64_t> after = cluster.processor_ns();
-  const auto elapsed = static_cast<double>(monotonic_ns() - begun);
-  IdleRunResult result{options, {}, floor};
-  for (size_t i = 0; i < after.size(); ++i) {
-    result.shares.push_back(static_cast<double>(after[i] - before[i]) / elapsed);
-  }
-  return result;
+  const auto shares = shares_of(cluster.processes(), options.seconds);
+  if (!shares) return tl::unexpected(shares.error());
+  if (shares->size() != options.replicas) return fail(Code::internal, "a node has ended");
+  const double sum = std::accumulate(shares->begin(), shares->end(), 0.0);
+  return Json{{"ok", true},
+              {"benchmark", "idle"},
+              {"replicas", options.replicas},
+              {"seconds", options.seconds},
+              {"watched", options.watched},
+              {"fabric", engine::name(options.media.fabric())},
+              {"persistence", engine::name(options.media.persistence)},
+              {"cpu", processor_name()},
+              {"processor_share", sum},
+              {"processor_share_of_each", *shares},
+              {"floor_share", floor},
+              {"ratio", sum / floor}};
 }
 
-nlohmann::ordered_json to_json(const IdleRunResult& result) {
-  return {{"ok", true},
-          {"benchmark", "idle"},
-          {"replicas", result.options.replicas},
-          {"seconds", result.options.seconds},
-          {"watched", result.options.watched},
-          {"fabric", engine::name(result.options.media.fabric())},
-          {"persistence", engine::name(result.options.media.persistence)},
-          {"cpu", processor_name()},
-          {"processor_share", result.sum()},
-          {"processor_share_of_each", result.shares},
-          {"floor_share", result.floor},
-          {"ratio", result.sum() / result.floor}};
+std::string idle_text(const Json& result) {
+  return filled(result,
+                "{replicas} idle nodes take {processor_share %} of one processor together; their "
+                "wake-ups alone take {floor_share %}\n");
 }
 
 }  // namespace caisson::bench

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// `caisson bench idle`: the processor time of nodes that have nothing to do (R60).
+// `caisson bench idle`: the processor time of nodes that have nothing to do.
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
 #include <string>
-#include <vector>
 
 #include "bench/harness/media.hpp"
-#include "caisson/types.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -22,15 +19,7 @@ struct IdleRunOptions {
   bool watched = false;  // by a client with a subscription and with Events
 };
 
-struct IdleRunResult {
-  IdleRunOptions options;
-  std::vector<double> shares;  // of a processor, by replica
-  double floor = 0;            // the share of as many threads that only wake as often
-  double sum() const;
-};
-
-Result<IdleRunResult> run_idle(const IdleRunOptions& options,
-                               const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const IdleRunResult& result);
+Result<Json> run_idle(const IdleRunOptions& options, const ShowProgress& progress);
+std::string idle_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -2,19 +2,18 @@
 // `caisson bench metrics`: what it costs the appends to read the metrics of all replicas.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
-#include <vector>
+#include <string>
 
 #include "bench/harness/media.hpp"
-#include "bench/harness/samples.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
 struct MetricsRunOptions {
   std::filesystem::path directory;
-  Media media{};
+  Media media;
   uint32_t replicas = 3;
   uint32_t logs = 1;
   uint64_t ring_bytes = 16ull << 20;
@@ -22,22 +21,7 @@ struct MetricsRunOptions {
   uint32_t rounds = 30;
 };
 
-struct MetricsRunResult {
-  MetricsRunOptions options;
-  // Appends in a second, as the mean of all rounds.
-  double rate = 0;
-  double rate_unread = 0;
-  std::vector<double> ratios;  // of the two rates in each round, ascending
-  Percentiles read;            // the processor time of Engine::metrics() at the leader
-  uint64_t text_bytes = 0;
-
-  double ratio_at(double quantile) const {
-    return ratios[static_cast<size_t>(quantile * static_cast<double>(ratios.size()))];
-  }
-};
-
-Result<MetricsRunResult> run_metrics(const MetricsRunOptions& options,
-                                     const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const MetricsRunResult& result);
+Result<Json> run_metrics(const MetricsRunOptions& options, const ShowProgress& progress);
+std::string metrics_text(const Json& result);
 
 }  // namespace caisson::bench

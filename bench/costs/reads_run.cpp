@@ -1,17 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/costs/reads_run.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <utility>
 
-#include "bench/harness/bench_cluster.hpp"
-#include "bench/harness/scratch_directory.hpp"
-#include "bench/harness/ticks.hpp"
-#include "core/config/config.hpp"
+#include "base/clock.hpp"
+#include "bench/harness/own_leader.hpp"
 
 namespace caisson::bench {
 
@@ -23,39 +18,41 @@ constexpr uint64_t kWarmUp = 50;
 
 class ReadsMeasurement {
  public:
-  ReadsMeasurement(const ReadsRunOptions& options,
-                   const std::function<void(const std::string&)>& progress)
-      : progress_(progress), directory_(options.directory, "caisson-reads") {
-    result_.options = options;
-  }
+  ReadsMeasurement(const ReadsRunOptions& options, const ShowProgress& progress)
+      : options_(options), progress_(progress) {}
 
-  Result<ReadsRunResult> operator()() {
+  Result<Json> operator()() {
     auto done = open();
     if (done) done = measure("leader");
-    if (done && options().replicas > 1) done = follow();
-    if (done && options().replicas > 1) done = measure("follower");
+    if (done && options_.replicas > 1) done = follow();
+    if (done && options_.replicas > 1) done = measure("follower");
     if (!done) return tl::unexpected(done.error());
-    result_.persistence = engine::name(cluster_->layout().persistence);
-    return std::move(result_);
+    return Json{{"ok", true},
+                {"benchmark", "reads"},
+                {"size_bytes", options_.payload_bytes},
+                {"replicas", options_.replicas},
+                {"ring_bytes", options_.ring_bytes},
+                {"rounds", options_.rounds},
+                {"persistence", engine::name(leader_->layout().persistence)},
+                {"ways", ways_}};
   }
 
  private:
   using Way = std::function<Result<void>(Position)>;
 
-  const ReadsRunOptions& options() const { return result_.options; }
-  Log& log() { return cluster_->log(); }
+  Log& log() { return leader_->log(); }
 
   Result<void> open() {
-    progress_("starting " + std::to_string(options().replicas) + " replicas");
-    if (const auto made = directory_.make(); !made) return made;
-    auto cluster = BenchCluster::open({.directory = directory_.path() / "cluster",
-                                       .replicas = options().replicas,
-                                       .ring_bytes = options().ring_bytes});
-    if (!cluster) return tl::unexpected(cluster.error());
-    cluster_ = std::move(*cluster);
+    progress_("starting " + std::to_string(options_.replicas) + " replicas");
+    auto leader = OwnLeader::open({.directory = options_.directory,
+                                   .name = "reads",
+                                   .replicas = options_.replicas,
+                                   .ring_bytes = options_.ring_bytes});
+    if (!leader) return tl::unexpected(leader.error());
+    leader_ = std::move(*leader);
     auto appender = log().appender();
     if (!appender) return tl::unexpected(appender.error());
-    const std::vector<std::byte> payload(options().payload_bytes);
+    const std::vector<std::byte> payload(options_.payload_bytes);
     for (uint64_t i = 0; i < kEntries; ++i) {
       const Completion done = (*appender)->append(payload);
       if (done.code != Code::ok) return fail(done.code, "an append failed");
@@ -77,7 +74,7 @@ class ReadsMeasurement {
     while (monotonic_ns() < until) {
       const auto point = log().read_point(ReadPath::proof, kTimeoutNs);
       if (point) return {};
-      cluster_->engine().poll();
+      leader_->engine().poll();
     }
     return fail(Code::timed_out, "no replica leads after the lead was handed over");
   }
@@ -117,7 +114,9 @@ class ReadsMeasurement {
       if (!times) return tl::unexpected(times.error());
       const Percentiles latency = percentiles_of(std::move(*times));
       if (floor_ns == 0) floor_ns = latency.p50_ns;
-      result_.ways.push_back({name, role, latency, latency.p50_ns / std::max(floor_ns, 1.0)});
+      Json& row = ways_.emplace_back(Json{{"way", name}, {"role", role}});
+      row.update(latency_json(latency, {"p90_ns", "samples"}));
+      row["ratio_p50"] = latency.p50_ns / std::max(floor_ns, 1.0);
       return {};
     };
     auto done = add("stale", [&](Position p) { return stale(p); });
@@ -156,23 +155,23 @@ class ReadsMeasurement {
   // Reads entries all over the log, so that the caches do not decide the result.
   Result<std::vector<uint64_t>> time(const Way& way) {
     std::vector<uint64_t> times;
-    times.reserve(options().rounds);
+    times.reserve(options_.rounds);
     uint64_t at = 0;
-    for (uint64_t i = 0; i < options().rounds + kWarmUp; ++i) {
+    for (uint64_t i = 0; i < options_.rounds + kWarmUp; ++i) {
       at = (at + 1021) % kEntries;
       const uint64_t begun = monotonic_ns();
       if (const auto done = way(first_ + at); !done) return tl::unexpected(done.error());
       const uint64_t took = monotonic_ns() - begun;
       if (i >= kWarmUp) times.push_back(took);
-      if (i % 64 == 0) cluster_->engine().poll();
+      if (i % 64 == 0) leader_->engine().poll();
     }
     return times;
   }
 
-  const std::function<void(const std::string&)>& progress_;
-  ScratchDirectory directory_;  // outlives the cluster in it
-  ReadsRunResult result_;
-  std::unique_ptr<BenchCluster> cluster_;
+  const ReadsRunOptions& options_;
+  const ShowProgress& progress_;
+  std::unique_ptr<OwnLeader> leader_;
+  Json ways_ = Json::array();
   std::vector<std::byte> out_;
   Position first_;
   Position last_;
@@ -180,31 +179,20 @@ class ReadsMeasurement {
 
 }  // namespace
 
-Result<ReadsRunResult> run_reads(const ReadsRunOptions& options,
-                                 const std::function<void(const std::string&)>& progress) {
+Result<Json> run_reads(const ReadsRunOptions& options, const ShowProgress& progress) {
   return ReadsMeasurement(options, progress)();
 }
 
-nlohmann::ordered_json to_json(const ReadsRunResult& result) {
-  nlohmann::ordered_json ways = nlohmann::ordered_json::array();
-  for (const WayToRead& way : result.ways) {
-    ways.push_back({{"way", way.name},
-                    {"role", way.role},
-                    {"samples", way.latency.count},
-                    {"p50_ns", way.latency.p50_ns},
-                    {"p90_ns", way.latency.p90_ns},
-                    {"p99_ns", way.latency.p99_ns},
-                    {"max_ns", way.latency.max_ns},
-                    {"ratio_p50", way.ratio_p50}});
-  }
-  return {{"ok", true},
-          {"benchmark", "reads"},
-          {"size_bytes", result.options.payload_bytes},
-          {"replicas", result.options.replicas},
-          {"ring_bytes", result.options.ring_bytes},
-          {"rounds", result.options.rounds},
-          {"persistence", result.persistence},
-          {"ways", std::move(ways)}};
+std::string reads_text(const Json& result) {
+  return filled(result,
+                "{size_bytes}, {replicas} replicas, {rounds} reads each, persistence "
+                "{persistence}\n") +
+         text_table(result.at("ways"), {{"", "{role}", true},
+                                        {"", "{way}", true},
+                                        {"p50", "{p50_ns}"},
+                                        {"p99", "{p99_ns}"},
+                                        {"max", "{max_ns}"},
+                                        {"of a stale one", "{ratio_p50}x"}});
 }
 
 }  // namespace caisson::bench

@@ -5,13 +5,9 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <functional>
-#include <nlohmann/json.hpp>
 #include <string>
-#include <vector>
 
-#include "bench/harness/samples.hpp"
-#include "caisson/types.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -23,23 +19,7 @@ struct ReadsRunOptions {
   uint64_t rounds = 2000;  // of each way
 };
 
-// One way to read, on one kind of replica. The time of a linearizable read ends when the position
-// is known and the entry copied.
-struct WayToRead {
-  std::string name;
-  std::string role;  // of this process, which reads: leader or follower
-  Percentiles latency;
-  double ratio_p50 = 0;  // over a stale read on the same replica
-};
-
-struct ReadsRunResult {
-  ReadsRunOptions options;
-  std::vector<WayToRead> ways;
-  std::string persistence;
-};
-
-Result<ReadsRunResult> run_reads(const ReadsRunOptions& options,
-                                 const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const ReadsRunResult& result);
+Result<Json> run_reads(const ReadsRunOptions& options, const ShowProgress& progress);
+std::string reads_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -3,12 +3,11 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <functional>
 #include <memory>
 #include <vector>
 
-#include "bench/harness/ticks.hpp"
+#include "bench/harness/timing.hpp"
 #include "core/log/log_state.hpp"
 #include "pmem/file_region.hpp"
 
@@ -19,12 +18,6 @@ namespace {
 constexpr uint64_t kSegmentBytes = 256ull << 10;
 constexpr uint32_t kStreamsMax = 4096;
 constexpr uint32_t kStreamWindow = 1024;
-
-double median_rate(const std::vector<double>& taken_s, uint64_t bytes) {
-  std::vector<double> sorted = taken_s;
-  std::sort(sorted.begin(), sorted.end());
-  return static_cast<double>(bytes) / sorted[sorted.size() / 2];
-}
 
 double seconds_of(const std::function<void()>& work) {
   const uint64_t before = monotonic_ns();
@@ -66,7 +59,8 @@ uint64_t fill(pmem::Region& region, const LogIdentity& identity, uint64_t payloa
 
 }  // namespace
 
-Result<ScanRunResult> run_scan(const ScanRunOptions& options) {
+Result<Json> run_scan(const ScanRunOptions& options, const ShowProgress& progress) {
+  progress("scanning a full ring");
   const std::filesystem::path path =
       options.directory / ("caisson-scan-" + std::to_string(getpid()) + ".region");
   pmem::CreateOptions create;
@@ -79,10 +73,8 @@ Result<ScanRunResult> run_scan(const ScanRunOptions& options) {
   std::filesystem::remove(path, ignored);  // the mapping keeps the file until the end
 
   const LogIdentity identity{{1, 2, 3}, 1};
-  ScanRunResult result;
-  result.options = options;
-  result.entries = fill(**region, identity, options.payload_bytes);
-  result.bytes = result.entries * log::entry_bytes(options.payload_bytes);
+  const uint64_t entries = fill(**region, identity, options.payload_bytes);
+  const uint64_t bytes = entries * log::entry_bytes(options.payload_bytes);
   const log::Ring ring((*region)->ring_data(), options.ring_bytes);
   std::vector<double> scans, checksums, bulks;
   uint32_t sink = 0;
@@ -90,43 +82,44 @@ Result<ScanRunResult> run_scan(const ScanRunOptions& options) {
     log::LogState state(identity, ring, kStreamsMax, kStreamWindow);
     state.reset(log::origin(identity));
     scans.push_back(seconds_of([&] { (void)state.take_on(); }));
-    if (state.tail().position.value != result.entries) {
+    if (state.tail().position.value != entries) {
       return fail(Code::internal, "the scan found " + std::to_string(state.tail().position.value) +
-                                      " of " + std::to_string(result.entries) + " entries");
+                                      " of " + std::to_string(entries) + " entries");
     }
     checksums.push_back(seconds_of([&] {
       const uint64_t stride = log::entry_bytes(options.payload_bytes);
-      for (uint64_t at = 0; at < result.bytes; at += stride) {
+      for (uint64_t at = 0; at < bytes; at += stride) {
         sink ^= log::crc32c(log::kCrcSeed, ring.at(Offset{at}) + 8, log::kHeaderBytes - 8);
         sink ^= log::crc32c(log::kCrcSeed, ring.at(Offset{at + log::kHeaderBytes}),
                             options.payload_bytes);
       }
     }));
     bulks.push_back(
-        seconds_of([&] { sink ^= log::crc32c(log::kCrcSeed, ring.at(Offset{0}), result.bytes); }));
+        seconds_of([&] { sink ^= log::crc32c(log::kCrcSeed, ring.at(Offset{0}), bytes); }));
   }
   // Keeps the checksums from being optimised away.
   __asm__ volatile("" : : "r"(sink));
-  result.scan_bytes_per_s = median_rate(scans, result.bytes);
-  result.checksum_bytes_per_s = median_rate(checksums, result.bytes);
-  result.bulk_bytes_per_s = median_rate(bulks, result.bytes);
-  return result;
+  const auto per_s = [](uint64_t count, const std::vector<double>& taken_s) {
+    return static_cast<double>(count) / median(taken_s);
+  };
+  return Json{{"ok", true},
+              {"benchmark", "scan"},
+              {"size_bytes", options.payload_bytes},
+              {"ring_bytes", options.ring_bytes},
+              {"entries", entries},
+              {"bytes", bytes},
+              {"scan_bytes_per_s", per_s(bytes, scans)},
+              {"scan_entries_per_s", per_s(entries, scans)},
+              {"checksum_bytes_per_s", per_s(bytes, checksums)},
+              {"checksum_one_call_bytes_per_s", per_s(bytes, bulks)},
+              {"ratio", ratio_of(median(checksums), median(scans))},
+              {"repetitions", options.repetitions}};
 }
 
-nlohmann::ordered_json to_json(const ScanRunResult& result) {
-  return {{"ok", true},
-          {"benchmark", "scan"},
-          {"size_bytes", result.options.payload_bytes},
-          {"ring_bytes", result.options.ring_bytes},
-          {"entries", result.entries},
-          {"bytes", result.bytes},
-          {"scan_bytes_per_s", result.scan_bytes_per_s},
-          {"scan_entries_per_s", result.scan_bytes_per_s / static_cast<double>(result.bytes) *
-                                     static_cast<double>(result.entries)},
-          {"checksum_bytes_per_s", result.checksum_bytes_per_s},
-          {"checksum_one_call_bytes_per_s", result.bulk_bytes_per_s},
-          {"ratio", result.ratio()},
-          {"repetitions", result.options.repetitions}};
+std::string scan_text(const Json& result) {
+  return filled(result,
+                "scan of {entries} entries of {size_bytes}: {scan_bytes_per_s}; the bare checksum "
+                "of the same bytes: {checksum_bytes_per_s}; ratio {ratio}\n");
 }
 
 }  // namespace caisson::bench

@@ -5,9 +5,9 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <nlohmann/json.hpp>
+#include <string>
 
-#include "caisson/types.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -18,19 +18,7 @@ struct ScanRunOptions {
   uint32_t repetitions = 7;
 };
 
-struct ScanRunResult {
-  ScanRunOptions options;
-  uint64_t entries = 0;
-  uint64_t bytes = 0;               // headers and payloads, as they are in the ring
-  double scan_bytes_per_s = 0;      // the median of the repetitions
-  double checksum_bytes_per_s = 0;  // CRC32C of the same ranges: each header, each payload
-  double bulk_bytes_per_s = 0;      // CRC32C of the whole ring in one call
-  double ratio() const {
-    return checksum_bytes_per_s > 0 ? scan_bytes_per_s / checksum_bytes_per_s : 0;
-  }
-};
-
-Result<ScanRunResult> run_scan(const ScanRunOptions& options);
-nlohmann::ordered_json to_json(const ScanRunResult& result);
+Result<Json> run_scan(const ScanRunOptions& options, const ShowProgress& progress);
+std::string scan_text(const Json& result);
 
 }  // namespace caisson::bench

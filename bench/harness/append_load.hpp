@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The load of `caisson bench append`. It appends in the leader's process and trims in between,
+// The load of the benchmarks. It appends, at the leader or through a client, and trims in between,
 // so that the ring is lapped again and again.
 #pragma once
 
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "bench/harness/samples.hpp"
@@ -34,6 +35,21 @@ struct LoadOptions {
   uint64_t verification_patience_ns = kVerificationPatienceNs;
   uint64_t trims_per_lap = kTrimsPerLap;  // 4 at least, or the ring fills up between two trims
   bool trims = true;                      // false: an archive makes the room
+  uint64_t kept_bytes = 0;                // behind the tail, by a trim; 0: kKeptEighths
+  uint64_t stall_ns = kStallNs;
+  // After so long without a completion, the ring may be full, and the load tries a trim.
+  uint64_t starved_ns = 1'000'000;
+  // Of Load::run_offered(). A load with a backlog sheds an entry once so many later ones are due,
+  // and drops the rest at the end of its time.
+  std::optional<uint64_t> backlog_max{};
+  uint64_t timed_one_in = 1;
+};
+
+// Of Load::run_steady().
+struct Steady {
+  uint64_t appends_per_s = 0;  // 0: each is due when the one before is acknowledged
+  uint64_t patience_ns = 0;
+  bool trims = true;
 };
 
 class Load {
@@ -41,6 +57,8 @@ class Load {
   // The load polls `inline_engine`; null: the engine has a poller thread.
   Load(const LoadOptions& options, Engine* inline_engine, Log& log,
        std::unique_ptr<Appender> appender);
+  // With a new appender.
+  static Result<Load> open(const LoadOptions& options, Engine* inline_engine, Log& log);
 
   // Appends for about this long; latencies go to `samples`, unless null. All appends are resolved
   // on return.
@@ -49,10 +67,17 @@ class Load {
   Result<VerifiedRate> run_verified(uint64_t run_ns, Samples* samples,
                                     const std::function<bool()>& more = {});
   // Entries are due at even intervals, whatever the log does. Each latency counts from that moment,
-  // and none is left out, so the run takes longer if the log cannot keep up.
+  // and without `backlog_max` the run takes longer if the log cannot keep up.
   Result<VerifiedRate> run_offered(double entries_per_s, uint64_t run_ns, Samples& samples);
-  // Exactly `count` appends.
+  // `count` appends, and fewer than `inflight` more.
   Result<void> run_count(uint64_t count, Samples* samples);
+  // One append at a time at an inline leader, until `done`, which is asked every 50 µs. Each
+  // latency counts from when the append was due, so with a rate a long Engine::poll() shows even if
+  // no append was under way. Returns the longest one in nanoseconds. timed_out: never done.
+  Result<uint64_t> run_steady(const Steady& how, const std::function<bool()>& done,
+                              Samples* samples);
+  // Appends until the ring holds what a trim keeps.
+  Result<void> fill();
 
   // Trims all but an eighth of the ring. A load takes all entries to be as long as its own, so the
   // next one could otherwise fill the ring unawares.
@@ -60,6 +85,8 @@ class Load {
 
   uint64_t appended() const { return acknowledged_; }
   uint64_t stalls() const { return stalls_; }
+  uint64_t shed() const { return shed_; }
+  uint64_t held_bytes() const { return (last_ - trimmed_) * entry_bytes_; }
   Position last() const { return last_; }
   Term term() const { return term_; }
   uint64_t entry_bytes() const { return entry_bytes_; }
@@ -74,6 +101,7 @@ class Load {
   Result<void> run_synchronous(More more, Samples* samples);
   template <class More>
   Result<void> run_pipelined(More more, Samples* samples);
+  Result<void> append_polled();
   Result<void> drain(Samples* samples);
   Code take_completions(Samples* samples);
   void await_room();
@@ -81,13 +109,15 @@ class Load {
   bool trim_behind(uint64_t kept_bytes);
   Result<void> await_trim(uint64_t kept_bytes);
   Result<void> trim_if_due();
+  void try_trim_if_due();
   std::span<const std::byte> next_payload();
-  Code submit();
+  Code submit(uint64_t tag);
   Error failure(Code code) const;
 
   const LoadOptions options_;
   const uint64_t entry_bytes_;
   const uint64_t trim_every_;  // appends
+  const uint64_t kept_bytes_;
   Engine* const inline_engine_;
   Log& log_;
   std::unique_ptr<Appender> appender_;
@@ -101,6 +131,7 @@ class Load {
   uint64_t trim_at_ = 0;
   Position trimmed_;
   uint64_t stalls_ = 0;
+  uint64_t shed_ = 0;
   Position last_;
   Term term_;
 };

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "caisson/options.hpp"
-#include "tools/shared/cluster.hpp"
 
 namespace caisson::bench {
 
@@ -13,10 +12,6 @@ struct Media {
 
   bool on_disks() const { return persistence == PersistenceMode::disk; }
   FabricKind fabric() const { return tcp || on_disks() ? FabricKind::tcp : FabricKind::shm; }
-  void choose_for(tools::ClusterShape& shape) const {
-    shape.fabric = fabric();
-    shape.persistence = persistence;
-  }
 };
 
 }  // namespace caisson::bench

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <bit>
-#include <cinttypes>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/text.hpp"
 #include "bench/agents/roles.hpp"
 #include "bench/bench_command.hpp"
 #include "bench/hosts/cluster_leader.hpp"
@@ -92,95 +91,72 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   return run;
 }
 
-double ratio_of(const Json& point, const char* key) { return point.value(key, 0.0); }
+using bench::filled;
 
-// Says where a figure of the row means less than it seems to.
-void print_doubts(const Json& point) {
+std::string offered_text(const Json& point) {
+  std::string text;
+  for (const Json& load : point.value("offered", Json::array())) {
+    text += formatted("    offered {:g} % ", load.value("percent", 0.0)) +
+            filled(load, "({offered_per_s}/s, reached {per_s}/s): p50 {p50_ns}, p99 {p99_ns}\n");
+  }
+  return text;
+}
+
+// The lines below the row of a point. They also say where a figure means less than it seems to.
+std::string notes_of(const Json& point) {
   constexpr uint64_t kSamplesOfAP99 = 100;
   constexpr double kClearlyAbove = 1.1;
-  if (const auto samples = point["caisson"].value("samples", kSamplesOfAP99);
-      samples < kSamplesOfAP99)
-    std::printf("%18s only %" PRIu64 " samples: allow more --seconds\n", "", samples);
-  const double bare_of_line = ratio_of(point, "ratio_line") / ratio_of(point, "ratio_rate");
-  if (point.contains("ratio_rate") && bare_of_line > kClearlyAbove) {
-    std::printf(
-        "%18s the bare loop carries %.0f %% of ib_write_bw, so that is not the line's limit: go by "
-        "rate/bare\n",
-        "", 100 * bare_of_line);
+  std::string text;
+  if (point["caisson"].value("samples", kSamplesOfAP99) < kSamplesOfAP99)
+    text += filled(point, "    only {caisson.samples} samples: allow more --seconds\n");
+  if (bench::ratio_of(point.value("ratio_line", 0.0), point.value("ratio_rate", 0.0)) >
+      kClearlyAbove) {
+    text += filled(point,
+                   "    the bare loop carries {ratio_line / ratio_rate %} of ib_write_bw, so that "
+                   "is not the line's limit: go by rate/bare\n");
   }
+  text += offered_text(point);
+  return point.contains("lossy") ? text + "    " + bench::loss_text(point) + "\n" : text;
 }
 
-void print_offered(const Json& point) {
-  for (const Json& load : point.value("offered", Json::array())) {
-    std::printf("%18s offered %3g %% (%s/s, reached %s/s): p50 %s, p99 %s\n", "",
-                load.value("percent", 0.0), human_count(load["offered_per_s"]).c_str(),
-                human_count(load["per_s"]).c_str(), human_ns(load["p50_ns"]).c_str(),
-                human_ns(load["p99_ns"]).c_str());
-  }
-}
-
-void print_cluster(const Json& result) {
-  std::printf("%8s %9s %6s %12s %-11s %5s %10s %10s %12s %9s %9s %9s\n", "replicas", "bytes",
-              "batch", "outstanding", "level", "numa", "p50", "p99", "entries/s", "p50/bare",
-              "rate/bare", "of line");
-  for (const Json& point : result["points"]) {
-    const Json& engine = point["caisson"];
-    std::printf("%8u %9" PRIu64 " %6u %12u %-11s %5s %10s %10s %12s", point.value("replicas", 0u),
-                point.value("bytes", uint64_t{0}), point.value("batch", 0u),
-                point.value("inflight", 0u), point.value("durability", "").c_str(),
-                point.value("numa", "").c_str(), human_ns(engine.value("p50_ns", 0.0)).c_str(),
-                human_ns(engine.value("p99_ns", 0.0)).c_str(),
-                human_count(engine.value("per_s", 0.0)).c_str());
-    if (point.contains("ratio_p50")) {
-      std::printf(" %8.2fx %7.1f %%", ratio_of(point, "ratio_p50"),
-                  100 * ratio_of(point, "ratio_rate"));
-    } else {
-      std::printf(" %9s %9s", "-", "-");
-    }
-    point.contains("ratio_line") ? std::printf(" %7.1f %%\n", 100 * ratio_of(point, "ratio_line"))
-                                 : std::printf(" %9s\n", "-");
-    print_doubts(point);
-    print_offered(point);
-    if (point.contains("lossy")) std::printf("%18s %s\n", "", bench::loss_text(point).c_str());
-  }
-  for (const Json& point : result["spread"]) {
-    std::printf("  %s\n", bench::spread_text(point).c_str());
-    print_offered(point);
-  }
+std::string cluster_text(const Json& result) {
+  std::string text = bench::text_table(result["points"],
+                                       {{"replicas", "{replicas}"},
+                                        {"entry", "{bytes}"},
+                                        {"batch", "{batch}"},
+                                        {"outstanding", "{inflight}"},
+                                        {"level", "{durability}", true},
+                                        {"numa", "{numa}"},
+                                        {"p50", "{caisson.p50_ns}"},
+                                        {"p99", "{caisson.p99_ns}"},
+                                        {"entries/s", "{caisson.per_s}"},
+                                        {"p50/bare", "{ratio_p50}"},
+                                        {"rate/bare", "{ratio_rate %}"},
+                                        {"of line", "{ratio_line %}"}},
+                                       notes_of);
+  for (const Json& point : result["spread"])
+    text += "  " + bench::spread_text(point) + "\n" + offered_text(point);
   for (const Json& trial : result["failover"])
-    std::printf("  failover, %u replicas: %s\n", trial.value("replicas", 0U),
-                bench::failover_text(trial).c_str());
+    text += filled(trial, "  failover, {replicas} replicas: ") + bench::failover_text(trial) + "\n";
   for (const Json& leader : result["leaders"]) {
-    std::printf(
-        "  %u replicas, numa %s: leader on core %d (node %d), adapter %s (node %d); "
-        "%" PRIu64 " acknowledged while every follower was stopped; persists by %s\n",
-        leader.value("replicas", 0u), leader.value("numa", "").c_str(), leader.value("core", -1),
-        leader.value("core_numa_node", -1), leader.value("adapter", "none").c_str(),
-        leader.value("adapter_numa_node", -1),
-        leader.value("acknowledged_while_stopped", uint64_t{0}),
-        leader.value("persists_by", "store").c_str());
+    text +=
+        filled(leader,
+               "  {replicas} replicas, numa {numa}: leader on core {core} (node {core_numa_node}), "
+               "adapter {adapter} (node {adapter_numa_node}); {acknowledged_while_stopped} "
+               "acknowledged while every follower was stopped; persists by ") +
+        leader.value("persists_by", "store") + "\n";
   }
   for (const Json& floor : result["perftest"]) {
-    if (floor.contains("strict_bw_bytes_per_s")) {
-      std::printf(
-          "  perftest, %" PRIu64
-          " bytes: %.0f %% of its rate with the strict PCIe order of a ring\n",
-          floor.value("bytes", uint64_t{0}),
-          100 * ratio_of(floor, "strict_bw_bytes_per_s") / ratio_of(floor, "bw_bytes_per_s"));
-    }
-    if (!floor.contains("why_not")) continue;
-    std::printf("  perftest, %" PRIu64 " bytes: not measured: %s\n",
-                floor.value("bytes", uint64_t{0}), floor.value("why_not", "").c_str());
+    if (floor.contains("strict_bw_bytes_per_s"))
+      text += filled(floor,
+                     "  perftest, {bytes}: {strict_bw_bytes_per_s / bw_bytes_per_s %} of its rate "
+                     "with the strict PCIe order of a ring\n");
+    if (floor.contains("why_not"))
+      text += filled(floor, "  perftest, {bytes}: not measured: {why_not}\n");
   }
-  if (result.contains("unfinished"))
-    std::printf("  UNFINISHED: %s\n", result.value("unfinished", "").c_str());
-  std::printf("  everything: %s\n", result.value("samples_path", "").c_str());
+  if (result.contains("unfinished")) text += filled(result, "  UNFINISHED: {unfinished}\n");
+  return text + filled(result, "  everything: {samples_path}\n");
 }
-
-struct Measured {
-  Json result;
-};
-Json to_json(const Measured& measured) { return measured.result; }
 
 Exit run_bench_cluster(const ClusterOptions& given, bool json) {
   const auto options = complete(given);
@@ -188,7 +164,7 @@ Exit run_bench_cluster(const ClusterOptions& given, bool json) {
   bool missed = false;
   const Exit exit = play_benchmark(
       json,
-      [&](const auto& progress) -> Result<Measured> {
+      [&](const auto& progress) -> Result<Json> {
         auto result = bench::run_cluster(*options, progress);
         if (!result) return tl::unexpected(result.error());
         const std::string page = bench::cluster_page(*result);
@@ -200,9 +176,9 @@ Exit run_bench_cluster(const ClusterOptions& given, bool json) {
           }
         }
         missed = !result->value("ok", false);
-        return Measured{std::move(*result)};
+        return result;
       },
-      [](const Measured& measured) { print_cluster(measured.result); });
+      cluster_text);
   return missed ? Exit::missed : exit;
 }
 

@@ -7,11 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "bench/append/append_run.hpp"
 #include "bench/baselines/bare_file.hpp"
 #include "bench/baselines/frame_loop.hpp"
 #include "bench/harness/append_load.hpp"
-#include "bench/harness/bench_cluster.hpp"
+#include "bench/harness/machine.hpp"
 #include "bench/harness/ticks.hpp"
 #include "bench/hosts/bench_link.hpp"
 #include "bench/verbs/bare_loop.hpp"

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "bench/leadership/failover_run.hpp"
-
+// The rounds of `caisson bench failover`.
 #include <signal.h>
-#include <unistd.h>
 
 #include <chrono>
-#include <memory>
+#include <map>
 #include <random>
 #include <thread>
 
-#include "bench/harness/loaded_cluster.hpp"
-#include "bench/harness/ticks.hpp"
-#include "bench/leadership/succession_json.hpp"
-#include "tools/shared/status.hpp"
+#include "base/clock.hpp"
+#include "base/text.hpp"
+#include "bench/leadership/succession.hpp"
 
 namespace caisson::bench {
 
@@ -36,69 +33,57 @@ bool changes(const std::atomic<uint64_t>& cell, uint64_t from) {
 
 class FailoverRounds {
  public:
-  FailoverRounds(const FailoverRunOptions& options,
-                 const std::function<void(const std::string&)>& progress)
-      : options_(options), progress_(progress) {
-    result_.options = options;
-    result_.options.poller_priority = priority_;
-  }
+  FailoverRounds(const SuccessionOptions& options, NodeLoads& nodes)
+      : options_(options), nodes_(nodes) {}
 
-  Result<FailoverRunResult> operator()() {
-    Result<void> done = open();
-    for (uint64_t tries = 0; done && result_.rounds < options_.rounds; ++tries) {
+  Result<Json> operator()(const ShowProgress& progress) {
+    for (uint64_t tries = 0; latencies_ns_.size() < options_.rounds; ++tries) {
       if (tries == uint64_t{options_.rounds} * kTriesPerRound) {
         return fail(Code::timed_out, "the lead keeps moving by itself: raise --suspect-after-us");
       }
-      progress_("round " + std::to_string(result_.rounds + 1) + " of " +
-                std::to_string(options_.rounds));
-      done = play();
+      progress(formatted("round {} of {}", latencies_ns_.size() + 1, options_.rounds));
+      if (const auto played = play(); !played) return tl::unexpected(played.error());
     }
-    if (!done) return tl::unexpected(done.error());
-    finish();
-    return std::move(result_);
+    const bool idle = options_.idle_ms != 0;
+    Json fields{
+        {"what",
+         formatted("from kill -9 of the leader's process, {}, to the first append acknowledged by "
+                   "its successor; the load runs in the replicas' own processes",
+                   idle ? "after a pause without appends" : "under load")},
+        {"latencies_ns", latencies_ns_},
+        {"detected_by", detected_by_}};
+    if (!idle) return fields;
+    fields["idle_ms"] = options_.idle_ms;
+    fields["first_append_after_pause"] = latency_json(percentiles_of(woken_append_ns_));
+    fields["append_behind_it"] = latency_json(percentiles_of(next_append_ns_));
+    return fields;
   }
 
  private:
-  Result<void> open() {
-    progress_("starting " + std::to_string(options_.replicas) + " replicas");
-    tools::ClusterShape shape;
-    shape.directory = options_.directory / ("caisson-failover-" + std::to_string(getpid()));
-    shape.replicas = options_.replicas;
-    shape.ring_bytes = options_.ring_bytes;
-    shape.suspect_after_us = options_.suspect_after_us;
-    shape.poller_priority = priority_;
-    options_.media.choose_for(shape);
-    auto loaded = LoadedCluster::open(shape);
-    if (!loaded) return tl::unexpected(loaded.error());
-    loaded_ = std::move(*loaded);
-    return {};
-  }
-
   Result<void> play() {
-    const auto leader = loaded_->settled();
+    const auto leader = nodes_.settled();
     if (!leader) return tl::unexpected(leader.error());
     std::this_thread::sleep_for(milliseconds(std::uniform_int_distribution<int>(0, 50)(random_)));
     if (options_.idle_ms != 0) {
-      if (const auto idle = be_idle(loaded_->cells(*leader)); !idle) return idle;
+      if (const auto idle = be_idle(nodes_.cells(*leader)); !idle) return idle;
     }
-    const auto process = tools::running(loaded_->cluster(), *leader);
+    const auto process = tools::running(nodes_.layout(), *leader);
     if (!process) return fail(Code::internal, "the leader's process is gone");
-    const uint64_t term = loaded_->highest_term();
+    const uint64_t term = nodes_.highest_term();
     // The round does not count if the lead has moved meanwhile.
-    if (loaded_->cells(*leader).term.load() != term) {
-      loaded_->cells(*leader).paused.store(0);
+    if (nodes_.cells(*leader).term.load() != term) {
+      nodes_.cells(*leader).paused.store(0);
       return {};
     }
     uint64_t killed_ns = 0;
     if (const auto sent = tools::send_signal(*process, SIGKILL, &killed_ns); !sent) return sent;
-    loaded_->cells(*leader).paused.store(0);
-    const auto acknowledged_ns = loaded_->await_term_above(term);
+    nodes_.cells(*leader).paused.store(0);
+    const auto acknowledged_ns = nodes_.await_term_above(term);
     if (!acknowledged_ns) return tl::unexpected(acknowledged_ns.error());
-    result_.latencies_ns.push_back(*acknowledged_ns - killed_ns);
-    ++result_.rounds;
+    latencies_ns_.push_back(*acknowledged_ns - killed_ns);
     tools::wait_gone(*process, kGoneTimeoutMs);
     note_evidence();
-    return loaded_->start(*leader);
+    return nodes_.start(*leader);
   }
 
   // Makes two pauses without appends. The first one ends with a timed append, the second one with
@@ -109,8 +94,8 @@ class FailoverRounds {
     cells.paused.store(0);
     if (!changes(cells.next_append_ns, 0))
       return fail(Code::timed_out, "no append ended the pause");
-    result_.woken_append_ns.push_back(cells.woken_append_ns.load());
-    result_.next_append_ns.push_back(cells.next_append_ns.load());
+    woken_append_ns_.push_back(cells.woken_append_ns.load());
+    next_append_ns_.push_back(cells.next_append_ns.load());
     return pause(cells);
   }
 
@@ -124,50 +109,29 @@ class FailoverRounds {
   }
 
   void note_evidence() {
-    const auto reports = tools::ask_cluster_once(loaded_->cluster());
-    const ReplicaId leader = tools::leader_of(reports, loaded_->log_name());
+    const auto reports = tools::ask_cluster_once(nodes_.layout());
+    const ReplicaId leader = tools::leader_of(reports, nodes_.log_name());
     for (const auto& report : reports) {
       if (report.id != leader) continue;
-      ++result_.detected_by[report.log(loaded_->log_name())->detected_by];
+      ++detected_by_[report.log(nodes_.log_name())->detected_by];
     }
   }
 
-  void finish() {
-    result_.acknowledged = loaded_->acknowledged();
-    result_.latency = percentiles_of(result_.latencies_ns);
-  }
-
-  const FailoverRunOptions options_;
-  const uint32_t priority_ = options_.poller_priority.value_or(0);
-  const std::function<void(const std::string&)>& progress_;
-  FailoverRunResult result_;
-  std::unique_ptr<LoadedCluster> loaded_;
+  const SuccessionOptions& options_;
+  NodeLoads& nodes_;
+  std::vector<uint64_t> latencies_ns_;
+  // The first append after a pause, and the next one.
+  std::vector<uint64_t> woken_append_ns_;
+  std::vector<uint64_t> next_append_ns_;
+  std::map<std::string, uint64_t> detected_by_;
   std::mt19937 random_{std::random_device{}()};
 };
 
 }  // namespace
 
-Result<FailoverRunResult> run_failover(const FailoverRunOptions& options,
-                                       const std::function<void(const std::string&)>& progress) {
-  return FailoverRounds(options, progress)();
-}
-
-nlohmann::ordered_json to_json(const FailoverRunResult& result) {
-  const bool idle = result.options.idle_ms != 0;
-  nlohmann::ordered_json json = succession_json(
-      "failover", result,
-      idle
-          ? "from kill -9 of the leader's process, after a pause without appends, to the first "
-            "append "
-            "acknowledged by its successor; the load runs in the replicas' own processes"
-          : "from kill -9 of the leader's process, under load, to the first append acknowledged by "
-            "its successor; the load runs in the replicas' own processes");
-  json["detected_by"] = result.detected_by;
-  if (!idle) return json;
-  json["idle_ms"] = result.options.idle_ms;
-  json["first_append_after_pause"] = latency_json(percentiles_of(result.woken_append_ns));
-  json["append_behind_it"] = latency_json(percentiles_of(result.next_append_ns));
-  return json;
+Result<Json> run_failover(const SuccessionOptions& options, const ShowProgress& progress) {
+  return run_succession("failover", options, progress,
+                        [&](NodeLoads& nodes) { return FailoverRounds(options, nodes)(progress); });
 }
 
 }  // namespace caisson::bench

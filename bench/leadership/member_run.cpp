@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "bench/leadership/member_run.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <tuple>
 
-#include "bench/append/append_run.hpp"
-#include "bench/harness/bench_cluster.hpp"
-#include "bench/harness/paced_load.hpp"
-#include "bench/harness/scratch_directory.hpp"
-#include "bench/harness/ticks.hpp"
-#include "core/config/config.hpp"
+#include "bench/harness/own_leader.hpp"
+#include "bench/harness/timing.hpp"
+#include "core/log/entry_format.hpp"
 #include "tools/shared/files.hpp"
 
 namespace caisson::bench {
 
 namespace {
-
-using Json = nlohmann::ordered_json;
 
 // The filled part of the ring. The rest is for entries that are appended while nothing can be
 // trimmed, and for the room that the engine keeps free.
@@ -29,58 +23,75 @@ constexpr uint64_t kChangeNs = 120'000'000'000;
 constexpr uint64_t kAfterNs = 10'000'000;  // a change's after-effects are counted with it
 constexpr uint64_t kMemberDeliveryTimeoutMs = 60'000;
 constexpr size_t kMemberSamplesMax = 1u << 24;
+constexpr uint64_t kMemberStallNs = 30'000'000'000;
+constexpr uint64_t kMemberTrimsPerLap = 64;
+constexpr uint64_t kFillOutstandingMax = 512;
+
+struct Change {
+  uint64_t took_ns = 0;
+  uint64_t stall_ns = 0;  // the longest wait of an append during the change
+  uint64_t quiet_ns = 0;  // … and in the 10 ms before it
+};
+
+Percentiles percentiles_over(const Json& rows, const char* field) {
+  std::vector<uint64_t> times_ns;
+  for (const Json& row : rows) times_ns.push_back(row.at(field));
+  return percentiles_of(std::move(times_ns));
+}
 
 class MemberMeasurement {
  public:
-  MemberMeasurement(const MemberRunOptions& options,
-                    const std::function<void(const std::string&)>& progress)
-      : progress_(progress),
-        directory_(options.directory, "caisson-member"),
-        quiet_(kMemberSamplesMax),
-        catching_up_(kMemberSamplesMax) {
-    result_.options = options;
-  }
+  MemberMeasurement(const MemberRunOptions& options, const ShowProgress& progress)
+      : options_(options), progress_(progress) {}
 
-  Result<MemberRunResult> operator()() {
+  Result<Json> operator()() {
     Result<void> done = open();
-    for (uint32_t round = 0; done && round < options().rounds; ++round) {
+    for (uint32_t round = 0; done && round < options_.rounds; ++round) {
       progress_("catching up an empty replica: round " + std::to_string(round + 1) + " of " +
-                std::to_string(options().rounds));
+                std::to_string(options_.rounds));
       done = catch_up();
     }
-    for (uint32_t round = 0; done && round < options().changes; ++round) {
+    for (uint32_t round = 0; done && round < options_.changes; ++round) {
       progress_("changing members: round " + std::to_string(round + 1) + " of " +
-                std::to_string(options().changes));
+                std::to_string(options_.changes));
       done = come_and_go();
     }
-    if (done) done = save();
-    if (!done) return tl::unexpected(done.error());
-    finish();
-    return std::move(result_);
+    return done.and_then([&] { return save(result()); });
   }
 
  private:
-  const MemberRunOptions& options() const { return result_.options; }
-  uint64_t filled_bytes() const { return options().ring_bytes / 16 * kFilledSixteenths; }
-
   Result<void> open() {
-    progress_("starting " + std::to_string(options().replicas + 1) + " replicas");
-    if (const auto made = directory_.make(); !made) return made;
-    BenchClusterOptions cluster_options;
-    cluster_options.directory = directory_.path() / "cluster";
-    cluster_options.replicas = options().replicas;
-    cluster_options.spares = 1;
-    cluster_options.ring_bytes = options().ring_bytes;
-    auto cluster = BenchCluster::open(cluster_options);
-    if (!cluster) return tl::unexpected(cluster.error());
-    cluster_ = std::move(*cluster);
-    spare_ = cluster_->layout().replicas.back().id;
-    auto appender = cluster_->log().appender();
-    if (!appender) return tl::unexpected(appender.error());
-    load_ = std::make_unique<PacedLoad>(
-        PacedOptions{options().payload_bytes, options().appends_per_s, options().ring_bytes},
-        cluster_->engine(), cluster_->log(), std::move(*appender));
-    return {};
+    progress_("starting " + std::to_string(options_.replicas + 1) + " replicas");
+    auto leader = OwnLeader::open({.directory = options_.directory,
+                                   .name = "member",
+                                   .replicas = options_.replicas,
+                                   .spares = 1,
+                                   .ring_bytes = options_.ring_bytes});
+    if (!leader) return tl::unexpected(leader.error());
+    leader_ = std::move(*leader);
+    spare_ = leader_->layout().replicas.back().id;
+    // Filling may overshoot by what is outstanding.
+    const uint64_t sixteenth = options_.ring_bytes / 16;
+    const auto outstanding = static_cast<uint32_t>(std::clamp<uint64_t>(
+        sixteenth / log::entry_bytes(options_.payload_bytes), 2, kFillOutstandingMax));
+    return leader_
+        ->load({.payload_bytes = options_.payload_bytes,
+                .inflight = outstanding,
+                .trims_per_lap = kMemberTrimsPerLap,
+                .kept_bytes = sixteenth * kFilledSixteenths,
+                .stall_ns = kMemberStallNs})
+        .map([&](Load load) { load_.emplace(std::move(load)); });
+  }
+
+  // Both return the longest latency.
+  Result<uint64_t> append_until(const std::function<bool()>& done, Samples* samples, bool trims) {
+    return load_->run_steady({options_.appends_per_s, kChangeNs, trims}, done, samples);
+  }
+  Result<uint64_t> append_for(uint64_t span_ns, Samples* samples, bool trims) {
+    const uint64_t end_ns = monotonic_ns() + span_ns;
+    return load_->run_steady(
+        {options_.appends_per_s, span_ns + kMemberStallNs, trims},
+        [end_ns] { return monotonic_ns() >= end_ns; }, samples);
   }
 
   // Repeats the request until the leader accepts it, because a replica that has just started has
@@ -89,13 +100,13 @@ class MemberMeasurement {
     const uint64_t until = monotonic_ns() + kHelloNs;
     for (;;) {
       const uint64_t begun_ns = monotonic_ns();
-      const Code code = cluster_->log().change_members(change, 0);
+      const Code code = leader_->log().change_members(change, 0);
       if (code == Code::ok || code == Code::timed_out) return monotonic_ns() - begun_ns;
       const bool patient = code == Code::not_found || code == Code::again;
       if (!patient || monotonic_ns() >= until) {
         return fail(code, "the change of members ended with '" + std::string(name(code)) + "'");
       }
-      if (const auto passed = load_->run_for(1'000'000, nullptr, false); !passed) {
+      if (const auto passed = append_for(1'000'000, nullptr, false); !passed) {
         return tl::unexpected(passed.error());
       }
     }
@@ -104,26 +115,26 @@ class MemberMeasurement {
   // Returns the longest wait of an append from the request until shortly after `done`, and the
   // longest one in the 10 ms before the request. The second one shows the machine without any
   // change.
-  Result<Change> change(const std::string& what, const MemberChange& asked, Samples* samples,
+  Result<Change> change(const MemberChange& asked, Samples* samples,
                         const std::function<bool(const Members&)>& done) {
-    const auto before = load_->run_for(kAfterNs, nullptr, samples == nullptr);
+    const auto before = append_for(kAfterNs, nullptr, samples == nullptr);
     if (!before) return tl::unexpected(before.error());
     const auto call_ns = ask(asked);
     if (!call_ns) return tl::unexpected(call_ns.error());
     const uint64_t begun_ns = monotonic_ns() - *call_ns;
-    const auto longest = load_->run_until([&] { return done(cluster_->log().members()); },
-                                          kChangeNs, samples, samples == nullptr);
+    const auto longest =
+        append_until([&] { return done(leader_->log().members()); }, samples, samples == nullptr);
     if (!longest) return tl::unexpected(longest.error());
     const uint64_t took_ns = monotonic_ns() - begun_ns;
-    const auto after = load_->run_for(kAfterNs, samples, samples == nullptr);
+    const auto after = append_for(kAfterNs, samples, samples == nullptr);
     if (!after) return tl::unexpected(after.error());
-    return Change{what, took_ns, std::max({*longest, *after, *call_ns}), *before};
+    return Change{took_ns, std::max({*longest, *after, *call_ns}), *before};
   }
 
   Result<void> dismiss() {
     MemberChange out;
     out.remove = just(spare_);
-    const auto gone = change("remove", out, nullptr, [&](const Members& members) {
+    const auto gone = change(out, nullptr, [&](const Members& members) {
       return members.settled() && !members.voters.has(spare_);
     });
     if (!gone) return tl::unexpected(gone.error());
@@ -131,27 +142,32 @@ class MemberMeasurement {
   }
 
   Result<void> catch_up() {
-    if (const auto renewed = cluster_->renew(spare_); !renewed) return renewed;
-    if (const auto filled = load_->fill(filled_bytes()); !filled) return filled;
+    if (const auto renewed = leader_->renew(spare_); !renewed) return renewed;
+    if (const auto filled = load_->fill(); !filled) return filled;
     const auto delivered =
-        cluster_->await_delivery(cluster_->log().marks().committed, kMemberDeliveryTimeoutMs);
+        leader_->await_delivery(leader_->log().marks().committed, kMemberDeliveryTimeoutMs);
     if (!delivered) return tl::unexpected(delivered.error());
-    const auto quiet_ns = static_cast<uint64_t>(options().seconds * 1e9);
-    if (const auto quiet = load_->run_for(quiet_ns, &quiet_, true); !quiet) {
+    const auto quiet_ns = ns_of(options_.seconds);
+    if (const auto quiet = append_for(quiet_ns, &quiet_, true); !quiet) {
       return tl::unexpected(quiet.error());
     }
     MemberChange in;
     in.add = just(spare_);
     uint64_t bytes = 0;
-    const auto joined = change("catch up", in, &catching_up_, [&](const Members& members) {
+    const auto joined = change(in, &catching_up_, [&](const Members& members) {
       if (!members.voters.has(spare_)) return false;
       bytes = load_->held_bytes();
       return true;
     });
     if (!joined) return tl::unexpected(joined.error());
-    result_.catch_ups.push_back({bytes, joined->took_ns, joined->stall_ns});
-    const auto settled = load_->run_until([&] { return cluster_->log().members().settled(); },
-                                          kChangeNs, nullptr, true);
+    catch_up_rates_.push_back(
+        ratio_of(1e9 * static_cast<double>(bytes), static_cast<double>(joined->took_ns)));
+    catch_ups_.push_back({{"bytes", bytes},
+                          {"took_ns", joined->took_ns},
+                          {"bytes_per_s", catch_up_rates_.back()},
+                          {"longest_append_ns", joined->stall_ns}});
+    const auto settled =
+        append_until([&] { return leader_->log().members().settled(); }, nullptr, true);
     if (!settled) return tl::unexpected(settled.error());
     return dismiss();
   }
@@ -170,119 +186,97 @@ class MemberMeasurement {
         {"add learner", learner, in_set(&Members::learners, true)},
         {"remove learner", out, in_set(&Members::learners, false)}};
     for (const auto& [what, asked, done] : steps) {
-      auto changed = change(what, asked, nullptr, done);
+      const auto changed = change(asked, nullptr, done);
       if (!changed) return tl::unexpected(changed.error());
-      result_.changes.push_back(std::move(*changed));
+      changes_.push_back({{"what", what},
+                          {"took_ns", changed->took_ns},
+                          {"stall_ns", changed->stall_ns},
+                          {"quiet_ns", changed->quiet_ns}});
     }
     return {};
   }
 
-  Result<void> save() {
-    if (const auto made = tools::make_directories(options().samples); !made) return made;
-    const auto saved = quiet_.save(options().samples / "member-quiet.u32");
-    return saved ? catching_up_.save(options().samples / "member-catching-up.u32") : saved;
+  Json result() const {
+    const Percentiles quiet = quiet_.percentiles(), catching_up = catching_up_.percentiles();
+    const Percentiles stall = percentiles_over(changes_, "stall_ns");
+    const Percentiles quiet_stall = percentiles_over(changes_, "quiet_ns");
+    return {
+        {"ok", true},
+        {"benchmark", "member"},
+        {"size_bytes", options_.payload_bytes},
+        {"replicas", options_.replicas},
+        {"appends_per_s", options_.appends_per_s},
+        {"ring_bytes", options_.ring_bytes},
+        {"fabric", "shm"},
+        {"persistence", engine::name(leader_->layout().persistence)},
+        {"cpu", processor_name()},
+        {"leader_core", leader_->leader_core()},
+        {"quiet", latency_json(quiet, {"p90_ns", "p999_ns", "samples"})},
+        {"catching_up", latency_json(catching_up, {"p90_ns", "p999_ns", "samples"})},
+        {"ratio_p50", ratio_of(catching_up.p50_ns, quiet.p50_ns)},
+        {"ratio_p99", ratio_of(catching_up.p99_ns, quiet.p99_ns)},
+        {"catch_up_bytes_per_s", median(catch_up_rates_)},
+        {"catch_ups", catch_ups_},
+        {"stall_p50_ns", stall.p50_ns},
+        {"stall_max_ns", stall.max_ns},
+        {"quiet_stall_p50_ns", quiet_stall.p50_ns},
+        {"quiet_stall_max_ns", quiet_stall.max_ns},
+        {"changes", changes_},
+        {"appended", load_->appended()},
+        {"what",
+         "appends, one outstanding, each timed from when it was due; a memory that was destroyed "
+         "is caught up from the leader's ring; then a voter and a learner come and go"},
+        {"samples_path", options_.samples.string()}};
   }
 
-  void finish() {
-    result_.quiet = quiet_.percentiles();
-    result_.catching_up = catching_up_.percentiles();
-    result_.appended = load_->appended();
-    result_.persistence = engine::name(cluster_->layout().persistence);
-    result_.leader_core = cluster_->leader_core();
+  Result<Json> save(const Json& result) const {
+    const std::filesystem::path& to = options_.samples;
+    return tools::make_directories(to)
+        .and_then([&] { return quiet_.save(to / "member-quiet.u32"); })
+        .and_then([&] { return catching_up_.save(to / "member-catching-up.u32"); })
+        .and_then([&] { return tools::write_text(to / "member.json", result.dump(2) + "\n"); })
+        .map([&] { return result; });
   }
 
-  const std::function<void(const std::string&)>& progress_;
-  ScratchDirectory directory_;  // outlives the cluster in it
-  MemberRunResult result_;
-  Samples quiet_;
-  Samples catching_up_;
-  std::unique_ptr<BenchCluster> cluster_;
-  std::unique_ptr<PacedLoad> load_;
+  const MemberRunOptions& options_;
+  const ShowProgress& progress_;
+  Samples quiet_{kMemberSamplesMax};
+  Samples catching_up_{kMemberSamplesMax};
+  std::vector<double> catch_up_rates_;
+  Json catch_ups_ = Json::array();
+  Json changes_ = Json::array();
+  std::unique_ptr<OwnLeader> leader_;
+  std::optional<Load> load_;
   ReplicaId spare_;
 };
 
-Percentiles percentiles_over(const std::vector<Change>& changes, uint64_t Change::*span) {
-  std::vector<uint64_t> spans;
-  for (const Change& one : changes) spans.push_back(one.*span);
-  return percentiles_of(std::move(spans));
-}
-
-nlohmann::ordered_json percentiles_object(const Percentiles& p) {
-  return {{"p50_ns", p.p50_ns},   {"p90_ns", p.p90_ns}, {"p99_ns", p.p99_ns},
-          {"p999_ns", p.p999_ns}, {"max_ns", p.max_ns}, {"samples", p.count}};
-}
-
 }  // namespace
 
-double CatchUp::bytes_per_s() const {
-  return took_ns > 0 ? static_cast<double>(bytes) / static_cast<double>(took_ns) * 1e9 : 0;
-}
-
-double MemberRunResult::ratio_p50() const {
-  return quiet.p50_ns > 0 ? catching_up.p50_ns / quiet.p50_ns : 0;
-}
-double MemberRunResult::ratio_p99() const {
-  return quiet.p99_ns > 0 ? catching_up.p99_ns / quiet.p99_ns : 0;
-}
-double MemberRunResult::bytes_per_s() const {
-  std::vector<double> rates;
-  for (const CatchUp& one : catch_ups) rates.push_back(one.bytes_per_s());
-  std::sort(rates.begin(), rates.end());
-  return rates.empty() ? 0 : rates[rates.size() / 2];
-}
-Percentiles MemberRunResult::stall() const { return percentiles_over(changes, &Change::stall_ns); }
-Percentiles MemberRunResult::quiet_stall() const {
-  return percentiles_over(changes, &Change::quiet_ns);
-}
-
-Result<MemberRunResult> run_member(const MemberRunOptions& options,
-                                   const std::function<void(const std::string&)>& progress) {
+Result<Json> run_member(const MemberRunOptions& options, const ShowProgress& progress) {
   return MemberMeasurement(options, progress)();
 }
 
-nlohmann::ordered_json to_json(const MemberRunResult& result) {
-  const MemberRunOptions& options = result.options;
-  Json catch_ups = Json::array();
-  for (const CatchUp& one : result.catch_ups) {
-    catch_ups.push_back({{"bytes", one.bytes},
-                         {"took_ns", one.took_ns},
-                         {"bytes_per_s", one.bytes_per_s()},
-                         {"longest_append_ns", one.longest_ns}});
-  }
-  Json changes = Json::array();
-  for (const Change& one : result.changes) {
-    changes.push_back({{"what", one.what},
-                       {"took_ns", one.took_ns},
-                       {"stall_ns", one.stall_ns},
-                       {"quiet_ns", one.quiet_ns}});
-  }
-  return {{"ok", true},
-          {"benchmark", "member"},
-          {"size_bytes", options.payload_bytes},
-          {"replicas", options.replicas},
-          {"appends_per_s", options.appends_per_s},
-          {"ring_bytes", options.ring_bytes},
-          {"fabric", "shm"},
-          {"persistence", result.persistence},
-          {"cpu", processor_name()},
-          {"leader_core", result.leader_core},
-          {"quiet", percentiles_object(result.quiet)},
-          {"catching_up", percentiles_object(result.catching_up)},
-          {"ratio_p50", result.ratio_p50()},
-          {"ratio_p99", result.ratio_p99()},
-          {"catch_up_bytes_per_s", result.bytes_per_s()},
-          {"catch_ups", std::move(catch_ups)},
-          {"stall_p50_ns", result.stall().p50_ns},
-          {"stall_max_ns", result.stall().max_ns},
-          {"quiet_stall_p50_ns", result.quiet_stall().p50_ns},
-          {"quiet_stall_max_ns", result.quiet_stall().max_ns},
-          {"changes", std::move(changes)},
-          {"appended", result.appended},
-          {"what",
-           "appends, one outstanding, each timed from when it was due; a memory "
-           "that was destroyed is caught up from the leader's ring; then a voter and a learner "
-           "come and go"},
-          {"samples_path", options.samples.string()}};
+std::string member_text(const Json& result) {
+  Json phases{result.at("quiet"), result.at("catching_up")};
+  phases[0]["name"] = "quiet";
+  phases[1]["name"] = "catching up";
+  std::string text =
+      filled(result,
+             "{size_bytes}, 1 outstanding, {replicas} replicas, ring {ring_bytes}, persistence "
+             "{persistence}\n") +
+      text_table(phases, {{"", "{name}", true},
+                          {"p50", "{p50_ns}"},
+                          {"p99", "{p99_ns}"},
+                          {"p99.9", "{p999_ns}"},
+                          {"max", "{max_ns}"}}) +
+      filled(result,
+             "  catching up at {catch_up_bytes_per_s}: p50 {ratio_p50}x, p99 {ratio_p99}x\n");
+  if (result.at("changes").empty()) return text;
+  return text + filled(result,
+                       "  the longest append in a change of members: p50 {stall_p50_ns}, worst "
+                       "{stall_max_ns}\n"
+                       "  in the 10 ms before each change: p50 {quiet_stall_p50_ns}, worst "
+                       "{quiet_stall_max_ns}\n");
 }
 
 }  // namespace caisson::bench

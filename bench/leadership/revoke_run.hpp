@@ -4,13 +4,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <nlohmann/json.hpp>
 #include <string>
-#include <vector>
 
-#include "bench/harness/samples.hpp"
-#include "caisson/types.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -21,22 +17,8 @@ struct RevokeRunOptions {
   uint32_t rounds = 1000;  // of each way
 };
 
-struct WayToRevoke {
-  std::string name;
-  std::string why_not;  // not empty: the adapter does not offer it
-  Percentiles grant;
-  Percentiles revoke;
-};
-
-struct RevokeRunResult {
-  RevokeRunOptions options;
-  std::string adapter;
-  std::vector<WayToRevoke> ways;
-};
-
 // Codes as Device::open(). internal: an adapter accepted a write after a revocation.
-Result<RevokeRunResult> run_revoke(const RevokeRunOptions& options,
-                                   const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const RevokeRunResult& result);
+Result<Json> run_revoke(const RevokeRunOptions& options, const ShowProgress& progress);
+std::string revoke_text(const Json& result);
 
 }  // namespace caisson::bench

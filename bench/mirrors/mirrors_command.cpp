@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `caisson bench mirrors`: its options, and its result for people.
-#include "base/text.hpp"
 #include "bench/bench_command.hpp"
 #include "bench/mirrors/mirrors_run.hpp"
 #include "tools/shared/files.hpp"
@@ -9,46 +8,42 @@ namespace caisson::tools {
 
 namespace {
 
-std::string chain_text(const bench::ChainRates& row) {
-  const auto part = [&](const char* what, const std::optional<double>& rate) {
-    return rate ? formatted(
-                      "  {}: {:.2f} MB/s, {:.0f} % of the voters alone, {:.0f} % of the link\n",
-                      what, *rate / 1e6, 100 * *rate / row.voters_alone, 100 * *rate / row.link)
-                : "";
-  };
-  return formatted("{} copies on links of {:.2f} MB/s{}; the voters alone reach {:.2f}\n",
-                   row.mirrors, row.link / 1e6,
-                   row.floor ? formatted("; bare TLS relays carry {:.2f}", *row.floor / 1e6) : "",
-                   row.voters_alone / 1e6) +
-         part("chain", row.chain) + part("chain, simulated", row.simulated) +
-         part("star", row.star);
-}
-
-void print_mirrors_run(const bench::MirrorsRunResult& result) {
-  for (const bench::ChainRates& row : result.rates) print_text(chain_text(row));
-  if (!result.delays.empty()) {
-    print_text(
-        formatted("from the commit to the last mirror: a tree, fan-out {}, links of {:.2f} MB/s\n",
-                  result.options.fan_out, result.tree_link / 1e6));
+std::string mirrors_text(const Json& result) {
+  using bench::filled;
+  using bench::text_table;
+  std::string text;
+  if (result.contains("rates")) {
+    text += "the rate at the last mirror, and its share of that of the voters alone\n";
+    text += text_table(result.at("rates"),
+                       {{"copies", "{mirrors}"},
+                        {"bare relays", "{floor_bytes_per_s}"},
+                        {"link", "{link_bytes_per_s}"},
+                        {"voters alone", "{voters_alone_bytes_per_s}"},
+                        {"chain", "{chain_bytes_per_s}"},
+                        {"", "{chain_bytes_per_s / voters_alone_bytes_per_s %}"},
+                        {"simulated", "{simulated_bytes_per_s / voters_alone_bytes_per_s %}"},
+                        {"star", "{star_bytes_per_s / voters_alone_bytes_per_s %}"}});
   }
-  for (const bench::TreeDelay& row : result.delays) {
-    print_text(formatted("  {} copies: {}simulated {}\n", row.mirrors,
-                         row.p50_ns ? "p50 " + human_ns(*row.p50_ns) + ", " : "",
-                         human_ns(row.simulated_ns)));
+  if (result.contains("delays")) {
+    text += filled(result,
+                   "from the commit to the last mirror: a tree, fan-out {delays.0.fan_out}, links "
+                   "of {delays.0.link_bytes_per_s}\n");
+    text +=
+        text_table(result.at("delays"),
+                   {{"copies", "{mirrors}"}, {"p50", "{p50_ns}"}, {"simulated", "{simulated_ns}"}});
   }
-  if (const auto& death = result.death) {
-    print_text(
-        formatted("the end of a chain of {} waits {} after a relay is killed, and {} after "
-                  "one is frozen; it has each entry once\n",
-                  death->mirrors, human_ns(death->killed_ns), human_ns(death->frozen_ns)));
+  if (result.contains("death")) {
+    text += filled(result.at("death"),
+                   "the end of a chain of {mirrors} waits {killed_ns} after a relay is killed, and "
+                   "{frozen_ns} after one is frozen; it has each entry once\n");
   }
-  if (const auto& cost = result.cost) {
-    print_text(
-        formatted("voters with two mirrors and a standby 50 ms away, and without\n"
-                  "  p50 of 64 B: {}, {}; median ratio {:.2f}\n  failover: {}, {}\n",
-                  human_ns(cost->p50_ns), human_ns(cost->p50_alone_ns), cost->p50_ratio,
-                  human_ns(cost->failover_ns), human_ns(cost->failover_alone_ns)));
+  if (result.contains("cost")) {
+    text += filled(result.at("cost"),
+                   "voters with two mirrors and a standby 50 ms away, and without\n"
+                   "  p50 of 64 B: {p50_ns}, {p50_alone_ns}; median ratio {p50_ratio}\n"
+                   "  failover: {failover_ns}, {failover_alone_ns}\n");
   }
+  return text;
 }
 
 // A page that cannot be written is refused before the run, which takes minutes. An old one stays.
@@ -67,9 +62,10 @@ Exit run_bench_mirrors(const bench::MirrorsRunOptions& options, bool json) {
   const auto run = [&](const auto& progress) {
     return try_page(options.html)
         .and_then([&] { return bench::run_mirrors(options, progress); })
-        .and_then([&](const auto& result) { return draw(result).map([&] { return result; }); });
+        .and_then(
+            [&](const auto& result) { return draw(result).map([&] { return to_json(result); }); });
   };
-  return play_benchmark(json, run, print_mirrors_run);
+  return play_benchmark(json, run, mirrors_text);
 }
 
 }  // namespace
@@ -95,9 +91,7 @@ void add_bench_mirrors(Commands& commands, CLI::App& group) {
       ->delimiter(',')
       ->check(CLI::Range(size_t{1}, size_t{1000}))
       ->capture_default_str();
-  command->add_option("--seconds", options->seconds, "of each measurement")
-      ->check(CLI::Range(0.5, 600.0))
-      ->capture_default_str();
+  add_seconds(command, options->seconds, 0.5, 600.0, "of each measurement");
   command->add_option("--link-share", options->link_share, "of the rate that bare relays carry")
       ->check(CLI::Range(0.01, 1.0))
       ->capture_default_str();

@@ -4,9 +4,8 @@
 #include <algorithm>
 #include <array>
 
-#include "base/clock.hpp"
-#include "bench/harness/samples.hpp"
 #include "bench/harness/scratch_directory.hpp"
+#include "bench/harness/timing.hpp"
 #include "bench/mirrors/mirrored_cluster.hpp"
 
 namespace caisson::bench {
@@ -14,6 +13,7 @@ namespace caisson::bench {
 namespace {
 
 constexpr uint64_t kCostSliceNs = 400'000'000;
+constexpr size_t kCostSamplesMax = size_t{1} << 16;
 constexpr uint64_t kCostAppendWithinNs = 30'000'000'000;
 
 // One of the two clusters.
@@ -27,13 +27,9 @@ class Contender {
 
   // Notes the median of appends of 64 bytes, one at a time.
   Result<void> time_appends() {
-    std::vector<uint64_t> times_ns;
-    for (uint64_t now_ns = monotonic_ns(), end_ns = now_ns + kCostSliceNs; now_ns < end_ns;) {
-      if (auto done = append(); !done) return done;
-      const uint64_t before_ns = std::exchange(now_ns, monotonic_ns());
-      times_ns.push_back(now_ns - before_ns);
-    }
-    p50s_ns.push_back(static_cast<uint64_t>(percentiles_of(times_ns).p50_ns));
+    Samples samples(kCostSamplesMax);
+    if (auto done = time_calls(kCostSliceNs, samples, [&] { return append(); }); !done) return done;
+    p50s_ns.push_back(static_cast<uint64_t>(samples.percentiles().p50_ns));
     (void)cluster_->log().trim(cluster_->log().trimmable());  // or in the next round
     // The standby and the mirrors finish their work before the other cluster has its turn.
     std::this_thread::sleep_for(std::chrono::nanoseconds(kCostSliceNs));
@@ -58,9 +54,7 @@ class Contender {
  private:
   Result<void> append() {
     const std::array<std::byte, 64> payload{};
-    const Code code = appender_->append(payload, {.timeout_ns = kCostAppendWithinNs}).code;
-    if (code == Code::ok) return {};
-    return fail(code, appender_->explain(code));
+    return append_once(*appender_, payload, kCostAppendWithinNs);
   }
 
   std::unique_ptr<MirroredCluster> cluster_;
@@ -94,9 +88,8 @@ Result<VotersCost> measure_voters_cost(MadeNetwork& network, const MirrorsRunOpt
   if (!done) return tl::unexpected(done.error());
   std::vector<double> ratios(options.rounds);
   std::ranges::transform(with.p50s_ns, alone.p50s_ns, ratios.begin(), std::divides<double>());
-  std::ranges::sort(ratios);
   return VotersCost{percentiles_of(alone.p50s_ns).p50_ns, percentiles_of(with.p50s_ns).p50_ns,
-                    ratios[ratios.size() / 2], percentiles_of(alone.failovers_ns).p50_ns,
+                    median(ratios), percentiles_of(alone.failovers_ns).p50_ns,
                     percentiles_of(with.failovers_ns).p50_ns};
 }
 

@@ -2,9 +2,11 @@
 // `caisson bench recipes`: the map and the lock beside the bare appends that they stand on.
 #pragma once
 
-#include <functional>
+#include <cstdint>
+#include <filesystem>
+#include <string>
 
-#include "bench/harness/samples.hpp"
+#include "bench/harness/report.hpp"
 
 namespace caisson::bench {
 
@@ -14,15 +16,7 @@ struct RecipesRunOptions {
   uint32_t keys = 1000;
 };
 
-struct RecipesRunResult {
-  RecipesRunOptions options;
-  Percentiles append, put;                      // embedded, one at a time
-  double appends_per_s = 0, puts_per_s = 0;     // embedded, in batches of 16
-  Percentiles client_append, client_put, lock;  // through a client
-};
-
-Result<RecipesRunResult> run_recipes(const RecipesRunOptions& options,
-                                     const std::function<void(const std::string&)>& progress);
-nlohmann::ordered_json to_json(const RecipesRunResult& result);
+Result<Json> run_recipes(const RecipesRunOptions& options, const ShowProgress& progress);
+std::string recipes_text(const Json& result);
 
 }  // namespace caisson::bench

@@ -8,7 +8,7 @@ namespace caisson::bench {
 
 Result<tools::Spawned> StoreCluster::start(ReplicaId id, PeerProcesses& among) const {
   auto node = tools::own_program().and_then([&](const std::string& program) {
-    return among.start({program, std::string(kStoreNodeCommand), layout.configuration(id),
+    return among.start({program, std::string(kStoreNodeCommand), layout().configuration(id),
                         options.unlimited ? "unlimited" : "limited"});
   });
   const auto complaint =
@@ -20,17 +20,15 @@ Result<tools::Spawned> StoreCluster::start(ReplicaId id, PeerProcesses& among) c
 
 Result<void> StoreCluster::open() {
   progress("starting 3 replicas");
-  tools::ClusterShape shape;
-  shape.directory = scratch.path();
-  shape.spares = options.joins;
-  shape.logs.emplace_back(kBareLog);
-  shape.persistence = PersistenceMode::disk;
-  shape.fabric = FabricKind::tcp;
-  shape.archive = true;
-  const auto made = scratch.make().and_then([&] { return tools::create_cluster(shape); });
+  auto made = BenchCluster::make({.directory = options.directory,
+                                  .name = "store",
+                                  .spares = options.joins,
+                                  .logs = {"main", kBareLog},
+                                  .media = {true, PersistenceMode::disk},
+                                  .archive = true});
   if (!made) return tl::unexpected(made.error());
-  layout = *made;
-  auto opened = open_sized_store(layout.configuration(ReplicaId{1}), options.unlimited, machine);
+  cluster = std::move(*made);
+  auto opened = open_sized_store(layout().configuration(ReplicaId{1}), options.unlimited, machine);
   const auto log = opened ? (*opened)->engine().open_log(kBareLog) : tl::unexpected(opened.error());
   if (!log) return tl::unexpected(log.error());
   store = std::move(*opened);

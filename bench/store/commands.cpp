@@ -3,6 +3,7 @@
 
 #include "base/deadline.hpp"
 #include "bench/harness/append_load.hpp"
+#include "bench/harness/timing.hpp"
 #include "bench/store/run.hpp"
 
 namespace caisson::bench {
@@ -13,16 +14,7 @@ namespace {
 constexpr uint64_t kStoreTurns = 5;
 constexpr uint64_t kSingleTurnsPerTurn = 10;
 constexpr uint32_t kStoreWindow = 1024;
-
-template <class Call>
-Result<void> time_each(uint64_t turn_ns, std::vector<uint64_t>& times_ns, const Call& call) {
-  for (const uint64_t end_ns = deadline_in(turn_ns); !has_passed(end_ns);) {
-    const uint64_t begun_ns = monotonic_ns();
-    if (auto done = call(); !done) return done;
-    times_ns.push_back(monotonic_ns() - begun_ns);
-  }
-  return {};
-}
+constexpr size_t kStoreSamplesMax = size_t{1} << 18;
 
 // The last command is answered after all others, so no callback outlives the call.
 Result<void> submit_for(recipes::Store& store, std::string_view command, uint64_t turn_ns,
@@ -40,28 +32,25 @@ Result<void> submit_for(recipes::Store& store, std::string_view command, uint64_
 
 }  // namespace
 
-Result<StoreCommands> measure_commands(StoreCluster& cluster) {
+Result<Json> measure_commands(StoreCluster& cluster) {
   const std::string payload(LoadOptions{}.payload_bytes, 'c');
-  const uint64_t turn_ns = static_cast<uint64_t>(cluster.options.seconds * 1e9) / kStoreTurns;
+  const uint64_t turn_ns = ns_of(cluster.options.seconds) / kStoreTurns;
   auto appender = cluster.bare->appender();
   if (!appender) return tl::unexpected(appender.error());
   const auto submit = [&] { return cluster.store->submit(payload).map([](const auto&) {}); };
-  const auto append = [&]() -> Result<void> {
-    const Code code = (*appender)->append(recipes::as_bytes(payload)).code;
-    return code == Code::ok ? Result<void>() : fail(code, (*appender)->explain(code));
+  const auto append = [&] {
+    return append_once(**appender, recipes::as_bytes(payload), kNoDeadline);
   };
-
-  std::vector<uint64_t> appends_ns;
-  std::vector<uint64_t> commands_ns;
+  Samples appends(kStoreSamplesMax), commands(kStoreSamplesMax);
   Result<void> done = submit();
   for (uint64_t turn = 0; done && turn < kStoreTurns * kSingleTurnsPerTurn; ++turn) {
     cluster.progress("commands, one at a time");
-    done = time_each(turn_ns / kSingleTurnsPerTurn, appends_ns, append);
-    if (done) done = time_each(turn_ns / kSingleTurnsPerTurn, commands_ns, submit);
+    done = time_calls(turn_ns / kSingleTurnsPerTurn, appends, append);
+    if (done) done = time_calls(turn_ns / kSingleTurnsPerTurn, commands, submit);
   }
 
   Load load({.inflight = kStoreWindow,
-             .ring_bytes = cluster.layout.logs.back().ring_bytes,
+             .ring_bytes = cluster.layout().logs.back().ring_bytes,
              .trims = false},
             nullptr, *cluster.bare, std::move(*appender));
   std::atomic<uint64_t> answered{0};
@@ -80,8 +69,10 @@ Result<StoreCommands> measure_commands(StoreCluster& cluster) {
   const auto rate = [](uint64_t count, uint64_t ns) {
     return 1e9 * static_cast<double>(count) / static_cast<double>(ns);
   };
-  return StoreCommands{percentiles_of(appends_ns), percentiles_of(commands_ns),
-                       rate(load.appended(), appending_ns), rate(answered, submitting_ns)};
+  return Json{{"append", latency_json(appends.percentiles())},
+              {"command", latency_json(commands.percentiles())},
+              {"appends_per_s", rate(load.appended(), appending_ns)},
+              {"commands_per_s", rate(answered, submitting_ns)}};
 }
 
 }  // namespace caisson::bench

@@ -15,12 +15,20 @@ namespace {
 
 constexpr std::chrono::milliseconds kJoinLook{200};
 
+struct StoreJoin {
+  uint64_t transfers = 0;
+  double bytes_per_s = 0;
+  double bare_bytes_per_s = 0;        // under the same load
+  uint64_t further_memory_bytes = 0;  // the most that a process has gained, beyond its rings
+};
+
 // A minute, and the time of the state at 5 MB/s.
 uint64_t patience_ns_of(const StoreCluster& cluster) {
   return 60'000'000'000 + 200 * cluster.options.state_bytes;
 }
 
-Result<StoreLoad> under_load(recipes::Store& store, const std::function<Result<void>()>& work) {
+// One writer of commands of 4 KiB runs beside `work`, and never pauses.
+Result<Json> under_load(recipes::Store& store, const std::function<Result<void>()>& work) {
   auto worked = std::async(std::launch::async, work);
   const std::string command(4096, 'l');
   std::vector<uint64_t> times_ns;
@@ -30,7 +38,11 @@ Result<StoreLoad> under_load(recipes::Store& store, const std::function<Result<v
     if (!store.submit(command)) ++failed;
     times_ns.push_back(monotonic_ns() - begun_ns);
   }
-  return worked.get().map([&] { return StoreLoad{percentiles_of(times_ns), failed}; });
+  return worked.get().map([&] {
+    return Json{{"commands", times_ns.size()},
+                {"failed", failed},
+                {"latency", latency_json(percentiles_of(times_ns))}};
+  });
 }
 
 Result<void> await_step(const StoreCluster& cluster, const std::string& step,
@@ -85,16 +97,16 @@ Result<void> copy_bare(const StoreCluster& cluster, const std::filesystem::path&
   cluster.progress("a bare copy");
   std::error_code error;
   const std::filesystem::directory_iterator file(
-      cluster.layout.data(ReplicaId{2}) / "snapshot/main/files", error);
+      cluster.layout().data(ReplicaId{2}) / "snapshot/main/files", error);
   if (file == end(file)) return fail(Code::internal, "replica 2 has no snapshot");
-  return read_configuration(cluster.layout.configuration(ReplicaId{2}))
+  return read_configuration(cluster.layout().configuration(ReplicaId{2}))
       .and_then([&](const EngineOptions& node) { return bare_copy_rate(node.tls, *file, to); })
       .map([&](double rate) { join.bare_bytes_per_s = rate; });
 }
 
 }  // namespace
 
-Result<StoreLoad> grow_state(StoreCluster& cluster) {
+Result<Json> grow_state(StoreCluster& cluster) {
   recipes::Store& store = *cluster.store;
   const auto grown =
       store.submit(recipes::as_text(std::as_bytes(std::span(&cluster.options.state_bytes, 1))));
@@ -105,9 +117,9 @@ Result<StoreLoad> grow_state(StoreCluster& cluster) {
   });
 }
 
-Result<StoreJoin> measure_join(StoreCluster& cluster, ReplicaId id) {
+Result<Json> measure_join(StoreCluster& cluster, ReplicaId id) {
   recipes::Store& store = *cluster.store;
-  const std::filesystem::path home = cluster.layout.home(id);
+  const std::filesystem::path home = cluster.layout().home(id);
   StoreJoin join;
   auto load = under_load(store, [&] { return copy_bare(cluster, home / "copy", join); });
   std::error_code ignored;  // the end of the run removes the files, too
@@ -118,7 +130,6 @@ Result<StoreJoin> measure_join(StoreCluster& cluster, ReplicaId id) {
     if (!node) return tl::unexpected(node.error());
     load = under_load(store, [&] { return admit(cluster, id, *node, join); });
     if (!load) return tl::unexpected(load.error());
-    join.load = *load;
   }
   remove_all(home, ignored);
   return await_step(cluster, "removing the new member",
@@ -126,7 +137,13 @@ Result<StoreJoin> measure_join(StoreCluster& cluster, ReplicaId id) {
                       return store.log().change_members({.remove = just(id)}, 1'000'000'000) ==
                              Code::ok;
                     })
-      .map([&] { return join; });
+      .map([&] {
+        return Json{{"transfers", join.transfers},
+                    {"bytes_per_s", join.bytes_per_s},
+                    {"bare_bytes_per_s", join.bare_bytes_per_s},
+                    {"further_memory_bytes", join.further_memory_bytes},
+                    {"load", *load}};
+      });
 }
 
 }  // namespace caisson::bench

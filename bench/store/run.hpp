@@ -2,13 +2,13 @@
 // `caisson bench store`: commands beside bare appends, and new members that fetch a large state.
 #pragma once
 
-#include <functional>
+#include <memory>
+#include <vector>
 
+#include "bench/harness/bench_cluster.hpp"
 #include "bench/harness/peer_processes.hpp"
-#include "bench/harness/samples.hpp"
-#include "bench/harness/scratch_directory.hpp"
+#include "bench/harness/report.hpp"
 #include "bench/store/node.hpp"
-#include "tools/shared/cluster.hpp"
 
 namespace caisson::bench {
 
@@ -20,17 +20,20 @@ struct StoreRunOptions {
   bool unlimited = false;
 };
 
+Result<Json> run_store(const StoreRunOptions& options, const ShowProgress& progress);
+std::string store_text(const Json& result);
+
 // Three voters with TCP, TLS, disks and archives. This process is replica 1, and leads.
 struct StoreCluster {
   static constexpr uint8_t kVoters = 3;
 
   Result<void> open();
   Result<tools::Spawned> start(ReplicaId id, PeerProcesses& among) const;
+  const tools::Cluster& layout() const { return cluster->layout(); }
 
   const StoreRunOptions options;
-  const std::function<void(const std::string&)> progress;
-  ScratchDirectory scratch{options.directory, "caisson-store"};
-  tools::Cluster layout{};
+  const ShowProgress& progress;
+  std::unique_ptr<BenchCluster> cluster{};
   PeerProcesses followers{};
   std::vector<pid_t> voters{getpid()};
   SizedMachine machine{};
@@ -38,28 +41,11 @@ struct StoreCluster {
   Log* bare = nullptr;
 };
 
-struct StoreCommands {
-  Percentiles append, command;  // one at a time
-  double appends_per_s = 0, commands_per_s = 0;
-};
-Result<StoreCommands> measure_commands(StoreCluster& cluster);
-
-// One writer of commands of 4 KiB, which never pauses.
-struct StoreLoad {
-  Percentiles latency;
-  uint64_t failed = 0;
-};
+// The parts of a run. Each returns its fields of the result.
+Result<Json> measure_commands(StoreCluster& cluster);
 // Every voter saves a snapshot of the full size, and the log is trimmed.
-Result<StoreLoad> grow_state(StoreCluster& cluster);
-
-struct StoreJoin {
-  uint64_t transfers = 0;
-  double bytes_per_s = 0;
-  double bare_bytes_per_s = 0;        // under the same load
-  uint64_t further_memory_bytes = 0;  // the most that a process has gained, beyond its rings
-  StoreLoad load;
-};
+Result<Json> grow_state(StoreCluster& cluster);
 // The spare `id` becomes a voter, and is removed again.
-Result<StoreJoin> measure_join(StoreCluster& cluster, ReplicaId id);
+Result<Json> measure_join(StoreCluster& cluster, ReplicaId id);
 
 }  // namespace caisson::bench

@@ -73,5 +73,15 @@ TEST_F(BenchRate, OfferedEntriesCountTheirWaitBeforeTheAppend) {
   EXPECT_TRUE(std::ranges::is_sorted(ticks));
 }
 
+// 200 entries are due within 200 ns, and one append takes far longer.
+TEST_F(BenchRate, OfferedEntriesBeyondTheBacklogAreShed) {
+  auto load = bench::Load::open({.ring_bytes = cluster_.logs.front().ring_bytes, .backlog_max = 10},
+                                nullptr, *client_->open_log("main").value());
+  bench::Samples samples(1000);
+  ASSERT_TRUE(load.value().run_offered(1e9, 199, samples));
+  EXPECT_EQ(load->appended(), 1U);
+  EXPECT_EQ(load->shed(), 189U) << "the backlog is dropped at the end";
+}
+
 }  // namespace
 }  // namespace caisson::test

@@ -3,9 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "bench/append/tcp_run.hpp"
+#include "bench/archive/archive_run.hpp"
 #include "bench/harness/resident_memory.hpp"
 #include "bench/harness/scratch_directory.hpp"
-#include "tests/support/program.hpp"
+#include "bench/store/run.hpp"
+#include "tests/cli/bench_result.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
@@ -30,6 +33,7 @@ TEST(BenchTcp, EachLoadOnDisksIsMeasuredBesideItsFloor) {
   const Outcome outcome = run({"bench", "tcp", "--persistence", "disk", "--dir", disk.path(),
                                "--ring-bytes", "8MiB", "--seconds", "0.05", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::tcp_text, 8);  // the floors of two loads have no latencies
   const Json result = outcome.json();
   EXPECT_EQ(result["persistence"], "disk");
   EXPECT_EQ(result["tls"], true);
@@ -48,6 +52,7 @@ TEST(BenchArchive, AppendsAndBothHistoriesAreMeasuredBesideTheirFloors) {
   const Outcome outcome = run({"bench", "archive", "--dir", disk.path(), "--ring-bytes", "4MiB",
                                "--history", "32MiB", "--seconds", "0.05", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::archive_text);
   const Json result = outcome.json();
   EXPECT_GT(result["ratio_p50"], 0);
   EXPECT_GT(result["ratio_rate"], 0);
@@ -104,6 +109,7 @@ TEST(BenchStore, CommandsAndAJoinAreMeasuredBesideTheirFloors) {
   const Outcome outcome = run({"bench", "store", "--dir", disk.path(), "--state-bytes", "32MiB",
                                "--seconds", "0.05", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::store_text);
   const Json result = outcome.json();
   EXPECT_GT(result["appends_per_s"], 0);
   EXPECT_GT(result["commands_per_s"], 0);

@@ -5,7 +5,16 @@
 
 #include <fstream>
 
-#include "tests/support/program.hpp"
+#include "bench/append/append_run.hpp"
+#include "bench/append/load_run.hpp"
+#include "bench/costs/features_run.hpp"
+#include "bench/costs/idle_run.hpp"
+#include "bench/costs/reads_run.hpp"
+#include "bench/costs/scan_run.hpp"
+#include "bench/leadership/member_run.hpp"
+#include "bench/leadership/succession.hpp"
+#include "bench/recipes/recipes_run.hpp"
+#include "tests/cli/bench_result.hpp"
 
 namespace caisson::test {
 namespace {
@@ -19,6 +28,9 @@ TEST(Bench, AppendsAreMeasuredWithTheDefaultPollerAndInline) {
     GTEST_SKIP() << outcome.errors;
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
   const Json result = outcome.json();
+  expect_whole_result(outcome, bench::append_text,
+                      int{result["syscalls_per_append"].is_null()} +
+                          int{result["allocations_per_append"].is_null()});
   for (const Json& poller : {result["default_poller"], result}) {
     EXPECT_GT(poller["p50_ns"], 0) << poller;
     EXPECT_GT(poller["appends"], 0) << poller;
@@ -38,6 +50,7 @@ TEST(Bench, MembersComeAndGoUnderALoad) {
       run({"bench", "member", "--ring-bytes", "16MiB", "--rounds", "1", "--changes", "1",
            "--seconds", "0.1", "--samples", scratch.path().string(), "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::member_text);
   const Json result = outcome.json();
   ASSERT_EQ(result["catch_ups"].size(), 1u);
   EXPECT_GE(result["catch_ups"][0]["bytes"], 10u << 20) << "five eighths of the ring";
@@ -52,9 +65,38 @@ TEST(Bench, TheLeadIsHandedOverUnderALoad) {
   const Outcome outcome =
       run({"bench", "transfer", "--rounds", "2", "--ring-bytes", "16MiB", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::succession_text);
   EXPECT_EQ(outcome.json()["latencies_ns"].size(), 2u);
   EXPECT_EQ(outcome.json()["default_poller"]["latencies_ns"].size(), 2u);
   EXPECT_EQ(outcome.json()["default_poller"]["poller_priority"], 0);
+}
+
+TEST(Bench, TheLeaderIsKilledAfterAPause) {
+  const Outcome outcome = run({"bench", "failover", "--rounds", "1", "--ring-bytes", "16MiB",
+                               "--idle-ms", "20", "--poller-priority", "0", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::succession_text);
+  EXPECT_GT(outcome.json()["p50_ns"], 0);
+  EXPECT_GT(outcome.json()["first_append_after_pause"]["p50_ns"], 0);
+}
+
+TEST(Bench, TheScanIsMeasuredBesideItsChecksum) {
+  const Outcome outcome = run({"bench", "scan", "--ring-bytes", "1MiB", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::scan_text);
+  const Json result = outcome.json();
+  EXPECT_EQ(result["entries"], (1 << 20) / 128);
+  EXPECT_NEAR(result["ratio"],
+              bench::ratio_of(result["scan_bytes_per_s"], result["checksum_bytes_per_s"]), 1e-9);
+}
+
+TEST(Bench, RecipesAreMeasuredBesideBareAppends) {
+  const Outcome outcome = run({"bench", "recipes", "--seconds", "0.01", "--json"});
+  ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::recipes_text);
+  EXPECT_GT(outcome.json()["put"]["p50_ns"], 0);
+  EXPECT_GT(outcome.json()["batched_puts_per_s"], 0);
+  EXPECT_GT(outcome.json()["client_lock"]["p50_ns"], 0);
 }
 
 // Where there is an adapter, the machines of scripts/guest measure it.
@@ -69,6 +111,7 @@ TEST(Bench, FeaturesAreComparedWithNone) {
   const Outcome outcome =
       run({"bench", "features", "--seconds", "0.2", "--ring-bytes", "16MiB", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::features_text);
   const Json result = outcome.json();
   ASSERT_EQ(result["sets"].size(), 5u);
   EXPECT_EQ(result["sets"][0]["name"], "none");
@@ -80,6 +123,7 @@ TEST(Bench, OfferedLoadIsTakenOrShedAndCounted) {
   const Outcome outcome = run({"bench", "load", "--percents", "10,300", "--seconds", "0.1",
                                "--ring-bytes", "16MiB", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::load_text);
   const Json result = outcome.json();
   EXPECT_GT(result["capacity_per_s"], 0);
   ASSERT_EQ(result["loads"].size(), 2u) << result;
@@ -116,6 +160,7 @@ TEST(Bench, LoadGoesOnAfterAPausedFollowerHasLetTheRingFillUp) {
 TEST(Bench, IdleNodesAreMeasuredBesideTheirBareWakeUps) {
   const Outcome outcome = run({"bench", "idle", "--seconds", "1", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::idle_text);
   const Json result = outcome.json();
   EXPECT_EQ(result["processor_share_of_each"].size(), 3u);
   ASSERT_GT(result["floor_share"], 0);
@@ -127,6 +172,7 @@ TEST(Bench, EveryWayToReadIsMeasuredOnLeaderAndFollower) {
   const Outcome outcome =
       run({"bench", "reads", "--rounds", "20", "--ring-bytes", "16MiB", "--json"});
   ASSERT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
+  expect_whole_result(outcome, bench::reads_text);
   const Json ways = outcome.json()["ways"];
   ASSERT_EQ(ways.size(), 14u) << ways;
   for (const Json& way : ways) {

@@ -2,8 +2,10 @@
 // Commands against applications that have the engine inside, by the file of a client (R48).
 #include <gmock/gmock.h>
 
+#include "bench/client/client_run.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
+#include "tests/cli/bench_result.hpp"
 #include "tests/client/relay.hpp"
 #include "tests/support/program.hpp"
 
@@ -110,6 +112,7 @@ TEST(Crowd_R48, KillOfTheLeaderUnderAThousandClientsLeavesEachEntryOnce) {
   if (done.errors.find("open files: lower --clients") != std::string::npos)
     GTEST_SKIP() << done.errors;
   ASSERT_EQ(done.exit, 0) << done.errors;
+  expect_whole_result(done, bench::client_text);
   const Json crowd = done.json()["crowd"];
   EXPECT_EQ(crowd["clients"], 1000);
   EXPECT_EQ(crowd["verified_entries"], 20'000);

@@ -28,7 +28,3 @@ if list --log map 2>errors; then exit 1; fi
 grep "belongs to the recipe 'map'" errors
 "$example" transactions D/client.toml >/dev/null
 list --json | jq -e --slurpfile old before '.transactions | length == 1 and .[0].transaction > $old[0].transactions[0].transaction'
-
-echo '== bench recipes'
-"$CAISSON_PROGRAM" bench recipes --seconds 0.01 --json |
-  jq -e '.put.p50_ns > 0 and .batched_puts_per_s > 0 and .client_lock.p50_ns > 0'

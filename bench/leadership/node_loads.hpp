@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A cluster of nodes with their own load (bench/harness/load_node.hpp), for benchmarks of
-// leadership.
+// Runs each node of a new BenchCluster with a load of its own (bench/harness/load_node.hpp).
 #pragma once
 
 #include <cstdint>
@@ -9,25 +8,18 @@
 #include <string>
 #include <vector>
 
+#include "bench/harness/bench_cluster.hpp"
 #include "bench/harness/load_node.hpp"
-#include "tools/shared/cluster.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::bench {
 
-// Stops the replicas of a cluster, and removes all of it.
-void remove_cluster(const tools::Cluster& cluster);
-
-class LoadedCluster {
+class NodeLoads {
  public:
-  // Makes the cluster and starts every node.
-  static Result<std::unique_ptr<LoadedCluster>> open(const tools::ClusterShape& shape);
-  ~LoadedCluster();  // stops the nodes, and removes the cluster
-  LoadedCluster(const LoadedCluster&) = delete;
-  LoadedCluster& operator=(const LoadedCluster&) = delete;
+  static Result<NodeLoads> open(const BenchClusterOptions& options);
 
-  const tools::Cluster& cluster() const { return cluster_; }
-  const std::string& log_name() const { return cluster_.logs.front().name; }
+  const tools::Cluster& layout() const { return cluster_->layout(); }
+  const std::string& log_name() const { return cluster_->first_log(); }
   LoadCells& cells(ReplicaId id) { return **cells_[id.value - 1u]; }
 
   Result<void> start(ReplicaId id);
@@ -41,14 +33,13 @@ class LoadedCluster {
   uint64_t acknowledged();
 
  private:
-  LoadedCluster() = default;
-  Result<void> build(const tools::ClusterShape& shape);
-  std::filesystem::path cells_path(ReplicaId id) const { return cluster_.home(id) / "cells"; }
+  explicit NodeLoads(std::unique_ptr<BenchCluster> cluster) : cluster_(std::move(cluster)) {}
+  std::filesystem::path cells_path(ReplicaId id) const { return layout().home(id) / "cells"; }
   bool follow_closely(const std::vector<tools::ReplicaReport>& reports, ReplicaId leader,
                       std::string& why) const;
   bool fresh(ReplicaId leader, std::string& why);
 
-  tools::Cluster cluster_;
+  std::unique_ptr<BenchCluster> cluster_;
   std::vector<std::unique_ptr<MappedCells>> cells_;
 };
 

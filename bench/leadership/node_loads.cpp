@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "bench/harness/loaded_cluster.hpp"
+#include "bench/leadership/node_loads.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -25,45 +25,30 @@ std::string described(const tools::LogStatus& log) {
 
 }  // namespace
 
-Result<std::unique_ptr<LoadedCluster>> LoadedCluster::open(const tools::ClusterShape& shape) {
-  std::unique_ptr<LoadedCluster> loaded(new LoadedCluster());
-  if (const auto built = loaded->build(shape); !built) return tl::unexpected(built.error());
-  return loaded;
-}
-
-void remove_cluster(const tools::Cluster& cluster) {
-  for (const tools::ClusterReplica& replica : cluster.replicas) {
-    (void)tools::stop_replica(cluster, replica.id);
-  }
-  std::error_code error;
-  if (!cluster.directory.empty()) std::filesystem::remove_all(cluster.directory, error);
-}
-
-LoadedCluster::~LoadedCluster() { remove_cluster(cluster_); }
-
-Result<void> LoadedCluster::build(const tools::ClusterShape& shape) {
-  const auto cluster = tools::create_cluster(shape);
+Result<NodeLoads> NodeLoads::open(const BenchClusterOptions& options) {
+  auto cluster = BenchCluster::make(options);
   if (!cluster) return tl::unexpected(cluster.error());
-  cluster_ = *cluster;
-  for (const tools::ClusterReplica& replica : cluster_.replicas) {
-    auto cells = MappedCells::open(cells_path(replica.id));
+  NodeLoads loads(std::move(*cluster));
+  for (const tools::ClusterReplica& replica : loads.layout().replicas) {
+    auto cells = MappedCells::open(loads.cells_path(replica.id));
     if (!cells) return tl::unexpected(cells.error());
-    cells_.push_back(std::move(*cells));
-    if (const auto started = start(replica.id); !started) return started;
+    loads.cells_.push_back(std::move(*cells));
+    if (const auto started = loads.start(replica.id); !started)
+      return tl::unexpected(started.error());
   }
-  return {};
+  return loads;
 }
 
-Result<void> LoadedCluster::start(ReplicaId id) {
+Result<void> NodeLoads::start(ReplicaId id) {
   tools::StartWith with;
-  with.command = {std::string(kLoadCommand), cluster_.configuration(id).string(),
+  with.command = {std::string(kLoadCommand), layout().configuration(id).string(),
                   cells_path(id).string()};
-  const auto process = tools::start_replica(cluster_, id, with);
+  const auto process = tools::start_replica(layout(), id, with);
   if (!process) return tl::unexpected(process.error());
   return {};
 }
 
-uint64_t LoadedCluster::highest_term() {
+uint64_t NodeLoads::highest_term() {
   uint64_t highest = 0;
   for (const auto& cells : cells_) {
     highest = std::max(highest, (*cells)->term.load(std::memory_order_acquire));
@@ -71,17 +56,17 @@ uint64_t LoadedCluster::highest_term() {
   return highest;
 }
 
-uint64_t LoadedCluster::acknowledged() {
+uint64_t NodeLoads::acknowledged() {
   uint64_t sum = 0;
   for (const auto& cells : cells_) sum += (*cells)->acknowledged.load(std::memory_order_relaxed);
   return sum;
 }
 
-Result<ReplicaId> LoadedCluster::settled() {
+Result<ReplicaId> NodeLoads::settled() {
   const auto until = std::chrono::steady_clock::now() + kSettleTimeout;
   std::string why;
   while (std::chrono::steady_clock::now() < until) {
-    const auto reports = tools::ask_cluster_once(cluster_);
+    const auto reports = tools::ask_cluster_once(layout());
     const ReplicaId leader = tools::leader_of(reports, log_name());
     why = leader.value == 0 ? "no leader" : "";
     if (leader.value != 0 && follow_closely(reports, leader, why) && fresh(leader, why))
@@ -91,8 +76,8 @@ Result<ReplicaId> LoadedCluster::settled() {
   return fail(Code::timed_out, "the replicas did not settle in 60 s: " + why);
 }
 
-bool LoadedCluster::follow_closely(const std::vector<tools::ReplicaReport>& reports,
-                                   ReplicaId leader, std::string& why) const {
+bool NodeLoads::follow_closely(const std::vector<tools::ReplicaReport>& reports, ReplicaId leader,
+                               std::string& why) const {
   Position lead;
   for (const auto& report : reports) {
     if (report.id == leader) lead = report.log(log_name())->marks.committed;
@@ -111,7 +96,7 @@ bool LoadedCluster::follow_closely(const std::vector<tools::ReplicaReport>& repo
 }
 
 // True if the leader acknowledges appends right now.
-bool LoadedCluster::fresh(ReplicaId leader, std::string& why) {
+bool NodeLoads::fresh(ReplicaId leader, std::string& why) {
   const uint64_t before = cells(leader).acknowledged.load(std::memory_order_relaxed);
   std::this_thread::sleep_for(kLoadLook);
   if (cells(leader).acknowledged.load(std::memory_order_relaxed) > before) return true;
@@ -119,7 +104,7 @@ bool LoadedCluster::fresh(ReplicaId leader, std::string& why) {
   return false;
 }
 
-Result<uint64_t> LoadedCluster::await_term_above(uint64_t term) {
+Result<uint64_t> NodeLoads::await_term_above(uint64_t term) {
   const auto until = std::chrono::steady_clock::now() + kSuccessionTimeout;
   while (std::chrono::steady_clock::now() < until) {
     for (const auto& cells : cells_) {
@@ -131,7 +116,7 @@ Result<uint64_t> LoadedCluster::await_term_above(uint64_t term) {
   }
   std::string text =
       "no append of a term above " + std::to_string(term) + " was acknowledged within 30 s";
-  for (const auto& report : tools::ask_cluster(cluster_)) {
+  for (const auto& report : tools::ask_cluster(layout())) {
     const tools::LogStatus* const log = report.log(log_name());
     text += "; replica " + std::to_string(report.id.value) + ": " +
             (log == nullptr ? report.state : described(*log));
