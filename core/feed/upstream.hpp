@@ -86,7 +86,7 @@ class Upstream {
   };
   enum class Reading : uint8_t { no, asked, yes };
 
-  // upstream.cpp: the choice of a source
+  // The choice of a source.
   uint64_t dial_next(uint64_t now_ns);
   bool wants(size_t source, uint64_t now_ns) const;
   bool needs_another(uint64_t now_ns) const;
@@ -100,7 +100,7 @@ class Upstream {
   void release(size_t source);
   void stop(Error why);
 
-  // upstream_copying.cpp
+  // Taking entries, going on if no source has the next one, and reporting how far the mirror is.
   bool take_entries(size_t source, const Frame& frame, uint64_t now_ns);
   bool note_taken(Code code, uint64_t now_ns);
   void on_other_history(size_t source, const State& state, uint64_t now_ns);
