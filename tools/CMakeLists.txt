@@ -9,7 +9,7 @@ if(NOT CAISSON_WITH_RDMA)
   list(FILTER commands EXCLUDE REGEX "/doctor_(adapters|verbs)\\.cpp$")
 endif()
 caisson_add_library(caisson_shared SOURCES ${shared}
-  PUBLIC caisson_recipes CLI11::CLI11 nlohmann_json::nlohmann_json)
+  PUBLIC caisson_recipes CLI11::CLI11 nlohmann_json::nlohmann_json PRIVATE OpenSSL::Crypto)
 # Only the program serves HTTP, so users of the library do not need this one.
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_shared caisson_rocksdb_rules
