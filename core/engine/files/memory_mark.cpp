@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <span>
 
+#include "base/files.hpp"
 #include "core/engine/files/engine_directory.hpp"
 #include "pmem/process_identity.hpp"
 
@@ -18,25 +19,13 @@ namespace caisson::engine {
 
 namespace {
 
-class File {
- public:
-  File(const std::string& path, int flags) : fd_(::open(path.c_str(), flags | O_CLOEXEC, 0660)) {}
-  ~File() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  File(const File&) = delete;
-  File& operator=(const File&) = delete;
-  int fd() const { return fd_; }
-
- private:
-  const int fd_;
-};
+constexpr mode_t kMarkFileMode = 0660;
 
 // If the data was copied with hard links, two replicas share this file, but the mark of one says
 // nothing of the other. So the file at `path` becomes one of its own, if possible.
 void part_from_copies(const std::string& path, std::span<const std::byte> bytes) {
   const std::string own = path + ".own";
-  const File file(own, O_WRONLY | O_CREAT | O_TRUNC);
+  const Descriptor file(own, O_WRONLY | O_CREAT | O_TRUNC, kMarkFileMode);
   const bool whole =
       file.fd() >= 0 && ::pwrite(file.fd(), bytes.data(), bytes.size(), 0) == std::ssize(bytes);
   if (!whole || ::rename(own.c_str(), path.c_str()) != 0) ::unlink(own.c_str());
@@ -60,7 +49,7 @@ MemoryMark::MemoryMark(std::string path, const LogIdentity& log,
 }
 
 log::Remembered MemoryMark::recall() {
-  const File file(path_, O_RDONLY);
+  const Descriptor file(path_, O_RDONLY);
   std::array<std::byte, kMarkFileBytes> bytes{};
   if (file.fd() < 0 || pread(file.fd(), bytes.data(), bytes.size(), 0) < 0) return {};
   grace_.emplace();
@@ -107,7 +96,7 @@ Result<void> MemoryMark::write() {
   if (!file_at(marks.parent_path().string())) return failed("its directories were deleted");
   const auto there = make_directory(marks.string());
   if (!there) return failed(there.error().message);
-  const File file(path_, O_WRONLY | O_CREAT);
+  const Descriptor file(path_, O_WRONLY | O_CREAT, kMarkFileMode);
   if (file.fd() < 0) return failed(std::strerror(errno));
   const MarkBytes bytes = encode(mark_);
   const auto at = static_cast<off_t>(mark_.generation % 2 * kMarkSlotBytes);
