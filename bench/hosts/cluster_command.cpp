@@ -141,10 +141,13 @@ std::string cluster_text(const Json& result) {
   for (const Json& leader : result["leaders"]) {
     text +=
         filled(leader,
-               "  {replicas} replicas, numa {numa}: leader on core {core} (node {core_numa_node}), "
-               "adapter {adapter} (node {adapter_numa_node}); {acknowledged_while_stopped} "
-               "acknowledged while every follower was stopped; persists by ") +
-        leader.value("persists_by", "store") + "\n";
+               "  {replicas} replicas, numa {numa}: leader on core {core} (node {core_numa_node})");
+    if (!leader.value("adapter", "").empty())
+      text += filled(leader, ", adapter {adapter} (node {adapter_numa_node})");
+    if (leader.contains("acknowledged_while_stopped"))
+      text += filled(
+          leader, "; {acknowledged_while_stopped} acknowledged while every follower was stopped");
+    text += "; persists by " + leader.value("persists_by", "store") + "\n";
   }
   for (const Json& floor : result["perftest"]) {
     if (floor.contains("strict_bw_bytes_per_s"))
