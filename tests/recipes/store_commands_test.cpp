@@ -144,7 +144,7 @@ TEST_P(StoreCommands, RestartedReplicaIsNoWholeCopyUntilItHasReplayed) {
   machine(3).pause = std::chrono::milliseconds(100);
   open(3);
   await("replay", [&] { return store(3).status().applied > Position{10}; });
-  EXPECT_EQ(store(3).status().error.value_or(Error{}).code, Code::again);
+  ASSERT_EQ(store(3).status().error.value_or(Error{}).code, Code::again);
   EXPECT_THAT(await_trouble("apply", 3), HasSubstr("is behind the log"));
   machine(3).pause = std::chrono::milliseconds(0);
   expect_whole();
