@@ -110,7 +110,7 @@ mutants() {
 }
 
 # No package is installed later, while other programs run.
-check 'set up' scripts/setup --packages --machines-with-faults --machines-with-sshd --cross
+check 'set up' scripts/setup --packages --tidy --machines-with-faults --machines-with-sshd --cross
 check "packages of ${system[0]}" fetch_system
 base=$(scripts/changes --base)
 echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"

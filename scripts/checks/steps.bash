@@ -79,7 +79,7 @@ step quickstart 'the main job on this machine' 'scripts/build release caisson_cl
 step quickstart-rdma 'the main job over RDMA, on three virtual machines' 'scripts/build release caisson_cli; scripts/quickstart --rdma'
 step format 'the formatter changes nothing' 'scripts/setup; scripts/format --check'
 step separate 'each source compiles by itself' 'scripts/build separate'
-step tidy 'clang-tidy on all sources that have to be clean' 'scripts/setup; scripts/tidy --clean'
+step tidy 'clang-tidy on all sources that have to be clean' 'scripts/tidy --clean'
 step models 'the models of the protocol' 'scripts/setup; tests/model/run'
 step campaign 'random days of the simulator, and rounds with processes' 'campaign 20 20000 10000 10000'
 step asan 'tests under ASan and UBSan' \

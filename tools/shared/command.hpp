@@ -30,7 +30,7 @@ struct Commands {
   // if the command line names this command. `options` lives as long as the program.
   template <class Options>
   CLI::App* add(CLI::App& parent, const std::string& name, const std::string& description,
-                const std::string& examples, std::shared_ptr<Options> options,
+                const std::string& examples, const std::shared_ptr<Options>& options,
                 Exit (*run)(const Options&, bool json)) {
     CLI::App* command = parent.add_subcommand(name, description);
     command->add_flag("--json", json, "print the result as one JSON object");
