@@ -16,9 +16,11 @@ if(NOT CAISSON_WITH_RDMA)
   list(REMOVE_ITEM benchmarks baselines/bare_follower.cpp agents/pair_end.cpp)
 endif()
 caisson_add_library(caisson_mirror_model SOURCES ${model} PUBLIC caisson_engine)
+caisson_add_library(caisson_pages SOURCES pages/html_page.cpp PUBLIC caisson_shared)
+target_compile_options(caisson_pages PRIVATE $<$<CONFIG:Release>:-O1>)
 caisson_add_library(caisson_timed SOURCES ${timed} PUBLIC caisson_shared caisson_bench_verbs)
 caisson_add_library(caisson_benchmarks SOURCES ${benchmarks} $<TARGET_OBJECTS:caisson_timed>
-  PUBLIC caisson_shared caisson_bench_verbs caisson_mirror_model)
+  PUBLIC caisson_shared caisson_bench_verbs caisson_mirror_model caisson_pages)
 caisson_large_units(64 caisson_timed caisson_benchmarks)
 target_compile_options(caisson_benchmarks PRIVATE $<$<CONFIG:Release>:-O1>)
 

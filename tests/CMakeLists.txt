@@ -5,6 +5,12 @@ find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
 include(CaissonTests)
 
+if(TARGET caisson_dpdk)
+  add_library(caisson_mock_dpdk SHARED EXCLUDE_FROM_ALL dpdk/mock/application.cpp)
+  target_link_libraries(caisson_mock_dpdk PRIVATE caisson_flags PkgConfig::libdpdk)
+  set_target_properties(caisson_mock_dpdk PROPERTIES CXX_VISIBILITY_PRESET default CXX_EXTENSIONS ON)
+endif()
+
 # clang compiles the tests in half of g++'s time. They still link the objects that are installed, which g++ compiles.
 find_program(CAISSON_TESTS_CLANG clang++ DOC "Compiles tests/ in a release build; OFF: the build's own compiler")
 if(CAISSON_TESTS_CLANG AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -37,9 +37,6 @@ if(libdpdk_FOUND)
   target_link_libraries(caisson_dpdk PRIVATE caisson_flags tl::expected PkgConfig::libdpdk)
   set_target_properties(caisson_dpdk PROPERTIES OUTPUT_NAME caisson-dpdk CXX_VISIBILITY_PRESET hidden CXX_EXTENSIONS ON
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_LIBDIR})
-  add_library(caisson_mock_dpdk SHARED EXCLUDE_FROM_ALL dpdk/mock/application.cpp)  # for tests/dpdk
-  target_link_libraries(caisson_mock_dpdk PRIVATE caisson_flags PkgConfig::libdpdk)
-  set_target_properties(caisson_mock_dpdk PROPERTIES CXX_VISIBILITY_PRESET default CXX_EXTENSIONS ON)
 else()
   message(STATUS "libdpdk is missing, so the fabric \"dpdk\" is not built")
 endif()

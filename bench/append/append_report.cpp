@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The result of `caisson bench append` for people: as text, and as a page with bars.
 #include "bench/append/append_run.hpp"
-#include "tools/shared/html_page.hpp"
+#include "bench/pages/html_page.hpp"
 
 namespace caisson::bench {
 

@@ -9,8 +9,8 @@
 #include "bench/agents/adapter_facts.hpp"
 #include "bench/hosts/cluster_run.hpp"
 #include "bench/hosts/host_cluster.hpp"
+#include "bench/pages/html_page.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/html_page.hpp"
 
 namespace caisson::bench {
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "bench/hosts/hosts_file.hpp"
 #include "caisson/types.hpp"
-#include "tools/shared/hosts_file.hpp"
 
 namespace caisson::bench {
 

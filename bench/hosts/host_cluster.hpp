@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "bench/harness/scratch_directory.hpp"
+#include "bench/hosts/hosts_file.hpp"
 #include "core/links/certs.hpp"
-#include "tools/shared/hosts_file.hpp"
 
 namespace caisson::bench {
 

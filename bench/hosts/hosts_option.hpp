@@ -2,8 +2,8 @@
 // The machines that the option --hosts means.
 #pragma once
 
+#include "bench/hosts/hosts_file.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/hosts_file.hpp"
 
 namespace caisson::bench {
 

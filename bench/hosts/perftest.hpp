@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/shared/hosts_file.hpp"
+#include "bench/hosts/hosts_file.hpp"
 
 namespace caisson::bench {
 

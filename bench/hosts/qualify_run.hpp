@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "tools/shared/hosts_file.hpp"
+#include "bench/hosts/hosts_file.hpp"
 
 namespace caisson::bench {
 

@@ -2,8 +2,8 @@
 // The result of `caisson bench mirrors` as JSON, and as a page with curves.
 #include "base/text.hpp"
 #include "bench/mirrors/mirrors_run.hpp"
+#include "bench/pages/html_page.hpp"
 #include "core/config/config.hpp"
-#include "tools/shared/html_page.hpp"
 
 namespace caisson::bench {
 

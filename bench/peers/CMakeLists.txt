@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The report is built with the tree, because a test covers it. The load generators need the libraries of the peers:
 # bench/peers/run installs these, and switches CAISSON_BUILD_PEERS on in a build directory of its own.
-caisson_add_library(caisson_peers_report SOURCES report.cpp PUBLIC caisson_shared)
+caisson_add_library(caisson_peers_report SOURCES report.cpp PUBLIC caisson_pages)
 target_compile_options(caisson_peers_report PRIVATE -O0)
 if(NOT CAISSON_BUILD_PEERS)
   return()

@@ -10,8 +10,8 @@
 #include <tuple>
 #include <vector>
 
+#include "bench/pages/html_page.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/html_page.hpp"
 
 namespace caisson::bench::peers {
 

@@ -2,8 +2,8 @@
 // Ports in a process whose application has started DPDK, on net_ring with the habits of adapters.
 #include <thread>
 
+#include "tests/dpdk/mock/application.hpp"
 #include "tests/dpdk/ports.hpp"
-#include "transport/dpdk/mock/application.hpp"
 #include "transport/dpdk/packet_format.hpp"
 
 namespace caisson::transport::dpdk {

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "bench/hosts/hosts_file.hpp"
 #include "tests/fuzz/fuzz.hpp"
-#include "tools/shared/hosts_file.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace caisson;

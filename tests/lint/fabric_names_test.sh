@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Only transport/verbs and bench/verbs name ibverbs, only transport/dpdk names DPDK, and no fabric names the core.
-# Of the core, only the configuration names a kind of fabric.
+# Only transport/verbs and bench/verbs name ibverbs, only transport/dpdk and its mock name DPDK, and no fabric names
+# the core. Of the core, only the configuration names a kind of fabric.
 source "$(dirname "$0")/lint.bash"
 
 check() {
@@ -13,9 +13,9 @@ check() {
         sed "s|^|$path:|; s|$|: ibverbs is named in transport/verbs and bench/verbs only|" ;;
     esac
     case $path in
-      transport/dpdk/*) ;;
+      transport/dpdk/* | tests/dpdk/mock/*) ;;
       *) without_comments "$path" | grep -nE '\b(rte_|RTE_)[a-zA-Z]|<rte_' |
-        sed "s|^|$path:|; s|$|: DPDK is named in transport/dpdk only|" ;;
+        sed "s|^|$path:|; s|$|: DPDK is named in transport/dpdk and tests/dpdk/mock only|" ;;
     esac
     case $path in
       transport/* | pmem/* | tests/simulator/fabric/* | tests/simulator/memory/*)
@@ -42,6 +42,8 @@ sample transport/shm/a.cpp <<<'#include <infiniband/verbs.h>'
 caught '^transport/shm/a.cpp:1:'
 sample transport/verbs/a.cpp <<<'rte_eth_rx_burst(0, 0, p, 32);'
 caught '^transport/verbs/a.cpp:1:'
+sample tests/dpdk/a_test.cpp <<<'rte_eth_rx_burst(0, 0, p, 32);'
+caught '^tests/dpdk/a_test.cpp:1:'
 sample tests/simulator/fabric/a.hpp <<<'void scan(const log::Ring& ring);'
 caught '^tests/simulator/fabric/a.hpp:1:'
 sample transport/verbs/a.cpp <<<'int n = ibv_post_send(q, w, &bad);  // log::Ring'

@@ -7,8 +7,8 @@
 #include <map>
 #include <sstream>
 
+#include "bench/pages/html_page.hpp"
 #include "tools/shared/command.hpp"
-#include "tools/shared/html_page.hpp"
 
 namespace caisson::simtest {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/shared/hosts_file.hpp"
+#include "bench/hosts/hosts_file.hpp"
 
 #include <poll.h>
 #include <sys/wait.h>

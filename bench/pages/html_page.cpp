@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "tools/shared/html_page.hpp"
+#include "bench/pages/html_page.hpp"
 
 #include <algorithm>
 #include <cmath>

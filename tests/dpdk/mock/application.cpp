@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "transport/dpdk/mock/application.hpp"
+#include "tests/dpdk/mock/application.hpp"
 
 #include <dlfcn.h>
 #include <rte_cycles.h>
