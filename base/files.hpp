@@ -17,8 +17,12 @@ class Descriptor {
  public:
   // As open(2), with O_CLOEXEC. If it fails, errno says why.
   Descriptor(const std::string& path, int flags, mode_t mode = 0644);
+  explicit Descriptor(int open_fd = -1) : fd_(open_fd) {}  // takes it over; -1: none
   Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor&&) = delete;
+  Descriptor& operator=(Descriptor&& other) noexcept {
+    const Descriptor replaced(std::exchange(fd_, std::exchange(other.fd_, -1)));
+    return *this;
+  }
   ~Descriptor();
 
   explicit operator bool() const { return fd_ >= 0; }

@@ -78,23 +78,23 @@ Result<Job> Job::prepare(const std::vector<std::string>& words, uint64_t grace_n
   Job job;
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return failed(errno);
-  const OwnedFd their_gate(ends[0]);
-  job.gate_ = OwnedFd(ends[1]);
+  const Descriptor their_gate(ends[0]);
+  job.gate_ = Descriptor(ends[1]);
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return failed(errno);
-  OwnedFd their_channel(ends[0]);
-  job.channel_ = OwnedFd(ends[1]);
+  Descriptor their_channel(ends[0]);
+  job.channel_ = Descriptor(ends[1]);
   signal(SIGCHLD, SIG_DFL);          // if it were ignored, the exit code would be lost
   prctl(PR_SET_CHILD_SUBREAPER, 1);  // this process takes the place of a guard that is killed
   job.inherited_ = descendants();
   job.guard_ = fork();
   if (job.guard_ < 0) return failed(errno);
   if (job.guard_ == 0) {
-    job.channel_ = OwnedFd();
-    fork_below_guard(their_channel.get(), grace_ns);
-    become_program(words, their_gate.get());
+    job.channel_ = Descriptor();
+    fork_below_guard(their_channel.fd(), grace_ns);
+    become_program(words, their_gate.fd());
   }
   job.gone_ = false;
-  their_channel = OwnedFd();
+  their_channel = Descriptor();
   GuardReport first{GuardReport::Kind::failed, ESRCH};
   (void)recv(job.descriptor(), &first, sizeof first, 0);
   if (first.kind != GuardReport::Kind::ready) return failed(first.value);
@@ -112,17 +112,17 @@ Job::Job(Job&& other) noexcept
 
 Job::~Job() {
   if (gone_) return;
-  channel_ = OwnedFd();
+  channel_ = Descriptor();
   waitpid(guard_, nullptr, 0);
   take_terminal();
 }
 
 void Job::start(const std::string& variable, const std::string& value, SignalQueue& signals) {
   signals.add({SIGCHLD, SIGCONT, SIGTSTP, SIGTTOU, SIGWINCH});
-  terminal_ = OwnedFd(open("/dev/tty", O_RDWR | O_CLOEXEC | O_NONBLOCK));
+  terminal_ = Descriptor("/dev/tty", O_RDWR | O_NONBLOCK);
   wants_terminal_ = isatty(STDIN_FILENO) == 1 && !writes_into_pipe();
   if (wants_terminal_) give_terminal();
-  (void)write_waiting(gate_.get(), variable + "=" + value + '\0');
+  (void)write_waiting(gate_.fd(), variable + "=" + value + '\0');
 }
 
 void Job::terminate_at(uint64_t time_ns) {
@@ -170,7 +170,7 @@ void Job::take_reports() {
     } else {
       gone_ = news.kind == GuardReport::Kind::gone;
       unguarded_ = !gone_;
-      channel_ = OwnedFd();
+      channel_ = Descriptor();
       waitpid(guard_, nullptr, 0);
     }
   }
@@ -181,7 +181,7 @@ void Job::on_change(int status) {
   exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal + WTERMSIG(status);
   if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGINT) return;
   if (interrupt_ && interrupt_->of_terminal) ctrl_c_ = CtrlC::reached_all;
-  if (!interrupt_ && tcgetpgrp(terminal_.get()) == group_) ctrl_c_ = CtrlC::reached_job;
+  if (!interrupt_ && tcgetpgrp(terminal_.fd()) == group_) ctrl_c_ = CtrlC::reached_job;
 }
 
 // The shell sees only this process, which therefore stops with the program.
@@ -201,11 +201,11 @@ void Job::resume() {
 }
 
 bool Job::give_terminal() {
-  return tcgetpgrp(terminal_.get()) == getpgrp() && tcsetpgrp(terminal_.get(), group_) == 0;
+  return tcgetpgrp(terminal_.fd()) == getpgrp() && tcsetpgrp(terminal_.fd(), group_) == 0;
 }
 
 bool Job::take_terminal() {
-  return tcgetpgrp(terminal_.get()) == group_ && tcsetpgrp(terminal_.get(), getpgrp()) == 0;
+  return tcgetpgrp(terminal_.fd()) == group_ && tcsetpgrp(terminal_.fd(), getpgrp()) == 0;
 }
 
 void Job::pass_on_interrupt() const {

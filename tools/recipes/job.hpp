@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
-#include "tools/recipes/owned_fd.hpp"
 #include "tools/recipes/signal_queue.hpp"
 
 namespace caisson::tools {
@@ -40,7 +40,7 @@ class Job {
   // Sets the time of SIGTERM for all processes, by lease_clock_ns(). That signal is sent once.
   void terminate_at(uint64_t time_ns);
   // Readable if is_gone() has news to take. -1 after the end of the guard.
-  int descriptor() const { return channel_.get(); }
+  int descriptor() const { return channel_.fd(); }
 
   // Of the program itself; 128 + N after signal N.
   const std::optional<int>& exit_code() const { return exit_code_; }
@@ -65,9 +65,9 @@ class Job {
   pid_t guard_ = 0;
   pid_t group_ = 0;
   std::vector<pid_t> inherited_;  // descendants from before the exec() of this process
-  OwnedFd channel_;
-  OwnedFd gate_;
-  OwnedFd terminal_;
+  Descriptor channel_;
+  Descriptor gate_;
+  Descriptor terminal_;
   std::optional<int> exit_code_;
   bool gone_ = true;
   bool overdue_ = false;

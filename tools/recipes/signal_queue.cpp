@@ -15,7 +15,7 @@ Result<SignalQueue> SignalQueue::open(std::initializer_list<int> numbers) {
   sigemptyset(&none);
   const int descriptor = signalfd(-1, &none, SFD_CLOEXEC | SFD_NONBLOCK);
   if (descriptor < 0) return tl::unexpected(system_error("signals cannot be awaited", errno));
-  SignalQueue queue(OwnedFd(descriptor), none);
+  SignalQueue queue(Descriptor(descriptor), none);
   queue.add(numbers);
   return queue;
 }

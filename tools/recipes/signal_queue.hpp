@@ -7,8 +7,8 @@
 #include <initializer_list>
 #include <optional>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
-#include "tools/recipes/owned_fd.hpp"
 
 namespace caisson::tools {
 
@@ -23,13 +23,13 @@ class SignalQueue {
   static Result<SignalQueue> open(std::initializer_list<int> numbers);
 
   void add(std::initializer_list<int> numbers);
-  std::optional<Signal> take();                         // does not wait
-  int descriptor() const { return descriptor_.get(); }  // readable while a signal waits
+  std::optional<Signal> take();                        // does not wait
+  int descriptor() const { return descriptor_.fd(); }  // readable while a signal waits
 
  private:
-  SignalQueue(OwnedFd descriptor, const sigset_t& set)
+  SignalQueue(Descriptor descriptor, const sigset_t& set)
       : descriptor_(std::move(descriptor)), set_(set) {}
-  OwnedFd descriptor_;
+  Descriptor descriptor_;
   sigset_t set_;
 };
 
