@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // CRC32C of the region's own structures. The log's entries have their own checksum
-// (core/log/crc32c.hpp).
+// (core/log/crc32c.hpp). This one is inline, because each commit computes it for every follower,
+// and ISA-L's call takes twice as long for so few bytes.
 #pragma once
 
 #include <nmmintrin.h>
