@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a LeaderLink. leader_link.cpp changes it, leader_link_verdicts.cpp judges it, and
-// leader_link_spares.cpp prepares it for a failover.
+// The connections of a LeaderLink: the one in use, those of a search, and the spares for a
+// failover. LeaderLink sends on them, and draws its conclusions from their state.
 #pragma once
 
 #include <asio/executor_work_guard.hpp>
