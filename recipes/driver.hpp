@@ -46,7 +46,7 @@ class Driver {
   const bool embedded_;
   const uint64_t self_;
   Replay replay_;
-  Feed feed_;
+  ReplayFeed feed_;
   Sender sender_;
   Room room_;
   LeaseTimer timer_;

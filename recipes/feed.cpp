@@ -26,23 +26,23 @@ tl::unexpected<Error> of_log(const Log& log, const Error& error) {
   return fail(error.code, "log '" + log.name() + "': " + error.message);
 }
 
-Result<void> Feed::contact() const {
+Result<void> ReplayFeed::contact() const {
   return subscription_ != nullptr ? subscription_->contact() : Result<void>();
 }
 
-void Feed::rest() {
+void ReplayFeed::rest() {
   if (subscription_ != nullptr) seen_ = subscription_->seen();
   subscription_.reset();
   has_ahead_ = false;
 }
 
-tl::unexpected<Error> Feed::refuse(const Error& why) {
+tl::unexpected<Error> ReplayFeed::refuse(const Error& why) {
   refused_ = of_log(log_, why).value();
   rest();
   return tl::unexpected(*refused_);
 }
 
-tl::unexpected<Error> Feed::refuse_as_set_back() {
+tl::unexpected<Error> ReplayFeed::refuse_as_set_back() {
   return refuse(
       {Code::set_back,
        formatted("it was set back below position {}, so this handle has applied commands that are "
@@ -50,7 +50,7 @@ tl::unexpected<Error> Feed::refuse_as_set_back() {
                  seen_.position)});
 }
 
-Result<void> Feed::subscribe() {
+Result<void> ReplayFeed::subscribe() {
   SubscribeOptions options{.name = "recipe", .hold_ttl_ns = kFeedHoldNs, .seen = seen_};
   auto subscription = log_.subscribe(read_ + 1, options);
   if (!subscription && subscription.error().code == Code::trimmed) {
@@ -64,7 +64,7 @@ Result<void> Feed::subscribe() {
   return {};
 }
 
-Result<bool> Feed::without_entry(Code code) {
+Result<bool> ReplayFeed::without_entry(Code code) {
   unanswered_ = code == Code::no_quorum;
   if (is_dry(code)) {
     const Position before = std::exchange(read_, std::max(read_, subscription_->passed()));
@@ -79,7 +79,7 @@ Result<bool> Feed::without_entry(Code code) {
 
 // A payload in the ring may be overwritten once the hold has expired, and a lost page reads as
 // zeros. Only the following next() reports either. So the machine gets a copy, after that call.
-Result<bool> Feed::step(uint64_t wait_ns) {
+Result<bool> ReplayFeed::step(uint64_t wait_ns) {
   if (refused_) return tl::unexpected(*refused_);
   if (subscription_ == nullptr) {
     if (auto subscribed = subscribe(); !subscribed) return tl::unexpected(subscribed.error());
@@ -100,7 +100,7 @@ Result<bool> Feed::step(uint64_t wait_ns) {
   return true;
 }
 
-Result<void> Feed::drain(uint64_t wait_ns) {
+Result<void> ReplayFeed::drain(uint64_t wait_ns) {
   for (int count = 0; count < kDrainEntriesMax; ++count) {
     const auto more = step(count == 0 ? wait_ns : 0);
     if (!more) return tl::unexpected(more.error());
@@ -109,7 +109,7 @@ Result<void> Feed::drain(uint64_t wait_ns) {
   return {};
 }
 
-Result<void> Feed::follow_to(Position position, Deadline& deadline) {
+Result<void> ReplayFeed::follow_to(Position position, Deadline& deadline) {
   Position end;  // of the log, after the search for a snapshot has begun
   uint64_t wait_ns = 0;
   uint64_t look_ns = kFeedLookMinNs;

@@ -10,9 +10,9 @@ namespace caisson::recipes {
 // The error, with the name of the log in front of its message.
 tl::unexpected<Error> of_log(const Log& log, const Error& error);
 
-class Feed {
+class ReplayFeed {
  public:
-  Feed(Log& log, Replay& replay) : log_(log), replay_(replay) {}
+  ReplayFeed(Log& log, Replay& replay) : log_(log), replay_(replay) {}
 
   // Every entry through here is applied. The position is above Replay::applied() if entries of the
   // engine follow the last record.

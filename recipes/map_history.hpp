@@ -16,7 +16,7 @@ class MapHistory {
   std::shared_ptr<WatchQueue> queue() const { return queue_.lock(); }  // null: the watch has ended
   // Reads a few entries, not beyond `end`, and adds their changes to queue(). Waits a part of
   // `wait_ns` if none has arrived, and up to `snapshot_ns` for a snapshot. trimmed: the log no
-  // longer has WatchQueue::wanted() · the errors of Feed.
+  // longer has WatchQueue::wanted() · the errors of ReplayFeed.
   Result<void> read(Position end, uint64_t wait_ns, uint64_t snapshot_ns);
 
  private:
@@ -25,7 +25,7 @@ class MapHistory {
   const std::shared_ptr<WatchQueue> found_;
   MapRules rules_;
   Replay replay_;
-  Feed feed_;
+  ReplayFeed feed_;
 };
 
 }  // namespace caisson::recipes

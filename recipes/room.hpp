@@ -25,7 +25,7 @@ Result<RingLimits> limits_of(const Log& log);
 
 class Room {
  public:
-  Room(Log& log, RingLimits limits, const Machine& machine, Replay& replay, Feed& feed,
+  Room(Log& log, RingLimits limits, const Machine& machine, Replay& replay, ReplayFeed& feed,
        Sender& sender)
       : log_(log),
         limits_(limits),
@@ -38,7 +38,7 @@ class Room {
     return std::min(limits_.ring_bytes / 256, limits_.entry_bytes_max - kRecordHeaderBytesMax);
   }
   // Returns once the command may be appended. A record that is not `for_machine` never enlarges the
-  // state. no_space · held · the errors of Feed and Sender.
+  // state. no_space · held · the errors of ReplayFeed and Sender.
   Result<void> make(std::string_view command, bool for_machine, Deadline& deadline);
   Result<void> snapshot(Deadline& deadline);
   // Returns once all records of this handle are committed, and it has applied them.
@@ -65,7 +65,7 @@ class Room {
   const RingLimits limits_;
   const Machine& machine_;
   Replay& replay_;
-  Feed& feed_;
+  ReplayFeed& feed_;
   Sender& sender_;
 
   Position trimmed_to_;        // the snapshot up to which the log is known to be trimmed

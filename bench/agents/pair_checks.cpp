@@ -22,9 +22,9 @@ constexpr uint64_t kGivesUpWithinNs =
     30'000'000'000;                       // beyond the patience; adapters raise short timeouts
 constexpr double kRoundTripsOfASeal = 5;  // then it is repeated
 
-class Pair {
+class PairChecks {
  public:
-  Pair(const std::vector<Agent>& agents, const PairPlan& plan)
+  PairChecks(const std::vector<Agent>& agents, const PairPlan& plan)
       : plan_(plan),
         writer_(agents.at(plan.writer)),
         target_(agents.at(plan.target)),
@@ -206,12 +206,12 @@ class Pair {
 }  // namespace
 
 Json check_pair(const std::vector<Agent>& agents, const PairPlan& plan, std::string_view check) {
-  constexpr std::array<Json (Pair::*)(), kPairChecks.size()> kRuns{
-      &Pair::path,     &Pair::fencing, &Pair::stale_writers,
-      &Pair::ordering, &Pair::sleep,   &Pair::times};
+  constexpr std::array<Json (PairChecks::*)(), kPairChecks.size()> kRuns{
+      &PairChecks::path,     &PairChecks::fencing, &PairChecks::stale_writers,
+      &PairChecks::ordering, &PairChecks::sleep,   &PairChecks::times};
   const auto run =
       kRuns.at(static_cast<size_t>(std::ranges::find(kPairChecks, check) - kPairChecks.begin()));
-  Pair pair(agents, plan);
+  PairChecks pair(agents, plan);
   Json result;
   try {
     result = (pair.*run)();

@@ -49,9 +49,9 @@ Result<void> pause_for(uint64_t ms) {
   return {};
 }
 
-class Follower {
+class HostFollower {
  public:
-  Follower(const HostOptions& host, const EngineOptions& options, int core)
+  HostFollower(const HostOptions& host, const EngineOptions& options, int core)
       : host_(host), options_(options), core_(core) {}
 
   json answer(const json& question) {
@@ -133,7 +133,7 @@ Result<void> follow(const HostOptions& host, const EngineOptions& options,
   if (!engine) return tl::unexpected(engine.error());
   const auto log = (*engine)->open_log(options.logs.front().name);
   if (!log) return tl::unexpected(log.error());
-  Follower follower(host, options, (*engine)->status().value().pollers.at(0).core);
+  HostFollower follower(host, options, (*engine)->status().value().pollers.at(0).core);
   auto listener = BenchListener::start(
       host.port, host.secret, [&](const json& question) { return follower.answer(question); });
   if (!listener) return tl::unexpected(listener.error());

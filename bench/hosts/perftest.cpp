@@ -49,9 +49,10 @@ bool by_addresses(const BenchHost& one, const BenchHost& other) {
   return one.verbs.device.empty() && other.verbs.device.empty();
 }
 
-class Pair {
+class PerftestPair {
  public:
-  Pair(const HostsFile& hosts, size_t to, std::string words, const std::filesystem::path& kept)
+  PerftestPair(const HostsFile& hosts, size_t to, std::string words,
+               const std::filesystem::path& kept)
       : hosts_(hosts), to_(to), words_(std::move(words)), errors_(kept / "perftest.log") {}
 
   Result<void> start() {
@@ -107,9 +108,9 @@ Result<double> bandwidth_once(const HostsFile& hosts, uint32_t replicas, const s
                               const std::filesystem::path& kept) {
   std::string words = "ib_write_bw -F --report_gbits" + patience_of(hosts) + size;
   for (const std::string& word : hosts.bandwidth) words += ' ' + tools::shell_word(word);
-  std::vector<std::unique_ptr<Pair>> pairs;
+  std::vector<std::unique_ptr<PerftestPair>> pairs;
   for (uint32_t i = 1; i < replicas; ++i) {
-    pairs.push_back(std::make_unique<Pair>(hosts, i, words, kept));
+    pairs.push_back(std::make_unique<PerftestPair>(hosts, i, words, kept));
     if (const auto started = pairs.back()->start(); !started) {
       return tl::unexpected(started.error());
     }
@@ -142,7 +143,7 @@ Result<double> bandwidth(const HostsFile& hosts, uint32_t replicas, const std::s
 // Null: it measured nothing.
 Result<Json> latency_once(const HostsFile& hosts, const std::string& tool, const std::string& words,
                           const std::filesystem::path& kept) {
-  Pair pair(hosts, 1, tool + " -F" + patience_of(hosts) + words, kept);
+  PerftestPair pair(hosts, 1, tool + " -F" + patience_of(hosts) + words, kept);
   if (const auto started = pair.start(); !started) return tl::unexpected(started.error());
   const auto report = pair.report();
   if (!report) return tl::unexpected(report.error());

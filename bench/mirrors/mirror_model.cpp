@@ -106,7 +106,7 @@ class MirrorModel::Copier final : public ModelSource, private feed::Wires {
   const std::unique_ptr<engine::MemoryRing> ring_;
 
  public:
-  feed::Store store;
+  feed::MirrorRing store;
   feed::Upstream upstream;
 };
 
@@ -141,7 +141,7 @@ ModelMember& MirrorModel::member(size_t index) {
   return dynamic_cast<ModelMember&>(*hosts_.at(host_of_member(index)).source);
 }
 
-feed::Store& MirrorModel::store(size_t mirror) { return hosts_.at(mirror).copier->store; }
+feed::MirrorRing& MirrorModel::store(size_t mirror) { return hosts_.at(mirror).copier->store; }
 
 monitoring::MirroredLogStatus MirrorModel::status(size_t mirror) const {
   monitoring::MirroredLogStatus status;

@@ -39,7 +39,7 @@ class MirrorModel {
   // The hosts are numbered from 0, the mirrors first.
   size_t host_of_member(size_t member) const { return options_.mirrors + member; }
   ModelMember& member(size_t index);
-  feed::Store& store(size_t mirror);
+  feed::MirrorRing& store(size_t mirror);
   monitoring::MirroredLogStatus status(size_t mirror) const;
 
   enum class Life : uint8_t { runs, refuses, silent };

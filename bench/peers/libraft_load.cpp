@@ -140,9 +140,9 @@ class Node {
 
 // Keeps a fixed number of entries outstanding. Those that are acknowledged in one turn of the loop
 // are replaced by a single request.
-class Load {
+class LibraftLoad {
  public:
-  Load(Node& node, Measurement& measurement)
+  LibraftLoad(Node& node, Measurement& measurement)
       : node_(node),
         measurement_(measurement),
         payload_(payload_of(measurement.options().size_bytes)),
@@ -161,7 +161,7 @@ class Load {
  private:
   struct Request {
     struct raft_apply apply {};
-    Load* load = nullptr;
+    LibraftLoad* load = nullptr;
     uint64_t since = 0;
     uint64_t entries = 0;
   };
@@ -235,7 +235,7 @@ Result<std::string> run(const Options& options, Measurement& measurement) {
     uv_run(node.loop(), UV_RUN_DEFAULT);
     return fail(Code::closed, "libraft: the node has stopped");
   }
-  if (const auto ended = Load(node, measurement).run(); !ended) {
+  if (const auto ended = LibraftLoad(node, measurement).run(); !ended) {
     return tl::unexpected(ended.error());
   }
   return PEER_VERSION;

@@ -19,9 +19,9 @@ constexpr uint64_t kKeptBytes = 64ull << 20;
 // Pipelines on several connections keep the primary busy while others wait for the replica.
 constexpr uint64_t kConnectionsMax = 4;
 
-class Connection {
+class RedisConnection {
  public:
-  explicit Connection(uint16_t port) : context_(redisConnect("127.0.0.1", port), &redisFree) {}
+  explicit RedisConnection(uint16_t port) : context_(redisConnect("127.0.0.1", port), &redisFree) {}
 
   Error failure(const std::string& what) const {
     const std::string why = context_ == nullptr ? "out of memory" : context_->errstr;
@@ -75,7 +75,7 @@ std::string formatted(const std::vector<std::string_view>& words) {
   return command;
 }
 
-Result<std::string> version_of(Connection& connection) {
+Result<std::string> version_of(RedisConnection& connection) {
   const auto asked = connection.queue(formatted({"INFO", "server"}));
   if (!asked) return tl::unexpected(asked.error());
   const auto info = connection.reply();
@@ -103,7 +103,7 @@ class Pipelines {
   }
 
   Result<std::string> run(Measurement& measurement) {
-    for (Connection& connection : connections_) {
+    for (RedisConnection& connection : connections_) {
       if (const auto there = connection.connected(); !there) return tl::unexpected(there.error());
     }
     const auto version = version_of(connections_.front());
@@ -115,11 +115,11 @@ class Pipelines {
       return tl::unexpected(ready.error());
     }
     measurement.begin();
-    for (Connection& connection : connections_) {
+    for (RedisConnection& connection : connections_) {
       if (const auto sent = submit(connection); !sent) return tl::unexpected(sent.error());
     }
     while (measurement.running(ticks())) {
-      for (Connection& connection : connections_) {
+      for (RedisConnection& connection : connections_) {
         if (const auto taken = take(connection); !taken) return tl::unexpected(taken.error());
         measurement.acknowledged(connection.submitted_at, ticks(), depth_);
         if (const auto sent = submit(connection); !sent) return tl::unexpected(sent.error());
@@ -129,13 +129,13 @@ class Pipelines {
   }
 
  private:
-  Result<void> submit(Connection& connection) {
+  Result<void> submit(RedisConnection& connection) {
     connection.submitted_at = ticks();
     if (const auto queued = connection.queue(append_, depth_); !queued) return queued;
     if (const auto queued = connection.queue(wait_); !queued) return queued;
     return connection.flush();
   }
-  Result<void> take(Connection& connection) const {
+  Result<void> take(RedisConnection& connection) const {
     for (uint64_t i = 0; i < depth_; ++i) {
       if (const auto added = connection.reply(); !added) return tl::unexpected(added.error());
     }
@@ -145,7 +145,7 @@ class Pipelines {
     return {};
   }
 
-  std::vector<Connection> connections_;
+  std::vector<RedisConnection> connections_;
   uint64_t depth_ = 1;
   std::string append_;
   const std::string wait_ = formatted({"WAIT", "1", "10000"});

@@ -20,9 +20,9 @@ Error error_of(const rocksdb::Status& status) {
 }
 
 // Puts entries under consecutive keys, which are like the positions of a log.
-class Writer {
+class KeyWriter {
  public:
-  Writer(rocksdb::DB& db, std::atomic<uint64_t>& next, const LoadOptions& options)
+  KeyWriter(rocksdb::DB& db, std::atomic<uint64_t>& next, const LoadOptions& options)
       : db_(db),
         next_(next),
         batch_entries_(options.batch),
@@ -79,10 +79,10 @@ Result<std::string> run(const std::filesystem::path& directory, Measurement& mea
   }
   for (const auto& worker : others) {
     worker->thread = std::thread([&db, &next, &load, &worker = *worker] {
-      worker.ended = worker.measurement.run_calls(Writer(*db, next, load));
+      worker.ended = worker.measurement.run_calls(KeyWriter(*db, next, load));
     });
   }
-  Result<void> ended = measurement.run_calls(Writer(*db, next, load));
+  Result<void> ended = measurement.run_calls(KeyWriter(*db, next, load));
   for (const auto& worker : others) {
     worker->thread.join();
     measurement.merge(worker->measurement);

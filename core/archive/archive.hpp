@@ -79,8 +79,8 @@ class Archive {
   Catalog catalog_;
   Shelf shelf_;
   Keeper keeper_;
-  Mender mender_;
-  Scrubber scrubber_;
+  SegmentMender mender_;
+  SegmentScrubber scrubber_;
   std::vector<std::string> to_self_;  // frames
   Dropped dropped_;
   Position hold_;

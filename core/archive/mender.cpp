@@ -8,7 +8,7 @@
 
 namespace caisson::archive {
 
-uint64_t Mender::poll(Position floor, uint64_t now_ns) {
+uint64_t SegmentMender::poll(Position floor, uint64_t now_ns) {
   const std::vector<Gap> gaps = shelf_.gaps(floor);
   if (job_ && std::ranges::count(gaps, job_->gap.last, &Gap::last) == 0) {
     discard_copy();
@@ -33,7 +33,7 @@ uint64_t Mender::poll(Position floor, uint64_t now_ns) {
   return due_ns_;
 }
 
-void Mender::ask(uint64_t now_ns) {
+void SegmentMender::ask(uint64_t now_ns) {
   Piece piece{shelf_.log(), Piece::Kind::ask, ++nonce_, job_->gap.last.position, job_->gap.after};
   if (job_->writer != nullptr) piece.at = job_->writer->last().end + job_->pending.size();
   job_->asked = true;
@@ -41,7 +41,7 @@ void Mender::ask(uint64_t now_ns) {
 }
 
 // The next source goes on where the last one has failed, because each may be damaged elsewhere.
-void Mender::next_source(uint64_t now_ns) {
+void SegmentMender::next_source(uint64_t now_ns) {
   const ReplicaSet untried = job_->sources - job_->tried;
   if (untried.empty()) {
     const Position lacking =
@@ -57,7 +57,7 @@ void Mender::next_source(uint64_t now_ns) {
   ask(now_ns);
 }
 
-void Mender::give_up(std::string why, uint64_t now_ns) {
+void SegmentMender::give_up(std::string why, uint64_t now_ns) {
   discard_copy();
   job_.reset();
   if (failed_ == 0) trouble_ = std::move(why);
@@ -65,7 +65,7 @@ void Mender::give_up(std::string why, uint64_t now_ns) {
   due_ns_ = now_ns;
 }
 
-void Mender::discard_copy() {
+void SegmentMender::discard_copy() {
   const auto writer = std::exchange(job_->writer, nullptr);
   job_->pending.clear();
   if (writer == nullptr) return;
@@ -74,7 +74,7 @@ void Mender::discard_copy() {
 }
 
 // False: the piece does not continue the copy.
-Result<bool> Mender::store(const Piece& piece) {
+Result<bool> SegmentMender::store(const Piece& piece) {
   Job& job = *job_;
   const log::Cursor& goal = job.gap.last;
   if (job.writer == nullptr) {
@@ -98,7 +98,7 @@ Result<bool> Mender::store(const Piece& piece) {
   return *stop == Outline::Stop::dry && !bytes.empty();
 }
 
-void Mender::take(ReplicaId from, const Piece& piece, uint64_t now_ns) {
+void SegmentMender::take(ReplicaId from, const Piece& piece, uint64_t now_ns) {
   if (!job_ || !job_->asked || from != job_->source || piece.nonce != nonce_) return;
   const auto fits = piece.kind == Piece::Kind::give ? store(piece) : false;
   if (!fits) return give_up(fits.error().message, now_ns);

@@ -17,11 +17,11 @@ struct MenderOptions {
   uint64_t retry_ns = 500'000'000;  // after no replica has given the entries
 };
 
-class Mender {
+class SegmentMender {
  public:
   // Sends a frame to a peer, or to this replica. False: that replica cannot be reached now.
   using Send = std::function<bool(ReplicaId to, std::string frame)>;
-  Mender(Shelf& shelf, const MenderOptions& options, uint64_t nonce, Send send)
+  SegmentMender(Shelf& shelf, const MenderOptions& options, uint64_t nonce, Send send)
       : shelf_(shelf), options_(options), send_(std::move(send)), nonce_(nonce) {}
 
   // Entries through `floor` are not wanted. Returns when it is due again.

@@ -14,7 +14,7 @@ constexpr uint64_t kPauseMaxNs = uint64_t{7} * 86'400 * 1'000'000'000;
 
 }  // namespace
 
-uint64_t Scrubber::poll(uint64_t now_ns) {
+uint64_t SegmentScrubber::poll(uint64_t now_ns) {
   if (now_ns - looked_ns_ >= look_ns_) {
     looked_ns_ = now_ns;
     shelf_.look_for_files();
@@ -23,7 +23,7 @@ uint64_t Scrubber::poll(uint64_t now_ns) {
   return std::min(due_ns_, looked_ns_ + look_ns_);
 }
 
-Code Scrubber::begin(const Segment& segment) {
+Code SegmentScrubber::begin(const Segment& segment) {
   auto file = shelf_.folder().open(segment.name(), Folder::Use::read);
   if (!file) return file.error().code == Code::not_found ? Code::damaged : file.error().code;
   if (segment.finished) {
@@ -38,14 +38,14 @@ Code Scrubber::begin(const Segment& segment) {
   return Code::ok;
 }
 
-uint64_t Scrubber::end_round() {
+uint64_t SegmentScrubber::end_round() {
   ++rounds_;
   passed_ = {};
   const uint64_t took_ns = std::min(std::exchange(round_ns_, 0), kPauseMaxNs);
   return std::max(look_ns_, std::min(kPauseFactor * took_ns, kPauseMaxNs));
 }
 
-uint64_t Scrubber::step() {
+uint64_t SegmentScrubber::step() {
   if (!reader_) {
     const auto next = std::ranges::upper_bound(
         shelf_.proven(), passed_, {}, [](const Segment& each) { return each.end.position; });

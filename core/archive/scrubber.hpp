@@ -7,11 +7,11 @@
 
 namespace caisson::archive {
 
-class Scrubber {
+class SegmentScrubber {
  public:
   // bytes_per_s 0: it only looks whether the files are there. That is done every `look_ns`, which
   // is also the shortest pause between two rounds.
-  Scrubber(Shelf& shelf, uint64_t bytes_per_s, uint64_t look_ns, uint64_t now_ns)
+  SegmentScrubber(Shelf& shelf, uint64_t bytes_per_s, uint64_t look_ns, uint64_t now_ns)
       : shelf_(shelf),
         bytes_per_s_(bytes_per_s),
         look_ns_(look_ns),

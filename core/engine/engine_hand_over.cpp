@@ -8,7 +8,7 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kLookEveryNs = 1'000'000;
+constexpr uint64_t kHandOverLookNs = 1'000'000;
 
 // The voters that could take over now, the closest one first.
 std::vector<monitoring::MemberStatus> successors(const LogImpl& log) {
@@ -52,9 +52,9 @@ void EngineImpl::hand_over_all(uint64_t timeout_ns) {
       const Leadership now = log->leadership();
       return (!now.is_self && now.leader != ReplicaId{}) || (tried[log] - suspected()).empty();
     };
-    const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns / 2);
-    while (!std::ranges::all_of(handed, settled) && Clock::instance().now_ns() < deadline_ns)
-      std::this_thread::sleep_for(std::chrono::nanoseconds(kLookEveryNs));
+    const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns / 2);
+    while (!std::ranges::all_of(handed, settled) && FastClock::instance().now_ns() < deadline_ns)
+      std::this_thread::sleep_for(std::chrono::nanoseconds(kHandOverLookNs));
   }
 }
 

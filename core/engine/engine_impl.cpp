@@ -49,7 +49,7 @@ Result<void> EngineImpl::take_catalogue(const EngineOptions& file) {
   if (!record) return tl::unexpected(record.error());
   if (record->catalogue.version != 0) {
     options_.peers = peers_of(file, record->catalogue);
-    options_.logs = Applier::logs_at_start(file, *record);
+    options_.logs = CatalogueApplier::logs_at_start(file, *record);
     options_ = completed(std::move(options_));
     peers_ = options_.peers;
     names_read_ = true;
@@ -330,7 +330,7 @@ uint32_t EngineImpl::poll() {
 }
 
 Code EngineImpl::wait_ready(uint64_t timeout_ns) {
-  const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
+  const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns);
   for (const auto& each : logs_.all()) {
     const Code code = each->log.await_leader(deadline_ns);
     if (code != Code::ok) return code;

@@ -92,7 +92,7 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   status.adapter_numa_node = adapter_site_.numa_node;
   status.adapter_fault = fabric_->fault();
   status.persistence = name(options_.persistence);
-  status.clock = Clock::instance().invariant() ? "tsc" : "kernel";
+  status.clock = FastClock::instance().invariant() ? "tsc" : "kernel";
   status.cores_allowed = placement_.cores_allowed;
   status.numa_nodes = placement_.numa_nodes;
   status.warning = placement_.warning;

@@ -14,29 +14,29 @@ constexpr uint64_t kDroppedPartsOfTheRing = 64;
 }  // namespace
 
 // A mirror keeps no table of streams.
-Store::Store(const LogIdentity& log, std::byte* ring, uint64_t ring_bytes)
+MirrorRing::MirrorRing(const LogIdentity& log, std::byte* ring, uint64_t ring_bytes)
     : ring_(ring), state_(log, log::Ring(ring, ring_bytes), 1, 1) {}
 
-void Store::resume_after(const log::Cursor& last) {
+void MirrorRing::resume_after(const log::Cursor& last) {
   state_.reset(last);
   unused_ = false;
 }
 
-bool Store::rebase(const log::Cursor& base) {
+bool MirrorRing::rebase(const log::Cursor& base) {
   if (!unused_ && hold_ < state_.committed()) return false;
   state_.trim(base);  // first, so that a reader meets `trimmed`, and never `damaged`
   state_.reset(base);
   return true;
 }
 
-Code Store::take(const log::Stretch& stretch) {
+Code MirrorRing::take(const log::Stretch& stretch) {
   if (tail().end < stretch.first) return Code::damaged;
   const Code code = take_entries(stretch);
   commit();
   return code;
 }
 
-Code Store::take_entries(const log::Stretch& stretch) {
+Code MirrorRing::take_entries(const log::Stretch& stretch) {
   for (;;) {
     const Offset at = tail().end;
     const log::Step next = log::step(stretch, tail());
@@ -53,7 +53,7 @@ Code Store::take_entries(const log::Stretch& stretch) {
   }
 }
 
-Code Store::make_room(Offset end) {
+Code MirrorRing::make_room(Offset end) {
   commit();
   const log::Ring& ring = state_.ring();
   if (end - state_.committed_end() > ring.bytes()) return Code::too_large;

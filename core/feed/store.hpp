@@ -7,10 +7,10 @@
 
 namespace caisson::feed {
 
-class Store {
+class MirrorRing {
  public:
   // `ring` is mapped twice in a row, and outlives this object.
-  Store(const LogIdentity& log, std::byte* ring, uint64_t ring_bytes);
+  MirrorRing(const LogIdentity& log, std::byte* ring, uint64_t ring_bytes);
 
   const log::LogState& state() const { return state_; }
   const log::Cursor& tail() const { return state_.tail(); }

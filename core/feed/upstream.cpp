@@ -43,8 +43,8 @@ bool is_cut_off(const State& state) {
 
 }  // namespace
 
-Upstream::Upstream(UpstreamOptions options, Store& store, const Roster& followers, Wires& wires,
-                   RingReader* reader)
+Upstream::Upstream(UpstreamOptions options, MirrorRing& store, const Roster& followers,
+                   Wires& wires, RingReader* reader)
     : options_(std::move(options)),
       name_hash_(hash_of_name(options_.mirror)),
       store_(store),

@@ -28,7 +28,7 @@ class RingReader {
   virtual Result<std::string> prepare() = 0;  // the words for the source
   virtual Result<void> begin(const std::string& exposure) = 0;
   // Returns the time of the next call, unless a read ends before. held, too_large: of the store.
-  virtual Result<uint64_t> poll(Store& store, uint64_t now_ns) = 0;
+  virtual Result<uint64_t> poll(MirrorRing& store, uint64_t now_ns) = 0;
   virtual void end() = 0;
 };
 
@@ -49,7 +49,7 @@ struct UpstreamOptions {
 class Upstream {
  public:
   // `reader` is null without an RDMA adapter. All that is named here outlives this object.
-  Upstream(UpstreamOptions options, Store& store, const Roster& followers, Wires& wires,
+  Upstream(UpstreamOptions options, MirrorRing& store, const Roster& followers, Wires& wires,
            RingReader* reader = nullptr);
 
   void on_connected(size_t source, uint64_t now_ns);
@@ -114,7 +114,7 @@ class Upstream {
 
   UpstreamOptions options_;
   const uint64_t name_hash_;
-  Store& store_;
+  MirrorRing& store_;
   const Roster& followers_;
   Wires& wires_;
   RingReader* const reader_;

@@ -143,7 +143,7 @@ Result<MirroredLog*> MirrorImpl::log(std::string_view name) const {
 }
 
 Code MirrorImpl::wait_ready(uint64_t timeout_ns) const {
-  const uint64_t deadline_ns = Clock::instance().deadline_ns(timeout_ns);
+  const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns);
   for (const auto& log : logs_) {
     Waiter waiter(log->waiting_room(), deadline_ns);
     while (log->news().depth == 0 || !log->serves()) {

@@ -21,7 +21,7 @@ class MirrorSubscription final : public LogSubscription {
     return code == Code::ok ? next_committed(out) : code;
   }
   Code next_wait(Entry& out, uint64_t timeout_ns) override {
-    Waiter waiter(log_.waiting_room(), Clock::instance().deadline_ns(timeout_ns));
+    Waiter waiter(log_.waiting_room(), FastClock::instance().deadline_ns(timeout_ns));
     for (;;) {
       if (const Code code = next(out); code != Code::not_yet) return code;
       if (interrupted() || !waiter.step()) return Code::timed_out;

@@ -93,7 +93,7 @@ class MirroredLog final : public feed::Source, public ReadableLog {
 
   // Held during a turn, so that a new reader's hold is in force before the next one.
   mutable std::mutex mutex_;
-  feed::Store store_;
+  feed::MirrorRing store_;
   const std::unique_ptr<Archivist> archivist_;  // null: there is no archive
   LogPast past_;
   SourceWires wires_;

@@ -18,7 +18,7 @@ constexpr uint64_t kEagerNs = 100'000;
 constexpr uint64_t kShortPausesNs = 50'000'000;
 constexpr uint64_t kLongPauseNs = 1'000'000;
 // A part of a request's outcomes waits so long for the rest, because each reply wakes the client.
-constexpr uint64_t kGatherNs = 100'000;
+constexpr uint64_t kGatherAppendsNs = 100'000;
 
 void pack(client::Append& request) {
   for (const std::string& payload : std::exchange(request.payloads, {})) {
@@ -85,12 +85,12 @@ void AppendService::take(const std::shared_ptr<NodeCaller>& caller, uint64_t id,
   request.lengths.back() += static_cast<uint32_t>(request.name.size());
   const uint64_t deadline_ns = request.timeout_us > kNever / 1000
                                    ? kNever
-                                   : Clock::instance().deadline_ns(request.timeout_us * 1000);
+                                   : FastClock::instance().deadline_ns(request.timeout_us * 1000);
   Sender& sender = senders_[caller.get()];
   sender.caller = caller;
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
-  worked_ns_ = Clock::instance().now_ns();
+  worked_ns_ = FastClock::instance().now_ns();
   task_.ring();
 }
 
@@ -220,7 +220,7 @@ bool AppendService::push_waiting() {
 // ---- Back to the clients ----
 
 bool AppendService::collect(Feed& feed) {
-  const uint64_t now_ns = Clock::instance().now_ns();
+  const uint64_t now_ns = FastClock::instance().now_ns();
   bool worked = false;
   uint64_t serial = 0;
   Pending* pending = nullptr;
@@ -240,7 +240,7 @@ bool AppendService::collect(Feed& feed) {
                         done->code == Code::ok ? done->position : Position{}, done->term});
     if (pending->atomic ? pending->untold == 0 : outcomes.size() == 1) {
       feed.touched.push_back(serial);
-      pending->due_ns = now_ns + kGatherNs;
+      pending->due_ns = now_ns + kGatherAppendsNs;
     }
   }
   std::erase_if(feed.touched, [&](uint64_t each) {
@@ -306,9 +306,9 @@ uint64_t AppendService::turn() {
     awaits_news_.store(false);
     return Crew::kUntilRung;
   }
-  if (called && waiting_.empty()) return partly ? kGatherNs : Crew::kUntilRung;
+  if (called && waiting_.empty()) return partly ? kGatherAppendsNs : Crew::kUntilRung;
   if (called) return worked ? 0 : kLongPauseNs;
-  const uint64_t now_ns = Clock::instance().now_ns();
+  const uint64_t now_ns = FastClock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   if (now_ns >= worked_ns_ + kEagerNs)
     return now_ns < worked_ns_ + kShortPausesNs ? kNapNs : kLongPauseNs;

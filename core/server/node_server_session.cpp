@@ -161,7 +161,7 @@ void ServerSession::handle(uint64_t id, const client::Trim& request) {
   LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr || crowded(id)) return;
   trims_.push_back(
-      {id, log, request.through, Clock::instance().deadline_ns(LogImpl::kTrimPatienceNs)});
+      {id, log, request.through, FastClock::instance().deadline_ns(LogImpl::kTrimPatienceNs)});
 }
 
 // True: the request has its answer.
@@ -171,7 +171,7 @@ bool ServerSession::try_trim(const Trimming& trim) {
   // On the wire, a trim through 0 is the question how far the log can be trimmed.
   const bool asks = trim.position == Position{};
   const Code code = asks ? log.ask_for_holds() : log.trim(trim.position, holder, 0);
-  if (code == Code::again && Clock::instance().now_ns() < trim.deadline_ns) return false;
+  if (code == Code::again && FastClock::instance().now_ns() < trim.deadline_ns) return false;
   if (code == Code::not_leader) {
     caller_->fail(trim.request, code, "only the leader trims", caller_->hint_of(log));
     return true;

@@ -69,7 +69,7 @@ uint64_t Server::run() {
   // Read before the turn, so that all later news rings.
   const bool silent = listens_.load() && host_.silent();
   const bool worked = turn();
-  const uint64_t now_ns = Clock::instance().now_ns();
+  const uint64_t now_ns = FastClock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   const uint64_t idle_ns = now_ns - worked_ns_;
   listens_.store(waiting_ && (host_.calls || idle_ns >= kNapsNs));

@@ -19,7 +19,7 @@ Session::Session(std::shared_ptr<Server> server, std::shared_ptr<Caller> caller)
 
 uint64_t Session::deadline_after_us(uint64_t timeout_us) {
   if (timeout_us > UINT64_MAX / 1000) return kNoDeadline;
-  return Clock::instance().deadline_ns(timeout_us * 1000);
+  return FastClock::instance().deadline_ns(timeout_us * 1000);
 }
 
 // ---- The connection ----
@@ -151,7 +151,7 @@ bool Session::crowded(uint64_t request) {
 
 bool Session::check_waits() {
   if (waits_.empty()) return false;
-  const uint64_t now_ns = Clock::instance().now_ns();
+  const uint64_t now_ns = FastClock::instance().now_ns();
   return std::erase_if(waits_, [&](const Wait& wait) {
            if (wait.log->readable() == Code::set_back) {
              client_->fail(wait.request, Code::set_back, wait.log->why_unreadable(wait.position));

@@ -40,7 +40,7 @@ bool Session::read_rings() {
 
 void Session::leave_for_archives() {
   if (searches_.empty() && (std::ranges::none_of(readings_, &Reading::archived) ||
-                            Clock::instance().now_ns() < archives_due_ns_))
+                            FastClock::instance().now_ns() < archives_due_ns_))
     return;
   if (!old_reads_) {
     old_reads_.emplace(server_->crew(), Crew::Kind::old_read, [this](SocketEvents) {
@@ -69,7 +69,7 @@ void Session::read_archives() {
   }
   archives_due_ns_ = worked || client_->congested() || readings_.empty()
                          ? 0
-                         : Clock::instance().now_ns() + kMissingEntriesLookNs;
+                         : FastClock::instance().now_ns() + kMissingEntriesLookNs;
   away_.store(false);
   server_->ring();
 }
@@ -82,7 +82,7 @@ uint64_t Session::hold_ns(const Reading& reading) {
 // Keeps the entries that the reading has yet to send. A log has a limited number of seats for that.
 // A reader without a seat gets an error if its entries are trimmed.
 void Session::hold(Reading& reading) const {
-  const uint64_t end_ns = Clock::instance().now_ns() + hold_ns(reading);
+  const uint64_t end_ns = FastClock::instance().now_ns() + hold_ns(reading);
   const Position before = reading.source.passed();
   if (reading.seat != nullptr) {
     reading.seat->move(before);
@@ -133,7 +133,7 @@ bool Session::advance(Reading& reading) const {
     return true;
   }
   entries.last = is_last_page(reading.asked, entries, code, reading.sent,
-                              Clock::instance().now_ns() >= reading.deadline_ns);
+                              FastClock::instance().now_ns() >= reading.deadline_ns);
   if (code == Code::not_yet && !entries.last) reading.log->expect_entries();
   const bool progress = reading.asked.progress && (!reading.sent || reading.next() != from);
   if (entries.entries.empty() && !entries.last && !progress) return false;

@@ -9,8 +9,8 @@
 
 namespace caisson::engine {
 
-const Clock& Clock::instance() {
-  static const Clock clock;
+const FastClock& FastClock::instance() {
+  static const FastClock clock;
   return clock;
 }
 
@@ -47,7 +47,7 @@ constexpr uint64_t kCalibrationNs = 4'000'000;
 
 }  // namespace
 
-Clock::Clock() : invariant_(counter_is_invariant()) {
+FastClock::FastClock() : invariant_(counter_is_invariant()) {
   if (!invariant_) return;
   const Sample first = sample();
   while (monotonic_ns() - first.ns < kCalibrationNs) _mm_pause();
@@ -62,7 +62,7 @@ Clock::Clock() : invariant_(counter_is_invariant()) {
   base_ns_ = last.ns;
 }
 #else
-Clock::Clock() = default;
+FastClock::FastClock() = default;
 #endif
 
 }  // namespace caisson::engine

@@ -16,10 +16,10 @@
 
 namespace caisson::engine {
 
-class Clock {
+class FastClock {
  public:
   // The process's clock; calibrated at the first call, which takes a few milliseconds.
-  static const Clock& instance();
+  static const FastClock& instance();
 
   uint64_t now_ns() const {
 #ifdef __x86_64__
@@ -41,7 +41,7 @@ class Clock {
   bool invariant() const { return invariant_; }
 
  private:
-  Clock();
+  FastClock();
 
   bool invariant_ = false;
 #ifdef __x86_64__

@@ -82,7 +82,7 @@ void WaitingRoom::sleep(uint32_t state, uint64_t ns) {
 }
 
 bool Waiter::rest() {
-  const uint64_t now = Clock::instance().now_ns();
+  const uint64_t now = FastClock::instance().now_ns();
   if (now >= deadline_ns_) return false;
   if (started_ns_ == 0) started_ns_ = now;
   const uint64_t waited = now - started_ns_;

@@ -5,7 +5,7 @@
 
 namespace caisson::recipes::rocks {
 
-Result<Effect> Catalog::apply(const Entry& entry) {
+Result<Effect> FileCatalog::apply(const Entry& entry) {
   if (entry.position <= listing_.position) return Effect{};
   Result<Effect> effect = Effect{};
   if (entry.identity.client == kWalClient || entry.identity.client == kFilesClient) {
@@ -28,13 +28,13 @@ Result<Effect> Catalog::apply(const Entry& entry) {
   return effect;
 }
 
-void Catalog::pass(Token entry) {
+void FileCatalog::pass(Token entry) {
   if (entry.position < listing_.position) return;
   listing_.position = entry.position;
   listing_.term = entry.term;
 }
 
-Result<Effect> Catalog::perform(const Record& record, Position position) {
+Result<Effect> FileCatalog::perform(const Record& record, Position position) {
   auto& files = listing_.files;
   switch (record.kind) {
     case Kind::open: break;
@@ -65,7 +65,7 @@ Result<Effect> Catalog::perform(const Record& record, Position position) {
   return Effect{};
 }
 
-Position Catalog::find(std::string_view name) const {
+Position FileCatalog::find(std::string_view name) const {
   for (const auto& [id, file] : listing_.files) {
     if (file.name == name) return id;
   }

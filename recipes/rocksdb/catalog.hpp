@@ -21,9 +21,9 @@ struct Effect {
   std::string_view data{};  // points into the entry; empty for a new file
 };
 
-class Catalog {
+class FileCatalog {
  public:
-  explicit Catalog(Listing from = {}) : listing_(std::move(from)) {}
+  explicit FileCatalog(Listing from = {}) : listing_(std::move(from)) {}
 
   // Takes the next committed entry. Entries at or below the listing's position, and those of other
   // clients, change nothing. damaged · wrong_version: the catalog stays as it was.

@@ -90,7 +90,7 @@ CheckpointStore::CheckpointStore(std::string directory, LocalFile lock, Listing 
 Token CheckpointStore::rewind() {
   const std::lock_guard guard(mutex_);
   unsaved_.clear();
-  catalog_ = Catalog(*checkpoint());
+  catalog_ = FileCatalog(*checkpoint());
   return checkpoint()->token();
 }
 
@@ -138,7 +138,7 @@ Result<void> CheckpointStore::install(const Listing& listing) {
   }
   auto committed = commit(listing);
   if (checkpoint()->position != listing.position) return committed;
-  catalog_ = Catalog(listing);
+  catalog_ = FileCatalog(listing);
   forget_findings();
   return committed;
 }

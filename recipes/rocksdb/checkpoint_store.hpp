@@ -39,7 +39,7 @@ class CheckpointStore final : public CheckpointDirectory {
   Result<void> persist_unsaved();
 
   // Guarded by mutex_.
-  Catalog catalog_;
+  FileCatalog catalog_;
   std::map<Position, BufferedFile> unsaved_;  // written since the checkpoint
 };
 

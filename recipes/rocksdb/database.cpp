@@ -43,7 +43,7 @@ const char* option_that_aborts_transactions(const RocksOpenOptions& options) {
 // ever.
 class NoRecoveryAfterAStop final : public rocksdb::EventListener {
  public:
-  explicit NoRecoveryAfterAStop(std::shared_ptr<rocks::Writer> writer)
+  explicit NoRecoveryAfterAStop(std::shared_ptr<rocks::RecordWriter> writer)
       : writer_(std::move(writer)) {}
 
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status error,
@@ -53,7 +53,7 @@ class NoRecoveryAfterAStop final : public rocksdb::EventListener {
   }
 
  private:
-  const std::shared_ptr<rocks::Writer> writer_;
+  const std::shared_ptr<rocks::RecordWriter> writer_;
 };
 
 rocksdb::DBOptions options_on_a_log(const RocksOpenOptions& given,

@@ -34,7 +34,7 @@ struct RocksDatabase::Parts {
   rocks::CheckpointStore& store;
   const std::string directory;
   std::atomic<bool>& is_open;
-  std::shared_ptr<rocks::Writer> writer;
+  std::shared_ptr<rocks::RecordWriter> writer;
   std::unique_ptr<rocksdb::Env> env;
   std::unique_ptr<rocksdb::DB> db;
   std::optional<rocks::Guard> guard;

@@ -26,7 +26,7 @@ IOStatus not_logged(const std::string& change, const std::string& path) {
 // local file is never synced, because each opening of the database makes it anew.
 class LoggedFile final : public FSWritableFile {
  public:
-  LoggedFile(std::shared_ptr<Writer> writer, Position id, LocalFile local, bool is_wal)
+  LoggedFile(std::shared_ptr<RecordWriter> writer, Position id, LocalFile local, bool is_wal)
       : writer_(std::move(writer)), id_(id), local_(std::move(local)), is_wal_(is_wal) {}
 
   using FSWritableFile::Append;
@@ -48,7 +48,7 @@ class LoggedFile final : public FSWritableFile {
   }
 
  private:
-  const std::shared_ptr<Writer> writer_;
+  const std::shared_ptr<RecordWriter> writer_;
   const Position id_;
   LocalFile local_;
   const bool is_wal_;
@@ -57,7 +57,7 @@ class LoggedFile final : public FSWritableFile {
 
 class LoggedFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  LoggedFileSystem(std::string directory, std::shared_ptr<Writer> writer,
+  LoggedFileSystem(std::string directory, std::shared_ptr<RecordWriter> writer,
                    std::function<void(std::string_view)> created)
       : FileSystemWrapper(FileSystem::Default()),
         directory_(std::move(directory)),
@@ -165,14 +165,14 @@ class LoggedFileSystem final : public rocksdb::FileSystemWrapper {
   }
 
   const std::string directory_;
-  const std::shared_ptr<Writer> writer_;
+  const std::shared_ptr<RecordWriter> writer_;
   const std::function<void(std::string_view)> created_;
 };
 
 }  // namespace
 
 std::shared_ptr<rocksdb::FileSystem> logged_file_system(
-    std::string directory, std::shared_ptr<Writer> writer,
+    std::string directory, std::shared_ptr<RecordWriter> writer,
     std::function<void(std::string_view)> created) {
   return std::make_shared<LoggedFileSystem>(std::move(directory), std::move(writer),
                                             std::move(created));

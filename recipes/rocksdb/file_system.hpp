@@ -18,7 +18,7 @@ namespace caisson::recipes::rocks {
 
 // `directory` is absolute, and has no slash at its end. `created` gets the name of each new file.
 std::shared_ptr<rocksdb::FileSystem> logged_file_system(
-    std::string directory, std::shared_ptr<Writer> writer,
+    std::string directory, std::shared_ptr<RecordWriter> writer,
     std::function<void(std::string_view)> created);
 
 // The name of a file in the log. Nothing: `path` does not lie directly in `directory`.

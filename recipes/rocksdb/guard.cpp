@@ -11,7 +11,7 @@ namespace caisson::recipes::rocks {
 
 using rocksdb::Status;
 
-Guard::Guard(rocksdb::DB& db, std::vector<Family*> handles, std::shared_ptr<Writer> writer)
+Guard::Guard(rocksdb::DB& db, std::vector<Family*> handles, std::shared_ptr<RecordWriter> writer)
     : db_(db), writer_(std::move(writer)), handles_(std::move(handles)) {}
 
 Guard::~Guard() {

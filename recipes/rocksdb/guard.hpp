@@ -20,7 +20,7 @@ using Family = rocksdb::ColumnFamilyHandle;
 class Guard {
  public:
   // Owns the handles, and must not outlive `db`.
-  Guard(rocksdb::DB& db, std::vector<Family*> handles, std::shared_ptr<Writer> writer);
+  Guard(rocksdb::DB& db, std::vector<Family*> handles, std::shared_ptr<RecordWriter> writer);
   ~Guard();
 
   bool inherited() const { return writer_->inherited(); }
@@ -38,7 +38,7 @@ class Guard {
   void remove_files_of(Family* dropped);
 
   rocksdb::DB& db_;
-  const std::shared_ptr<Writer> writer_;
+  const std::shared_ptr<RecordWriter> writer_;
 
   mutable std::mutex mutex_;  // guards the next two
   std::vector<Family*> handles_;

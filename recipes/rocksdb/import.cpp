@@ -138,7 +138,7 @@ Result<void> expect_database(const std::string& directory, const std::vector<std
   return fail(Code::damaged, what + "Import a sound copy, with all of its files in one directory");
 }
 
-Result<void> send_file(const std::string& path, std::string_view name, Writer& writer) {
+Result<void> send_file(const std::string& path, std::string_view name, RecordWriter& writer) {
   const auto bytes = file_bytes(path);
   if (!bytes) return tl::unexpected(bytes.error());
   const auto id = writer.create(name);
@@ -151,7 +151,7 @@ Result<void> send_file(const std::string& path, std::string_view name, Writer& w
 
 // The mark comes first and CURRENT last, so no opening takes a part for the whole database.
 Result<void> send_all(const std::string& directory, const std::vector<std::string>& names,
-                      const Listing& present, Writer& writer) {
+                      const Listing& present, RecordWriter& writer) {
   if (auto marked = writer.create(kImportMarkName); !marked) return tl::unexpected(marked.error());
   for (const auto& [id, file] : present.files) {
     if (file.name == kImportMarkName) continue;
@@ -169,7 +169,7 @@ Result<void> send_all(const std::string& directory, const std::vector<std::strin
 }  // namespace
 
 Result<bool> import_if_due(const RocksOpenOptions& options, const Listing& present,
-                           Writer& writer) {
+                           RecordWriter& writer) {
   const std::string& directory = options.import_from;
   const bool marked = present.has(kImportMarkName);
   if (present.has(kCurrent)) {

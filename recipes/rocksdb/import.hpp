@@ -12,6 +12,7 @@ namespace caisson::recipes::rocks {
 // exists: the log holds a database that was not imported · invalid: an import is unfinished, and
 // `options` name none; or the directory is no RocksDB · not_found · busy: a process has it open ·
 // damaged · the errors of `writer`.
-Result<bool> import_if_due(const RocksOpenOptions& options, const Listing& present, Writer& writer);
+Result<bool> import_if_due(const RocksOpenOptions& options, const Listing& present,
+                           RecordWriter& writer);
 
 }  // namespace caisson::recipes::rocks

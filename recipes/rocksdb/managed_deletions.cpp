@@ -11,7 +11,7 @@
 
 namespace caisson::recipes::rocks {
 
-ManagedDeletions::ManagedDeletions(std::string directory, std::shared_ptr<Writer> writer)
+ManagedDeletions::ManagedDeletions(std::string directory, std::shared_ptr<RecordWriter> writer)
     : directory_(std::move(directory)), writer_(std::move(writer)) {}
 
 Result<void> ManagedDeletions::prepare(rocksdb::SstFileManager& manager) {

@@ -25,7 +25,7 @@ namespace caisson::recipes::rocks {
 
 class ManagedDeletions final : public rocksdb::EventListener {
  public:
-  ManagedDeletions(std::string directory, std::shared_ptr<Writer> writer);
+  ManagedDeletions(std::string directory, std::shared_ptr<RecordWriter> writer);
 
   // Call this before RocksDB opens the database.
   Result<void> prepare(rocksdb::SstFileManager& manager);
@@ -40,7 +40,7 @@ class ManagedDeletions final : public rocksdb::EventListener {
   void remove(const std::string& database, const std::string& path);
 
   const std::string directory_;
-  const std::shared_ptr<Writer> writer_;
+  const std::shared_ptr<RecordWriter> writer_;
   std::mutex mutex_;                      // guards wals_
   std::map<uint64_t, std::string> wals_;  // the names that the log has, by file number
 };

@@ -22,7 +22,7 @@ std::atomic<uint64_t>& forks() {
 
 struct OpenDatabases {
   std::mutex mutex;
-  std::map<rocksdb::DB*, ProcessMark> marks;
+  std::map<rocksdb::DB*, ForkMark> marks;
   bool stopped = false;
   std::vector<const void*> kept;
 };
@@ -44,7 +44,7 @@ void stop_open_databases() {
 
 }  // namespace
 
-ProcessMark::ProcessMark() {
+ForkMark::ForkMark() {
   [[maybe_unused]] static const int registered =
       pthread_atfork([] { open_databases().mutex.lock(); },  //
                      [] { open_databases().mutex.unlock(); },
@@ -55,7 +55,7 @@ ProcessMark::ProcessMark() {
   forks_ = forks();
 }
 
-bool ProcessMark::inherited() const { return forks_ != forks().load(std::memory_order_relaxed); }
+bool ForkMark::inherited() const { return forks_ != forks().load(std::memory_order_relaxed); }
 
 Error error_in_a_child() {
   return {Code::closed,
@@ -68,7 +68,7 @@ void stop_at_exit(rocksdb::DB& db) {
   // them.
   [[maybe_unused]] static const int registered = std::atexit(stop_open_databases);
   OpenDatabases& all = open_databases();
-  const ProcessMark mark;
+  const ForkMark mark;
   const std::lock_guard guard(all.mutex);
   all.marks.emplace(&db, mark);
 }

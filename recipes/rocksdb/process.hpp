@@ -11,9 +11,10 @@
 namespace caisson::recipes::rocks {
 
 // Tells the process that made this object from its forked children, without a system call.
-class ProcessMark {
+// The count of base/process_mark.hpp is hidden in libcaisson, which this library links.
+class ForkMark {
  public:
-  ProcessMark();
+  ForkMark();
   bool inherited() const;  // true in a child
 
  private:

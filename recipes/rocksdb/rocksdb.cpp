@@ -19,11 +19,11 @@ namespace caisson::recipes {
 struct RocksReplica::Parts {
   Result<void> expect_usable_checkpoint() const;
   Result<void> await_files(uint64_t timeout_ns) const;
-  Result<void> check_out(const RocksOpenOptions& options, rocks::Writer& writer,
+  Result<void> check_out(const RocksOpenOptions& options, rocks::RecordWriter& writer,
                          Position opening) const;
 
   // A forked child has none of the threads, and its parent goes on using the files.
-  rocks::ProcessMark process;
+  rocks::ForkMark process;
   std::shared_ptr<rocks::CheckpointStore> store;
   std::unique_ptr<Engine> engine;
   Log* log = nullptr;
@@ -62,8 +62,8 @@ Result<void> RocksReplica::Parts::await_files(uint64_t timeout_ns) const {
 
 // Builds the directory of the database as the log has it at `opening`, after an import if one is
 // due.
-Result<void> RocksReplica::Parts::check_out(const RocksOpenOptions& options, rocks::Writer& writer,
-                                            Position opening) const {
+Result<void> RocksReplica::Parts::check_out(const RocksOpenOptions& options,
+                                            rocks::RecordWriter& writer, Position opening) const {
   if (auto saved = applier->await_checkpoint(opening); !saved) return saved;
   const Listing present = *store->checkpoint();
   const auto imported = rocks::import_if_due(options, present, writer);
@@ -148,8 +148,8 @@ Result<std::unique_ptr<RocksDatabase>> RocksReplica::open_database(
   }
   auto database =
       std::make_unique<RocksDatabase::Parts>(log(), *parts_->store, parts_->database_is_open);
-  database->writer =
-      std::make_shared<rocks::Writer>(log(), parts_->entry_bytes_max, options.write_timeout_ns);
+  database->writer = std::make_shared<rocks::RecordWriter>(log(), parts_->entry_bytes_max,
+                                                           options.write_timeout_ns);
   const auto opening = options.read_only
                            ? database->writer->open_for_reading(options.lead_timeout_ns)
                            : database->writer->open(options.lead_timeout_ns);

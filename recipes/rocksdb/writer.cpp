@@ -23,12 +23,12 @@ Result<void> without_position(const Result<Position>& sent) {
 
 }  // namespace
 
-Writer::Writer(Log& log, uint32_t entry_bytes_max, uint64_t timeout_ns)
+RecordWriter::RecordWriter(Log& log, uint32_t entry_bytes_max, uint64_t timeout_ns)
     : log_(log),
       piece_bytes_(std::min<size_t>(entry_bytes_max, kPieceBytesMax) - sizeof(RecordHeader)),
       timeout_ns_(timeout_ns) {}
 
-Result<Position> Writer::open(uint64_t lead_timeout_ns) {
+Result<Position> RecordWriter::open(uint64_t lead_timeout_ns) {
   auto wal = log_.appender({.client = kWalClient,
                             .outstanding_max = 1,
                             .await_leadership = true,
@@ -50,7 +50,7 @@ Result<Position> Writer::open(uint64_t lead_timeout_ns) {
   return send(wal_, {.kind = Kind::open});
 }
 
-Result<Position> Writer::open_for_reading(uint64_t lead_timeout_ns) {
+Result<Position> RecordWriter::open_for_reading(uint64_t lead_timeout_ns) {
   const auto events = log_.events();
   if (!events) return tl::unexpected(events.error());
   const auto began = std::chrono::steady_clock::now();
@@ -70,7 +70,7 @@ Result<Position> Writer::open_for_reading(uint64_t lead_timeout_ns) {
   return point;
 }
 
-void Writer::close() {
+void RecordWriter::close() {
   stop({Code::closed, "the database is closed. Destroy its RocksDatabase, and open it again"});
   for (Stream* stream : {&wal_, &files_}) {
     const std::lock_guard guard(stream->mutex);
@@ -78,12 +78,12 @@ void Writer::close() {
   }
 }
 
-Result<Position> Writer::create(std::string_view name) {
+Result<Position> RecordWriter::create(std::string_view name) {
   return send(files_, {.kind = Kind::create, .name = name});
 }
 
-Result<void> Writer::append(Position file, uint64_t offset_bytes, std::string_view data,
-                            bool is_wal) {
+Result<void> RecordWriter::append(Position file, uint64_t offset_bytes, std::string_view data,
+                                  bool is_wal) {
   for (size_t sent_bytes = 0; sent_bytes < data.size(); sent_bytes += piece_bytes_) {
     const auto sent = send(is_wal ? wal_ : files_, {.kind = Kind::append,
                                                     .file = file,
@@ -94,15 +94,15 @@ Result<void> Writer::append(Position file, uint64_t offset_bytes, std::string_vi
   return {};
 }
 
-Result<void> Writer::rename(std::string_view from, std::string_view to) {
+Result<void> RecordWriter::rename(std::string_view from, std::string_view to) {
   return without_position(send(files_, {.kind = Kind::rename, .name = from, .data = to}));
 }
 
-Result<void> Writer::remove(std::string_view name) {
+Result<void> RecordWriter::remove(std::string_view name) {
   return without_position(send(files_, {.kind = Kind::remove, .name = name}));
 }
 
-Result<Position> Writer::send(Stream& stream, Record record) {
+Result<Position> RecordWriter::send(Stream& stream, Record record) {
   // A thread of the parent may have held the mutex at the fork.
   if (inherited()) return tl::unexpected(error_in_a_child());
   const std::lock_guard guard(stream.mutex);
@@ -123,7 +123,7 @@ Result<Position> Writer::send(Stream& stream, Record record) {
   return done.position;
 }
 
-Result<void> Writer::check() {
+Result<void> RecordWriter::check() {
   if (inherited()) return tl::unexpected(error_in_a_child());
   if (stopped_) return tl::unexpected(error_);
   const Leadership lead = log_.leadership();
@@ -131,7 +131,7 @@ Result<void> Writer::check() {
   return {};
 }
 
-Result<void> Writer::check_reads() {
+Result<void> RecordWriter::check_reads() {
   auto usable = check();
   if (usable || usable.error().code != Code::held) return usable;
   const Leadership lead = log_.leadership();
@@ -139,7 +139,7 @@ Result<void> Writer::check_reads() {
   return {};
 }
 
-tl::unexpected<Error> Writer::stop(Error why) {
+tl::unexpected<Error> RecordWriter::stop(Error why) {
   std::call_once(stop_once_, [&] {
     error_ = std::move(why);
     stopped_ = true;
@@ -147,7 +147,7 @@ tl::unexpected<Error> Writer::stop(Error why) {
   return tl::unexpected(error_);
 }
 
-Error Writer::not_leading(const Leadership& lead) const {
+Error RecordWriter::not_leading(const Leadership& lead) const {
   return {Code::not_leader,
           "this replica does not lead log '" + log_.name() + "'. " +
               (lead.leader.value == 0
@@ -155,13 +155,13 @@ Error Writer::not_leading(const Leadership& lead) const {
                    : formatted("Open the database at replica {}", lead.leader))};
 }
 
-Error Writer::lead_lost() const {
+Error RecordWriter::lead_lost() const {
   return {Code::fenced, "this replica has lost the lead of log '" + log_.name() +
                             "' since it opened the database, so every write fails. Close the "
                             "database, and open it at the leader"};
 }
 
-Error Writer::explain(Code code) {
+Error RecordWriter::explain(Code code) {
   const std::string log = "log '" + log_.name() + "'";
   if (code == Code::closed) return {code, "the engine of " + log + " is closed. Open it again"};
   if (auto usable = check(); !usable) return usable.error();

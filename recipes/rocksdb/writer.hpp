@@ -15,9 +15,9 @@ namespace caisson::recipes::rocks {
 
 // Each call returns once its records are committed. The first error is final: every later call
 // returns it, because the log may lack a change that RocksDB has made locally.
-class Writer {
+class RecordWriter {
  public:
-  Writer(Log& log, uint32_t entry_bytes_max, uint64_t timeout_ns);
+  RecordWriter(Log& log, uint32_t entry_bytes_max, uint64_t timeout_ns);
 
   // Waits for the lead. Returns a position after all records of earlier openings that will ever
   // count.
@@ -53,7 +53,7 @@ class Writer {
   Error lead_lost() const;
   Error explain(Code code);
 
-  const ProcessMark process_;
+  const ForkMark process_;
   Log& log_;
   const size_t piece_bytes_;
   const uint64_t timeout_ns_;

@@ -36,14 +36,14 @@ class DpdkAdapter_R54 : public ::testing::Test {
     return packet;
   }
   // The packet arrives in the first queue.
-  bool reaches(Device& device, uint32_t poller, size_t piece_bytes = 9014) const {
+  bool reaches(PortGroup& device, uint32_t poller, size_t piece_bytes = 9014) const {
     message::Carrier& carrier = device.carrier(poller);
     const auto frame = new_frame(carrier.frame_bytes_max());
     return mock::receive_chained(name_, packet_for(carrier, frame), piece_bytes) &&
            soon([&] { return receives(device.carrier(0), frame) || receives(carrier, frame); });
   }
   // Breaks the port under two busy pollers, and keeps it broken until that is reported.
-  void reset_under_pollers(Device& device) {
+  void reset_under_pollers(PortGroup& device) {
     const auto poll = [&](const std::stop_token& stop, uint32_t poller) {
       while (!stop.stop_requested()) (void)receives(device.carrier(poller), {});
     };

@@ -18,7 +18,7 @@ void send_frame(message::Carrier& from, message::Carrier& to, message::Bytes fra
   from.flush();
 }
 
-bool exchange_frames(Device& one, Device& other) {
+bool exchange_frames(PortGroup& one, PortGroup& other) {
   const auto frame = new_frame(one.carrier(0).frame_bytes_max());
   bool there = false, back = false;
   return soon([&] {

@@ -23,7 +23,7 @@ inline bool soon(const std::function<bool()>& done) {
   return true;
 }
 
-inline std::unique_ptr<Device> opened(const DeviceOptions& options) {
+inline std::unique_ptr<PortGroup> opened(const DeviceOptions& options) {
   auto device = open_device(options);
   if (!device) throw std::runtime_error(device.error().message);
   return std::move(*device);
@@ -36,7 +36,7 @@ inline Error refusal_of(const DeviceOptions& options) {
 
 // `work` is done again and again meanwhile. Empty `words`: waits until there is no trouble.
 inline ::testing::AssertionResult reports(
-    Device& device, const std::string& words, const std::function<void()>& work = [] {}) {
+    PortGroup& device, const std::string& words, const std::function<void()>& work = [] {}) {
   std::string trouble;
   const bool found = soon([&] {
     work();

@@ -121,9 +121,9 @@ TEST(WaitingRoom_R60, NoSleepBeginsAfterNewsAndAnotherSilence) {
   const uint32_t state = room.state();
   room.wake_all();
   room.fall_silent();
-  const uint64_t before = engine::Clock::instance().now_ns();
+  const uint64_t before = engine::FastClock::instance().now_ns();
   room.sleep(state, 20 * kSecondNs);
-  EXPECT_LT(engine::Clock::instance().now_ns() - before, 10 * kSecondNs);
+  EXPECT_LT(engine::FastClock::instance().now_ns() - before, 10 * kSecondNs);
 }
 
 // The poller falls silent again right after each piece of news, so a lost wake-up would last.
@@ -141,7 +141,7 @@ TEST(WaitingRoom_R60, NoNewsIsSleptThrough) {
       while (seen.load() < round) engine::give_way();
     }
   });
-  const engine::Clock& clock = engine::Clock::instance();
+  const engine::FastClock& clock = engine::FastClock::instance();
   for (bool lost = false; !lost;) {
     const uint32_t state = room.state();
     seen = news.load(std::memory_order_acquire);

@@ -112,7 +112,7 @@ TEST(Feed_R57, AStoreTakesNoEntryOfAnotherHistory) {
   all.append(1, 1, "two");
   const log::Cursor fork = all->member(1).state().tail();
   all.append(1, 1, "after two");
-  feed::Store& store = all->store(0);
+  feed::MirrorRing& store = all->store(0);
   ASSERT_EQ(store.take(bytes_after(all->member(0).state(), store.tail())), Code::ok);
   ASSERT_EQ(store.tail().end, fork.end);
   EXPECT_EQ(store.take(bytes_after(all->member(1).state(), fork)), Code::damaged);
@@ -122,7 +122,7 @@ TEST(Feed_R57, AStoreTakesNoEntryOfAnotherHistory) {
 TEST(Feed_R57, ReadersGetWholeBatches) {
   Simulated all({});
   all.append(0, 1, "first", false);
-  feed::Store& store = all->store(0);
+  feed::MirrorRing& store = all->store(0);
   ASSERT_EQ(store.take(bytes_after(all->member(0).state(), store.tail())), Code::ok);
   EXPECT_EQ(all.held_by(0), Texts{});
   all.append(0, 1, "last");

@@ -55,13 +55,13 @@ class StalledReads_R57 : public testing::Test, Wires, RingReader {
 
   Result<std::string> prepare() override { return "words"; }
   Result<void> begin(const std::string& /*exposure*/) override { return {}; }
-  Result<uint64_t> poll(Store& /*store*/, uint64_t /*now_ns*/) override { return UINT64_MAX; }
+  Result<uint64_t> poll(MirrorRing& /*store*/, uint64_t /*now_ns*/) override { return UINT64_MAX; }
   void end() override {}
 
   uint64_t now_ns_ = kBeatNs;
   uint64_t number_ = 0;
   std::vector<std::byte> ring_ = std::vector<std::byte>(kRingBytes);
-  Store store_{{}, ring_.data(), kRingBytes};
+  MirrorRing store_{{}, ring_.data(), kRingBytes};
   Roster roster_;
   Upstream upstream_{{"mirror", 1, "main", {"source"}}, store_, roster_, *this, this};
 };

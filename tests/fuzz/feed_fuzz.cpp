@@ -24,7 +24,7 @@ void check_body(feed::Bytes body, Decode decode, Encode encode) {
 
 void check_entries(const feed::Frame& frame) {
   static const auto ring = engine::MemoryRing::make(kFuzzRingBytes).value();
-  feed::Store store(fuzz_identity(), ring->data(), kFuzzRingBytes);
+  feed::MirrorRing store(fuzz_identity(), ring->data(), kFuzzRingBytes);
   (void)store.take({Offset{frame.prefix.first}, frame.body});
   log::EntryView entry;
   for (Position p = store.state().trimmed() + 1; p <= store.state().committed(); p = p + 1)

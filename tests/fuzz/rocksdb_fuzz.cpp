@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     require(encode_listing(*listing) == input, "a listing has one encoding");
   }
 
-  Catalog catalog;
+  FileCatalog catalog;
   for (Entry entry{{}, Term{1}, {kWalClient, 1, 1}, {}}; !input.empty();) {
     const std::string_view bytes = input.substr(1, static_cast<uint8_t>(input[0]));
     input.remove_prefix(1 + bytes.size());

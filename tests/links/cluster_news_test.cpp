@@ -56,7 +56,7 @@ class EmptySource final : public feed::Source {
  private:
   const std::string name_ = "main";
   const std::unique_ptr<engine::MemoryRing> ring_;
-  feed::Store store_;
+  feed::MirrorRing store_;
   mutable feed::Roster roster_;
   mutable std::mutex mutex_;
   std::shared_ptr<const feed::ClusterNews> news_;

@@ -9,7 +9,7 @@ using recipes::decode_listing;
 using recipes::Listing;
 
 // "id:name:bytes " for each file.
-std::string files_of(const Catalog& catalog) {
+std::string files_of(const FileCatalog& catalog) {
   std::string text;
   for (const auto& [id, file] : catalog.listing().files) {
     text += std::to_string(id.value) + ":" + file.name + ":" + std::to_string(file.bytes) + " ";
@@ -19,7 +19,7 @@ std::string files_of(const Catalog& catalog) {
 
 TEST(RocksRules, RenameAndCreateReplaceTheFileOfThatName) {
   Entries log;
-  Catalog catalog;
+  FileCatalog catalog;
   ASSERT_OK(catalog.apply(log.create("CURRENT")));
   ASSERT_OK(catalog.apply(log.create("tmp")));
   ASSERT_OK(catalog.apply(log.append(2, 0, "abc")));
@@ -32,7 +32,7 @@ TEST(RocksRules, RenameAndCreateReplaceTheFileOfThatName) {
 
 TEST(RocksRules, AppendToADeletedFileStoresNothing) {
   Entries log;
-  Catalog catalog;
+  FileCatalog catalog;
   ASSERT_OK(catalog.apply(log.create("a")));
   ASSERT_OK(catalog.apply(log.remove("a")));
   EXPECT_EQ(catalog.apply(log.append(1, 0, "abc")).value().file.value, 0U);
@@ -41,7 +41,7 @@ TEST(RocksRules, AppendToADeletedFileStoresNothing) {
 
 TEST(RocksRules, RecordThatLandsInALaterTermChangesNothing) {
   Entries log;
-  Catalog catalog;
+  FileCatalog catalog;
   ASSERT_OK(catalog.apply(log.create("a")));
   const Term opened = std::exchange(log.term, Term{769});
   ASSERT_OK(catalog.apply(log.next({.kind = Kind::remove, .term = opened, .name = "a"})));
@@ -51,7 +51,7 @@ TEST(RocksRules, RecordThatLandsInALaterTermChangesNothing) {
 
 TEST(RocksRules, RepeatedEntriesAndThoseOfOtherClientsChangeNothing) {
   Entries log;
-  Catalog catalog;
+  FileCatalog catalog;
   ASSERT_OK(catalog.apply(log.create("a")));
   const Entry append = log.append(1, 0, "abc");
   ASSERT_OK(catalog.apply(append));
@@ -64,7 +64,7 @@ TEST(RocksRules, RepeatedEntriesAndThoseOfOtherClientsChangeNothing) {
 
 TEST(RocksRules, BadRecordIsRefusedAndChangesNothing) {
   Entries log;
-  Catalog catalog;
+  FileCatalog catalog;
   ASSERT_OK(catalog.apply(log.create("a")));
   EXPECT_TRUE(is(error_of(catalog.apply(log.append(1, 5, "x"))), Code::damaged,
                  "entry 2 continues a at byte 5"));

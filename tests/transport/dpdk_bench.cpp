@@ -61,7 +61,7 @@ class DpdkBench final : public FabricBench, private message::SystemPlatform {
 
  private:
   struct Node {
-    std::unique_ptr<dpdk::Device> device;
+    std::unique_ptr<dpdk::PortGroup> device;
     std::unique_ptr<message::Dispatcher> dispatcher;
     std::unique_ptr<pmem::FileRegion> region;
     std::unique_ptr<message::MessageEndpoint> endpoint;

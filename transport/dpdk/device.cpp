@@ -50,7 +50,7 @@ Result<const Module*> load_module(const std::string& path) {
                      ": use the libcaisson-dpdk.so that was built with this program");
 }
 
-Result<std::unique_ptr<Device>> open_device(const DeviceOptions& options) {
+Result<std::unique_ptr<PortGroup>> open_device(const DeviceOptions& options) {
   const auto loaded = load_module(options.dpdk.module);
   if (!loaded) return tl::unexpected(loaded.error());
   return (*loaded)->open(options);

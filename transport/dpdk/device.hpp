@@ -28,9 +28,9 @@ struct PortState {
 };
 
 // Its destructor releases the ports. No poller may use a carrier by then.
-class Device {
+class PortGroup {
  public:
-  virtual ~Device() = default;
+  virtual ~PortGroup() = default;
   virtual message::Carrier& carrier(uint32_t poller) = 0;
   // As they were at most 0.2 s ago. Does not wait for a reset. Thread: any but a poller.
   virtual std::vector<PortState> ports() = 0;
@@ -39,7 +39,7 @@ class Device {
 // The only symbol of the module, named `caisson_dpdk_module`.
 struct Module {
   const char* version;
-  Result<std::unique_ptr<Device>> (*open)(const DeviceOptions& options);
+  Result<std::unique_ptr<PortGroup>> (*open)(const DeviceOptions& options);
   const char* plugins;  // the folder from which DPDK loads its drivers
 };
 // The last number counts the changes to the types that module and library share.
@@ -52,7 +52,7 @@ Result<const Module*> load_module(const std::string& path);
 // Also starts DPDK, once in a process. Codes of load_module() · no_space: too few huge pages ·
 // not_found: a port, its driver or its firmware is missing · denied: a right is missing · busy:
 // another engine or the application uses the port · invalid, io.
-Result<std::unique_ptr<Device>> open_device(const DeviceOptions& options);
+Result<std::unique_ptr<PortGroup>> open_device(const DeviceOptions& options);
 
 // The parts of an entry of DpdkOptions::ports, "NAME,KEY=VALUE,…". Empty: no such argument.
 std::string port_name(const std::string& port);

@@ -132,7 +132,7 @@ class AppenderImpl final : public AnyAppender {
   LogImpl& log_;
   InlineRun& run_;  // only for an inline poller
   Poller& poller_;
-  const Clock& clock_;
+  const FastClock& clock_;
   const bool inline_;
   const bool has_agenda_ = log_.has_agenda();
   const uint64_t client_;

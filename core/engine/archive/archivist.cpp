@@ -75,7 +75,7 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
            self->hooks_.say(true, formatted("log {}: {}", self->log_.name, text));
          },
          [self] { self->ring(); }},
-        Clock::instance().now_ns());
+        FastClock::instance().now_ns());
   });
   if (!opened) {
     return fail(opened.error().code,
@@ -160,14 +160,14 @@ void Archivist::take_frames(const log::LogState& state) {
   lock.unlock();
   for (const auto& [from, frame] : arrived) {
     if (const auto piece = archive::decode_piece(frame))
-      archive_->take(from, *piece, state, Clock::instance().now_ns());
+      archive_->take(from, *piece, state, FastClock::instance().now_ns());
   }
 }
 
 uint64_t Archivist::turn() {
   if (state_.load() == nullptr) return Crew::kUntilRung;
   const log::LogState& state = *state_.load();
-  const Clock& clock = Clock::instance();
+  const FastClock& clock = FastClock::instance();
   resting_.store(false);
   turn_began_ns_.store(clock.now_ns());
   take_frames(state);
@@ -243,7 +243,7 @@ void Archivist::describe(monitoring::LogStatus& status) const {
       status.archive->missing_entries += ring - known;
     const uint64_t began_ns = turn_began_ns_.load();
     if (began_ns != 0 && !stop_.load() &&
-        Clock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)
+        FastClock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)
       status.archive->fault =
           "its archive takes no entries: the disk of " + log_.archive + " hangs; look after it";
   }

@@ -48,8 +48,8 @@ void dismiss_departed(LogImpl& log, ReplicaSet departed) {
 
 }  // namespace
 
-std::vector<LogOptions> Applier::logs_at_start(const EngineOptions& file,
-                                               const catalogue::Record& record) {
+std::vector<LogOptions> CatalogueApplier::logs_at_start(const EngineOptions& file,
+                                                        const catalogue::Record& record) {
   const LogFiles files(file, record.catalogue, record.id);
   (void)files.sweep({});
   std::vector<LogOptions> logs;
@@ -62,13 +62,13 @@ std::vector<LogOptions> Applier::logs_at_start(const EngineOptions& file,
   return logs;
 }
 
-Result<void> Applier::close(const LogImpl& log) {
+Result<void> CatalogueApplier::close(const LogImpl& log) {
   told_.erase(log.options().id);
   engine_.say(false, formatted("log {}: closed, as the catalogue says", log.name()));
   return engine_.remove_log(log.name(), Leaving::at_once);
 }
 
-Result<void> Applier::open(const LogFiles& files, const catalogue::Log& log) {
+Result<void> CatalogueApplier::open(const LogFiles& files, const catalogue::Log& log) {
   auto prepared = prepared_.extract(log.id);
   HeadStart* const head_start = prepared ? &prepared.mapped().head_start : nullptr;
   return files.provide(log, head_start).and_then([&](const LogOptions& own) {
@@ -83,8 +83,8 @@ Result<void> Applier::open(const LogFiles& files, const catalogue::Log& log) {
   });
 }
 
-Result<void> Applier::update(const EngineOptions& file, const LogFiles& files,
-                             const catalogue::Log& log) {
+Result<void> CatalogueApplier::update(const EngineOptions& file, const LogFiles& files,
+                                      const catalogue::Log& log) {
   if (engine_.logs().find(log.id) == nullptr) {
     if (log.next_ring_bytes != 0 &&
         own_ring_bytes(file, log.name, log.id) > log.settings.ring_bytes) {
@@ -112,7 +112,7 @@ Result<void> Applier::update(const EngineOptions& file, const LogFiles& files,
 }
 
 // The engine would visit every log for that.
-Result<void> Applier::set_peers(const std::vector<PeerOptions>& peers) {
+Result<void> CatalogueApplier::set_peers(const std::vector<PeerOptions>& peers) {
   std::string all;
   for (const PeerOptions& peer : peers)
     all += formatted("{} {} {} {} {}\n", peer.id, peer.host, peer.port, peer.spare, peer.site);
@@ -120,8 +120,8 @@ Result<void> Applier::set_peers(const std::vector<PeerOptions>& peers) {
   return engine_.set_peers(peers).or_else([&](const Error&) { peers_.clear(); });
 }
 
-void Applier::apply(const EngineOptions& file, const catalogue::Catalogue& catalogue,
-                    uint64_t record_id, const std::atomic<bool>& stop) {
+void CatalogueApplier::apply(const EngineOptions& file, const catalogue::Catalogue& catalogue,
+                             uint64_t record_id, const std::atomic<bool>& stop) {
   const LogFiles files(file, catalogue, record_id);
   auto before = std::exchange(problems_, {});
   outgrown_.clear();
@@ -153,7 +153,7 @@ void Applier::apply(const EngineOptions& file, const catalogue::Catalogue& catal
 }
 
 // Leaders spread over the nodes, because each new log begins at the one that leads the fewest.
-bool Applier::has_begun(LogImpl& own, const catalogue::Log& log) {
+bool CatalogueApplier::has_begun(LogImpl& own, const catalogue::Log& log) {
   if (own.leading() == Term{} || own.tail() <= own.parts().founded_at) return false;
   uint64_t& since_ns = told_[log.id].led_since_ns;
   const bool is_new = since_ns == 0;
@@ -171,7 +171,7 @@ bool Applier::has_begun(LogImpl& own, const catalogue::Log& log) {
 
 // A voter that returns may tell its leader a retention that the catalogue has since lowered.
 // If the voter has the newer catalogue instead, this node learns that first.
-void Applier::forget_old_retention(const LogImpl& own) {
+void CatalogueApplier::forget_old_retention(const LogImpl& own) {
   const auto& archivist = own.parts().archivist;
   const auto found = told_.find(own.options().id);
   if (archivist == nullptr || found == told_.end()) return;
@@ -183,7 +183,8 @@ void Applier::forget_old_retention(const LogImpl& own) {
   told.agreed_ns = monotonic_ns();
 }
 
-catalogue::Progress Applier::look(const catalogue::Catalogue& catalogue, ReplicaSet running) {
+catalogue::Progress CatalogueApplier::look(const catalogue::Catalogue& catalogue,
+                                           ReplicaSet running) {
   catalogue::Progress progress{catalogue.version};
   for (const auto& [log, problem] : problems_)
     progress.logs.push_back({.log = log, .problem = problem});

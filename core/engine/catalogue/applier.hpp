@@ -11,9 +11,9 @@ namespace caisson::engine {
 
 class EngineImpl;
 
-class Applier {
+class CatalogueApplier {
  public:
-  explicit Applier(EngineImpl& engine) : engine_(engine) {}
+  explicit CatalogueApplier(EngineImpl& engine) : engine_(engine) {}
 
   // Before the engine starts: the logs that it has to open. Errors are left to apply().
   static std::vector<LogOptions> logs_at_start(const EngineOptions& file,

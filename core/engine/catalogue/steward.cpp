@@ -366,7 +366,7 @@ void Steward::run_clerk() {
 // ---- The applier ----
 
 void Steward::run_applier() {
-  Applier applier(engine_);
+  CatalogueApplier applier(engine_);
   std::tuple<Shared, std::shared_ptr<const EngineOptions>, ReplicaSet> seen;
   uint64_t applied_ns = 0;
   uint64_t trimmed_for_ns = 0;

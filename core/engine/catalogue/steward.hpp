@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The catalogue in a running node (R52). One thread runs the Clerk, and another the Applier, so
-// that no large file holds up a vote or the end of a right. A cluster that never changes starts
-// neither.
+// The catalogue in a running node (R52). One thread runs the Clerk, and another the
+// CatalogueApplier, so that no large file holds up a vote or the end of a right. A cluster that
+// never changes starts neither.
 #pragma once
 
 #include <condition_variable>

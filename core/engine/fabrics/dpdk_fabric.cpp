@@ -12,7 +12,7 @@ namespace {
 
 class DpdkCarriers final : public Carriers {
  public:
-  explicit DpdkCarriers(std::unique_ptr<transport::dpdk::Device> device)
+  explicit DpdkCarriers(std::unique_ptr<transport::dpdk::PortGroup> device)
       : device_(std::move(device)) {}
 
   transport::message::Carrier& of_poller(uint32_t index) override {
@@ -27,7 +27,7 @@ class DpdkCarriers final : public Carriers {
   }
 
  private:
-  const std::unique_ptr<transport::dpdk::Device> device_;
+  const std::unique_ptr<transport::dpdk::PortGroup> device_;
 };
 
 // The place of the node's first port.

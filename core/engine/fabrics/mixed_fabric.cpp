@@ -134,7 +134,7 @@ class MixedFabric final : public Fabric {
     far_->close();
   }
 
-  const Clock& clock_ = Clock::instance();
+  const FastClock& clock_ = FastClock::instance();
   std::atomic<ReplicaSet> far_peers_;
   const EngineOptions near_options_;
   const EngineOptions far_options_;

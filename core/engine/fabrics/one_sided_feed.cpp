@@ -57,7 +57,7 @@ class OneSidedReader final : public AwaitedRingReader {
   }
   int descriptor() const override { return step_ == Step::reads ? reading_->descriptor() : -1; }
 
-  Result<uint64_t> poll(feed::Store& store, uint64_t now_ns) override {
+  Result<uint64_t> poll(feed::MirrorRing& store, uint64_t now_ns) override {
     if (step_ == Step::connects) {
       const auto connected = reading_->connect(owner_);
       if (!connected && connected.error().code == Code::again) return now_ns + kLookMinNs;
@@ -86,12 +86,12 @@ class OneSidedReader final : public AwaitedRingReader {
   static constexpr uint64_t kLookMinNs = 100'000;
   static constexpr uint64_t kLookMaxNs = 20'000'000;
 
-  static tl::unexpected<Error> overtaken(const feed::Store& store) {
+  static tl::unexpected<Error> overtaken(const feed::MirrorRing& store) {
     return fail(Code::trimmed, formatted("the ring of its source no longer has entry {}",
                                          store.tail().position + 1));
   }
 
-  Result<uint64_t> read_on(const feed::Store& store, uint64_t now_ns) {
+  Result<uint64_t> read_on(const feed::MirrorRing& store, uint64_t now_ns) {
     if (now_ns < read_at_ns_) return read_at_ns_;
     from_ = store.tail().end;
     const uint64_t missing = cell_.committed_end - std::min(cell_.committed_end, from_.value);
@@ -102,7 +102,7 @@ class OneSidedReader final : public AwaitedRingReader {
     return reading_->begin(from_, bytes_).map([&] { return now_ns; });
   }
 
-  Result<void> store_bytes(feed::Store& store) {
+  Result<void> store_bytes(feed::MirrorRing& store) {
     if (bytes_ == 0) return {};
     // Below its base, a ring may hold orphans that continue the mirror's chain.
     if (from_.value < cell_.based_end) return overtaken(store);

@@ -61,7 +61,7 @@ class TcpSeat final : public transport::message::SystemPlatform {
  private:
   static constexpr uint64_t kAnswerStepNs = 200'000;
 
-  const Clock& clock_ = Clock::instance();
+  const FastClock& clock_ = FastClock::instance();
   TcpCarrier carrier_;
   transport::message::Dispatcher dispatcher_;
   std::vector<TcpCarrier*> awaited_{&carrier_};

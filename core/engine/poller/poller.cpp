@@ -72,7 +72,7 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
       bell_(needs_bell(fabric, options) && needs_own_thread()
                 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)
                 : -1),
-      clock_(Clock::instance()),
+      clock_(FastClock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
       detection_interval_ns_(detection_interval_ns(options.detection)),

@@ -118,7 +118,7 @@ class Poller {
   Mailbox& mailbox() { return mailbox_; }
   WaitingRoom& waiting_room() { return waiting_room_; }
   EventRing& events() { return events_; }  // one consumer: the housekeeper
-  const Clock& clock() const { return clock_; }
+  const FastClock& clock() const { return clock_; }
   int running_on() const { return running_on_.load(std::memory_order_relaxed); }
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
@@ -274,7 +274,7 @@ class Poller {
   const bool thrifty_;
   const bool sockets_;
   const int bell_;  // an eventfd that ends a wait for the fabric's news; else -1
-  const Clock& clock_;
+  const FastClock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;
   const uint64_t detection_interval_ns_;

@@ -153,7 +153,7 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
   end_sleep();
   poller_.lends_until_ns_.store(now_ns + kSleepAfterNs, std::memory_order_relaxed);
   // These lie beside data that the borrower writes, so they are read only once.
-  const Clock& clock = poller_.clock_;
+  const FastClock& clock = poller_.clock_;
   const DirectMessages* const messages = poller_.direct_messages_;
   const uint64_t until_ns = now_ns + std::min({kStandByMaxNs, rules_.suspect_after_ns / 8,
                                                options_.detection.link_hint_ns / 8});

@@ -45,7 +45,7 @@ void free_ring(rte_ring* ring) {
   rte_ring_free(ring);
 }
 
-class DpdkDevice final : public Device {
+class DpdkDevice final : public PortGroup {
  public:
   explicit DpdkDevice(Runtime& runtime) : runtime_(runtime) {}
   ~DpdkDevice() override {
@@ -129,7 +129,7 @@ class DpdkDevice final : public Device {
   std::vector<std::unique_ptr<UdpCarrier>> carriers_;
 };
 
-Result<std::unique_ptr<Device>> open_ports(const DeviceOptions& options) {
+Result<std::unique_ptr<PortGroup>> open_ports(const DeviceOptions& options) {
   const auto runtime = Runtime::start(options.dpdk);
   if (!runtime) return tl::unexpected(runtime.error());
   auto device = std::make_unique<DpdkDevice>(**runtime);
