@@ -8,7 +8,7 @@ namespace caisson::test {
 inline constexpr bool kSanitized = true;
 #elif defined(__has_feature)
 inline constexpr bool kSanitized =
-    __has_feature(address_sanitizer) || __has_feature(thread_sanitizer);
+    __has_feature(address_sanitizer) + __has_feature(thread_sanitizer) != 0;
 #else
 inline constexpr bool kSanitized = false;
 #endif
