@@ -38,7 +38,8 @@ Json floor_json(const Floor& floor, const AppendRunOptions& options) {
   Json variants = Json::array();
   for (const FloorVariant& variant : floor.variants()) {
     Json& row = variants.emplace_back(Json{{"name", variant.name}});
-    row.update(latency_json(variant.samples.percentiles(), {"p999_ns", "samples"}));
+    row.update(
+        latency_json(variant.samples.percentiles(), {"min_ns", "p90_ns", "p999_ns", "samples"}));
     row.update({{"appends_per_s", variant.entries_per_s()}, {"bytes_per_s", goodput(variant)}});
   }
   const FloorVariant& quickest = floor.lowest_latency();

@@ -113,7 +113,9 @@ class ClientRun {
                        .inflight = outstanding,
                        .ring_bytes = ring_bytes,
                        .trims_per_lap = kClientTrimsPerLap,
-                       .starved_ns = kClientStarvedNs},
+                       .starved_ns = kClientStarvedNs,
+                       .trims_all = true,
+                       .completions_max = outstanding},
                       nullptr, *log_);
   }
 
@@ -129,8 +131,8 @@ class ClientRun {
     if (!load) return tl::unexpected(load.error());
     const uint64_t slice_ns = std::min(run_ns_, kClientLargeSliceNs);
     VerifiedRate appended, streamed;
-    trim();
     for (uint64_t spent_ns = 0; spent_ns < run_ns_; spent_ns += slice_ns) {
+      trim();
       const auto rate = load->run_verified(slice_ns, nullptr);
       if (!rate) return tl::unexpected(rate.error());
       appended = {appended.entries + rate->entries, appended.seconds + rate->seconds};

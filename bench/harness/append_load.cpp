@@ -32,7 +32,9 @@ Load::Load(const LoadOptions& options, Engine* inline_engine, Log& log,
       appender_(std::move(appender)),
       payload_(std::max<uint64_t>(options.payload_bytes * options.batch, sizeof(uint64_t))),
       submitted_at_(kTagsMax),
+      completions_(options.completions_max),
       trim_at_(trim_every_) {
+  (void)ticks_per_ns();  // its first call takes 20 ms, which no run may count
   append_options_.durability = options.durability;
   for (size_t i = 0; i < payload_.size(); ++i) payload_[i] = static_cast<std::byte>(i * 131);
   for (size_t i = 0; i < options.batch; ++i) {
@@ -59,6 +61,7 @@ Error Load::failure(Code code) const {
 }
 
 bool Load::trim_behind(uint64_t kept_bytes) {
+  if (options_.trims_all) return log_.trim(log_.trimmable()) == Code::ok;
   const uint64_t kept = kept_bytes / entry_bytes_;
   if (!options_.trims || last_.value <= kept || Position{last_.value - kept} <= trimmed_)
     return false;
@@ -73,7 +76,7 @@ bool Load::trim_behind(uint64_t kept_bytes) {
 Result<void> Load::trim_if_due() {
   if (acknowledged_ < trim_at_ || !options_.trims) return {};
   trim_at_ = acknowledged_ + trim_every_;
-  if (trim_behind(kept_bytes_)) return {};
+  if (trim_behind(kept_bytes_) || options_.trims_all) return {};
   if (held_bytes() < options_.ring_bytes * kFullEighths / 8) return {};
   ++stalls_;
   return await_trim(kept_bytes_);
@@ -282,7 +285,7 @@ Result<VerifiedRate> Load::run_offered(double entries_per_s, uint64_t run_ns, Sa
                     completions_,
                     full ? options_.starved_ns : static_cast<uint64_t>(ahead / ticks_per_ns()))
               : appender_->completions(completions_);
-    now = std::max<uint64_t>(now, __rdtsc());
+    now = std::max<uint64_t>(now, options_.backlog_max ? ticks() : __rdtsc());
     for (const Completion& completion : std::span(completions_).first(taken)) {
       if (completion.code != Code::ok) return tl::unexpected(failure(completion.code));
       if (untimed-- == 0) {
@@ -292,11 +295,16 @@ Result<VerifiedRate> Load::run_offered(double entries_per_s, uint64_t run_ns, Sa
       acknowledged_ += options_.batch;
       last_ = completion.position;
     }
-    try_trim_if_due();
+    if (options_.backlog_max) {
+      try_trim_if_due();
+    } else if (const auto trimmed = trim_if_due(); !trimmed) {
+      return tl::unexpected(trimmed.error());
+    }
     if (taken != 0 || (acknowledged_ == submitted_ && next >= due)) moved = now;
     if (taken != 0) continue;
     if (now - moved > stall_ticks) return tl::unexpected(failure(Code::timed_out));
-    if (now - moved > starved_ticks) (void)trim_behind(kept_bytes_);
+    const bool refused = acknowledged_ == submitted_ && next < due;
+    if (refused || now - moved > starved_ticks) (void)trim_behind(kept_bytes_);
     if (inline_engine_ == nullptr) std::this_thread::yield();  // the poller may share this core
   }
   return await_verified(log_, inline_engine_, {since, acknowledged_ - before, last_},

@@ -3,7 +3,6 @@
 // so that the ring is lapped again and again.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -43,6 +42,8 @@ struct LoadOptions {
   // and drops the rest at the end of its time.
   std::optional<uint64_t> backlog_max{};
   uint64_t timed_one_in = 1;
+  bool trims_all = false;  // a trim takes all that may go, keeps nothing, and is never awaited
+  uint32_t completions_max = 256;  // of one call
 };
 
 // Of Load::run_steady().
@@ -125,7 +126,7 @@ class Load {
   std::vector<std::byte> payload_;
   std::vector<std::span<const std::byte>> batch_;  // pieces of payload_
   std::vector<uint64_t> submitted_at_;             // by tag, of those that are timed
-  std::array<Completion, 256> completions_{};
+  std::vector<Completion> completions_;
   uint64_t submitted_ = 0;
   uint64_t acknowledged_ = 0;
   uint64_t trim_at_ = 0;
