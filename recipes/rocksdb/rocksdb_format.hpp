@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The records in the log (docs/use/rocksdb.md). Numbers are
+// The records in the log (docs/internals/format.md). Numbers are
 // little-endian.
 #pragma once
 
