@@ -315,6 +315,7 @@ class Families {
 
   void mirrors() {
     std::vector<MirrorsOfLog> logs;
+    logs.reserve(reading_.logs.size());
     for (const LogReading& log : reading_.logs)
       logs.push_back({log.status.name, log.status.mirrors});
     write_lags(out_, logs);

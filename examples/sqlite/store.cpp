@@ -104,7 +104,7 @@ class Pairs final : public caisson::recipes::StoreMachine {
 
 Reply serve(caisson::recipes::Store& store, const Pairs& pairs, const std::string& line) {
   const Request request(line);
-  if (request.verb != "get") return store.submit(line).map([](auto done) { return done.bytes; });
+  if (request.verb != "get") return store.submit(line).map([](auto&& done) { return done.bytes; });
   std::string value;
   return store.read([&] { value = pairs.get(request.key); }).map([&] { return value; });
 }

@@ -37,7 +37,7 @@ Exit run_tail(const TailOptions& options, bool json) {
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
   LogClient client(*cluster, (*log)->name, ReplicaId{static_cast<uint8_t>(options.replica)});
-  const auto tail = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto) {
+  const auto tail = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto&&) {
     return client.call<protocol::TailIs>(protocol::Tail{});
   });
   if (!tail) return report(tail.error(), json);
@@ -109,7 +109,7 @@ Exit run_trim(const TrimOptions& options, bool json) {
   const auto log = cluster->log(options.choice.log);
   if (!log) return report(log.error(), json);
   LogClient client(*cluster, (*log)->name);
-  const auto trimmed = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto) {
+  const auto trimmed = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto&&) {
     const auto safe =
         options.force ? Result<void>()
                       : expect_snapshot_after(*cluster, (*log)->name, Position{options.through});
