@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-namespace caisson::engine {
+namespace caisson {
 
 constinit std::atomic<uint32_t> ProcessMark::forks_{0};
 
@@ -16,4 +16,4 @@ namespace {
 
 }  // namespace
 
-}  // namespace caisson::engine
+}  // namespace caisson

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
-namespace caisson::engine {
+namespace caisson {
 
 class ProcessMark {
  public:
@@ -26,4 +26,4 @@ inline constexpr const char* kInheritedMessage =
     "this process has inherited the handle through fork(), and only the parent may use it: connect "
     "a new client, or open the engine, after the fork";
 
-}  // namespace caisson::engine
+}  // namespace caisson

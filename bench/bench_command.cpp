@@ -3,26 +3,27 @@
 
 #include "tools/shared/bench_program.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-Exit play_benchmark(bool json, const std::function<Result<Json>(const bench::ShowProgress&)>& run,
-                    std::string (*text)(const Json&)) {
-  Progress progress(json);
+tools::Exit play_benchmark(bool json,
+                           const std::function<Result<tools::Json>(const ShowProgress&)>& run,
+                           std::string (*text)(const tools::Json&)) {
+  tools::Progress progress(json);
   const auto result = run([&](const std::string& line) {
     if (progress.due()) progress.show(line);
   });
   progress.clear();
-  if (!result) return report(result.error(), json);
+  if (!result) return tools::report(result.error(), json);
   if (json) {
-    print_json(*result);
+    tools::print_json(*result);
   } else {
-    print_text(text(*result));
+    tools::print_text(text(*result));
   }
-  return Exit::ok;
+  return tools::Exit::ok;
 }
 
-void add_bench(Commands& commands) {
-  CLI::App* group = add_bench_group(commands);
+void add_bench(tools::Commands& commands) {
+  CLI::App* group = tools::add_bench_group(commands);
   add_bench_append(commands, *group);
   add_bench_tcp(commands, *group);
   add_bench_archive(commands, *group);
@@ -44,4 +45,4 @@ void add_bench(Commands& commands) {
   add_bench_transfer(commands, *group);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -5,7 +5,7 @@
 #include "bench/bench_command.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 std::filesystem::path samples_directory(const std::string& given) {
   if (!given.empty()) return given;
@@ -30,14 +30,14 @@ void add_persistence(CLI::App* command, PersistenceMode& persistence) {
       ->add_option_function<std::string>(
           "--persistence",
           [&persistence](const std::string& given) {
-            persistence = engine::persistence_named(given).value_or(persistence);
+            persistence = config::persistence_named(given).value_or(persistence);
           },
           "disk needs --dir on a local disk")
       ->check(CLI::IsMember({"emulated", "disk"}))
       ->default_str("emulated");
 }
 
-void add_media(CLI::App* command, bench::Media& media) {
+void add_media(CLI::App* command, Media& media) {
   command->add_flag("--tcp", media.tcp, "TCP with TLS instead of shared memory; disks imply it");
   add_persistence(command, media.persistence);
 }
@@ -75,4 +75,4 @@ void add_samples(CLI::App* command, std::string& samples) {
       "directory for the raw samples (caisson-bench-samples where temporary files go)");
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -15,34 +15,34 @@
 #include "tools/shared/bench_program.hpp"
 #include "tools/shared/command_line.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 // Runs a command that `bench` itself starts. Such commands are not for people, and therefore not in
 // the help.
 std::optional<int> run_hidden(int argc, const char* const* argv) {
-  if (argc == 4 && argv[1] == bench::kLoadCommand) return bench::run_load_node(argv[2], argv[3]);
-  if (argc == 3 && argv[1] == bench::kTlsEchoCommand) return bench::run_tls_echo(argv[2]);
-  if (argc == 4 && argv[1] == bench::kStoreNodeCommand)
-    return bench::run_store_node(argv[2], argv[3] == std::string_view("unlimited"));
+  if (argc == 4 && argv[1] == kLoadCommand) return run_load_node(argv[2], argv[3]);
+  if (argc == 3 && argv[1] == kTlsEchoCommand) return run_tls_echo(argv[2]);
+  if (argc == 4 && argv[1] == kStoreNodeCommand)
+    return run_store_node(argv[2], argv[3] == std::string_view("unlimited"));
   if (const auto host = run_bench_host(argc, argv)) return host;
-  if (argc != 3 || argv[1] != bench::kTraceCommand) return std::nullopt;
+  if (argc != 3 || argv[1] != kTraceCommand) return std::nullopt;
   int process = 0;
   std::from_chars(argv[2], argv[2] + std::strlen(argv[2]), process);
-  return bench::trace_system_calls(process);
+  return trace_system_calls(process);
 }
 
 }  // namespace
 
 int run_bench_program(int argc, const char* const* argv) {
-  prepare_process();
+  tools::prepare_process();
   if (const auto hidden = run_hidden(argc, argv)) return *hidden;
   std::vector<const char*> words(argv, argv + argc);
-  if (command_word(argc, argv) != kBenchCommand) {
-    words.insert(words.begin() + 1, kBenchCommand.data());
+  if (tools::command_word(argc, argv) != tools::kBenchCommand) {
+    words.insert(words.begin() + 1, tools::kBenchCommand.data());
   }
-  return run_command_line(static_cast<int>(words.size()), words.data(), add_bench);
+  return tools::run_command_line(static_cast<int>(words.size()), words.data(), add_bench);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -89,7 +89,7 @@ void PairEnd::await(std::string_view otherwise, const Done& done) {
   const uint64_t since_ns = monotonic_ns();
   for (uint64_t waited_ns = 0; !done(); waited_ns = monotonic_ns() - since_ns) {
     require(!stop_ && waited_ns < patience_ns(node_.round_trip_us), otherwise);
-    if (waited_ns > kSpinNs) engine::give_way();
+    if (waited_ns > kSpinNs) threads::give_way();
   }
 }
 
@@ -151,7 +151,7 @@ Json PairEnd::stream() {
   const uint64_t since_ns = monotonic_ns();
   for (poll(); !stop_ && counted_.code == Code::ok; poll()) {
     if (end_ + kStreamBatchBytes > counted_.persisted_through.value + kStreamWindowBytes) {
-      engine::give_way();
+      threads::give_way();
       continue;
     }
     fill(kStreamBatchBytes);

@@ -8,19 +8,19 @@
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 struct BenchAppendOptions {
-  bench::AppendRunOptions run;
+  AppendRunOptions run;
   std::string durability = "persisted";
   std::string poller = "both";
   std::string samples;
   std::string html;
 };
 
-Result<void> check_append(const bench::AppendRunOptions& run) {
+Result<void> check_append(const AppendRunOptions& run) {
   if (run.batch > run.inflight) {
     return fail(Code::invalid, "--batch " + std::to_string(run.batch) +
                                    " is more than --inflight " + std::to_string(run.inflight) +
@@ -33,7 +33,7 @@ Result<void> check_append(const bench::AppendRunOptions& run) {
   }
   LogOptions log;
   log.ring_bytes = run.ring_bytes;
-  const uint64_t entry_max = engine::entry_bytes_max_of(log);
+  const uint64_t entry_max = config::entry_bytes_max_of(log);
   if (run.payload_bytes > entry_max) {
     return fail(Code::too_large, "--size " + std::to_string(run.payload_bytes) +
                                      " is more than the largest entry of such a ring: " +
@@ -42,43 +42,43 @@ Result<void> check_append(const bench::AppendRunOptions& run) {
   return {};
 }
 
-Result<void> write_reports(const Json& result, const std::filesystem::path& samples,
+Result<void> write_reports(const tools::Json& result, const std::filesystem::path& samples,
                            const std::string& html) {
-  const auto written = write_text(samples / "result.json", result.dump(2) + "\n");
+  const auto written = tools::write_text(samples / "result.json", result.dump(2) + "\n");
   if (!written || html.empty()) return written;
-  return write_text(html, bench::append_page(result));
+  return tools::write_text(html, append_page(result));
 }
 
-Exit run_bench_append(const BenchAppendOptions& given, bool json) {
-  bench::AppendRunOptions options = given.run;
-  const auto durability = parse_durability(given.durability);
-  if (!durability) return report(durability.error(), json);
+tools::Exit run_bench_append(const BenchAppendOptions& given, bool json) {
+  AppendRunOptions options = given.run;
+  const auto durability = tools::parse_durability(given.durability);
+  if (!durability) return tools::report(durability.error(), json);
   options.durability = *durability;
   options.default_poller = given.poller == "default" || given.poller == "both";
   options.pinned_pollers = given.poller == "pinned";
   options.inline_poller = given.poller != "default";
   options.samples = samples_directory(given.samples);
   if (const auto possible = check_append(options); !possible) {
-    return report(possible.error(), json);
+    return tools::report(possible.error(), json);
   }
   bool all_verified = false;
   const auto run = [&](const auto& progress) {
-    return bench::run_append(options, progress).and_then([&](const Json& result) {
-      all_verified = std::ranges::all_of(bench::append_runs(result), [](const Json& each) {
+    return run_append(options, progress).and_then([&](const tools::Json& result) {
+      all_verified = std::ranges::all_of(append_runs(result), [](const tools::Json& each) {
         return each.at("all_verified") == true;
       });
       return write_reports(result, options.samples, given.html).map([&] { return result; });
     });
   };
-  const Exit exit = play_benchmark(json, run, bench::append_text);
-  return exit == Exit::ok && !all_verified ? Exit::missed : exit;
+  const tools::Exit exit = play_benchmark(json, run, append_text);
+  return exit == tools::Exit::ok && !all_verified ? tools::Exit::missed : exit;
 }
 
 }  // namespace
 
-void add_bench_append(Commands& commands, CLI::App& group) {
+void add_bench_append(tools::Commands& commands, CLI::App& group) {
   auto options = std::make_shared<BenchAppendOptions>();
-  bench::AppendRunOptions& run = options->run;
+  AppendRunOptions& run = options->run;
   CLI::App* command = commands.add(
       group, "append", "latency and throughput of appends, beside the floor",
       "  caisson bench append --size 64 --inflight 1 --seconds 5\n"
@@ -95,7 +95,7 @@ void add_bench_append(Commands& commands, CLI::App& group) {
       ->check(CLI::IsMember({"default", "inline", "both", "pinned"}))
       ->capture_default_str();
   add_replicas(command, run.replicas, 1);
-  add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
+  tools::add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
   command->add_option("--inflight", run.inflight, "appends outstanding; 1: synchronous appends")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
@@ -106,7 +106,8 @@ void add_bench_append(Commands& commands, CLI::App& group) {
       ->add_option("--durability", options->durability,
                    "volatile, local, replicated, persisted or all")
       ->capture_default_str();
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (64MiB)");
   add_seconds(command, run.seconds, 0.1, 3600.0,
               "with each poller at least; a run also goes on for --laps laps of the ring");
   command->add_option("--laps", run.laps_min, "at least so many laps of the ring")
@@ -121,4 +122,4 @@ void add_bench_append(Commands& commands, CLI::App& group) {
   command->add_option("--html", options->html, "write a report page to this file");
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -36,10 +36,10 @@ Json append_rows(const Json& result) {
 }
 
 std::string append_bars(const Json& rows, const char* field, const char* pattern) {
-  std::vector<tools::Bar> bars;
+  std::vector<Bar> bars;
   for (const Json& row : rows)
     bars.push_back({row.at("title"), row.at(field), filled(row, pattern), row.contains("laps")});
-  return tools::html_bars(bars);
+  return html_bars(bars);
 }
 
 }  // namespace
@@ -83,9 +83,8 @@ std::string append_text(const Json& result) {
 }
 
 std::string append_page(const Json& result) {
-  using tools::html_escaped;
   const Json rows = append_rows(result);
-  std::string page = tools::html_head("caisson bench append") + "<p>" +
+  std::string page = html_head("caisson bench append") + "<p>" +
                      html_escaped(append_heading(result) + filled(result, ", on {cpu}")) + "</p>";
   for (const Json& run : append_runs(result))
     page += "<p><b>" + beside_floor(run) + "</b><br>" + verified_text(run) + "</p>";

@@ -164,7 +164,7 @@ class AppendMeasurement {
                                   pollers);
     if (!leader) return tl::unexpected(leader.error());
     leader_ = std::move(*leader);
-    result_["persistence"] = engine::name(leader_->layout().persistence);
+    result_["persistence"] = config::name(leader_->layout().persistence);
     return {};
   }
 

@@ -67,7 +67,7 @@ Result<Json> run_load(const LoadRunOptions& options, const ShowProgress& progres
               {"replicas", options.replicas},
               {"ring_bytes", options.ring_bytes},
               {"seconds", options.seconds},
-              {"persistence", engine::name((*leader)->layout().persistence)},
+              {"persistence", config::name((*leader)->layout().persistence)},
               {"capacity_per_s", capacity_per_s},
               {"plateau", ratio_of(least_per_s.value_or(0), capacity_per_s)},
               {"loads", loads}};

@@ -7,19 +7,19 @@
 #include "bench/bench_command.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 constexpr uint64_t kTcpPayloadBytesMax = uint64_t{1} << 20;
 
 struct BenchTcpOptions {
-  bench::TcpRunOptions run;
-  bench::TcpLoad load;
+  TcpRunOptions run;
+  TcpLoad load;
   std::vector<const CLI::Option*> load_options;  // any of them replaces the usual loads by `load`
 };
 
-Result<void> check_tcp_load(const bench::TcpLoad& load, uint64_t ring_bytes) {
+Result<void> check_tcp_load(const TcpLoad& load, uint64_t ring_bytes) {
   if (load.batch > load.inflight) {
     return fail(Code::invalid,
                 formatted("--batch {} is more than --inflight {}: no batch would ever be complete",
@@ -29,7 +29,7 @@ Result<void> check_tcp_load(const bench::TcpLoad& load, uint64_t ring_bytes) {
     return fail(Code::too_large, formatted("--size {} is more than 1MiB", load.payload_bytes));
   LogOptions log;
   log.ring_bytes = ring_bytes;
-  if (load.payload_bytes <= engine::entry_bytes_max_of(log) &&
+  if (load.payload_bytes <= config::entry_bytes_max_of(log) &&
       load.payload_bytes * load.batch <= ring_bytes / 8) {
     return {};
   }
@@ -39,22 +39,22 @@ Result<void> check_tcp_load(const bench::TcpLoad& load, uint64_t ring_bytes) {
                         load.payload_bytes * load.batch, ring_bytes));
 }
 
-Exit run_bench_tcp(const BenchTcpOptions& given, bool json) {
-  bench::TcpRunOptions options = given.run;
+tools::Exit run_bench_tcp(const BenchTcpOptions& given, bool json) {
+  TcpRunOptions options = given.run;
   if (std::ranges::any_of(given.load_options, [](const auto* each) { return each->count() != 0; }))
     options.loads = {given.load};
-  for (const bench::TcpLoad& load : options.loads) {
+  for (const TcpLoad& load : options.loads) {
     if (const auto possible = check_tcp_load(load, options.ring_bytes); !possible)
-      return report(possible.error(), json);
+      return tools::report(possible.error(), json);
   }
-  return play<bench::run_tcp, bench::tcp_text>(options, json);
+  return play<run_tcp, tcp_text>(options, json);
 }
 
 }  // namespace
 
-void add_bench_tcp(Commands& commands, CLI::App& group) {
+void add_bench_tcp(tools::Commands& commands, CLI::App& group) {
   auto options = std::make_shared<BenchTcpOptions>();
-  bench::TcpRunOptions& run = options->run;
+  TcpRunOptions& run = options->run;
   CLI::App* command = commands.add(
       group, "tcp", "appends over TCP, with or without disks, beside their floors",
       "  caisson bench tcp\n"
@@ -71,16 +71,17 @@ void add_bench_tcp(Commands& commands, CLI::App& group) {
   command->add_flag("!--no-archive", run.archive,
                     "with disks: without the archives of `cluster init`");
   command->add_option("--logs", run.logs, "all but the first one stay quiet (1)")
-      ->check(CLI::Range(size_t{1}, engine::kLogsMax));
+      ->check(CLI::Range(size_t{1}, config::kLogsMax));
   add_seconds(command, run.seconds, 0.05, 3600.0, "of each load, and again of its floor");
   command->add_flag("!--no-floor", run.floor, "measure only caisson");
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (64MiB)");
   options->load_options = {
-      add_bytes(command, "--size", options->load.payload_bytes, "payload of an entry (64)"),
+      tools::add_bytes(command, "--size", options->load.payload_bytes, "payload of an entry (64)"),
       command->add_option("--inflight", options->load.inflight, "appends outstanding (1)")
           ->check(CLI::Range(1, 1024)),
       command->add_option("--batch", options->load.batch, "entries of one atomic append (1)")
           ->check(CLI::Range(1, 256))};
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

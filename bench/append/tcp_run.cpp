@@ -100,7 +100,7 @@ class TcpMeasurement {
                                   Pollers::defaults);
     if (!leader) return tl::unexpected(leader.error());
     leader_ = std::move(*leader);
-    done = engine::load_config(leader_->layout().configuration(ReplicaId{1}))
+    done = config::load_config(leader_->layout().configuration(ReplicaId{1}))
                .and_then([&](const EngineOptions& node) { return floor_->use_tls(node.tls); });
     if (!done) return done;
     return leader_->log().status().map([&](const monitoring::LogStatus& status) {
@@ -215,7 +215,7 @@ class TcpMeasurement {
   View view_;
   Json result_{{"ok", true},
                {"benchmark", "tcp"},
-               {"persistence", engine::name(options_.persistence)},
+               {"persistence", config::name(options_.persistence)},
                {"tls", !options_.plain},
                {"archive", options_.archives()},
                {"logs", options_.logs},

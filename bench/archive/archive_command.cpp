@@ -4,21 +4,22 @@
 #include "bench/bench_command.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
-Exit run_bench_archive(const bench::ArchiveRunOptions& options, bool json) {
-  if (options.history.payload_bytes > engine::kEntryBytesLimit ||
+tools::Exit run_bench_archive(const ArchiveRunOptions& options, bool json) {
+  if (options.history.payload_bytes > config::kEntryBytesLimit ||
       options.history.payload_bytes > options.ring_bytes / 8)
-    return report_usage("--size: an entry has at most 1MiB, and an eighth of --ring-bytes", json);
-  return play<bench::run_archive, bench::archive_text>(options, json);
+    return tools::report_usage("--size: an entry has at most 1MiB, and an eighth of --ring-bytes",
+                               json);
+  return play<run_archive, archive_text>(options, json);
 }
 
 }  // namespace
 
-void add_bench_archive(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::ArchiveRunOptions>();
+void add_bench_archive(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<ArchiveRunOptions>();
   CLI::App* command =
       commands.add(group, "archive", "appends with archives, and the readers of a long history",
                    "  caisson bench archive --dir /var/tmp\n"
@@ -32,11 +33,12 @@ void add_bench_archive(Commands& commands, CLI::App& group) {
       ->default_str(options->directory.string());
   add_persistence(command, options->persistence);
   add_seconds(command, options->seconds, 0.05, 3600.0, "of each load, and again of its floor");
-  add_bytes(command, "--ring-bytes", options->ring_bytes,
-            "of each replica: a power of two (64MiB)");
-  add_bytes(command, "--history", options->history.bytes,
-            "the longer history; the shorter one has a tenth of it (1GiB)");
-  add_bytes(command, "--size", options->history.payload_bytes, "payload of its entries (1KiB)");
+  tools::add_bytes(command, "--ring-bytes", options->ring_bytes,
+                   "of each replica: a power of two (64MiB)");
+  tools::add_bytes(command, "--history", options->history.bytes,
+                   "the longer history; the shorter one has a tenth of it (1GiB)");
+  tools::add_bytes(command, "--size", options->history.payload_bytes,
+                   "payload of its entries (1KiB)");
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

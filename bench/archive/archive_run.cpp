@@ -135,7 +135,7 @@ class ArchivedAppends {
 Result<Json> run_archive(const ArchiveRunOptions& options, const ShowProgress& progress) {
   Json result{{"ok", true},
               {"benchmark", "archive"},
-              {"persistence", engine::name(options.persistence)},
+              {"persistence", config::name(options.persistence)},
               {"ring_bytes", options.ring_bytes}};
   Result<void> done;
   {

@@ -212,7 +212,7 @@ Result<Json> run_history(const std::filesystem::path& disk, uint64_t ring_bytes,
                                .archives_in = archives.path()});
   });
   auto node = cluster.and_then([](const auto& made) {
-    return engine::load_config(made->layout().configuration(ReplicaId{1}));
+    return config::load_config(made->layout().configuration(ReplicaId{1}));
   });
   if (!node) return tl::unexpected(node.error());
   node->log_level = "error";

@@ -43,9 +43,9 @@ Result<BareHalf> BareFollower::connect(const EngineOptions& node, const std::str
 void BareFollower::serve(const std::stop_token& stop, Persistence persistence, int core) {
   constexpr uint64_t kLoopHasEndedNs = 100'000'000;
   if (core >= 0) pin_this_thread({core});
-  engine::end_waits_on_time();
+  threads::end_waits_on_time();
   const pmem::Kernels kernels = pmem::choose_kernels(persistence);
-  engine::IdleRules rules{
+  threads::IdleRules rules{
       .spin_ns = EngineOptions{}.spin_us * 1000, .pinned = core >= 0, .wakeable = false};
   const BareTarget::Persist persist = [&](std::span<const std::byte> bytes) -> Result<void> {
     rules.idle = Idle::yield;  // a mark would end the nap of a poller
@@ -62,10 +62,10 @@ void BareFollower::serve(const std::stop_token& stop, Persistence persistence, i
     }
     const uint64_t now_ns = monotonic_ns();
     if (*worked) worked_ns = now_ns;
-    const engine::Pause pause = engine::pause_for(rules, {.idle_ns = now_ns - worked_ns});
-    if (pause.kind == engine::Pause::Kind::yield) engine::give_way();
+    const threads::Pause pause = threads::pause_for(rules, {.idle_ns = now_ns - worked_ns});
+    if (pause.kind == threads::Pause::Kind::yield) threads::give_way();
     std::this_thread::sleep_for(std::chrono::nanoseconds(
-        now_ns - worked_ns > kLoopHasEndedNs ? engine::kSleepMaxNs : pause.ns));
+        now_ns - worked_ns > kLoopHasEndedNs ? threads::kSleepMaxNs : pause.ns));
   }
 }
 

@@ -38,7 +38,7 @@ size_t receive_some(int fd, std::optional<BareTls>& tls, std::span<char> into) {
   return all;
 }
 
-bool answer_messages(int fd, const engine::TlsContext& context, uint64_t message_bytes,
+bool answer_messages(int fd, const links::TlsContext& context, uint64_t message_bytes,
                      BareFile* file) {
   std::vector<char> buffer(kPeerReadBytesMax);
   std::optional<BareTls> tls;
@@ -61,8 +61,7 @@ tl::unexpected<Error> peer_has_ended() {
 
 }  // namespace
 
-Result<void> BarePeer::start(const engine::TlsContext& tls, uint64_t message_bytes,
-                             BareFile* file) {
+Result<void> BarePeer::start(const links::TlsContext& tls, uint64_t message_bytes, BareFile* file) {
   {
     const LoopbackSocket listening;
     const bool connected = socket_.connect_to(listening.listen_anywhere());

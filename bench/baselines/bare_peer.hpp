@@ -20,7 +20,7 @@ class BarePeer {
   BarePeer& operator=(const BarePeer&) = delete;
 
   // `tls` null: plain. `message_bytes` 0: it never answers. `file` null: it flushes nothing.
-  Result<void> start(const engine::TlsContext& tls, uint64_t message_bytes, BareFile* file);
+  Result<void> start(const links::TlsContext& tls, uint64_t message_bytes, BareFile* file);
   int fd() const { return socket_.fd(); }
   Result<void> send(std::span<const char> message);
   // Blocks until there is an answer.

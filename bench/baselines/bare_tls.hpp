@@ -14,7 +14,7 @@ namespace caisson::bench {
 class BareTls {
  public:
   // The socket stays the caller's.
-  BareTls(const engine::TlsContext& context, int socket)
+  BareTls(const links::TlsContext& context, int socket)
       : ssl_(SSL_new(context->native_handle()), &SSL_free) {
     constexpr size_t kBufferBytes = size_t{128} << 10;
     SSL_set_default_read_buffer_len(ssl_.get(), kBufferBytes);

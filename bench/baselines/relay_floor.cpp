@@ -56,7 +56,7 @@ class Hop {
 };
 
 // `next` is null for the last relay.
-void relay(const engine::TlsContext& context, Hop& from, const Hop* next) {
+void relay(const links::TlsContext& context, Hop& from, const Hop* next) {
   BareTls in(context, from.in);
   std::optional<BareTls> out;
   if (!in.shake_hands(SSL_accept)) return;
@@ -71,7 +71,7 @@ void relay(const engine::TlsContext& context, Hop& from, const Hop* next) {
   }
 }
 
-void send_pieces(const std::stop_token& stop, const engine::TlsContext& context,
+void send_pieces(const std::stop_token& stop, const links::TlsContext& context,
                  const std::deque<Hop>& hops) {
   BareTls out(context, hops.front().out);
   if (!out.shake_hands(SSL_connect)) return;
@@ -89,7 +89,7 @@ void send_pieces(const std::stop_token& stop, const engine::TlsContext& context,
 
 Result<double> bare_relay_rate(const MadeNetwork& network, const TlsOptions& tls, size_t first,
                                size_t relays, double seconds) {
-  const auto context = engine::make_tls_context(tls);
+  const auto context = links::make_tls_context(tls);
   if (!context) return tl::unexpected(context.error());
   std::deque<Hop> hops;
   for (size_t i = 0; i < relays; ++i) {

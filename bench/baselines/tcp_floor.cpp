@@ -68,8 +68,8 @@ Result<void> TcpFloor::use_disk(const std::filesystem::path& directory, uint64_t
 }
 
 Result<void> TcpFloor::use_tls(const TlsOptions& options) {
-  return engine::make_tls_context(options).map(
-      [&](engine::TlsContext made) { tls_ = std::move(made); });
+  return links::make_tls_context(options).map(
+      [&](links::TlsContext made) { tls_ = std::move(made); });
 }
 
 std::vector<BareTurns> TcpFloor::ways_for(uint64_t entry_bytes, uint32_t inflight) const {

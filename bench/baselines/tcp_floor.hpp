@@ -52,7 +52,7 @@ class TcpFloor {
   Result<void> exchange(BareTurns& turns, uint64_t run_ns);
   Result<void> write(BareTurns& turns, uint64_t run_ns);
 
-  engine::TlsContext tls_;
+  links::TlsContext tls_;
   std::vector<std::unique_ptr<BareFile>> files_;  // the last one is the leader's
 };
 

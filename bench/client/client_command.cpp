@@ -4,15 +4,15 @@
 #include "bench/client/client_run.hpp"
 #include "tools/shared/options.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_client(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::ClientRunOptions>();
+void add_bench_client(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<ClientRunOptions>();
   CLI::App* command = commands.add(
       group, "client", "appends through the client library: one, pipelined, and of many clients",
       "  caisson bench client --redis /usr/bin/redis-server\n"
       "  caisson bench client --clients 100 --history H.jsonl     records the kill of the leader\n",
-      options, play<bench::run_client, bench::client_text>);
+      options, play<run_client, client_text>);
   add_seconds(command, options->seconds, 0.1, 600.0,
               "of each measurement; many clients take four times as long");
   command->add_option("--clients", options->clients, "at once")
@@ -22,8 +22,8 @@ void add_bench_client(Commands& commands, CLI::App& group) {
       ->check(CLI::IsMember({"small", "large", "crowd"}));
   command->add_option("--redis", options->redis, "the program redis-server, to measure it, too")
       ->check(CLI::ExistingFile);
-  add_history(command, options->history);
+  tools::add_history(command, options->history);
   add_place(command, options->directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -128,7 +128,7 @@ class Crowd {
   void settle(double seconds_max) {
     const uint64_t end_ns = monotonic_ns() + static_cast<uint64_t>(seconds_max * 1e9);
     const uint64_t spares = (cluster_.replicas.size() - 1) * members_.size();
-    const uint64_t files_left = engine::open_files().left;
+    const uint64_t files_left = links::open_files().left;
     const std::chrono::milliseconds pause(1 + 1000 * members_.size() / kSettlingAppendsPerS);
     const std::string payload = payload_of({});
     std::atomic<bool> settled{false};
@@ -143,7 +143,7 @@ class Crowd {
         },
         [&] {
           while (!failed_ && monotonic_ns() < end_ns &&
-                 engine::open_files().left + spares > files_left) {
+                 links::open_files().left + spares > files_left) {
             std::this_thread::sleep_for(std::chrono::nanoseconds(kCrowdTrimEveryNs));
             (void)log_.trim(log_.trimmable());  // the next one makes up for a failure
           }

@@ -18,7 +18,7 @@ namespace {
 
 class EchoEnd : public BareTls {
  public:
-  EchoEnd(const engine::TlsContext& context, const LoopbackSocket& socket)
+  EchoEnd(const links::TlsContext& context, const LoopbackSocket& socket)
       : BareTls(context, socket.fd()), socket_(socket) {}
   bool send(size_t bytes = kClientPayloadBytes) { return write(std::span(bytes_).first(bytes)); }
   // Waits for the next small payload, and drops the full records of a stream before it.
@@ -36,7 +36,7 @@ class EchoEnd : public BareTls {
 };
 
 struct TlsRoundTrip final : TlsPeer {
-  explicit TlsRoundTrip(const engine::TlsContext& context) : end(context, socket) {}
+  explicit TlsRoundTrip(const links::TlsContext& context) : end(context, socket) {}
   bool run() override { return end.send() && end.receive(); }
   uint64_t stream(uint64_t slice_ns) override {
     uint64_t pieces = 0;
@@ -79,8 +79,8 @@ struct RedisRoundTrip final : RoundTrip {
 
 int run_tls_echo(const std::string& node_file) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  const auto context = engine::load_config(node_file).and_then(
-      [](const EngineOptions& node) { return engine::make_tls_context(node.tls); });
+  const auto context = config::load_config(node_file).and_then(
+      [](const EngineOptions& node) { return links::make_tls_context(node.tls); });
   if (!context || !*context) return 1;
   const LoopbackSocket listening;
   if (std::printf("%u\n", unsigned{listening.listen_anywhere()}) < 0 || std::fflush(stdout) != 0)
@@ -92,7 +92,7 @@ int run_tls_echo(const std::string& node_file) {
 }
 
 Result<std::unique_ptr<TlsPeer>> start_tls_echo(const tools::Cluster& cluster) {
-  const auto context = engine::make_tls_context(cluster.client_tls());
+  const auto context = links::make_tls_context(cluster.client_tls());
   if (!context) return tl::unexpected(context.error());
   auto trip = std::make_unique<TlsRoundTrip>(*context);
   const auto port = tools::own_program()

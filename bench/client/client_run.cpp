@@ -179,12 +179,12 @@ class ClientRun {
 }  // namespace
 
 Result<Json> run_client(const ClientRunOptions& options, const ShowProgress& progress) {
-  engine::raise_open_files();
+  links::raise_open_files();
   if (const uint64_t needed = kFilesOfClient * (options.clients + 10);
-      options.has("crowd") && engine::open_files().left < needed) {
+      options.has("crowd") && links::open_files().left < needed) {
     return fail(Code::too_large, std::to_string(options.clients) + " clients need " +
                                      std::to_string(needed) + " open files: lower --clients, or " +
-                                     engine::kOpenFilesCure);
+                                     links::kOpenFilesCure);
   }
   return ClientRun(options).run(progress);
 }

@@ -194,7 +194,7 @@ class FeaturesMeasurement {
             {"inflight", options_.inflight},
             {"ring_bytes", options_.ring_bytes},
             {"fabric", "shm"},
-            {"persistence", engine::name(leader_->layout().persistence)},
+            {"persistence", config::name(leader_->layout().persistence)},
             {"cpu", processor_name()},
             {"cost", median(costs)},
             {"sets", sets},

@@ -33,13 +33,13 @@ double bare_wake_ups(uint32_t count, FabricKind fabric, double span_s) {
   const uint64_t sleep_ns =
       fabric == FabricKind::tcp
           ? node.suspect_after_us * 1000 / 6  // its heartbeats
-          : engine::pause_for({.suspect_after_ns = node.suspect_after_us * 1000},
-                              {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
+          : threads::pause_for({.suspect_after_ns = node.suspect_after_us * 1000},
+                               {.idle_ns = UINT64_MAX, .asleep_ns = UINT64_MAX, .calm = true})
                 .heartbeat_ns;
   const uint32_t unchanged = 0;
   const transport::WakeWord word{&unchanged, unchanged};
   const auto sleep = [&](uint32_t index) {
-    engine::ParkingPlace place;
+    threads::ParkingPlace place;
     place.announce_sleep(transport::WokenBy::any_news);
     std::this_thread::sleep_for(std::chrono::nanoseconds(sleep_ns * index / count));
     const uint64_t used = monotonic_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -129,8 +129,8 @@ Result<Json> run_idle(const IdleRunOptions& options, const ShowProgress& progres
               {"replicas", options.replicas},
               {"seconds", options.seconds},
               {"watched", options.watched},
-              {"fabric", engine::name(options.media.fabric())},
-              {"persistence", engine::name(options.media.persistence)},
+              {"fabric", config::name(options.media.fabric())},
+              {"persistence", config::name(options.media.persistence)},
               {"cpu", processor_name()},
               {"processor_share", sum},
               {"processor_share_of_each", *shares},

@@ -3,11 +3,11 @@
 #include "bench/bench_command.hpp"
 #include "bench/costs/reads_run.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_reads(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::ReadsRunOptions>();
-  bench::ReadsRunOptions& run = *options;
+void add_bench_reads(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<ReadsRunOptions>();
+  ReadsRunOptions& run = *options;
   CLI::App* command =
       commands.add(group, "reads", "the cost of each kind of read, beside a stale read",
                    "  caisson bench reads --rounds 10000\n"
@@ -17,14 +17,15 @@ void add_bench_reads(Commands& commands, CLI::App& group) {
                    "a follower. The linearizable ones use a one-sided proof, the leader, or the "
                    "log. This process\n"
                    "runs the replica that reads; the others are processes of their own.\n",
-                   options, play<bench::run_reads, bench::reads_text>);
+                   options, play<run_reads, reads_text>);
   command->add_option("--rounds", run.rounds, "reads of each kind")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   add_replicas(command, run.replicas, 1);
-  add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
+  tools::add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (64MiB)");
   add_place(command, run.directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

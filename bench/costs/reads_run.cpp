@@ -33,7 +33,7 @@ class ReadsMeasurement {
                 {"replicas", options_.replicas},
                 {"ring_bytes", options_.ring_bytes},
                 {"rounds", options_.rounds},
-                {"persistence", engine::name(leader_->layout().persistence)},
+                {"persistence", config::name(leader_->layout().persistence)},
                 {"ways", ways_}};
   }
 

@@ -53,9 +53,9 @@ BenchCluster::~BenchCluster() {
 Result<void> BenchCluster::switch_tls_off() {
   for (const tools::ClusterReplica& replica : layout_.replicas) {
     const std::filesystem::path file = layout_.configuration(replica.id);
-    const auto written = engine::load_config(file).and_then([&](EngineOptions node) {
+    const auto written = config::load_config(file).and_then([&](EngineOptions node) {
       node.tls = {.enabled = false, .ca_file = {}, .certificate_file = {}, .key_file = {}};
-      return tools::write_text(file, engine::to_toml(node));
+      return tools::write_text(file, config::to_toml(node));
     });
     if (!written) return written;
   }

@@ -145,9 +145,9 @@ int run_load_node(const std::string& configuration, const std::string& cells_pat
   if (!cells) return tools::report_json(cells.error());
   auto engine = Engine::open(configuration);
   if (!engine) return tools::report_json(engine.error());
-  auto server = engine::NodeServer::start(**engine);
+  auto server = server::NodeServer::start(**engine);
   if (!server) return tools::report_json(server.error());
-  const auto options = engine::load_config(configuration);
+  const auto options = config::load_config(configuration);
   if (!options) return tools::report_json(options.error());
   const auto log = (*engine)->open_log(options->logs.front().name);
   if (!log) return tools::report_json(log.error());

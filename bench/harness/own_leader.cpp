@@ -30,7 +30,7 @@ class SeatOfItsOwn final : public engine::FaultHooks {
     engine::set_fault_hooks(*this);
   }
   ~SeatOfItsOwn() override { engine::set_fault_hooks(before_); }
-  void place(engine::Placement& chosen) override { chosen.seats = {{core_}}; }
+  void place(threads::Placement& chosen) override { chosen.seats = {{core_}}; }
 
  private:
   const int core_;
@@ -66,7 +66,7 @@ Result<void> OwnLeader::open_engine() {
     follower_cores_.assign(cores_.begin() + 1,
                            cores_.end() - (!is_inline() && cores_.size() > 2 ? 1 : 0));
   }
-  auto options = engine::load_config(layout().configuration(ReplicaId{1}));
+  auto options = config::load_config(layout().configuration(ReplicaId{1}));
   if (!options) return tl::unexpected(options.error());
   if (is_inline()) {
     options->inline_poller = true;

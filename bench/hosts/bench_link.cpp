@@ -13,7 +13,6 @@ namespace caisson::bench {
 namespace {
 
 using asio::ip::tcp;
-using nlohmann::json;
 
 constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::milliseconds kLook{50};
@@ -80,18 +79,19 @@ class Listener final : public BenchListener {
     stream.expires_after(kPatience);
     std::string line;
     if (!read_line(stream, line)) return false;
-    const json question = json::parse(line, nullptr, false);
+    const nlohmann::json question = nlohmann::json::parse(line, nullptr, false);
     if (!question.is_object()) return false;
     const auto secret = question.find("secret");
     if (secret == question.end() || *secret != secret_) return false;
-    json answer;
+    nlohmann::json answer;
     try {
-      answer = question.size() == 1 ? json::object() : answer_(question);
+      answer = question.size() == 1 ? nlohmann::json::object() : answer_(question);
     } catch (const std::exception& refused) {
       answer = {{"error", refused.what()}};
     }
     stream.expires_after(kPatience);
-    stream << answer.dump(-1, ' ', false, json::error_handler_t::replace) << '\n' << std::flush;
+    stream << answer.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n'
+           << std::flush;
     return static_cast<bool>(stream);
   }
 
@@ -123,16 +123,16 @@ class DialledLine final : public BenchLine {
     for (const int option : {TCP_KEEPIDLE, TCP_KEEPINTVL})
       ::setsockopt(stream_.socket().native_handle(), IPPROTO_TCP, option, &seconds, sizeof seconds);
     // The listener waits without a limit only once it has seen the secret.
-    return ask(json::object(), kPatience).map([](const json&) {});
+    return ask(nlohmann::json::object(), kPatience).map([](const nlohmann::json&) {});
   }
 
-  Result<json> ask(json question, std::chrono::seconds patience) override {
+  Result<nlohmann::json> ask(nlohmann::json question, std::chrono::seconds patience) override {
     question["secret"] = secret_;
     stream_.expires_after(patience);
     stream_ << question.dump() << '\n' << std::flush;
     std::string line;
     if (!read_line(stream_, line)) return fail(Code::io, who_ + " does not answer");
-    json answer = json::parse(line, nullptr, false);
+    nlohmann::json answer = nlohmann::json::parse(line, nullptr, false);
     if (!answer.is_object())
       return fail(Code::io, who_ + " sent something other than a JSON object");
     if (!answer.contains("error")) return answer;
@@ -155,7 +155,8 @@ Result<std::unique_ptr<BenchLine>> BenchLine::dial(const std::string& host, uint
   return line;
 }
 
-Result<json> ask(const std::string& host, uint16_t port, json question, const std::string& secret) {
+Result<nlohmann::json> ask(const std::string& host, uint16_t port, nlohmann::json question,
+                           const std::string& secret) {
   const auto line = BenchLine::dial(host, port, secret);
   if (!line) return tl::unexpected(line.error());
   auto answer = (*line)->ask(std::move(question), kPatience);

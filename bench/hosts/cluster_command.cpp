@@ -15,21 +15,21 @@
 #include "tools/shared/files.hpp"
 #include "tools/shared/options.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 struct ClusterOptions {
-  bench::ClusterRunOptions run;
-  bench::HostsChoice choice;
+  ClusterRunOptions run;
+  HostsChoice choice;
   std::vector<std::string> sizes{"64", "4KiB", "64KiB"};
   std::string out;
   std::string html;
 };
 
-Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
-  bench::ClusterRunOptions run = given.run;
-  auto hosts = bench::chosen_hosts(given.choice);
+Result<ClusterRunOptions> complete(const ClusterOptions& given) {
+  ClusterRunOptions run = given.run;
+  auto hosts = chosen_hosts(given.choice);
   if (!hosts) return tl::unexpected(hosts.error());
   run.hosts = std::move(*hosts);
   if (run.lose_percent > 0 && run.hosts.fabric != FabricKind::dpdk) {
@@ -54,7 +54,7 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   std::ranges::sort(run.offered);
   run.sizes.clear();
   for (const std::string& text : given.sizes) {
-    const auto bytes = parse_bytes(text);
+    const auto bytes = tools::parse_bytes(text);
     if (!bytes) return fail(Code::invalid, "--size: " + bytes.error().message);
     if (*bytes == 0 || *bytes > run.ring_bytes / 16) {
       return fail(Code::too_large, "--size " + text +
@@ -77,13 +77,14 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
                     " names " + std::to_string(run.hosts.hosts.size()) + " hosts");
   }
   for (const std::string& durability : run.durabilities) {
-    if (const auto known = parse_durability(durability); !known) {
+    if (const auto known = tools::parse_durability(durability); !known) {
       return fail(Code::invalid, "--durability: " + known.error().message);
     }
   }
   run.out = std::filesystem::absolute(given.out.empty() ? samples_directory("") / "cluster"
                                                         : std::filesystem::path(given.out));
-  if (const auto made = make_directories(run.out); !made) return tl::unexpected(made.error());
+  if (const auto made = tools::make_directories(run.out); !made)
+    return tl::unexpected(made.error());
   std::error_code ignored;
   if (const auto place = std::filesystem::path(given.html).parent_path();
       !place.empty() && !is_directory(place, ignored))
@@ -91,11 +92,9 @@ Result<bench::ClusterRunOptions> complete(const ClusterOptions& given) {
   return run;
 }
 
-using bench::filled;
-
-std::string offered_text(const Json& point) {
+std::string offered_text(const tools::Json& point) {
   std::string text;
-  for (const Json& load : point.value("offered", Json::array())) {
+  for (const tools::Json& load : point.value("offered", tools::Json::array())) {
     text += formatted("    offered {:g} % ", load.value("percent", 0.0)) +
             filled(load, "({offered_per_s}/s, reached {per_s}/s): p50 {p50_ns}, p99 {p99_ns}\n");
   }
@@ -103,42 +102,41 @@ std::string offered_text(const Json& point) {
 }
 
 // The lines below the row of a point. They also say where a figure means less than it seems to.
-std::string notes_of(const Json& point) {
+std::string notes_of(const tools::Json& point) {
   constexpr uint64_t kSamplesOfAP99 = 100;
   constexpr double kClearlyAbove = 1.1;
   std::string text;
   if (point["caisson"].value("samples", kSamplesOfAP99) < kSamplesOfAP99)
     text += filled(point, "    only {caisson.samples} samples: allow more --seconds\n");
-  if (bench::ratio_of(point.value("ratio_line", 0.0), point.value("ratio_rate", 0.0)) >
-      kClearlyAbove) {
+  if (ratio_of(point.value("ratio_line", 0.0), point.value("ratio_rate", 0.0)) > kClearlyAbove) {
     text += filled(point,
                    "    the bare loop carries {ratio_line / ratio_rate %} of ib_write_bw, so that "
                    "is not the line's limit: go by rate/bare\n");
   }
   text += offered_text(point);
-  return point.contains("lossy") ? text + "    " + bench::loss_text(point) + "\n" : text;
+  return point.contains("lossy") ? text + "    " + loss_text(point) + "\n" : text;
 }
 
-std::string cluster_text(const Json& result) {
-  std::string text = bench::text_table(result["points"],
-                                       {{"replicas", "{replicas}"},
-                                        {"entry", "{bytes}"},
-                                        {"batch", "{batch}"},
-                                        {"outstanding", "{inflight}"},
-                                        {"level", "{durability}", true},
-                                        {"numa", "{numa}"},
-                                        {"p50", "{caisson.p50_ns}"},
-                                        {"p99", "{caisson.p99_ns}"},
-                                        {"entries/s", "{caisson.per_s}"},
-                                        {"p50/bare", "{ratio_p50}"},
-                                        {"rate/bare", "{ratio_rate %}"},
-                                        {"of line", "{ratio_line %}"}},
-                                       notes_of);
-  for (const Json& point : result["spread"])
-    text += "  " + bench::spread_text(point) + "\n" + offered_text(point);
-  for (const Json& trial : result["failover"])
-    text += filled(trial, "  failover, {replicas} replicas: ") + bench::failover_text(trial) + "\n";
-  for (const Json& leader : result["leaders"]) {
+std::string cluster_text(const tools::Json& result) {
+  std::string text = text_table(result["points"],
+                                {{"replicas", "{replicas}"},
+                                 {"entry", "{bytes}"},
+                                 {"batch", "{batch}"},
+                                 {"outstanding", "{inflight}"},
+                                 {"level", "{durability}", true},
+                                 {"numa", "{numa}"},
+                                 {"p50", "{caisson.p50_ns}"},
+                                 {"p99", "{caisson.p99_ns}"},
+                                 {"entries/s", "{caisson.per_s}"},
+                                 {"p50/bare", "{ratio_p50}"},
+                                 {"rate/bare", "{ratio_rate %}"},
+                                 {"of line", "{ratio_line %}"}},
+                                notes_of);
+  for (const tools::Json& point : result["spread"])
+    text += "  " + spread_text(point) + "\n" + offered_text(point);
+  for (const tools::Json& trial : result["failover"])
+    text += filled(trial, "  failover, {replicas} replicas: ") + failover_text(trial) + "\n";
+  for (const tools::Json& leader : result["leaders"]) {
     text +=
         filled(leader,
                "  {replicas} replicas, numa {numa}: leader on core {core} (node {core_numa_node})");
@@ -149,7 +147,7 @@ std::string cluster_text(const Json& result) {
           leader, "; {acknowledged_while_stopped} acknowledged while every follower was stopped");
     text += "; persists by " + leader.value("persists_by", "store") + "\n";
   }
-  for (const Json& floor : result["perftest"]) {
+  for (const tools::Json& floor : result["perftest"]) {
     if (floor.contains("strict_bw_bytes_per_s"))
       text += filled(floor,
                      "  perftest, {bytes}: {strict_bw_bytes_per_s / bw_bytes_per_s %} of its rate "
@@ -161,20 +159,20 @@ std::string cluster_text(const Json& result) {
   return text + filled(result, "  everything: {samples_path}\n");
 }
 
-Exit run_bench_cluster(const ClusterOptions& given, bool json) {
+tools::Exit run_bench_cluster(const ClusterOptions& given, bool json) {
   const auto options = complete(given);
-  if (!options) return report(options.error(), json);
+  if (!options) return tools::report(options.error(), json);
   bool missed = false;
-  const Exit exit = play_benchmark(
+  const tools::Exit exit = play_benchmark(
       json,
-      [&](const auto& progress) -> Result<Json> {
-        auto result = bench::run_cluster(*options, progress);
+      [&](const auto& progress) -> Result<tools::Json> {
+        auto result = run_cluster(*options, progress);
         if (!result) return tl::unexpected(result.error());
-        const std::string page = bench::cluster_page(*result);
+        const std::string page = cluster_page(*result);
         for (const std::filesystem::path& to :
              {options->out / "report.html", std::filesystem::path(given.html)}) {
           if (to.empty()) continue;
-          if (const auto written = write_text(to, page); !written) {
+          if (const auto written = tools::write_text(to, page); !written) {
             return tl::unexpected(written.error());
           }
         }
@@ -182,14 +180,14 @@ Exit run_bench_cluster(const ClusterOptions& given, bool json) {
         return result;
       },
       cluster_text);
-  return missed ? Exit::missed : exit;
+  return missed ? tools::Exit::missed : exit;
 }
 
 }  // namespace
 
-void add_bench_cluster(Commands& commands, CLI::App& group) {
+void add_bench_cluster(tools::Commands& commands, CLI::App& group) {
   auto options = std::make_shared<ClusterOptions>();
-  bench::ClusterRunOptions& run = options->run;
+  ClusterRunOptions& run = options->run;
   CLI::App* command = commands.add(
       group, "cluster", "appends on several machines, beside the limits of their network",
       "  caisson bench cluster --hosts node1,node2,node3\n"
@@ -205,8 +203,8 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       "the same followers. ib_write_bw and ib_write_lat (perftest) run between the same machines.\n"
       "docs/reference/benchmarks.md explains the file.\n",
       options, run_bench_cluster);
-  bench::add_hosts_choice(command, options->choice,
-                          "also measure so many logs at once, led by the machines in turn (1)");
+  add_hosts_choice(command, options->choice,
+                   "also measure so many logs at once, led by the machines in turn (1)");
   command->add_option("--size", options->sizes, "payloads of entries (64,4KiB,64KiB)")
       ->delimiter(',');
   command->add_option("--replicas", run.replicas, "how many of the machines (all)")
@@ -241,7 +239,8 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
       ->add_option("--lose", run.lose_percent,
                    "with DPDK: also measure while this percentage of frames is lost")
       ->check(CLI::Range(0.0, 20.0));
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (64MiB)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (64MiB)");
   command->add_flag("!--no-perftest", run.perftest, "do not run ib_write_bw and ib_write_lat");
   command->add_option(
       "--out", options->out,
@@ -252,9 +251,9 @@ void add_bench_cluster(Commands& commands, CLI::App& group) {
 // `bench cluster` runs this on the machines. It is not for people, and therefore not in the help.
 std::optional<int> run_bench_host(int argc, const char* const* argv) {
   const std::string_view name = argc > 1 ? argv[1] : "";
-  if (!is_bench_host_command(name)) return std::nullopt;
+  if (!tools::is_bench_host_command(name)) return std::nullopt;
   CLI::App app;
-  bench::HostOptions options;
+  HostOptions options;
   app.add_option("--config", options.configuration)->required();
   app.add_option("--secret", options.secret)->required();
   app.add_option("--port", options.port);
@@ -271,9 +270,9 @@ std::optional<int> run_bench_host(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error);
   }
-  if (name == kBenchAgentCommand) return bench::agents::run_role(options);
-  return name == kBenchLeadCommand ? bench::run_cluster_leader(options)
-                                   : bench::run_cluster_follower(options);
+  if (name == tools::kBenchAgentCommand) return agents::run_role(options);
+  return name == tools::kBenchLeadCommand ? run_cluster_leader(options)
+                                          : run_cluster_follower(options);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -30,8 +30,6 @@ namespace caisson::bench {
 
 namespace {
 
-using nlohmann::json;
-
 constexpr std::chrono::milliseconds kFollowerLook{50};
 constexpr uint64_t kFollowerHandOverNs = 2'000'000'000;
 constexpr ReplicaId kLeader{1};
@@ -54,21 +52,24 @@ class HostFollower {
   HostFollower(const HostOptions& host, const EngineOptions& options, int core)
       : host_(host), options_(options), core_(core) {}
 
-  json answer(const json& question) {
+  nlohmann::json answer(const nlohmann::json& question) {
     const std::string what = question.value("ask", "");
     if (what == "connect") return connect(question);
     if (what == "pause") {
       const auto paused = pause_for(question.value("ms", uint64_t{0}));
-      return paused ? json{{"ok", true}} : json{{"error", paused.error().message}};
+      return paused ? nlohmann::json{{"ok", true}}
+                    : nlohmann::json{{"error", paused.error().message}};
     }
     return {{"error", "unknown question '" + what + "'"}};
   }
 
  private:
 #ifdef CAISSON_WITHOUT_RDMA
-  static json connect(const json& /*question*/) { return {{"error", lacks_rdma().message}}; }
+  static nlohmann::json connect(const nlohmann::json& /*question*/) {
+    return {{"error", lacks_rdma().message}};
+  }
 #else
-  json connect(const json& question) {
+  nlohmann::json connect(const nlohmann::json& question) {
     const auto half = connected(question.value("half", ""));
     if (!half) return {{"error", half.error().message}};
     return {{"half", tools::to_base64(encode(*half))}};
@@ -105,7 +106,7 @@ void give_away(Log& log, const std::atomic<bool>& stop) {
 }  // namespace
 
 Result<EngineOptions> make_replica(const std::string& configuration) {
-  auto options = engine::load_config(configuration);
+  auto options = config::load_config(configuration);
   if (!options) return options;
   if (const auto made = Engine::create(*options); !made) return tl::unexpected(made.error());
   return options;
@@ -134,8 +135,9 @@ Result<void> follow(const HostOptions& host, const EngineOptions& options,
   const auto log = (*engine)->open_log(options.logs.front().name);
   if (!log) return tl::unexpected(log.error());
   HostFollower follower(host, options, (*engine)->status().value().pollers.at(0).core);
-  auto listener = BenchListener::start(
-      host.port, host.secret, [&](const json& question) { return follower.answer(question); });
+  auto listener = BenchListener::start(host.port, host.secret, [&](const nlohmann::json& question) {
+    return follower.answer(question);
+  });
   if (!listener) return tl::unexpected(listener.error());
   std::atomic<bool> stop{false};
   std::thread giver([&] { give_away(**log, stop); });

@@ -29,7 +29,6 @@ namespace caisson::bench {
 
 namespace {
 
-using nlohmann::json;
 namespace verbs = transport::verbs;
 
 constexpr uint64_t kLeadPatienceNs = 120'000'000'000;
@@ -64,7 +63,7 @@ struct RemoteFollower {
 
 uint64_t entry_bytes(uint64_t payload) { return (payload + kHeaderBytes + 63) / 64 * 64; }
 
-json summary(const Samples& samples) {
+nlohmann::json summary(const Samples& samples) {
   const Percentiles p = samples.percentiles();
   return {{"p50_ns", p.p50_ns},
           {"p90_ns", p.p90_ns},
@@ -84,8 +83,8 @@ struct Slices {
   uint64_t frames = 0;
   double ns = 0;
 
-  json to_json() const {
-    json all = summary(samples);
+  nlohmann::json to_json() const {
+    nlohmann::json all = summary(samples);
     all["per_s"] = static_cast<double>(entries) * 1e9 / ns;
     if (frames != 0) all["frames_per_s"] = static_cast<double>(frames) * 1e9 / ns;
     return all;
@@ -113,17 +112,17 @@ class Lead {
  private:
   Result<void> read_what_to_do() {
     try {
-      for (const json& each : json::parse(host_.points)) {
+      for (const nlohmann::json& each : nlohmann::json::parse(host_.points)) {
         points_.push_back({each.at("bytes").get<uint64_t>(), each.at("batch").get<uint32_t>(),
                            each.at("inflight").get<uint32_t>(),
                            each.at("durability").get<std::string>(),
                            each.at("seconds").get<double>(), each.value("lose_percent", 0.0),
                            each.value("offered", std::vector<double>{})});
       }
-      for (const json& each : json::parse(host_.followers)) {
+      for (const nlohmann::json& each : nlohmann::json::parse(host_.followers)) {
         followers_.push_back({each.at(0).get<std::string>(), each.at(1).get<uint16_t>()});
       }
-    } catch (const json::exception& error) {
+    } catch (const nlohmann::json::exception& error) {
       return fail(Code::invalid, std::string("--points or --followers: ") + error.what());
     }
     return {};
@@ -132,22 +131,22 @@ class Lead {
   // Chooses a core for this thread on the adapter's NUMA node, or with --numa far on another node.
   // The engine's own threads use the other cores.
   Result<void> take_seat() {
-    auto topology = engine::Topology::load();
+    auto topology = threads::Topology::load();
     if (!topology) return tl::unexpected(topology.error());
     const auto found = engine::Fabric::site(options_, **topology);
     if (!found) return tl::unexpected(found.error());
-    const engine::AdapterSite& site = *found;
+    const threads::AdapterSite& site = *found;
     auto cores = (*topology)->cores(site.numa_node);
     for (const int named : std::exchange(options_.poller_cores, {})) {
       std::stable_partition(cores.begin(), cores.end(),
-                            [&](const engine::PollerSeat& seat) { return seat.core == named; });
+                            [&](const threads::PollerSeat& seat) { return seat.core == named; });
       if (cores.front().core == named) continue;
       return fail(Code::invalid,
                   "core " + std::to_string(named) +
                       " is not available on the first host: name another one, or leave it out");
     }
     if (host_.numa == "far") {
-      std::stable_partition(cores.begin(), cores.end(), [&](const engine::PollerSeat& seat) {
+      std::stable_partition(cores.begin(), cores.end(), [&](const threads::PollerSeat& seat) {
         return seat.numa_node != site.numa_node;
       });
       if (site.numa_node < 0 || cores.front().numa_node == site.numa_node) {
@@ -166,7 +165,7 @@ class Lead {
     for (size_t i = 1; i < cores.size(); ++i) others.push_back(cores[i].core);
     // DPDK's own thread needs a core on a NUMA node with huge pages, which may be only this one.
     if (options_.fabric == FabricKind::dpdk &&
-        std::ranges::count(cores, cores.front().numa_node, &engine::PollerSeat::numa_node) == 1)
+        std::ranges::count(cores, cores.front().numa_node, &threads::PollerSeat::numa_node) == 1)
       others.push_back(cores.front().core);
     if (!others.empty() && options_.inline_poller) pin_this_thread(others);
     seats_ = cores;
@@ -347,9 +346,9 @@ class Lead {
     return {};
   }
 
-  static Result<json> run_offered(Load& load, const LeadPoint& point, double full_per_s,
-                                  uint64_t run_ns) {
-    json curve = json::array();
+  static Result<nlohmann::json> run_offered(Load& load, const LeadPoint& point, double full_per_s,
+                                            uint64_t run_ns) {
+    nlohmann::json curve = nlohmann::json::array();
     for (const double percent : point.offered) {
       Samples samples(kLeadSamplesMax);
       const double per_s = full_per_s * percent / 100;
@@ -390,11 +389,11 @@ class Lead {
     }
     if (ran) ran = run_floor(point, *slice, run_ns / 4, bare);
     if (!ran) return ran;
-    const json full = engine.to_json();
+    const nlohmann::json full = engine.to_json();
     const auto curve = run_offered(load, point, full.at("per_s"), run_ns);
     if (!curve) return tl::unexpected(curve.error());
     if (const auto room = load.make_room(); !room) return room;
-    json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
+    nlohmann::json line{{"point", index}, {"term", load.term().value}, {"stalls", load.stalls()}};
     line["caisson"] = full;
     if (!curve->empty()) line["offered"] = *curve;
     if (bare.ns > 0) line["bare"] = bare.to_json();
@@ -461,8 +460,8 @@ class Lead {
   std::vector<RemoteFollower> followers_;
   EngineOptions options_;
   bool made_ = false;
-  std::vector<engine::PollerSeat> seats_;  // the best one for this thread first
-  engine::PollerSeat seat_;
+  std::vector<threads::PollerSeat> seats_;  // the best one for this thread first
+  threads::PollerSeat seat_;
   std::unique_ptr<Engine> engine_;
   Log* log_ = nullptr;
   std::unique_ptr<verbs::BareLoop> bare_;

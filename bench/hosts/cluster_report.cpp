@@ -17,8 +17,6 @@ namespace caisson::bench {
 namespace {
 
 using Json = ClusterRunResult;
-using tools::Curve;
-using tools::html_escaped;
 
 std::string text_of(const Json& value) {
   return value.is_string() ? value.get<std::string>() : value.dump();
@@ -59,7 +57,7 @@ std::string drawn(const std::map<std::string, Curve>& by_name, const std::string
                   const std::string& y, bool bytes, bool x_logarithmic = true) {
   std::vector<Curve> curves;
   for (const auto& [name, curve] : by_name) curves.push_back(curve);
-  return tools::html_curves(curves, x, y, bytes, x_logarithmic);
+  return html_curves(curves, x, y, bytes, x_logarithmic);
 }
 
 std::string joined(const std::string& what, const std::string& name) {
@@ -170,7 +168,7 @@ std::string whole_nodes(const Json& result) {
 
 std::string durabilities(const Json& result) {
   const Names names(result["points"], {"durability"});
-  std::vector<tools::Bar> bars;
+  std::vector<Bar> bars;
   std::set<std::string> levels;
   for (const Json& point : result["points"]) {
     levels.insert(point.value("durability", ""));
@@ -182,7 +180,7 @@ std::string durabilities(const Json& result) {
   if (levels.size() < 2) {
     return "<p class='note'>One level only: run with --durability replicated,persisted,all.</p>";
   }
-  return tools::html_bars(bars);
+  return html_bars(bars);
 }
 
 std::string number(const Json& point, const char* key, double factor, const char* unit) {
@@ -279,7 +277,7 @@ std::string spread_text(const ClusterRunResult& point) {
 
 std::string cluster_page(const ClusterRunResult& result) {
   std::ostringstream html;
-  html << tools::html_head("caisson bench cluster") << "<p>caisson "
+  html << html_head("caisson bench cluster") << "<p>caisson "
        << html_escaped(text_of(result["version"])) << ", fabric "
        << html_escaped(text_of(result["fabric"])) << ", persistence "
        << html_escaped(text_of(result["persistence"])) << ", rings of "

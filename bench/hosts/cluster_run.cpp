@@ -14,7 +14,6 @@ namespace caisson::bench {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using tools::BenchHost;
 
 Json points_of(const ClusterRunOptions& options) {
   Json points = Json::array();
@@ -90,8 +89,8 @@ class ClusterMeasurement {
                {"version", std::string(version())},
                {"hosts", hosts},
                {"launcher", options_.hosts.launcher},
-               {"fabric", engine::name(options_.hosts.fabric)},
-               {"persistence", engine::name(options_.hosts.persistence)},
+               {"fabric", config::name(options_.hosts.fabric)},
+               {"persistence", config::name(options_.hosts.persistence)},
                {"ring_bytes", options_.ring_bytes},
                {"seconds", options_.seconds},
                {"poller", options_.poller},
@@ -106,7 +105,7 @@ class ClusterMeasurement {
   // Measures the same adapters without a log. If that is not possible, the result says why.
   void measure_floor(uint32_t replicas) {
     for (const uint64_t bytes : options_.sizes) {
-      if (tools::interruption_waits()) return;
+      if (interruption_waits()) return;
       progress_("ib_write_bw and ib_write_lat of " + std::to_string(bytes) + " bytes, " +
                 std::to_string(replicas) + " replicas");
       result_["perftest"].push_back(run_perftest(options_.hosts, replicas, bytes, options_.out));

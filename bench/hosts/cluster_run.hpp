@@ -17,7 +17,7 @@
 namespace caisson::bench {
 
 struct ClusterRunOptions {
-  tools::HostsFile hosts;
+  HostsFile hosts;
   std::vector<uint32_t> replicas;  // numbers of hosts to use; empty: all of them
   std::vector<uint64_t> sizes{64, 4096, 65'536};
   std::vector<uint32_t> batches{1};

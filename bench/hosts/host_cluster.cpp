@@ -43,25 +43,25 @@ std::string with_cure_for_hosts(std::string text) {
 }
 
 std::string random_hex() {
-  engine::ClusterUuid bytes{};
+  config::ClusterUuid bytes{};
   (void)random_bytes(std::as_writable_bytes(std::span(bytes)));
-  return engine::to_hex(bytes);
+  return config::to_hex(bytes);
 }
 
 }  // namespace
 
-EngineOptions limits_of(const tools::HostsFile& hosts) {
+EngineOptions limits_of(const HostsFile& hosts) {
   EngineOptions node;
   node.persistence = hosts.persistence;
   node.choose_fabric(hosts.fabric);
   const uint64_t usual_us = node.round_trip_us;
   node.round_trip_us = std::max(usual_us, hosts.round_trip_us);
   for (uint64_t* const us : {&node.suspect_after_us, &node.link_hint_us})
-    *us = std::min(*us * node.round_trip_us / usual_us, engine::kSuspectUsMax);
+    *us = std::min(*us * node.round_trip_us / usual_us, config::kSuspectUsMax);
   return node;
 }
 
-HostCluster::HostCluster(const tools::HostsFile& hosts, HostPlan plan)
+HostCluster::HostCluster(const HostsFile& hosts, HostPlan plan)
     : hosts_(hosts),
       plan_(std::move(plan)),
       local_(fs::temp_directory_path(), "caisson-bench-cluster"),
@@ -94,10 +94,10 @@ HostCluster::~HostCluster() {
 Result<void> HostCluster::prepare() {
   if (const auto made = local_.make(); !made) return made;
   if (const auto made = tools::make_directories(plan_.kept); !made) return made;
-  const auto uuid = engine::parse_cluster_uuid(random_hex());
+  const auto uuid = config::parse_cluster_uuid(random_hex());
   if (!uuid) return tl::unexpected(uuid.error());
   uuid_ = *uuid;
-  if (const auto made = engine::make_authority(uuid_, authority()); !made) return made;
+  if (const auto made = links::make_authority(uuid_, authority()); !made) return made;
   for (uint32_t i = 0; i < plan_.replicas; ++i) {
     if (const auto sent = send(i); !sent) return sent;
   }
@@ -113,10 +113,10 @@ Result<void> HostCluster::prepare() {
 
 // The findings of `caisson doctor`, under the limits that the launcher gives its commands.
 Result<Json> HostCluster::examine(uint32_t i) {
-  const auto said = tools::run_on(hosts_, host(i),
-                                  "cd " + home(i) + " && " + tools::shell_word(hosts_.program) +
-                                      " doctor --config node.toml --json",
-                                  kReady, errors(i));
+  const auto said = run_on(
+      hosts_, host(i),
+      "cd " + home(i) + " && " + shell_word(hosts_.program) + " doctor --config node.toml --json",
+      kReady, errors(i));
   if (!said) {
     const bool missing = said.error().message.find("exit code 127") != std::string::npos;
     return fail(
@@ -147,11 +147,11 @@ Result<void> HostCluster::describe(Json& hosts) {
 Result<void> HostCluster::start_from(uint32_t first, std::string_view command,
                                      const std::function<std::string(uint32_t)>& options) {
   for (uint32_t i = first; i < plan_.replicas; ++i) {
-    auto started = tools::RemoteCommand::start(
-        hosts_, host(i),
-        formatted("{} --port {} {} >said", program(i, command, "server"), bench_port(i),
-                  options(i)),
-        errors(i));
+    auto started =
+        RemoteCommand::start(hosts_, host(i),
+                             formatted("{} --port {} {} >said", program(i, command, "server"),
+                                       bench_port(i), options(i)),
+                             errors(i));
     if (!started) return tl::unexpected(started.error());
     servers_.emplace(i, std::move(*started));
   }
@@ -176,14 +176,14 @@ Result<void> HostCluster::start_agents(std::string_view role) {
 }
 
 Result<std::string> HostCluster::run(uint32_t i, const std::string& command) const {
-  return tools::run_on(hosts_, host(i), command, kShort, errors(i));
+  return run_on(hosts_, host(i), command, kShort, errors(i));
 }
 
 Result<std::string> HostCluster::run_program(uint32_t i, std::string_view command,
                                              const std::string& options) {
-  if (tools::interruption_waits()) return fail(Code::closed, "interrupted");
-  auto said = tools::run_on(hosts_, host(i), program(i, command, "task") + " " + options,
-                            kReady + plan_.patience + kShort, errors(i));
+  if (interruption_waits()) return fail(Code::closed, "interrupted");
+  auto said = run_on(hosts_, host(i), program(i, command, "task") + " " + options,
+                     kReady + plan_.patience + kShort, errors(i));
   if (said) return said;
   task_may_run_ = i == 0;
   return tl::unexpected(explained(said.error(), i));
@@ -242,7 +242,7 @@ fs::path HostCluster::errors(uint32_t i) const {
   return plan_.kept / ("host-" + std::to_string(i + 1) + ".log");
 }
 
-engine::KeyPairFiles HostCluster::authority() const {
+links::KeyPairFiles HostCluster::authority() const {
   return {local_.path() / "authority.crt", local_.path() / "authority.key"};
 }
 
@@ -299,15 +299,15 @@ Result<void> HostCluster::send(uint32_t i) {
   if (const auto made = tools::make_directories(mine); !made) return made;
   const EngineOptions node = node_options(i);
   const auto issued =
-      engine::issue_certificate(authority(), engine::Identity::of_node(uuid_, node.replica),
-                                {mine / "node.crt", mine / "node.key"});
+      links::issue_certificate(authority(), links::Identity::of_node(uuid_, node.replica),
+                               {mine / "node.crt", mine / "node.key"});
   if (!issued) return issued;
   std::string command = "umask 077 && mkdir " + home(i) + " " + home(i) + "/data && cd " + home(i);
   const auto add = [&](const std::string& name, const std::string& text) {
     command += " && printf %s " + tools::to_base64(std::as_bytes(std::span(text))) +
                " | base64 -d >" + name;
   };
-  const std::string configuration = engine::to_toml(node);
+  const std::string configuration = config::to_toml(node);
   const auto kept =
       tools::write_text(plan_.kept / ("node-" + std::to_string(i + 1) + ".toml"), configuration);
   if (!kept) return kept;
@@ -328,7 +328,7 @@ Result<void> HostCluster::send(uint32_t i) {
 Result<void> HostCluster::await_ready(uint32_t i) {
   const auto until = std::chrono::steady_clock::now() + kReady;
   do {
-    if (tools::interruption_waits()) return fail(Code::closed, "interrupted");
+    if (interruption_waits()) return fail(Code::closed, "interrupted");
     const auto said = run(i, "cat " + home(i) + "/said 2>/dev/null; true");
     if (!said) return tl::unexpected(said.error());
     const Json word = Json::parse(*said, nullptr, false);
@@ -360,7 +360,7 @@ Error HostCluster::explained(Error error, uint32_t i) const {
   return error;
 }
 
-Result<Json> run_failovers(const tools::HostsFile& hosts, HostPlan plan, uint32_t rounds) {
+Result<Json> run_failovers(const HostsFile& hosts, HostPlan plan, uint32_t rounds) {
   plan.fails_over = true;
   plan.patience =
       seconds((20 + 4 * rounds) * agents::patience_ns(hosts.round_trip_us) / 1'000'000'000);

@@ -22,14 +22,14 @@ struct HostPlan {
 };
 
 // A node's default time limits, stretched to a longer round trip of the hosts.
-EngineOptions limits_of(const tools::HostsFile& hosts);
+EngineOptions limits_of(const HostsFile& hosts);
 
 // Its calls throw if a host prints JSON of an unexpected form.
 class HostCluster {
  public:
   using Json = nlohmann::ordered_json;
 
-  HostCluster(const tools::HostsFile& hosts, HostPlan plan);
+  HostCluster(const HostsFile& hosts, HostPlan plan);
   ~HostCluster();
   HostCluster(const HostCluster&) = delete;
   HostCluster& operator=(const HostCluster&) = delete;
@@ -50,12 +50,12 @@ class HostCluster {
   Result<Json> conduct(Json task);
 
  private:
-  const tools::BenchHost& host(uint32_t i) const { return hosts_.hosts[i]; }
+  const BenchHost& host(uint32_t i) const { return hosts_.hosts[i]; }
   std::string home(uint32_t i) const;
   uint16_t link_port(uint32_t i) const;
   uint16_t bench_port(uint32_t i) const { return static_cast<uint16_t>(link_port(i) + 1); }
   std::filesystem::path errors(uint32_t i) const;
-  engine::KeyPairFiles authority() const;
+  links::KeyPairFiles authority() const;
   std::string program(uint32_t i, std::string_view command, std::string_view name) const;
   Result<std::string> run(uint32_t i, const std::string& command) const;
   Result<std::string> run_program(uint32_t i, std::string_view command, const std::string& options);
@@ -69,21 +69,20 @@ class HostCluster {
   Error explained(Error error, uint32_t i) const;
 
   const tools::Undisturbed until_hosts_are_clean_;
-  const tools::HostsFile& hosts_;
+  const HostsFile& hosts_;
   const HostPlan plan_;
   ScratchDirectory local_;
   const std::string secret_;
   const std::string name_;
-  engine::ClusterUuid uuid_{};
+  config::ClusterUuid uuid_{};
   std::vector<Json> examined_;
   uint32_t sent_ = 0;          // hosts that have a directory
   bool task_may_run_ = false;  // on the first host
-  std::map<uint32_t, tools::RemoteCommand> servers_;
+  std::map<uint32_t, RemoteCommand> servers_;
 };
 
 // Runs agents::check_failover() on a cluster of its own.
-Result<HostCluster::Json> run_failovers(const tools::HostsFile& hosts, HostPlan plan,
-                                        uint32_t rounds);
+Result<HostCluster::Json> run_failovers(const HostsFile& hosts, HostPlan plan, uint32_t rounds);
 // One sentence about its result.
 std::string failover_text(const HostCluster::Json& result);
 

@@ -17,15 +17,15 @@
 #include "core/config/toml_reader.hpp"
 #include "tools/shared/files.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 using Clock = std::chrono::steady_clock;
-using engine::Table;
+using config::Table;
 using std::chrono::milliseconds;
 
-constexpr size_t kHostsMax = engine::kVotersMax;
+constexpr size_t kHostsMax = config::kVotersMax;
 // Printed before a command's output. Text before this line is a greeting of the host's shell.
 constexpr const char* kAnswer = "caisson-answers:";
 constexpr int64_t kLookMs = 200;
@@ -65,7 +65,7 @@ void read_host(Table& table, BenchHost& host) {
     host.address = host.name;
     if (!is_plain(host.name)) table.missing("address", "the name can be none: write it");
   }
-  if (uint16_t core = 0; table.number("core", core, 0, engine::kCoreMax)) host.cores = {core};
+  if (uint16_t core = 0; table.number("core", core, 0, config::kCoreMax)) host.cores = {core};
   read_plain(table, "device", host.device);
   read_plain(table, "scratch_device", host.scratch_device);
   if (host.scratch_device == host.device && !host.device.empty()) {
@@ -75,17 +75,17 @@ void read_host(Table& table, BenchHost& host) {
 }
 
 void read_host_dpdk(Table& table, FabricKind fabric, BenchHost& host) {
-  engine::with_table(table, "dpdk", [&](Table& dpdk) { engine::read_dpdk(dpdk, host.dpdk); });
+  config::with_table(table, "dpdk", [&](Table& dpdk) { config::read_dpdk(dpdk, host.dpdk); });
   EngineOptions node;
   node.fabric = fabric;
   node.dpdk = host.dpdk;
-  if (const auto wrong = engine::find_dpdk_violation(node))
+  if (const auto wrong = config::find_dpdk_violation(node))
     table.findings().refuse(table.key(wrong->key), wrong->sentence);
 }
 
 void read_host_verbs(Table& table, const VerbsOptions& of_all, BenchHost& host) {
   host.verbs = of_all;
-  engine::with_table(table, "verbs", [&](Table& verbs) { engine::read_verbs(verbs, host.verbs); });
+  config::with_table(table, "verbs", [&](Table& verbs) { config::read_verbs(verbs, host.verbs); });
   if (host.verbs.address.empty() && host.verbs.device.empty()) host.verbs.address = host.address;
 }
 
@@ -119,15 +119,15 @@ void read_hosts(Table& root, HostsFile& hosts) {
               {RemotePersistence::automatic, RemotePersistence::flush,
                RemotePersistence::read_after_write, RemotePersistence::target_flush});
   root.flag("past_caches", hosts.verbs.past_caches);
-  root.number_within("traffic_class", hosts.verbs.traffic_class, 0, engine::kTrafficClassMax);
-  root.number_within("service_level", hosts.verbs.service_level, 0, engine::kServiceLevelMax);
-  root.number_within("pkey", hosts.verbs.pkey, 0, engine::kPartitionKeyMax);
+  root.number_within("traffic_class", hosts.verbs.traffic_class, 0, config::kTrafficClassMax);
+  root.number_within("service_level", hosts.verbs.service_level, 0, config::kServiceLevelMax);
+  root.number_within("pkey", hosts.verbs.pkey, 0, config::kPartitionKeyMax);
   root.flag("post_singly", hosts.verbs.post_singly);
   root.flag("relaxed_ordering", hosts.verbs.relaxed_ordering);
-  root.number_within("round_trip_us", hosts.round_trip_us, engine::kRoundTripUsMin,
-                     engine::kRoundTripUsMax);
+  root.number_within("round_trip_us", hosts.round_trip_us, config::kRoundTripUsMin,
+                     config::kRoundTripUsMax);
   root.words("ib_write_bw", hosts.bandwidth, R"(["-D", "8"])");
-  engine::for_each_table(root, "host", kHostsMax, [&](Table& table) {
+  config::for_each_table(root, "host", kHostsMax, [&](Table& table) {
     BenchHost host;
     read_host(table, host);
     read_host_dpdk(table, hosts.fabric, host);
@@ -152,14 +152,14 @@ std::string replaced(std::string word, const std::string& what, const std::strin
 
 Result<HostsFile> parse_hosts(std::string_view text, std::string_view source) {
   HostsFile hosts;
-  const auto read = engine::read_toml(text, source, {}, "docs/reference/benchmarks.md",
+  const auto read = config::read_toml(text, source, {}, "docs/reference/benchmarks.md",
                                       [&](Table& root) { read_hosts(root, hosts); });
   if (!read) return tl::unexpected(read.error());
   return hosts;
 }
 
 Result<HostsFile> load_hosts(const std::filesystem::path& path) {
-  const auto text = read_text(path);
+  const auto text = tools::read_text(path);
   if (!text) return tl::unexpected(text.error());
   return parse_hosts(*text, path.string());
 }
@@ -177,7 +177,7 @@ bool interruption_waits() {
 Result<RemoteCommand> RemoteCommand::start(const HostsFile& hosts, const BenchHost& host,
                                            const std::string& command,
                                            const std::filesystem::path& errors) {
-  SpawnOptions options;
+  tools::SpawnOptions options;
   options.arguments = {"/usr/bin/env"};
   const std::string marked = std::string("echo ") + kAnswer + "; " + command;
   for (const std::string& word : hosts.launcher) {
@@ -185,20 +185,20 @@ Result<RemoteCommand> RemoteCommand::start(const HostsFile& hosts, const BenchHo
   }
   options.error_file = errors;
   options.detached = false;
-  auto spawned = spawn(options);
+  auto spawned = tools::spawn(options);
   if (!spawned) return tl::unexpected(spawned.error());
   return RemoteCommand(host.name, std::move(*spawned), errors);
 }
 
 RemoteCommand::RemoteCommand(RemoteCommand&& other) noexcept
     : host_(std::move(other.host_)),
-      spawned_(std::exchange(other.spawned_, Spawned{})),
+      spawned_(std::exchange(other.spawned_, tools::Spawned{})),
       errors_(std::move(other.errors_)) {}
 
 RemoteCommand::~RemoteCommand() {
   if (spawned_.output_fd >= 0) close(spawned_.output_fd);
   if (spawned_.process.pid <= 0) return;
-  (void)send_signal(spawned_.process, SIGKILL);
+  (void)tools::send_signal(spawned_.process, SIGKILL);
   (void)waitpid(spawned_.process.pid, nullptr, 0);
 }
 
@@ -227,7 +227,7 @@ Result<std::string> RemoteCommand::wait(milliseconds timeout) {
   const pid_t ended = waitpid(spawned_.process.pid, &status, 0);
   spawned_.process.pid = 0;
   if (ended > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0) return output;
-  std::string words = read_text(errors_).value_or("") + output;
+  std::string words = tools::read_text(errors_).value_or("") + output;
   if (words.size() > kLastWords) words = words.substr(words.size() - kLastWords);
   // The text may begin within a character, so bytes outside ASCII are replaced.
   std::replace_if(
@@ -248,4 +248,4 @@ Result<std::string> run_on(const HostsFile& hosts, const BenchHost& host,
   return started->wait(timeout);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -14,7 +14,7 @@
 #include "caisson/types.hpp"
 #include "tools/shared/process.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 struct BenchHost {
   std::string name;            // the launcher's name for the machine
@@ -68,11 +68,11 @@ class RemoteCommand {
   Result<std::string> wait(std::chrono::milliseconds timeout);
 
  private:
-  RemoteCommand(std::string host, Spawned spawned, std::filesystem::path errors)
+  RemoteCommand(std::string host, tools::Spawned spawned, std::filesystem::path errors)
       : host_(std::move(host)), spawned_(std::move(spawned)), errors_(std::move(errors)) {}
 
   std::string host_;
-  Spawned spawned_;
+  tools::Spawned spawned_;
   std::filesystem::path errors_;
 };
 
@@ -81,6 +81,4 @@ Result<std::string> run_on(const HostsFile& hosts, const BenchHost& host,
                            const std::string& command, std::chrono::milliseconds timeout,
                            const std::filesystem::path& errors);
 
-using caisson::shell_word;
-
-}  // namespace caisson::tools
+}  // namespace caisson::bench

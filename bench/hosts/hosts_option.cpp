@@ -14,23 +14,23 @@ namespace caisson::bench {
 
 namespace {
 
-Result<tools::HostsFile> listed_hosts(const std::string& names, char between, std::string toml,
-                                      std::string_view source) {
+Result<HostsFile> listed_hosts(const std::string& names, char between, std::string toml,
+                               std::string_view source) {
   std::istringstream list(names);
   for (std::string name; std::getline(list >> std::ws, name, between);)
-    toml += "\n[[host]]\nname = " + engine::toml_string(name);
-  return tools::parse_hosts(toml, source);
+    toml += "\n[[host]]\nname = " + config::toml_string(name);
+  return parse_hosts(toml, source);
 }
 
-Result<tools::HostsFile> hosts_of_job() {
+Result<HostsFile> hosts_of_job() {
   if (std::getenv("SLURM_JOB_NODELIST") == nullptr)
     return fail(Code::invalid,
                 "--hosts is required outside of a Slurm job: name a file, or hosts as in a,b,c");
-  tools::HostsFile here;
+  HostsFile here;
   here.launcher = {"sh", "-c", "{command}"};
-  return tools::run_on(here, {"this machine", {}, {}, {}},
-                       R"(scontrol show hostnames "$SLURM_JOB_NODELIST" 2>&1)",
-                       std::chrono::seconds(60), "/dev/null")
+  return run_on(here, {"this machine", {}, {}, {}},
+                R"(scontrol show hostnames "$SLURM_JOB_NODELIST" 2>&1)", std::chrono::seconds(60),
+                "/dev/null")
       .and_then([](const std::string& names) {
         return listed_hosts(
             names, '\n',
@@ -62,15 +62,15 @@ std::string ip_address_of(const std::string& name) {
 
 }  // namespace
 
-Result<tools::HostsFile> hosts_of(const std::string& given) {
+Result<HostsFile> hosts_of(const std::string& given) {
   std::error_code error;
   const bool listed =
       given.find(',') != std::string::npos && !std::filesystem::exists(given, error);
   auto hosts = given.empty() ? hosts_of_job()
                : listed      ? listed_hosts(given, ',', "", "--hosts")
-                             : tools::load_hosts(given);
+                             : load_hosts(given);
   if (!hosts || hosts->fabric != FabricKind::verbs) return hosts;
-  for (tools::BenchHost& host : hosts->hosts) {
+  for (BenchHost& host : hosts->hosts) {
     // The scope of an IPv6 address names an interface of that host.
     if (host.verbs.address.empty() || host.verbs.address.find(':') != std::string::npos) continue;
     const std::string address = ip_address_of(host.verbs.address);
@@ -81,9 +81,7 @@ Result<tools::HostsFile> hosts_of(const std::string& given) {
     }
     host.verbs.address = address;
   }
-  const auto on_loopback = [](const tools::BenchHost& host) {
-    return is_loopback(host.verbs.address);
-  };
+  const auto on_loopback = [](const BenchHost& host) { return is_loopback(host.verbs.address); };
   const auto here = std::ranges::find_if(hosts->hosts, on_loopback);
   if (here != hosts->hosts.end() && !std::ranges::all_of(hosts->hosts, on_loopback)) {
     return fail(
@@ -102,16 +100,16 @@ void add_hosts_choice(CLI::App* command, HostsChoice& choice, const std::string&
   command
       ->add_option("--round-trip-us", choice.round_trip_us,
                    "of the nodes, in place of that in the file of hosts (1000)")
-      ->check(CLI::Range(engine::kRoundTripUsMin, engine::kRoundTripUsMax));
+      ->check(CLI::Range(config::kRoundTripUsMin, config::kRoundTripUsMax));
   command->add_option("--logs", choice.logs, logs_help)
-      ->check(CLI::Range(size_t{1}, engine::kLogsMax));
+      ->check(CLI::Range(size_t{1}, config::kLogsMax));
 }
 
-Result<tools::HostsFile> chosen_hosts(const HostsChoice& choice) {
+Result<HostsFile> chosen_hosts(const HostsChoice& choice) {
   auto hosts = hosts_of(choice.hosts);
   if (!hosts) return hosts;
   if (choice.round_trip_us != 0) hosts->round_trip_us = choice.round_trip_us;
-  for (const tools::BenchHost& host : hosts->hosts) {
+  for (const BenchHost& host : hosts->hosts) {
     if (choice.logs == 1 || host.device.empty()) continue;
     return fail(Code::invalid, "--logs: the device of " + host.name +
                                    " holds one log. Leave out the keys device and persistence, so "

@@ -9,7 +9,7 @@ namespace caisson::bench {
 
 // `given` is a file, or names with commas between them. Empty: the hosts of this Slurm job. The
 // address of each adapter is then an IP address, as a node needs it.
-Result<tools::HostsFile> hosts_of(const std::string& given);
+Result<HostsFile> hosts_of(const std::string& given);
 
 struct HostsChoice {
   std::string hosts;
@@ -19,6 +19,6 @@ struct HostsChoice {
 // --hosts, --round-trip-us and --logs.
 void add_hosts_choice(CLI::App* command, HostsChoice& choice, const std::string& logs_help);
 // invalid: also if a host has one device for several logs.
-Result<tools::HostsFile> chosen_hosts(const HostsChoice& choice);
+Result<HostsFile> chosen_hosts(const HostsChoice& choice);
 
 }  // namespace caisson::bench

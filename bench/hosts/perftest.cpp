@@ -17,9 +17,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 using std::chrono::seconds;
-using tools::BenchHost;
-using tools::HostsFile;
-using tools::RemoteCommand;
 
 constexpr seconds kClientPatience{180};
 // ib_write_lat makes fewer rounds where the measured bandwidth would make them take longer.
@@ -68,8 +65,7 @@ class PerftestPair {
     const std::string client =
         limit + words_ + perftest_path(host(0), host(to_)) + port +
         " --out_json --out_json_file=" + report + " " +
-        tools::shell_word(by_addresses(host(0), host(to_)) ? host(to_).verbs.address
-                                                           : host(to_).address);
+        shell_word(by_addresses(host(0), host(to_)) ? host(to_).verbs.address : host(to_).address);
     auto started = RemoteCommand::start(
         hosts_, host(0),
         "rm -f " + report + "; for i in $(seq 20); do sleep 2; if " + client + " >&2; then cat " +
@@ -107,7 +103,7 @@ std::string patience_of(const HostsFile& hosts) {
 Result<double> bandwidth_once(const HostsFile& hosts, uint32_t replicas, const std::string& size,
                               const std::filesystem::path& kept) {
   std::string words = "ib_write_bw -F --report_gbits" + patience_of(hosts) + size;
-  for (const std::string& word : hosts.bandwidth) words += ' ' + tools::shell_word(word);
+  for (const std::string& word : hosts.bandwidth) words += ' ' + shell_word(word);
   std::vector<std::unique_ptr<PerftestPair>> pairs;
   for (uint32_t i = 1; i < replicas; ++i) {
     pairs.push_back(std::make_unique<PerftestPair>(hosts, i, words, kept));
@@ -180,7 +176,7 @@ std::string perftest_path(const BenchHost& host, const BenchHost& other) {
     words += (managed ? " --tos=" : " --tclass=") + std::to_string(verbs.traffic_class);
   if (verbs.service_level != 0) words += " -S " + std::to_string(verbs.service_level);
   if (!verbs.device.empty())
-    words += " -d " + tools::shell_word(verbs.device) + " -i " + std::to_string(verbs.port);
+    words += " -d " + shell_word(verbs.device) + " -i " + std::to_string(verbs.port);
   if (!managed && verbs.gid_index >= 0) words += " -x " + std::to_string(verbs.gid_index);
   return words;
 }

@@ -17,11 +17,11 @@ namespace caisson::bench {
 // time, and the latency to the second host alone. Returns {"replicas", "bytes", "bw_bytes_per_s":
 // of all of them together, "lat": {"typical_ns", "p99_ns", …}}, or "why_not". Keeps the tools'
 // output in `kept`.
-nlohmann::ordered_json run_perftest(const tools::HostsFile& hosts, uint32_t replicas,
-                                    uint64_t bytes, const std::filesystem::path& kept);
+nlohmann::ordered_json run_perftest(const HostsFile& hosts, uint32_t replicas, uint64_t bytes,
+                                    const std::filesystem::path& kept);
 
 // The options with which perftest on `host` sends to `other` as the node does.
-std::string perftest_path(const tools::BenchHost& host, const tools::BenchHost& other);
+std::string perftest_path(const BenchHost& host, const BenchHost& other);
 
 // Returns the last figure with this name in a report. Reports are almost JSON: some versions leave
 // out commas, or write too many, and those of Debian 12 write names without quotes.

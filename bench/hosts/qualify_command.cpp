@@ -10,27 +10,27 @@
 #include "bench/hosts/hosts_option.hpp"
 #include "bench/hosts/qualify_run.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 struct QualifyCommand {
-  bench::HostsChoice choice;
-  bench::QualifyOptions run;
+  HostsChoice choice;
+  QualifyOptions run;
 };
 
 // Of a check that all pairs have passed: sums, and the times of the slowest pair.
-std::string figures_text(const Json& pairs, const std::string& check) {
+std::string figures_text(const tools::Json& pairs, const std::string& check) {
   const auto sum = [&](const char* key) {
     uint64_t all = 0;
-    for (const Json& pair : pairs) all += pair[check][key].get<uint64_t>();
+    for (const tools::Json& pair : pairs) all += pair[check][key].get<uint64_t>();
     return all;
   };
   const auto longest = [&](const char* pointer) {
     double ns = 0;
-    for (const Json& pair : pairs)
-      ns = std::max(ns, pair[check].value(Json::json_pointer(pointer), 0.0));
-    return human_ns(ns);
+    for (const tools::Json& pair : pairs)
+      ns = std::max(ns, pair[check].value(tools::Json::json_pointer(pointer), 0.0));
+    return tools::human_ns(ns);
   };
   if (check == "path") return formatted("{} pairs of a writer and a target", pairs.size());
   if (check == "fencing") return formatted("{} revocations under load", sum("revocations"));
@@ -45,13 +45,13 @@ std::string figures_text(const Json& pairs, const std::string& check) {
 }
 
 void print_row(const std::string& check, const char* outcome, const std::string& text) {
-  print_text(formatted("{:14} {:8} {}\n", check, outcome, text));
+  tools::print_text(formatted("{:14} {:8} {}\n", check, outcome, text));
 }
 
-void print_pair_check(const Json& pairs, const std::string& check) {
+void print_pair_check(const tools::Json& pairs, const std::string& check) {
   std::set<std::string> cures;
   size_t left_out = 0;
-  for (const Json& pair : pairs) {
+  for (const tools::Json& pair : pairs) {
     if (!pair.contains(check)) {
       ++left_out;
     } else if (!pair[check]["passed"].get<bool>()) {
@@ -67,61 +67,61 @@ void print_pair_check(const Json& pairs, const std::string& check) {
   if (left_out == 0 && cures.empty()) print_row(check, "passed", figures_text(pairs, check));
 }
 
-void print_qualified(const Json& result) {
-  for (const Json& host : result["hosts"])
-    print_text(
-        formatted("{}: {}\n", host.value("name", ""), bench::agents::facts_text(host["adapter"])));
-  print_text("\n");
-  for (const char* check : bench::agents::kPairChecks) print_pair_check(result["pairs"], check);
+void print_qualified(const tools::Json& result) {
+  for (const tools::Json& host : result["hosts"])
+    tools::print_text(
+        formatted("{}: {}\n", host.value("name", ""), agents::facts_text(host["adapter"])));
+  tools::print_text("\n");
+  for (const char* check : agents::kPairChecks) print_pair_check(result["pairs"], check);
   if (result.contains("failover")) {
     print_row("failover", result["failover"]["passed"].get<bool>() ? "passed" : "FAILED",
-              bench::failover_text(result["failover"]));
+              failover_text(result["failover"]));
   } else {
     print_row("failover", "not run", "until path and times have passed");
   }
   if (result.contains("settings")) {
-    print_text("\nAdvised for each node.toml, in place of the values that it has:\n");
+    tools::print_text("\nAdvised for each node.toml, in place of the values that it has:\n");
     for (const auto& [table, keys] : result["settings"].items()) {
-      print_text("  [" + table + "]\n");
+      tools::print_text("  [" + table + "]\n");
       for (const auto& [key, value] : keys.items())
-        print_text("  " + key + " = " + value.dump() + "\n");
+        tools::print_text("  " + key + " = " + value.dump() + "\n");
     }
   }
-  print_text(formatted("\n{}. This proves nothing about a loss of power.\nEverything: {}\n",
-                       result["ok"].get<bool>() ? "QUALIFIED" : "NOT QUALIFIED",
-                       result.value("path", "")));
+  tools::print_text(formatted("\n{}. This proves nothing about a loss of power.\nEverything: {}\n",
+                              result["ok"].get<bool>() ? "QUALIFIED" : "NOT QUALIFIED",
+                              result.value("path", "")));
 }
 
-Exit run_bench_qualify(const QualifyCommand& given, bool json) {
-  auto hosts = bench::chosen_hosts(given.choice);
-  if (!hosts) return report(hosts.error(), json);
+tools::Exit run_bench_qualify(const QualifyCommand& given, bool json) {
+  auto hosts = chosen_hosts(given.choice);
+  if (!hosts) return tools::report(hosts.error(), json);
   if (hosts->fabric != FabricKind::verbs)
-    return report({Code::invalid,
-                   "bench qualify checks RDMA adapters: use fabric = \"verbs\", or 'caisson bench "
-                   "cluster --failover 3'"},
-                  json);
+    return tools::report(
+        {Code::invalid,
+         "bench qualify checks RDMA adapters: use fabric = \"verbs\", or 'caisson bench "
+         "cluster --failover 3'"},
+        json);
   if (hosts->hosts.size() < 3)
-    return report(
+    return tools::report(
         {Code::invalid,
          "a failover needs three hosts. With two machines, name one of them twice: --hosts a,b,a"},
         json);
-  bench::QualifyOptions run = given.run;
+  QualifyOptions run = given.run;
   run.hosts = std::move(*hosts);
   run.logs = given.choice.logs;
   run.out =
       std::filesystem::absolute(run.out.empty() ? samples_directory("") / "qualify" : run.out);
-  Progress progress(json);
-  const auto result =
-      bench::run_qualify(run, [&](const std::string& line) { progress.show(line); });
+  tools::Progress progress(json);
+  const auto result = run_qualify(run, [&](const std::string& line) { progress.show(line); });
   progress.clear();
-  if (!result) return report(result.error(), json);
-  json ? print_json(*result) : print_qualified(*result);
-  return result->at("ok").get<bool>() ? Exit::ok : Exit::missed;
+  if (!result) return tools::report(result.error(), json);
+  json ? tools::print_json(*result) : print_qualified(*result);
+  return result->at("ok").get<bool>() ? tools::Exit::ok : tools::Exit::missed;
 }
 
 }  // namespace
 
-void add_bench_qualify(Commands& commands, CLI::App& group) {
+void add_bench_qualify(tools::Commands& commands, CLI::App& group) {
   auto options = std::make_shared<QualifyCommand>();
   CLI::App* command = commands.add(
       group, "qualify", "whether RDMA adapters fence, order, wake and fail over as needed",
@@ -133,7 +133,7 @@ void add_bench_qualify(Commands& commands, CLI::App& group) {
       "It proves nothing about a loss of power. docs/reference/benchmarks.md explains the "
       "checks.\n",
       options, run_bench_qualify);
-  bench::add_hosts_choice(command, options->choice, "how many logs have to fail over (1)");
+  add_hosts_choice(command, options->choice, "how many logs have to fail over (1)");
   command
       ->add_option("--rounds", options->run.rounds,
                    "revocations for each pair; the other checks grow with it (1000)")
@@ -142,4 +142,4 @@ void add_bench_qualify(Commands& commands, CLI::App& group) {
                       "directory for result.json and the output of the hosts");
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -72,7 +72,7 @@ Json link_profile_of(const Json& pair) {
 
 }  // namespace
 
-void add_verdict(Json& result, tools::HostsFile hosts) {
+void add_verdict(Json& result, HostsFile hosts) {
   result["ok"] = result.contains("failover") && result["failover"].at("passed").get<bool>() &&
                  std::ranges::all_of(agents::kPairChecks, [&](const char* check) {
                    return all_pairs_passed(result, check);
@@ -87,7 +87,7 @@ void add_verdict(Json& result, tools::HostsFile hosts) {
   if (!all_pairs_passed(result, "times"))
     hosts.round_trip_us =
         std::min(static_cast<uint64_t>(std::ceil(needed_us(*slowest) / 500)) * 1000,
-                 engine::kRoundTripUsMax);
+                 config::kRoundTripUsMax);
   const EngineOptions limits = limits_of(hosts);
   const auto helps = [&](const char* setting) {
     return 2 * std::ranges::count_if(
@@ -114,11 +114,11 @@ Result<Json> run_qualify(const QualifyOptions& options,
   Json result{{"ok", false},
               {"benchmark", "qualify"},
               {"version", std::string(version())},
-              {"persistence", engine::name(options.hosts.persistence)},
+              {"persistence", config::name(options.hosts.persistence)},
               {"rounds", options.rounds},
               {"proves_nothing_about", "a loss of power"},
               {"path", file.string()}};
-  for (const tools::BenchHost& host : options.hosts.hosts)
+  for (const BenchHost& host : options.hosts.hosts)
     result["hosts"].push_back({{"name", host.name}, {"address", host.address}});
   HostPlan plan{static_cast<uint32_t>(options.hosts.hosts.size()),
                 options.logs,

@@ -10,7 +10,7 @@
 namespace caisson::bench {
 
 struct QualifyOptions {
-  tools::HostsFile hosts;
+  HostsFile hosts;
   uint32_t logs = 1;
   uint32_t rounds = 1000;
   std::filesystem::path out;
@@ -21,6 +21,6 @@ Result<nlohmann::ordered_json> run_qualify(const QualifyOptions& options,
                                            const std::function<void(const std::string&)>& progress);
 
 // Adds `ok`, `settings` and `link_profile` to a result that has `pairs`, and perhaps `failover`.
-void add_verdict(nlohmann::ordered_json& result, tools::HostsFile hosts);
+void add_verdict(nlohmann::ordered_json& result, HostsFile hosts);
 
 }  // namespace caisson::bench

@@ -3,20 +3,21 @@
 #include "bench/bench_command.hpp"
 #include "bench/leadership/succession.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_failover(Commands& commands, CLI::App& group) {
-  auto run = std::make_shared<bench::SuccessionOptions>();
+void add_bench_failover(tools::Commands& commands, CLI::App& group) {
+  auto run = std::make_shared<SuccessionOptions>();
   CLI::App* command = commands.add(
       group, "failover", "time from kill -9 of the leader to the next acknowledged append",
       "  caisson bench failover --rounds 300 --ring-bytes 256MiB --json\n"
       "  caisson bench failover --rounds 300 --poller-priority 0 --json\n"
       "  caisson bench failover --idle-ms 500\n"
       "  caisson bench failover --persistence disk --dir /var/tmp\n",
-      run, play<bench::run_failover, bench::succession_text>);
+      run, play<run_failover, succession_text>);
   add_rounds(command, run->rounds, "how often");
   add_replicas(command, run->replicas, 2);
-  add_bytes(command, "--ring-bytes", run->ring_bytes, "of each replica: a power of two (256MiB)");
+  tools::add_bytes(command, "--ring-bytes", run->ring_bytes,
+                   "of each replica: a power of two (256MiB)");
   command->add_option("--suspect-after-us", run->suspect_after_us,
                       "silence after which a leader is suspected; 0: the default of nodes");
   command->add_option("--idle-ms", run->idle_ms,
@@ -26,4 +27,4 @@ void add_bench_failover(Commands& commands, CLI::App& group) {
   add_place(command, run->directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

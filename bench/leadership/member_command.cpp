@@ -3,26 +3,26 @@
 #include "bench/bench_command.hpp"
 #include "bench/leadership/member_run.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
 struct MemberOptions {
-  bench::MemberRunOptions run;
+  MemberRunOptions run;
   std::string samples;
 };
 
-Exit run_bench_member(const MemberOptions& given, bool json) {
-  bench::MemberRunOptions options = given.run;
+tools::Exit run_bench_member(const MemberOptions& given, bool json) {
+  MemberRunOptions options = given.run;
   options.samples = samples_directory(given.samples);
-  return play<bench::run_member, bench::member_text>(options, json);
+  return play<run_member, member_text>(options, json);
 }
 
 }  // namespace
 
-void add_bench_member(Commands& commands, CLI::App& group) {
+void add_bench_member(tools::Commands& commands, CLI::App& group) {
   auto options = std::make_shared<MemberOptions>();
-  bench::MemberRunOptions& run = options->run;
+  MemberRunOptions& run = options->run;
   CLI::App* command = commands.add(
       group, "member", "latency of appends while a replica catches up, and while members change",
       "  caisson bench member --ring-bytes 1GiB --rounds 3 --changes 10\n"
@@ -34,13 +34,14 @@ void add_bench_member(Commands& commands, CLI::App& group) {
       "of an append counts from the time when it was due.\n",
       options, run_bench_member);
   add_replicas(command, run.replicas, 1);
-  add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
+  tools::add_bytes(command, "--size", run.payload_bytes, "payload of an entry (64)");
   command
       ->add_option("--rate", run.appends_per_s,
                    "appends a second; 0: the next one follows at each acknowledgement")
       ->check(CLI::Range(0, 1'000'000))
       ->capture_default_str();
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (1GiB)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (1GiB)");
   add_rounds(command, run.rounds, "catch-ups of an empty replica");
   command
       ->add_option("--changes", run.changes,
@@ -52,4 +53,4 @@ void add_bench_member(Commands& commands, CLI::App& group) {
   add_samples(command, options->samples);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -208,7 +208,7 @@ class MemberMeasurement {
         {"appends_per_s", options_.appends_per_s},
         {"ring_bytes", options_.ring_bytes},
         {"fabric", "shm"},
-        {"persistence", engine::name(leader_->layout().persistence)},
+        {"persistence", config::name(leader_->layout().persistence)},
         {"cpu", processor_name()},
         {"leader_core", leader_->leader_core()},
         {"quiet", latency_json(quiet, {"p90_ns", "p999_ns", "samples"})},

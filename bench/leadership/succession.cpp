@@ -50,8 +50,8 @@ Result<Json> run_succession(const char* benchmark, const SuccessionOptions& opti
              {"replicas", options.replicas},
              {"ring_bytes", options.ring_bytes},
              {"poller_priority", priority},
-             {"fabric", engine::name(options.media.fabric())},
-             {"persistence", engine::name(options.media.persistence)},
+             {"fabric", config::name(options.media.fabric())},
+             {"persistence", config::name(options.media.persistence)},
              {"cpu", processor_name()},
              {"acknowledged", nodes->acknowledged()}};
     run.update(latency_json(percentiles_of(latencies_ns), {"p90_ns", "min_ns"}));
@@ -60,7 +60,7 @@ Result<Json> run_succession(const char* benchmark, const SuccessionOptions& opti
   };
   if (options.poller_priority) return with_priority(*options.poller_priority);
   const Result<Json> ordinary = with_priority(0);
-  Result<Json> last = ordinary && engine::priority_allowed() ? with_priority(1) : ordinary;
+  Result<Json> last = ordinary && threads::priority_allowed() ? with_priority(1) : ordinary;
   if (last) (*last)["default_poller"] = *ordinary;
   return last;
 }

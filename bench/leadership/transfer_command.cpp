@@ -3,23 +3,24 @@
 #include "bench/bench_command.hpp"
 #include "bench/leadership/succession.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_transfer(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::SuccessionOptions>();
-  bench::SuccessionOptions& run = *options;
+void add_bench_transfer(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<SuccessionOptions>();
+  SuccessionOptions& run = *options;
   run.rounds = 100;
   CLI::App* command = commands.add(
       group, "transfer", "time from handing over the lead to the next acknowledged append",
       "  caisson bench transfer --rounds 100 --json\n"
       "  caisson bench transfer --rounds 100 --poller-priority 0\n",
-      options, play<bench::run_transfer, bench::succession_text>);
+      options, play<run_transfer, succession_text>);
   add_rounds(command, run.rounds, "how often");
   add_replicas(command, run.replicas, 2);
-  add_bytes(command, "--ring-bytes", run.ring_bytes, "of each replica: a power of two (256MiB)");
+  tools::add_bytes(command, "--ring-bytes", run.ring_bytes,
+                   "of each replica: a power of two (256MiB)");
   add_priority(command, run.poller_priority);
   add_media(command, run.media);
   add_place(command, run.directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -46,7 +46,7 @@ struct MirrorModel::Host {
 class MirrorModel::Copier final : public ModelSource, private feed::Wires {
  public:
   Copier(MirrorModel& model, size_t self, std::vector<size_t> sources,
-         std::unique_ptr<engine::MemoryRing> ring)
+         std::unique_ptr<mirror::MemoryRing> ring)
       : model_(model),
         self_(self),
         sources_(std::move(sources)),
@@ -103,7 +103,7 @@ class MirrorModel::Copier final : public ModelSource, private feed::Wires {
   const size_t self_;
   const std::vector<size_t> sources_;
   std::vector<std::shared_ptr<Wire>> wires_;
-  const std::unique_ptr<engine::MemoryRing> ring_;
+  const std::unique_ptr<mirror::MemoryRing> ring_;
 
  public:
   feed::MirrorRing store;
@@ -118,7 +118,7 @@ Result<std::unique_ptr<MirrorModel>> MirrorModel::make(const ModelOptions& optio
   for (size_t host = 0; host < options.mirrors + options.members; ++host) {
     const bool is_member = host >= options.mirrors;
     auto ring =
-        engine::MemoryRing::make(is_member ? options.member_ring_bytes : options.ring_bytes);
+        mirror::MemoryRing::make(is_member ? options.member_ring_bytes : options.ring_bytes);
     if (!ring) return tl::unexpected(ring.error());
     if (is_member) {
       model->hosts_.push_back(

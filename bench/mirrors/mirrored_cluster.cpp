@@ -98,7 +98,7 @@ Result<void> MirroredCluster::start_members() {
                                 "--ring-bytes",
                                 "64MiB",
                                 "--persistence",
-                                std::string(engine::name(options_.persistence))};
+                                std::string(config::name(options_.persistence))};
   for (size_t i = 0; i < kMirroredVoters; ++i)
     init.push_back(MadeNetwork::address(options_.first_host + i));
   const bool has_standby = options_.standby_host != 0;
@@ -106,9 +106,9 @@ Result<void> MirroredCluster::start_members() {
     init.insert(init.end(), {"--standby", MadeNetwork::address(options_.standby_host)});
   auto done = command(init);
   if (done && has_standby) {
-    done = engine::load_config(file_of(kFarStandby)).and_then([&](EngineOptions standby) {
+    done = config::load_config(file_of(kFarStandby)).and_then([&](EngineOptions standby) {
       standby.directory = options_.standby_directory;
-      return tools::write_text(file_of(kFarStandby), engine::to_toml(standby));
+      return tools::write_text(file_of(kFarStandby), config::to_toml(standby));
     });
   }
   for (uint8_t id = 1; done && id <= kMirroredVoters + (has_standby ? 1 : 0); ++id)
@@ -156,13 +156,13 @@ Result<void> MirroredCluster::start_mirror(size_t index) {
   const size_t host = host_of_mirror(index);
   const std::string file =
       options_.directory / ("M/mirror-" + MadeNetwork::address(host)) / "mirror.toml";
-  auto mirror = engine::load_mirror_config(file);
+  auto mirror = config::load_mirror_config(file);
   if (!mirror) return tl::unexpected(mirror.error());
   if (options_.fan_out == 0) {
     const std::string leader = MadeNetwork::address(host_of(log_->leadership().leader)) + ":";
     std::erase_if(mirror->sources,
                   [&](const std::string& one) { return !one.starts_with(leader); });
-    if (auto written = tools::write_text(file, engine::to_toml(*mirror)); !written) return written;
+    if (auto written = tools::write_text(file, config::to_toml(*mirror)); !written) return written;
   }
   if (index + 1 < options_.mirrors || !options_.last_is_embedded)
     return launch(host, {"mirror", "run", "--config", file});

@@ -4,13 +4,11 @@
 #include "bench/mirrors/mirrors_run.hpp"
 #include "tools/shared/files.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
-std::string mirrors_text(const Json& result) {
-  using bench::filled;
-  using bench::text_table;
+std::string mirrors_text(const tools::Json& result) {
   std::string text;
   if (result.contains("rates")) {
     text += "the rate at the last mirror, and its share of that of the voters alone\n";
@@ -51,17 +49,18 @@ Result<void> try_page(const std::filesystem::path& page) {
   if (page.empty()) return {};
   std::error_code ignored;
   if (std::filesystem::exists(page, ignored))
-    return read_text(page).and_then([&](const std::string& old) { return write_text(page, old); });
-  return write_text(page, "").map([&] { std::filesystem::remove(page, ignored); });
+    return tools::read_text(page).and_then(
+        [&](const std::string& old) { return tools::write_text(page, old); });
+  return tools::write_text(page, "").map([&] { std::filesystem::remove(page, ignored); });
 }
 
-Exit run_bench_mirrors(const bench::MirrorsRunOptions& options, bool json) {
-  const auto draw = [&](const bench::MirrorsRunResult& result) {
-    return options.html.empty() ? Result<void>{} : write_text(options.html, bench::html_of(result));
+tools::Exit run_bench_mirrors(const MirrorsRunOptions& options, bool json) {
+  const auto draw = [&](const MirrorsRunResult& result) {
+    return options.html.empty() ? Result<void>{} : tools::write_text(options.html, html_of(result));
   };
   const auto run = [&](const auto& progress) {
     return try_page(options.html)
-        .and_then([&] { return bench::run_mirrors(options, progress); })
+        .and_then([&] { return run_mirrors(options, progress); })
         .and_then(
             [&](const auto& result) { return draw(result).map([&] { return to_json(result); }); });
   };
@@ -70,8 +69,8 @@ Exit run_bench_mirrors(const bench::MirrorsRunOptions& options, bool json) {
 
 }  // namespace
 
-void add_bench_mirrors(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::MirrorsRunOptions>();
+void add_bench_mirrors(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<MirrorsRunOptions>();
   CLI::App* command = commands.add(
       group, "mirrors", "chains and trees of mirrors in network namespaces, and in a simulator",
       "  caisson bench mirrors --html mirrors.html\n"
@@ -102,4 +101,4 @@ void add_bench_mirrors(Commands& commands, CLI::App& group) {
   command->add_option("--html", options->html, "draw the curves into this page")->type_name("FILE");
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

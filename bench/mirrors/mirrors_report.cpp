@@ -14,11 +14,11 @@ nlohmann::ordered_json or_null(const std::optional<double>& number) {
 }
 
 std::string rate_curves(const std::vector<ChainRates>& rates) {
-  std::vector<tools::Curve> curves{{"chain, measured", {}},
-                                   {"chain, simulated", {}, false},
-                                   {"star, measured", {}},
-                                   {"star: 2 / (2 + copies)", {}, false},
-                                   {"Birman's marks", {{32, 100}, {512, 50}}, false}};
+  std::vector<Curve> curves{{"chain, measured", {}},
+                            {"chain, simulated", {}, false},
+                            {"star, measured", {}},
+                            {"star: 2 / (2 + copies)", {}, false},
+                            {"Birman's marks", {{32, 100}, {512, 50}}, false}};
   for (const ChainRates& row : rates) {
     const auto copies = static_cast<double>(row.mirrors);
     const auto add = [&](size_t curve, const std::optional<double>& rate) {
@@ -30,13 +30,13 @@ std::string rate_curves(const std::vector<ChainRates>& rates) {
     add(3, row.voters_alone * 2 / (2 + copies));
   }
   return "<h2>The rate at the last mirror</h2>\n" +
-         tools::html_curves(curves, "copies", "% of the rate of three voters alone", false);
+         html_curves(curves, "copies", "% of the rate of three voters alone", false);
 }
 
 std::string delay_curves(const MirrorsRunResult& result) {
-  std::vector<tools::Curve> curves{{"tree, measured", {}},
-                                   {"tree, simulated", {}, false},
-                                   {"star: one copy after the other", {}, false}};
+  std::vector<Curve> curves{{"tree, measured", {}},
+                            {"tree, simulated", {}, false},
+                            {"star: one copy after the other", {}, false}};
   for (const TreeDelay& row : result.delays) {
     const auto copies = static_cast<double>(row.mirrors);
     if (row.p50_ns) curves[0].points.emplace_back(copies, *row.p50_ns / 1e6);
@@ -45,7 +45,7 @@ std::string delay_curves(const MirrorsRunResult& result) {
   }
   return formatted("<h2>From the commit to the last mirror, on links of {:.0f} MB/s</h2>\n",
                    result.tree_link / 1e6) +
-         tools::html_curves(curves, "copies", "ms", false);
+         html_curves(curves, "copies", "ms", false);
 }
 
 }  // namespace
@@ -53,7 +53,7 @@ std::string delay_curves(const MirrorsRunResult& result) {
 nlohmann::ordered_json to_json(const MirrorsRunResult& result) {
   nlohmann::ordered_json json{{"ok", true},
                               {"benchmark", "mirrors"},
-                              {"persistence", engine::name(result.options.persistence)},
+                              {"persistence", config::name(result.options.persistence)},
                               {"seconds", result.options.seconds}};
   for (const ChainRates& row : result.rates) {
     json["rates"].push_back({{"mirrors", row.mirrors},
@@ -87,7 +87,7 @@ nlohmann::ordered_json to_json(const MirrorsRunResult& result) {
 }
 
 std::string html_of(const MirrorsRunResult& result) {
-  return tools::html_head("caisson bench mirrors") +
+  return html_head("caisson bench mirrors") +
          "<p>Entries have 64 KiB. Each mirror has a shaped link, and each voter one of twice that "
          "rate. Birman's marks are shares of the link's rate.</p>\n" +
          (result.rates.empty() ? "" : rate_curves(result.rates)) +

@@ -207,7 +207,7 @@ class MirrorsRun {
 
 Result<MirrorsRunResult> run_mirrors(const MirrorsRunOptions& options,
                                      const std::function<void(const std::string&)>& progress) {
-  engine::raise_open_files();
+  links::raise_open_files();
   ScratchDirectory scratch(std::filesystem::absolute(options.directory), "caisson-bench-mirrors");
   const auto network = scratch.make().and_then([&] { return MadeNetwork::enter(scratch.path()); });
   if (!network) return tl::unexpected(network.error());

@@ -8,7 +8,7 @@
 
 namespace caisson::bench {
 
-ModelMember::ModelMember(std::unique_ptr<engine::MemoryRing> ring, uint64_t ring_bytes)
+ModelMember::ModelMember(std::unique_ptr<mirror::MemoryRing> ring, uint64_t ring_bytes)
     : ring_(std::move(ring)), state_(kModelLog, log::Ring(ring_->data(), ring_bytes), 1, 1) {}
 
 void ModelMember::append(Term term, std::span<const std::byte> payload, bool ends_batch) {

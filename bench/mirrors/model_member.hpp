@@ -28,7 +28,7 @@ class ModelSource : public feed::Source {
 
 class ModelMember final : public ModelSource {
  public:
-  explicit ModelMember(std::unique_ptr<engine::MemoryRing> ring, uint64_t ring_bytes);
+  explicit ModelMember(std::unique_ptr<mirror::MemoryRing> ring, uint64_t ring_bytes);
 
   // Trims the oldest committed entries if it needs their room.
   void append(Term term, std::span<const std::byte> payload, bool ends_batch = true);
@@ -43,7 +43,7 @@ class ModelMember final : public ModelSource {
   bool leads() const override { return leads_; }
 
  private:
-  const std::unique_ptr<engine::MemoryRing> ring_;
+  const std::unique_ptr<mirror::MemoryRing> ring_;
   log::LogState state_;
   bool leads_ = false;
   bool knows_leader_ = true;

@@ -50,9 +50,7 @@ class Nodes::Hooks final : public engine::FaultHooks {
     return std::make_unique<ModelledDisk>(std::move(made));
   }
   using FaultHooks::arrivals;
-  engine::LinksHandler& arrivals(engine::LinksHandler& to) override {
-    return *(node_->links = &to);
-  }
+  links::LinksHandler& arrivals(links::LinksHandler& to) override { return *(node_->links = &to); }
 
  private:
   class Post final : public control::Outbox {

@@ -8,7 +8,7 @@
 #include "bench/micro/counts/mock_nodes.hpp"
 #include "bench/modelled/cores.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 class LinksHandler;
 }
 
@@ -50,7 +50,7 @@ class Nodes {
   struct Node {
     std::vector<Letter> outgoing;  // leave at the end of the turn
     bool stands = false;           // for election
-    engine::LinksHandler* links = nullptr;
+    links::LinksHandler* links = nullptr;
     std::unique_ptr<Engine> engine;
     std::vector<Log*> logs;
   };

@@ -8,7 +8,7 @@
 
 #include "tools/shared/command.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 namespace {
 
@@ -145,13 +145,13 @@ std::string html_curves(std::vector<Curve> curves, const std::string& x_title,
   for (const double at : x.ticks()) {
     svg << "<line class='grid' x1='" << x_of(at) << "' x2='" << x_of(at) << "' y1='" << kTop
         << "' y2='" << kBottom << "'/><text x='" << x_of(at) << "' y='" << kBottom + 18
-        << "' text-anchor='middle'>" << human_count(at) << "</text>";
+        << "' text-anchor='middle'>" << tools::human_count(at) << "</text>";
   }
   for (const double value : y.ticks()) {
     svg << "<line class='grid' x1='" << kLeft << "' x2='" << kRight << "' y1='" << y_of(value)
         << "' y2='" << y_of(value) << "'/><text x='" << kLeft - 6 << "' y='" << y_of(value) + 4
-        << "' text-anchor='end'>" << (y_bytes ? human_bytes(value) : human_count(value))
-        << "</text>";
+        << "' text-anchor='end'>"
+        << (y_bytes ? tools::human_bytes(value) : tools::human_count(value)) << "</text>";
   }
   svg << "<text x='" << (kLeft + kRight) / 2 << "' y='" << kBottom + 40 << "' text-anchor='middle'>"
       << html_escaped(x_title + " · " + y_title) << "</text>";
@@ -171,4 +171,4 @@ std::string html_curves(std::vector<Curve> curves, const std::string& x_title,
   return svg.str();
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace caisson::tools {
+namespace caisson::bench {
 
 std::string html_escaped(const std::string& text);
 
@@ -33,4 +33,4 @@ struct Curve {
 std::string html_curves(std::vector<Curve> curves, const std::string& x_title,
                         const std::string& y_title, bool y_bytes, bool x_logarithmic = true);
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -263,7 +263,7 @@ std::string where(const Json& result) {
 
 // Systems differ by factors of a thousand, so each factor of ten has the same length.
 std::string bars(const Json& result, const char* name, std::string (*text)(double)) {
-  std::vector<tools::Bar> all;
+  std::vector<Bar> all;
   double least = 0;
   for (const Json& system : result.at("systems")) {
     const auto value = figure(system, name);
@@ -274,8 +274,8 @@ std::string bars(const Json& result, const char* name, std::string (*text)(doubl
                    is_ours(system)});
   }
   if (all.empty()) return "<p class='note'>Nothing was measured.</p>";
-  for (tools::Bar& bar : all) bar.value = 1 + std::log10(bar.value / least);
-  return tools::html_bars(all);
+  for (Bar& bar : all) bar.value = 1 + std::log10(bar.value / least);
+  return html_bars(all);
 }
 
 }  // namespace
@@ -305,8 +305,7 @@ std::string to_markdown(const Json& result) {
 }
 
 std::string to_html(const Json& result) {
-  using tools::html_escaped;
-  std::string html = tools::html_head("caisson and its peers on one machine") + "<p>" +
+  std::string html = html_head("caisson and its peers on one machine") + "<p>" +
                      html_escaped(where(result)) +
                      "</p><p class='note'>In the plots of bars, each factor of ten has the same "
                      "length.</p>";
@@ -316,9 +315,9 @@ std::string to_html(const Json& result) {
           bars(result, "appends_per_s", rate);
   html += "<h2>64 KiB: bytes a second, at the best number outstanding</h2>" +
           bars(result, "bytes_per_s", bytes_rate);
-  std::vector<tools::Curve> curves;
+  std::vector<Curve> curves;
   for (const Json& system : result.at("systems")) {
-    tools::Curve curve{system.at("title"), {}, is_ours(system)};
+    Curve curve{system.at("title"), {}, is_ours(system)};
     for (const Json& point : system.at("scaling")) {
       curve.points.emplace_back(point.at("outstanding").get<double>(),
                                 point.at("appends_per_s").get<double>());
@@ -326,7 +325,7 @@ std::string to_html(const Json& result) {
     if (curve.points.size() > 1) curves.push_back(std::move(curve));
   }
   html += "<h2>64 B: appends a second by how many are outstanding</h2>" +
-          tools::html_curves(std::move(curves), "outstanding", "appends a second", false);
+          html_curves(std::move(curves), "outstanding", "appends a second", false);
   html += "<h2>All figures</h2><table><tr>";
   for (const std::string& heading : headings(result)) html += "<th>" + heading + "</th>";
   html += "</tr>";

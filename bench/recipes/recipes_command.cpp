@@ -3,14 +3,14 @@
 #include "bench/bench_command.hpp"
 #include "bench/recipes/recipes_run.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_recipes(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::RecipesRunOptions>();
+void add_bench_recipes(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<RecipesRunOptions>();
   CLI::App* command =
       commands.add(group, "recipes", "the key-value map and the lock, beside bare appends",
                    "  caisson bench recipes\n  caisson bench recipes --keys 50000 --json\n",
-                   options, play<bench::run_recipes, bench::recipes_text>);
+                   options, play<run_recipes, recipes_text>);
   add_seconds(command, options->seconds, 0.01, 600.0, "of each measurement");
   command->add_option("--keys", options->keys, "of the map")
       ->check(CLI::Range(1, 100'000))
@@ -18,4 +18,4 @@ void add_bench_recipes(Commands& commands, CLI::App& group) {
   add_place(command, options->directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

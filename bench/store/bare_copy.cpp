@@ -45,7 +45,7 @@ bool receive_file(BareTls tls, int file, uint64_t file_bytes) {
 
 Result<double> bare_copy_rate(const TlsOptions& tls, const std::filesystem::path& from,
                               const std::filesystem::path& to) {
-  const auto context = engine::make_tls_context(tls);
+  const auto context = links::make_tls_context(tls);
   if (!context) return tl::unexpected(context.error());
   const auto failure =
       fail(Code::io, "the bare copy to " + to.string() + " has failed: free some space there");

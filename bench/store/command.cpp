@@ -3,16 +3,16 @@
 #include "bench/bench_command.hpp"
 #include "bench/store/run.hpp"
 
-namespace caisson::tools {
+namespace caisson::bench {
 
-void add_bench_store(Commands& commands, CLI::App& group) {
-  auto options = std::make_shared<bench::StoreRunOptions>();
+void add_bench_store(tools::Commands& commands, CLI::App& group) {
+  auto options = std::make_shared<StoreRunOptions>();
   CLI::App* command =
       commands.add(group, "store", "a state machine's commands, and the transfer of its state",
                    "  caisson bench store\n  caisson bench store --unlimited --joins 3 --json\n",
-                   options, play<bench::run_store, bench::store_text>);
+                   options, play<run_store, store_text>);
   add_seconds(command, options->seconds, 0.01, 600.0, "of each measurement of commands");
-  add_bytes(command, "--state-bytes", options->state_bytes, "the size of a snapshot");
+  tools::add_bytes(command, "--state-bytes", options->state_bytes, "the size of a snapshot");
   command->add_option("--joins", options->joins, "new members, one after the other")
       ->check(CLI::Range(0, 9))
       ->capture_default_str();
@@ -24,4 +24,4 @@ void add_bench_store(Commands& commands, CLI::App& group) {
       ->default_str(options->directory);
 }
 
-}  // namespace caisson::tools
+}  // namespace caisson::bench

@@ -20,7 +20,7 @@ struct Client::Impl {
   Result<Log*> open(std::string_view name, ReplicaId only);
   Result<Changed> change(std::string_view log, catalogue::Request request);
 
-  engine::ClientContext context;
+  client::ClientContext context;
   engine::RemoteLog nodes{context, ""};
   std::mutex mutex;                                  // guards the rest
   std::unique_ptr<engine::RemoteLog> first_contact;  // of connect(), until a log is open
@@ -47,7 +47,7 @@ uint64_t engine::HandleAccess::timeout_ns(const Client& client) {
 
 Result<std::unique_ptr<Client>> Client::connect(const ClientOptions& options) {
   return guarded([&]() -> Result<std::unique_ptr<Client>> {
-    if (const auto found = engine::find_violation(options))
+    if (const auto found = config::find_violation(options))
       return fail(found->code, "configuration: " + found->key + ": " + found->sentence);
     auto impl = std::make_unique<Impl>(options);
     if (const auto read = impl->context.credentials(); !read) return tl::unexpected(read.error());
@@ -67,7 +67,7 @@ Result<std::unique_ptr<Client>> Client::connect(const std::string& configuration
 Result<Log*> Client::Impl::open(std::string_view name, ReplicaId only) {
   if (context.inherited()) return engine::refuse_inherited();
   if (context.closed()) return fail(Code::closed, "the client is closed: connect a new one");
-  if (!engine::log_name_allowed(name))
+  if (!config::log_name_allowed(name))
     return fail(Code::not_found, "no log has such a name: use 1 to 64 of a-z 0-9 - _");
   const std::pair key(std::string(name), only);
   std::unique_lock lock(mutex);
@@ -93,7 +93,7 @@ Result<Log*> Client::open_log_at(std::string_view name, ReplicaId replica) {
     if (auto any = impl_->open(name, {}); !any) return any;  // its node has named all others
     const auto nodes = impl_->context.nodes();
     if (replica != ReplicaId{} &&
-        std::ranges::count(nodes, replica, &engine::ClientContext::KnownNode::id) != 0)
+        std::ranges::count(nodes, replica, &client::ClientContext::KnownNode::id) != 0)
       return impl_->open(name, replica);
     return fail(Code::not_found,
                 formatted("the cluster has no replica {}: see caisson member list", replica));
@@ -106,9 +106,9 @@ Result<Resubmitted> Client::resubmit_orphans(std::string_view log, ReplicaId rep
     const auto of_replica = open_log_at(log, replica);
     const auto at_leader = of_replica.and_then([&](Log*) { return open_log(log); });
     if (!at_leader) return tl::unexpected(at_leader.error());
-    auto source = engine::RemoteOrphans::open(*(*of_replica)->remote_);
+    auto source = client::RemoteOrphans::open(*(*of_replica)->remote_);
     if (!source) return tl::unexpected(source.error());
-    return engine::resubmit(
+    return client::resubmit(
         *source, record, *(*at_leader)->remote_,
         {again, impl_->context.timeout_ns(),
          ": discard the record, or append the others, or all of them a second time with `again`"});
@@ -118,7 +118,7 @@ Result<Resubmitted> Client::resubmit_orphans(std::string_view log, ReplicaId rep
 Result<std::vector<LogListing>> Client::list_logs() {
   if (impl_->context.inherited()) return engine::refuse_inherited();
   return guarded([&] {
-    return engine::ask_catalogue(impl_->nodes).map([](const catalogue::Catalogue& known) {
+    return client::ask_catalogue(impl_->nodes).map([](const catalogue::Catalogue& known) {
       std::vector<LogListing> all;
       all.reserve(known.logs.size());
       for (const catalogue::Log& log : known.logs)
@@ -134,7 +134,7 @@ Result<Changed> Client::Impl::change(std::string_view log, catalogue::Request re
   if (context.inherited()) return engine::refuse_inherited();
   return guarded([&] {
     request.log = log;
-    auto changed = engine::change_catalogue(nodes, request, nodes.usual_deadline_ns());
+    auto changed = client::change_catalogue(nodes, request, nodes.usual_deadline_ns());
     if (!changed || request.kind == Asked::set_retention || request.kind == Asked::resize_log)
       return changed;
     const std::lock_guard lock(mutex);
@@ -172,17 +172,17 @@ ClientState Client::state() const {
 }
 
 Code Client::close_within(uint64_t timeout_ns) {
-  engine::ClientContext& context = impl_->context;
+  client::ClientContext& context = impl_->context;
   if (context.inherited()) return Code::closed;
   context.await_pending(timeout_ns);
   context.close();
   return context.pending().outcome();
 }
 
-void Client::close() { (void)close_within(engine::kLingerNs); }
+void Client::close() { (void)close_within(client::kLingerNs); }
 
 Result<ClientOptions> read_client_configuration(const std::string& file) {
-  return guarded([&] { return engine::load_client_config(file); });
+  return guarded([&] { return config::load_client_config(file); });
 }
 
 std::string_view version() { return CAISSON_VERSION; }

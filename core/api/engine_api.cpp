@@ -55,8 +55,8 @@ Claim::~Claim() {
 
 Result<Claim> Appender::claim(uint32_t payload_bytes) {
   if (impl_->inherited()) return engine::refuse_inherited();
-  const engine::OneCaller::Call call(impl_->caller());
-  if (!call) return fail(Code::busy, engine::kSecondCallerMessage);
+  const threads::OneCaller::Call call(impl_->caller());
+  if (!call) return fail(Code::busy, threads::kSecondCallerMessage);
   return guarded([&]() -> Result<Claim> {
     if (impl_->local() == nullptr)
       return fail(Code::unsupported,
@@ -79,7 +79,7 @@ Code Appender::submit(Claim&& claim, uint32_t payload_bytes, uint64_t tag,
   if (used.appender_ == nullptr || used.appender_ != impl_->local())
     return used.appender_ == nullptr ? Code::fenced : Code::invalid;
   if (const Code code = engine::check(options, false); code != Code::ok) return code;
-  const engine::OneCaller::Call call(impl_->caller());
+  const threads::OneCaller::Call call(impl_->caller());
   if (!call) return Code::busy;
   return guarded_code([&] {
     const Code code = impl_->local()->submit(used.number_, payload_bytes, tag, options);
@@ -124,7 +124,7 @@ Result<std::unique_ptr<Engine>> Engine::open(const EngineOptions& options) {
     std::unique_ptr<Engine> opened(new Engine(std::move(*impl)));
     if (options.metrics.port != 0) opened->impl_->report({Code::unsupported, kMetricsNotServed});
     if (!options.server.enabled) return opened;
-    auto server = engine::NodeServer::start(*opened);
+    auto server = server::NodeServer::start(*opened);
     if (!server) return tl::unexpected(server.error());
     opened->impl_->keep(std::move(*server));
     return opened;
@@ -152,7 +152,7 @@ Result<monitoring::NodeStatus> Engine::status() const {
 }
 std::string Engine::status_json() const {
   return guarded_value(
-      [&] { return is_inherited(*this) ? "{}" : engine::json_of(impl_->status()); }, "{}");
+      [&] { return is_inherited(*this) ? "{}" : client::json_of(impl_->status()); }, "{}");
 }
 Result<std::string> Engine::metrics() const {
   if (is_inherited(*this)) return engine::refuse_inherited();
@@ -172,10 +172,10 @@ Code Engine::close_within(uint64_t timeout_ns) {
   return impl_->forwarding().pending().outcome();
 }
 
-void Engine::close() { (void)close_within(engine::kLingerNs); }
+void Engine::close() { (void)close_within(client::kLingerNs); }
 
 Result<EngineOptions> read_configuration(const std::string& file) {
-  return guarded([&] { return engine::load_config(file); });
+  return guarded([&] { return config::load_config(file); });
 }
 
 }  // namespace caisson

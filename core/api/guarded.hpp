@@ -21,7 +21,7 @@ auto guarded(Work&& work) -> decltype(work()) {
     return fail(Code::no_space, "out of memory; lower ring, window or stream limits");
   } catch (const std::system_error& error) {
     if (error.code().value() != EMFILE) return fail(Code::internal, error.what());
-    return fail(Code::io, std::string(error.what()) + ": " + engine::kOpenFilesCure);
+    return fail(Code::io, std::string(error.what()) + ": " + links::kOpenFilesCure);
   } catch (const std::exception& error) {
     return fail(Code::internal, error.what());
   }

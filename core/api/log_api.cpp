@@ -172,7 +172,7 @@ std::string Log::status_json() const {
 
 std::string Log::explain(Code code) const {
   return guarded_value(
-      [&] { return is_inherited(*this) ? engine::kInheritedMessage : remote_->explain(code); });
+      [&] { return is_inherited(*this) ? kInheritedMessage : remote_->explain(code); });
 }
 
 }  // namespace caisson

@@ -39,7 +39,7 @@ Result<std::unique_ptr<Subscription>> Mirror::subscribe(std::string_view log, Po
   if (impl_->inherited()) return engine::refuse_inherited();
   return guarded([&] {
     return impl_->log(log)
-        .and_then([&](engine::MirroredLog* found) { return subscribe_at(*found, from, options); })
+        .and_then([&](mirror::MirroredLog* found) { return subscribe_at(*found, from, options); })
         .map([](auto impl) {
           return std::unique_ptr<Subscription>(new Subscription(std::move(impl)));
         });
@@ -52,7 +52,7 @@ Result<monitoring::MirrorStatus> Mirror::status() const {
 }
 
 std::string Mirror::status_json() const {
-  return guarded_value([&] { return impl_->inherited() ? "{}" : engine::json_of(impl_->status()); },
+  return guarded_value([&] { return impl_->inherited() ? "{}" : client::json_of(impl_->status()); },
                        "{}");
 }
 
@@ -67,7 +67,7 @@ void Mirror::close() {
 }
 
 Result<MirrorOptions> read_mirror_configuration(const std::string& file) {
-  return guarded([&] { return engine::load_mirror_config(file); });
+  return guarded([&] { return config::load_mirror_config(file); });
 }
 
 }  // namespace caisson

@@ -11,15 +11,15 @@ namespace {
 
 // A subscription would need a connection of its own.
 Result<EntryIdentity> identity_from_afar(engine::RemoteLog& log, Position position) {
-  engine::client::Read read;
+  client::protocol::Read read;
   read.from = read.to = position;
   read.timeout_us = log.context().timeout_ns() / 1000;
   const auto found =
-      log.call<engine::client::Entries>(read, engine::Needs::any_node, log.usual_deadline_ns());
+      log.call<client::protocol::Entries>(read, client::Needs::any_node, log.usual_deadline_ns());
   if (!found) return tl::unexpected(found.error());
   if (!found->entries.empty()) return found->entries.front().identity;
   const Code code = found->next > position ? Code::not_found : Code::not_yet;
-  return fail(code, std::string(engine::advice(code)));
+  return fail(code, std::string(client::advice(code)));
 }
 
 Result<EntryIdentity> identity_in_ring(Log& log, Position position, uint64_t timeout_ns) {

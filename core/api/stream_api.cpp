@@ -23,7 +23,7 @@ template <class Impl, class Work, class Refusal = std::identity>
 auto alone(Impl& impl, const Work& work, const Refusal& refusal = {}) -> decltype(work()) {
   if (impl.inherited()) [[unlikely]]
     return refusal(Code::closed);
-  const engine::OneCaller::Call call(impl.caller());
+  const threads::OneCaller::Call call(impl.caller());
   if (!call) [[unlikely]]
     return refusal(Code::busy);
   return work();
@@ -32,7 +32,8 @@ auto alone(Impl& impl, const Work& work, const Refusal& refusal = {}) -> decltyp
 Completion as_completion(Code code) { return {0, code, {}, {}}; }
 size_t as_none(Code /*code*/) { return 0; }
 tl::unexpected<Error> as_error(Code code) {
-  return code == Code::busy ? fail(code, engine::kSecondCallerMessage) : engine::refuse_inherited();
+  return code == Code::busy ? fail(code, threads::kSecondCallerMessage)
+                            : engine::refuse_inherited();
 }
 
 template <class Impl>
@@ -45,9 +46,9 @@ Result<int> descriptor_of(Impl& impl) {
 template <class Impl, class Usual>
 std::string explanation_of(Impl& impl, Code code, const Usual& usual) {
   return guarded_value([&]() -> std::string {
-    if (impl.inherited()) return engine::kInheritedMessage;
-    const engine::OneCaller::Call call(impl.caller());
-    if (!call) return std::string(engine::advice(code));
+    if (impl.inherited()) return kInheritedMessage;
+    const threads::OneCaller::Call call(impl.caller());
+    if (!call) return std::string(client::advice(code));
     std::string known = impl.explain(code);
     return known.empty() ? usual() : known;
   });
@@ -145,8 +146,8 @@ Code Appender::take_apologies(Position through, uint64_t timeout_ns) {
 }
 std::string Appender::explain(Code code) const {
   return guarded_value([&]() -> std::string {
-    if (impl_->inherited()) return engine::kInheritedMessage;
-    return code == Code::busy ? engine::kSecondCallerMessage : impl_->explain(code);
+    if (impl_->inherited()) return kInheritedMessage;
+    return code == Code::busy ? threads::kSecondCallerMessage : impl_->explain(code);
   });
 }
 Result<int> Appender::descriptor() { return descriptor_of(*impl_); }
@@ -155,7 +156,7 @@ bool engine::HandleAccess::inherited(const Appender& appender) {
   return appender.impl_->inherited();
 }
 bool engine::HandleAccess::in_use(const Appender& appender) {
-  return !OneCaller::Call(appender.impl_->caller());
+  return !threads::OneCaller::Call(appender.impl_->caller());
 }
 bool engine::HandleAccess::closed(const Appender& appender) { return appender.impl_->closed(); }
 
@@ -184,11 +185,11 @@ Result<void> Subscription::contact() const {
 }
 std::string Subscription::explain(Code code) const {
   return explanation_of(*impl_, code, [&] {
-    if (code == Code::set_back) return engine::why_set_back(impl_->seen());
+    if (code == Code::set_back) return client::why_set_back(impl_->seen());
     const bool dry = code == Code::not_yet || code == Code::timed_out;
     const auto contact = dry ? impl_->contact() : Result<void>();
     if (!contact) return contact.error().message;
-    return std::string(dry ? "no entry was committed meanwhile; ask again" : engine::advice(code));
+    return std::string(dry ? "no entry was committed meanwhile; ask again" : client::advice(code));
   });
 }
 Result<int> Subscription::descriptor() { return descriptor_of(*impl_); }
@@ -225,7 +226,7 @@ Code Events::next_wait(LogEvent& out, uint64_t timeout_ns) {
 std::string Events::explain(Code code) const {
   return explanation_of(*impl_, code, [&] {
     const bool dry = code == Code::not_yet || code == Code::timed_out;
-    return std::string(dry ? "nothing has changed meanwhile; ask again" : engine::advice(code));
+    return std::string(dry ? "nothing has changed meanwhile; ask again" : client::advice(code));
   });
 }
 Result<int> Events::descriptor() { return descriptor_of(*impl_); }

@@ -45,7 +45,7 @@ inline caisson_code number_of(Code code) {
 
 inline Result<void> result_of(Code code) {
   if (code == Code::ok) return {};
-  return fail(code, std::string(engine::advice(code)));
+  return fail(code, std::string(client::advice(code)));
 }
 inline Result<void> result_of(Result<void> result) { return result; }
 

@@ -112,6 +112,6 @@ caisson_code caisson_client_open_log(caisson_client* client, const char* name, c
   return call({client, name, out}, [&] { return hand_out(of(client)->open_log(name), out); });
 }
 caisson_code caisson_client_close(caisson_client* client) {
-  return call({client}, [&] { return closed_with(of(client)->close_within(engine::kLingerNs)); });
+  return call({client}, [&] { return closed_with(of(client)->close_within(client::kLingerNs)); });
 }
 void caisson_client_free(caisson_client* client) { delete of(client); }

@@ -38,6 +38,6 @@ caisson_code caisson_engine_metrics(caisson_engine* engine, const char** out) {
   });
 }
 caisson_code caisson_engine_close(caisson_engine* engine) {
-  return call({engine}, [&] { return closed_with(of(engine)->close_within(engine::kLingerNs)); });
+  return call({engine}, [&] { return closed_with(of(engine)->close_within(client::kLingerNs)); });
 }
 void caisson_engine_free(caisson_engine* engine) { delete of(engine); }

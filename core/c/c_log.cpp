@@ -95,7 +95,7 @@ caisson_code caisson_log_trim(caisson_log* log, uint64_t position) {
     TrimHolder holder;
     const Code code = of(log)->trim(Position{position}, holder);
     if (code != Code::held) return explained(log, code);
-    return fail(code, engine::why_held(holder));
+    return fail(code, client::why_held(holder));
   });
 }
 caisson_code caisson_log_change_members(caisson_log* log, const caisson_member_change* change,

@@ -18,8 +18,8 @@ template <class Recipe>
 struct Opened {
   explicit Opened(Recipe opened) : recipe(std::move(opened)) {}
   Recipe recipe;
-  engine::ProcessMark process;
-  engine::OneCaller caller{engine::OneCaller::Check::exact};
+  ProcessMark process;
+  threads::OneCaller caller{threads::OneCaller::Check::exact};
 };
 
 struct OpenedMap : Opened<recipes::Map> {
@@ -73,8 +73,8 @@ caisson_code call_recipe(Handle* handle, std::initializer_list<Needed> needed, c
   if (handle == nullptr) return call({handle}, [] {});
   return call(needed, [&]() -> Result<void> {
     if (handle->opened->process.inherited()) return engine::refuse_inherited();
-    const engine::OneCaller::Call turn(handle->opened->caller);
-    if (!turn) return fail(Code::busy, engine::kSecondCallerMessage);
+    const threads::OneCaller::Call turn(handle->opened->caller);
+    if (!turn) return fail(Code::busy, threads::kSecondCallerMessage);
     return work(*handle->opened);
   });
 }

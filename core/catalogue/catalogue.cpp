@@ -70,8 +70,8 @@ std::string Catalogue::listed() const {
   return text;
 }
 
-engine::Bans Catalogue::bans() const {
-  engine::Bans all;
+config::Bans Catalogue::bans() const {
+  config::Bans all;
   for (const std::string& who : refused) all.push_back({who, ""});
   for (const Node& each : nodes) {
     if (each.part == Part::removed || !each.key.empty())
@@ -130,7 +130,7 @@ bool may_change(const Catalogue& catalogue, std::string_view client) {
 }
 
 Catalogue draft_of(const EngineOptions& file) {
-  Catalogue draft{.cluster = engine::to_hex(file.cluster),
+  Catalogue draft{.cluster = config::to_hex(file.cluster),
                   .formats = known_formats(),
                   .next_id = kFirstCreatedId};
   for (const PeerOptions& peer : file.peers) {

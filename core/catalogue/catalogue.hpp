@@ -101,7 +101,7 @@ struct Catalogue {
   ReplicaSet hosts_of(const Log& log) const;
   bool is_deleted(uint64_t log) const;
   std::string listed() const;  // the names of the logs, for a message
-  engine::Bans bans() const;
+  config::Bans bans() const;
   bool operator==(const Catalogue&) const = default;
 };
 

@@ -256,13 +256,13 @@ Result<void> expect_sound(const Catalogue& catalogue) {
       return fail(Code::wrong_version, "the catalogue names a format of a later release: upgrade");
   }
   const auto is_ring = [](uint64_t bytes) {
-    return std::has_single_bit(bytes) && bytes >= engine::kRingBytesMin &&
-           bytes <= engine::kRingBytesMax;
+    return std::has_single_bit(bytes) && bytes >= config::kRingBytesMin &&
+           bytes <= config::kRingBytesMax;
   };
   std::set<uint64_t> ids{0};
   std::set<std::string_view> in_use;
   const bool logs_sound = std::ranges::all_of(catalogue.logs, [&](const Log& log) {
-    return engine::log_name_allowed(log.name) && ids.insert(log.id).second &&
+    return config::log_name_allowed(log.name) && ids.insert(log.id).second &&
            !catalogue.is_deleted(log.id) &&
            (log.phase == LogPhase::removed || in_use.insert(log.name).second) &&
            is_ring(log.settings.ring_bytes) &&

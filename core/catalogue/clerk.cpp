@@ -26,7 +26,7 @@ bool reopens(const Request& request) {
 
 }  // namespace
 
-void Clerk::request(const Request& request, const engine::Holder& caller, uint64_t now_ms) {
+void Clerk::request(const Request& request, const config::Holder& caller, uint64_t now_ms) {
   const auto known =
       std::ranges::find_if(tickets_, [&](const Ticket& it) { return it.request.id == request.id; });
   if (known != tickets_.end()) {
@@ -146,7 +146,7 @@ Result<Catalogue> Clerk::proposal_for(const Ticket& ticket) const {
                     return after_request(base, ticket.request, presences_);
                   });
   if (!next) return next;
-  if (engine::is_banned(next->bans(), ticket.caller) || !administers(*next)) {
+  if (config::is_banned(next->bans(), ticket.caller) || !administers(*next)) {
     return fail(Code::denied,
                 "this change would lock out its own caller: use the file of another administrator, "
                 "or of another node");

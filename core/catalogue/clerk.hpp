@@ -26,7 +26,7 @@ class Clerk {
 
   const Agreement& agreement() const { return agreement_; }
   // The caller has the right to change the catalogue. A request ends unless it is repeated.
-  void request(const Request& request, const engine::Holder& caller, uint64_t now_ms);
+  void request(const Request& request, const config::Holder& caller, uint64_t now_ms);
   std::map<uint64_t, Answer> answers() const;  // by request
   void take(ReplicaId from, Message said, uint64_t now_ms);
   void set_progress(const Progress& progress);
@@ -41,7 +41,7 @@ class Clerk {
  private:
   struct Ticket {
     Request request;
-    engine::Holder caller;
+    config::Holder caller;
     uint64_t arrived_ms = 0;
     uint64_t asked_ms = 0;
     bool offered = false;  // it may be agreed on although this node has given it up

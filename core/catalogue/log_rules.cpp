@@ -44,21 +44,21 @@ void close_receipts(Catalogue& catalogue, uint64_t log, const Verdict& failure =
 }
 
 Result<void> expect_ring(uint64_t bytes) {
-  if (std::has_single_bit(bytes) && bytes >= engine::kRingBytesMin &&
-      bytes <= engine::kRingBytesMax)
+  if (std::has_single_bit(bytes) && bytes >= config::kRingBytesMin &&
+      bytes <= config::kRingBytesMax)
     return {};
   return fail(Code::invalid,
               formatted("{} is no size of a ring: use a power of two from 1 MiB to 1 TiB",
-                        engine::bytes_text(bytes)));
+                        config::bytes_text(bytes)));
 }
 
 Result<void> expect_place_for(const Catalogue& catalogue, const std::string& name) {
   if (catalogue.log(name) != nullptr)
     return fail(Code::exists,
                 formatted("there is a log '{}' already: use it, or remove it first", name));
-  if (std::cmp_less(std::ranges::count_if(catalogue.logs, is_in_use), engine::kLogsMax)) return {};
+  if (std::cmp_less(std::ranges::count_if(catalogue.logs, is_in_use), config::kLogsMax)) return {};
   return fail(Code::too_large,
-              formatted("a cluster has at most {} logs: remove one first", engine::kLogsMax));
+              formatted("a cluster has at most {} logs: remove one first", config::kLogsMax));
 }
 
 // The voters of the log that run. They have to be enough to elect and to commit.
@@ -128,7 +128,7 @@ Result<void> expect_placement(const Catalogue& catalogue, const Log& log) {
 }
 
 Result<void> create(Catalogue& catalogue, const Request& request, const Presences& now) {
-  if (!engine::log_name_allowed(request.log)) {
+  if (!config::log_name_allowed(request.log)) {
     return fail(Code::invalid, formatted("'{}' is no name of a log: use 1 to 64 of a-z 0-9 - _, "
                                          "and begin with a letter or digit",
                                          plain_text(request.log, 80)));
@@ -175,7 +175,7 @@ Result<void> resize(const Catalogue& catalogue, Log& log, uint64_t bytes, const 
         Code::invalid,
         formatted(
             "the ring of log '{}' has {}, and can only grow: restore a backup for a smaller one",
-            log.name, engine::bytes_text(log.settings.ring_bytes)));
+            log.name, config::bytes_text(log.settings.ring_bytes)));
   }
   return expect_able_to_reopen(catalogue, log, now).map([&] { log.next_ring_bytes = bytes; });
 }

@@ -46,7 +46,7 @@ Result<void> put_node(Catalogue& catalogue, const Request& request, const Presen
   if (node == catalogue.nodes.end() || node->id != given.id) {
     node = catalogue.nodes.insert(node, {.id = given.id, .part = Part::removed});
   } else {
-    set_listed(node->former, engine::address_text(node->host, node->port), true);
+    set_listed(node->former, config::address_text(node->host, node->port), true);
   }
   if (node->part == Part::removed) {
     node->part = Part::spare;
@@ -56,7 +56,7 @@ Result<void> put_node(Catalogue& catalogue, const Request& request, const Presen
   node->host = given.host;
   node->port = given.port;
   node->key = given.key;
-  set_listed(node->former, engine::address_text(node->host, node->port), false);
+  set_listed(node->former, config::address_text(node->host, node->port), false);
   return {};
 }
 
@@ -119,7 +119,7 @@ Result<void> set_right(Catalogue& catalogue, const Request& request) {
   const bool grants = request.kind == Request::Kind::grant;
   const bool all = request.right == Request::Right::all;
   const bool administers = request.right == Request::Right::administer;
-  if (request.who != "*" && !engine::client_name_allowed(request.who))
+  if (request.who != "*" && !config::client_name_allowed(request.who))
     return fail(Code::invalid,
                 formatted("'{}' is no name of a client: use '*', or 1 to 64 of A-Z a-z 0-9 - _ . @",
                           plain_text(request.who, 80)));
@@ -145,7 +145,7 @@ Result<void> set_refused(Catalogue& catalogue, const Request& request) {
   const bool refuses = request.kind == Request::Kind::refuse;
   const bool known =
       who.starts_with("client:") || who.starts_with("mirror:") || who.starts_with("key:");
-  if (!known || !engine::client_name_allowed(who.substr(who.find(':') + 1)))
+  if (!known || !config::client_name_allowed(who.substr(who.find(':') + 1)))
     return fail(Code::invalid,
                 formatted("'{}' names no client, mirror or key: check it", plain_text(who, 80)));
   if (!refuses && std::ranges::count(catalogue.refused, who) == 0)

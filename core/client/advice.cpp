@@ -4,7 +4,7 @@
 #include "base/text.hpp"
 #include "core/client/handles.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 std::string_view advice(Code code) {
   switch (code) {
@@ -59,7 +59,7 @@ std::string_view advice(Code code) {
     case Code::denied:
       return "this client lacks the right; add it to readers, appenders or operators of the "
              "[[log]]";
-    case Code::busy: return kSecondCallerMessage;
+    case Code::busy: return threads::kSecondCallerMessage;
     case Code::damaged:
       return "this copy of the entry is corrupt; read another replica, and see "
              "docs/operate/runbook.md";
@@ -105,7 +105,7 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
       return formatted(
           "{}an entry has at most {} bytes (log.entry_bytes_max), a name {}, and a batch at most "
           "{} entries and a limited size; append less at once",
-          why, entry_bytes_max, kRequestNameBytesMax, kBatchEntriesMax);
+          why, entry_bytes_max, kRequestNameBytesMax, engine::kBatchEntriesMax);
     case Code::no_space:
       return why +
              "its table of names is full: appends without a name let old names expire, and a lower "
@@ -148,4 +148,4 @@ std::string why_set_back(Token seen) {
       seen.term, seen.position);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

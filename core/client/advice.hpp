@@ -8,7 +8,7 @@
 #include "caisson/hold.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // For a code of which nothing more is known.
 std::string_view advice(Code code);
@@ -21,4 +21,4 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
 // The message of Code::set_back, for a reader whose last entry was `seen`.
 std::string why_set_back(Token seen);
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -4,7 +4,7 @@
 #include <bit>
 #include <cstring>
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -12,7 +12,7 @@ constexpr uint64_t kWindowBytesMax = uint64_t{16} << 20;
 // A node stops reading at 4 MiB. It would then not answer whether it still leads.
 constexpr uint64_t kUnderWayBytesMax = uint64_t{2} << 20;
 // Several messages are under way at a time, so that client, server and poller all have work.
-constexpr uint64_t kMessageEntries = kStreamWindow / 4;
+constexpr uint64_t kMessageEntries = engine::kStreamWindow / 4;
 constexpr uint64_t kMessageBytes = uint64_t{128} << 10;
 
 }  // namespace
@@ -84,7 +84,7 @@ void AppendWindow::expire_awaited() {
 }
 
 bool AppendWindow::worth_sending() const {
-  if (unsent_ == next_ || unsent_ + kMessageEntries > first_ + kStreamWindow) return false;
+  if (unsent_ == next_ || unsent_ + kMessageEntries > first_ + engine::kStreamWindow) return false;
   return unanswered_ == 0 || next_ - unsent_ >= kMessageEntries ||
          bytes_.end() - slot(unsent_).at >= kMessageBytes;
 }
@@ -95,7 +95,8 @@ uint64_t AppendWindow::message_end() const {
   uint64_t end = unsent_ + head.batch;
   if (head.batch > 1 || head.name_bytes != 0) return end;
   const uint64_t lap_end = bytes_.lap_end(head.at);
-  for (const uint64_t most = std::min({next_, unsent_ + kMessageEntries, first_ + kStreamWindow});
+  for (const uint64_t most =
+           std::min({next_, unsent_ + kMessageEntries, first_ + engine::kStreamWindow});
        end < most; ++end) {
     const Slot& more = slot(end);
     if (end == compared_end_ || more.resolved || more.batch > 1 || more.name_bytes != 0 ||
@@ -107,16 +108,16 @@ uint64_t AppendWindow::message_end() const {
   return end;
 }
 
-std::optional<client::Append> AppendWindow::next_message(std::string_view& packed) {
+std::optional<protocol::Append> AppendWindow::next_message(std::string_view& packed) {
   while (unsent_ != next_ && slot(unsent_).resolved) ++unsent_;
   if (unsent_ == next_ || refused_ != 0) return std::nullopt;
   if (first_ < compared_end_ && unsent_ >= compared_end_) return std::nullopt;
   const uint64_t end = message_end();
   // The log would no longer recognise the oldest entry when it is sent again.
-  if (end > first_ + kStreamWindow) return std::nullopt;
+  if (end > first_ + engine::kStreamWindow) return std::nullopt;
   const Slot& head = slot(unsent_);
   if (head.at - slot(first_).at > kUnderWayBytesMax) return std::nullopt;
-  client::Append message;
+  protocol::Append message;
   message.first_sequence = unsent_;
   message.durability = head.level;
   message.view = head.view;
@@ -142,7 +143,7 @@ void AppendWindow::drop_resolved() {
   unsent_ = std::max(unsent_, first_);
 }
 
-void AppendWindow::answer(const client::AppendOutcome& outcome, Term led) {
+void AppendWindow::answer(const protocol::AppendOutcome& outcome, Term led) {
   const uint64_t sequence = outcome.sequence;
   if (sequence < first_ || sequence >= unsent_ || slot(sequence).resolved || unanswered_ == 0)
     return;
@@ -188,4 +189,4 @@ void AppendWindow::refuse_all(Code code, Code doubt) {
   drop_resolved();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

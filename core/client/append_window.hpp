@@ -11,7 +11,7 @@
 #include "core/client/client_protocol.hpp"
 #include "core/client/handles.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class AppendWindow {
  public:
@@ -50,11 +50,11 @@ class AppendWindow {
   bool worth_sending() const;
   // The next message, without log and stream. Its payloads are `packed`, until the next add().
   // Empty: nothing may be sent now.
-  std::optional<client::Append> next_message(std::string_view& packed);
+  std::optional<protocol::Append> next_message(std::string_view& packed);
   // The entries that were sent so far may arrive without an answer. They are all sent again.
   void rewind();
   // The code is ok, or a refusal. `led`: the term of the node that answers.
-  void answer(const client::AppendOutcome& outcome, Term led);
+  void answer(const protocol::AppendOutcome& outcome, Term led);
 
   // ---- Refusals ----
   // Not ok: the oldest entry is refused with this code, and every entry that was sent is answered.
@@ -107,4 +107,4 @@ class AppendWindow {
   Token weakest_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

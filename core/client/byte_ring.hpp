@@ -9,7 +9,7 @@
 #include <cstring>
 #include <memory>
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class ByteRing {
  public:
@@ -47,4 +47,4 @@ class ByteRing {
   uint64_t end_ = 0;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "core/catalogue/catalogue_format.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -14,16 +14,17 @@ constexpr std::chrono::microseconds kAskAgainMin{2'000}, kAskAgainMax{100'000};
 constexpr uint64_t kOtherNodeNs = 1'000'000'000;
 constexpr size_t kWordBytesMax = 256;
 
-Result<catalogue::Answer> ask_once(RemoteLog& node, const std::string& request,
+Result<catalogue::Answer> ask_once(engine::RemoteLog& node, const std::string& request,
                                    uint64_t deadline_ns) {
   if (node.context().of_mirrors())
     return fail(Code::unsupported, "a mirror serves only reads: connect to the members for this");
   if (node.only() != ReplicaId{}) deadline_ns = std::min(deadline_ns, deadline_in(kOtherNodeNs));
-  RemoteLog::Delivery delivery;
-  auto answer =
-      node.call<client::StatusIs>(client::Status{request}, Needs::any_node, deadline_ns, &delivery)
-          .and_then(
-              [](const client::StatusIs& said) { return catalogue::decode_answer(said.json); });
+  engine::RemoteLog::Delivery delivery;
+  auto answer = node.call<protocol::StatusIs>(protocol::Status{request}, Needs::any_node,
+                                              deadline_ns, &delivery)
+                    .and_then([](const protocol::StatusIs& said) {
+                      return catalogue::decode_answer(said.json);
+                    });
   if (!answer || answer->from != ReplicaId{}) return answer;
   return fail(Code::wrong_version,
               formatted("the release of replica {} has no catalogue: upgrade all nodes first",
@@ -31,7 +32,7 @@ Result<catalogue::Answer> ask_once(RemoteLog& node, const std::string& request,
 }
 
 // If the node falls silent, its last answer stands.
-Result<catalogue::Answer> ask_until_final(RemoteLog& node, const std::string& request,
+Result<catalogue::Answer> ask_until_final(engine::RemoteLog& node, const std::string& request,
                                           uint64_t deadline_ns) {
   auto answer = ask_once(node, request, deadline_ns);
   for (auto pause = kAskAgainMin;
@@ -50,7 +51,7 @@ uint64_t version_in(const catalogue::Answer& answer) {
   return answer.catalogue ? answer.catalogue->version : 0;
 }
 
-Result<catalogue::Answer> ask_nodes(RemoteLog& nodes, const std::string& request,
+Result<catalogue::Answer> ask_nodes(engine::RemoteLog& nodes, const std::string& request,
                                     uint64_t deadline_ns) {
   auto best = ask_until_final(nodes, request, deadline_ns);
   if (!best || best->verdict.code != Code::no_quorum) return best;
@@ -60,7 +61,7 @@ Result<catalogue::Answer> ask_nodes(RemoteLog& nodes, const std::string& request
     if (node.id == first || node.part == catalogue::Part::removed || has_passed(deadline_ns))
       continue;
     nodes.context().learn({{node.host, node.port}, node.id});
-    RemoteLog other(nodes.context(), "", node.id);
+    engine::RemoteLog other(nodes.context(), "", node.id);
     auto answer = ask_until_final(other, request, deadline_ns);
     if (answer && answer->catalogue && version_in(*answer) < known.version) continue;
     if (answer && answer->verdict.code != Code::no_quorum) return answer;
@@ -71,7 +72,7 @@ Result<catalogue::Answer> ask_nodes(RemoteLog& nodes, const std::string& request
 
 }  // namespace
 
-Result<catalogue::Catalogue> ask_catalogue(RemoteLog& nodes, bool with_access) {
+Result<catalogue::Catalogue> ask_catalogue(engine::RemoteLog& nodes, bool with_access) {
   catalogue::Request request;
   if (with_access) request.right = catalogue::Request::Right::administer;
   return ask_nodes(nodes, catalogue::encode(request), nodes.usual_deadline_ns())
@@ -81,7 +82,7 @@ Result<catalogue::Catalogue> ask_catalogue(RemoteLog& nodes, bool with_access) {
       });
 }
 
-Result<Changed> change_catalogue(RemoteLog& nodes, catalogue::Request request,
+Result<Changed> change_catalogue(engine::RemoteLog& nodes, catalogue::Request request,
                                  uint64_t deadline_ns) {
   if (std::max({request.log.size(), request.who.size(), request.node.host.size(),
                 request.node.site.size()}) > kWordBytesMax)
@@ -97,4 +98,4 @@ Result<Changed> change_catalogue(RemoteLog& nodes, catalogue::Request request,
               "caisson status");
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -6,14 +6,14 @@
 #include "core/catalogue/messages.hpp"
 #include "core/client/remote_log.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // Without a majority: the newest one of the nodes that answer. `with_access` needs an
 // administrator.
-Result<catalogue::Catalogue> ask_catalogue(RemoteLog& nodes, bool with_access = false);
+Result<catalogue::Catalogue> ask_catalogue(engine::RemoteLog& nodes, bool with_access = false);
 
 // Returns once the nodes that run have carried the change out. It takes effect at most once.
-Result<Changed> change_catalogue(RemoteLog& nodes, catalogue::Request request,
+Result<Changed> change_catalogue(engine::RemoteLog& nodes, catalogue::Request request,
                                  uint64_t deadline_ns);
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

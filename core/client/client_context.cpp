@@ -6,11 +6,11 @@
 #include "core/links/link_tls.hpp"
 #include "transport/openssl_use.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
-constexpr size_t kKnownNodesMax = 4 * kAddressesMax;
+constexpr size_t kKnownNodesMax = 4 * config::kAddressesMax;
 // The clients of a slow cluster would otherwise take the cores of their machine.
 constexpr int kPumpRestsAfterRounds = 16;
 constexpr std::chrono::milliseconds kPumpRound{1}, kPumpRest{20};
@@ -19,9 +19,9 @@ constexpr std::chrono::milliseconds kPumpRound{1}, kPumpRest{20};
 
 ClientContext::ClientContext(ClientOptions options, std::function<void()> meanwhile)
     : options_(std::move(options)), meanwhile_(std::move(meanwhile)) {
-  options_.tls = with_absolute_paths(options_.tls);
+  options_.tls = links::with_absolute_paths(options_.tls);
   for (const std::string& text : options_.addresses) {
-    if (const auto address = parse_address(text)) learn({*address, {}});
+    if (const auto address = config::parse_address(text)) learn({*address, {}});
   }
 }
 
@@ -43,19 +43,22 @@ void ClientContext::await_pending(uint64_t timeout_ns) {
 }
 
 Result<ClientContext::Credentials> ClientContext::read_credentials() const {
-  const auto tls = make_tls_context(options_.tls);
+  const auto tls = links::make_tls_context(options_.tls);
   if (!tls) return tl::unexpected(tls.error());
-  if (!*tls) return Credentials{nullptr, Identity::of_client(options_.cluster, options_.name)};
-  const auto own = own_identity(options_.tls, **tls);
+  if (!*tls)
+    return Credentials{nullptr, links::Identity::of_client(options_.cluster, options_.name)};
+  const auto own = links::own_identity(options_.tls, **tls);
   if (!own) return tl::unexpected(own.error());
   // A renewed certificate must not lead open streams to another cluster.
-  const ClusterUuid cluster = credentials_ ? credentials_->self.cluster : options_.cluster;
-  if (cluster != ClusterUuid{} && cluster != own->cluster) {
+  const config::ClusterUuid cluster = credentials_ ? credentials_->self.cluster : options_.cluster;
+  if (cluster != config::ClusterUuid{} && cluster != own->cluster) {
     return fail(Code::wrong_cluster, options_.tls.certificate_file + ": made for cluster " +
-                                         to_hex(own->cluster) + ", not for " + to_hex(cluster) +
+                                         config::to_hex(own->cluster) + ", not for " +
+                                         config::to_hex(cluster) +
                                          ": correct cluster.uuid, or the certificate");
   }
-  return Credentials{*tls, own->role == PeerRole::client ? *own : Identity::of_command_at(*own)};
+  return Credentials{
+      *tls, own->role == links::PeerRole::client ? *own : links::Identity::of_command_at(*own)};
 }
 
 Result<ClientContext::Credentials> ClientContext::credentials() {
@@ -135,4 +138,4 @@ void ClientContext::pump_all() {
   }
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -20,7 +20,7 @@ namespace asio::ssl {
 class context;
 }  // namespace asio::ssl
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class Pumped {
  public:
@@ -41,13 +41,13 @@ class ClientContext {
 
   struct Credentials {
     std::shared_ptr<asio::ssl::context> tls;  // null without TLS
-    Identity self;
+    links::Identity self;
   };
   // Reads the files again if they have changed. If they are faulty now, the old ones stay.
   Result<Credentials> credentials();
 
   struct KnownNode {
-    NodeAddress address;
+    config::NodeAddress address;
     ReplicaId id;        // 0: not known yet
     bool fixed = false;  // a node with another id at this address is an error
   };
@@ -121,4 +121,4 @@ class ClientContext {
   std::thread pump_;  // starts when it is first needed
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -37,7 +37,7 @@
 #include "core/log/entry_format.hpp"
 #include "core/log/ring.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 
 inline constexpr uint32_t kClientProtocolVersion = 1;
 inline constexpr size_t kBatchEntriesMax = 8192;  // of one Append, AppendResult or Entries
@@ -192,7 +192,7 @@ struct LogDetails {
   Members members;
   std::vector<StandbyLag> standbys;
   std::vector<LeaderHint> nodes;  // the id and address of every node
-  LogCondition condition;
+  engine::LogCondition condition;
   bool operator==(const LogDetails&) const = default;
 };
 struct LogOpened {
@@ -326,4 +326,4 @@ std::string encode(const Reply& reply);
 Result<Request> decode_request(std::span<const std::byte> bytes);
 Result<Reply> decode_reply(std::span<const std::byte> bytes);
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

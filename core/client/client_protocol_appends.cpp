@@ -7,7 +7,7 @@
 #include "core/client/client_protocol_pb.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 namespace {
 
 using google::protobuf::io::CodedOutputStream;
@@ -122,7 +122,7 @@ class FieldReader {
   }
 
  private:
-  static constexpr size_t kBodyBytesMax = kFrameBytesMax - 1024;
+  static constexpr size_t kBodyBytesMax = links::kFrameBytesMax - 1024;
 
   // Every tag of these messages has one byte, or two of which the second is 1.
   bool take(uint32_t tag) {
@@ -243,4 +243,4 @@ std::optional<Reply> decode_usual_reply(std::span<const std::byte> bytes) {
   return Reply{id, std::move(result)};
 }
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

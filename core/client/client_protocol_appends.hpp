@@ -8,7 +8,7 @@
 
 #include "core/client/client_protocol.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 
 // The form: an Append with packed payloads.
 std::optional<std::string> encode_usual(const Request& request);
@@ -25,4 +25,4 @@ std::string encode_generated(const Reply& reply);
 Result<Request> decode_generated_request(std::span<const std::byte> bytes);
 Result<Reply> decode_generated_reply(std::span<const std::byte> bytes);
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

@@ -2,7 +2,7 @@
 // The codec of LogDetails and LeaderHint.
 #include "core/client/client_protocol_pb.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 
 void put_details(const LogDetails& details, pb::LogDetails& out) {
   out.set_batch_bytes_max(details.batch_bytes_max);
@@ -100,4 +100,4 @@ Result<LeaderHint> hint_of(const pb::LeaderHint& in) {
   return LeaderHint{*leader, Term{in.term()}, in.host(), static_cast<uint16_t>(in.port())};
 }
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

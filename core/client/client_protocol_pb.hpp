@@ -12,7 +12,7 @@
 #include "core/client/client_protocol.hpp"
 #include "core/control/wire_code.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 
 inline tl::unexpected<Error> refuse(std::string_view what) {
   return fail(Code::invalid, "client message refused: " + std::string(what));
@@ -54,4 +54,4 @@ Result<Out> decode_message(std::span<const std::byte> bytes, size_t bytes_max, B
   return Out{in.id(), std::move(*body)};
 }
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

@@ -6,17 +6,18 @@
 #include "core/links/links.hpp"
 #include "core/log/checkpoint_format.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 namespace {
 
 // A varint takes at most 10 bytes, 5 for 32 bits; a tag 1.
 constexpr size_t kEntryPbBytesMax = 2 * 11 + 2 + 11 + 6 + 11 + (1 + 5) + (1 + 5);
 constexpr size_t kRunPbBytesMax = 10 + 5 + 5 + 10 + 10;
 static_assert(kEntryPbBytesMax <= kEntryOverheadBytes);
-static_assert(kBatchBytesMax + kEntryOverheadBytes + 1024 <= kFrameBytesMax, "Entries fit a frame");
-static_assert(kBatchEntriesMax * kRunPbBytesMax + 1024 <= kFrameBytesMax,
+static_assert(kBatchBytesMax + kEntryOverheadBytes + 1024 <= links::kFrameBytesMax,
+              "Entries fit a frame");
+static_assert(kBatchEntriesMax * kRunPbBytesMax + 1024 <= links::kFrameBytesMax,
               "AppendResults fit a frame");
-static_assert(kStatusBytesMax + 1024 <= kFrameBytesMax, "a status fits a frame");
+static_assert(kStatusBytesMax + 1024 <= links::kFrameBytesMax, "a status fits a frame");
 
 // ---- Values to protobuf ------------------------------------------------------------------------
 
@@ -380,7 +381,7 @@ std::string encode(const Reply& reply) {
 }
 
 Result<Reply> decode_generated_reply(std::span<const std::byte> bytes) {
-  return decode_message<Reply, pb::Reply>(bytes, kFrameBytesMax,
+  return decode_message<Reply, pb::Reply>(bytes, links::kFrameBytesMax,
                                           [](pb::Reply& in) { return body_of(in); });
 }
 
@@ -391,4 +392,4 @@ Result<Reply> decode_reply(std::span<const std::byte> bytes) try {
   return fail(Code::internal, "client message not decoded: out of memory");
 }
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

@@ -8,10 +8,10 @@
 #include "core/config/config.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 namespace {
 
-static_assert(kBatchBytesMax + kBatchEntriesMax * 4 + 1024 <= kFrameBytesMax,
+static_assert(kBatchBytesMax + kBatchEntriesMax * 4 + 1024 <= links::kFrameBytesMax,
               "a full Append fits into a frame: a payload costs a tag and a length besides itself");
 
 // ---- Values to protobuf ------------------------------------------------------------------------
@@ -126,7 +126,7 @@ void put(const Cancel&, pb::Request& out) { out.mutable_cancel(); }
 // ---- Protobuf to values ------------------------------------------------------------------------
 
 Result<RequestBody> get(pb::OpenLog& in) {
-  if (in.name().empty() || in.name().size() > kLogNameBytesMax) {
+  if (in.name().empty() || in.name().size() > config::kLogNameBytesMax) {
     return refuse("OpenLog.name is not 1 to 64 bytes long");
   }
   return RequestBody{OpenLog{std::move(*in.mutable_name()), in.watch()}};
@@ -277,7 +277,7 @@ std::string encode(const Request& request) {
 }
 
 Result<Request> decode_generated_request(std::span<const std::byte> bytes) {
-  return decode_message<Request, pb::Request>(bytes, kFrameBytesMax,
+  return decode_message<Request, pb::Request>(bytes, links::kFrameBytesMax,
                                               [](pb::Request& in) { return body_of(in); });
 }
 
@@ -289,4 +289,4 @@ Result<Request> decode_request(std::span<const std::byte> bytes) try {
   return fail(Code::internal, "client message not decoded: out of memory");
 }
 
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

@@ -6,7 +6,7 @@
 #include "base/clock.hpp"
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -78,4 +78,4 @@ ClientState ConnectionBook::state() const {
   return state;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

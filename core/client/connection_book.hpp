@@ -8,7 +8,7 @@
 
 #include "caisson/client.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class ConnectionBook {
  public:
@@ -55,4 +55,4 @@ class ConnectionBook {
   std::string last_problem_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

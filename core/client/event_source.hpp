@@ -27,7 +27,7 @@ class EventSource {
   // These two are as those of AnySubscription.
   virtual std::string explain(Code /*code*/) const { return {}; }
   virtual Result<int> descriptor() { return has_no_descriptor(); }
-  OneCaller& caller() { return caller_; }
+  threads::OneCaller& caller() { return caller_; }
   bool inherited() const { return process_.inherited(); }
 
  protected:
@@ -38,7 +38,7 @@ class EventSource {
   void compare(const LogCondition& now);
 
   ProcessMark process_;
-  OneCaller caller_{OneCaller::Check::exact};
+  threads::OneCaller caller_{threads::OneCaller::Check::exact};
   LogCondition known_;
   std::deque<LogEvent> ready_;
 };

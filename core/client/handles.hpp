@@ -34,7 +34,8 @@ class EventSource;
 // See Appender.
 class AnyAppender {
  public:
-  explicit AnyAppender(OneCaller::Check check = OneCaller::Check::fast) : caller_(check) {}
+  explicit AnyAppender(threads::OneCaller::Check check = threads::OneCaller::Check::fast)
+      : caller_(check) {}
   virtual ~AnyAppender() = default;
   virtual Code append_async(std::span<const std::byte> payload, uint64_t tag,
                             const AppendOptions& options) = 0;
@@ -54,18 +55,19 @@ class AnyAppender {
   // Null unless this appender writes to the ring of its own process.
   virtual AppenderImpl* local() { return nullptr; }
   virtual bool closed() const = 0;  // its engine or client
-  OneCaller& caller() { return caller_; }
+  threads::OneCaller& caller() { return caller_; }
   bool inherited() const { return process_.inherited(); }
 
  private:
   ProcessMark process_;
-  OneCaller caller_;
+  threads::OneCaller caller_;
 };
 
 // See Subscription.
 class AnySubscription {
  public:
-  explicit AnySubscription(OneCaller::Check check = OneCaller::Check::fast) : caller_(check) {}
+  explicit AnySubscription(threads::OneCaller::Check check = threads::OneCaller::Check::fast)
+      : caller_(check) {}
   virtual ~AnySubscription() = default;
   virtual Code next(Entry& out) = 0;
   virtual Code next_wait(Entry& out, uint64_t timeout_ns) = 0;
@@ -76,12 +78,12 @@ class AnySubscription {
   // Empty: nothing more is known than the code.
   virtual std::string explain(Code /*code*/) const { return {}; }
   virtual Result<int> descriptor() { return has_no_descriptor(); }
-  OneCaller& caller() { return caller_; }
+  threads::OneCaller& caller() { return caller_; }
   bool inherited() const { return process_.inherited(); }
 
  private:
   ProcessMark process_;
-  OneCaller caller_;
+  threads::OneCaller caller_;
 };
 
 // See ReaderHold.

@@ -4,7 +4,7 @@
 #include "base/deadline.hpp"
 #include "core/client/refusals.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -12,14 +12,14 @@ constexpr uint64_t kRarelyNs = 500'000'000;
 
 }  // namespace
 
-LastingRequest::LastingRequest(RemoteLog& log, Needs needs, Make make)
+LastingRequest::LastingRequest(engine::RemoteLog& log, Needs needs, Make make)
     : no_quorum_after_ns_(log.context().no_quorum_after_ns()),
       link_(log.take_link()),
       needs_(needs),
       of_one_replica_(log.only() != ReplicaId{}),
       make_(std::move(make)) {}
 
-Result<client::ReplyBody> LastingRequest::next_any(uint64_t deadline_ns) {
+Result<protocol::ReplyBody> LastingRequest::next_any(uint64_t deadline_ns) {
   auto reply = await(deadline_ns);
   if (!reply && reply.error().code != Code::timed_out) failure_ = reply.error();
   // The application takes entries until there is none, and only then returns to its event loop.
@@ -27,7 +27,7 @@ Result<client::ReplyBody> LastingRequest::next_any(uint64_t deadline_ns) {
   return reply;
 }
 
-Result<client::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
+Result<protocol::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
   const uint64_t began_ns = monotonic_ns();
   const bool called_rarely = began_ns > called_ns_ + kRarelyNs;
   for (bool ran = false; !ran || !link_->hopeless(needs_); ran = true) {
@@ -37,7 +37,7 @@ Result<client::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
     if (now_on == 0 && called_rarely)
       deadline_ns = std::max(deadline_ns, began_ns + kRarelyNs / 10);
     if (now_on != 0 && now_on != sent_on_) {
-      Result<client::RequestBody> request = make_(link_->opened());
+      Result<protocol::RequestBody> request = make_(link_->opened());
       if (!request) return tl::unexpected(request.error());
       id_ = link_->send(std::move(*request));
       sent_on_ = now_on;
@@ -45,7 +45,7 @@ Result<client::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
     called_ns_ = ran ? monotonic_ns() : began_ns;
     while (auto reply = link_->receive()) {
       if (reply->id != id_) continue;
-      const auto* const failed = std::get_if<client::Failed>(&reply->body);
+      const auto* const failed = std::get_if<protocol::Failed>(&reply->body);
       if (failed == nullptr) return std::move(reply->body);
       sent_on_ = 0;
       if (!passes_with_the_lead(failed->code) && (of_one_replica_ || !has_withdrawn(*failed)))
@@ -74,4 +74,4 @@ std::string LastingRequest::explain(Code code) const {
   return dry && !link_->served() ? link_->failure().message : std::string();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -4,13 +4,13 @@
 
 #include "core/client/remote_log.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class LastingRequest {
  public:
   // Gets the answer of a new node to OpenLog, and returns the request for it.
-  using Make = std::function<Result<client::RequestBody>(const client::LogOpened&)>;
-  LastingRequest(RemoteLog& log, Needs needs, Make make);
+  using Make = std::function<Result<protocol::RequestBody>(const protocol::LogOpened&)>;
+  LastingRequest(engine::RemoteLog& log, Needs needs, Make make);
 
   // The next reply. timed_out · no_quorum: see ClientOptions::no_quorum_after_ns · the refusal of a
   // node, after which the next call makes the request again.
@@ -33,8 +33,8 @@ class LastingRequest {
   LeaderLink& link() { return *link_; }
 
  private:
-  Result<client::ReplyBody> next_any(uint64_t deadline_ns);
-  Result<client::ReplyBody> await(uint64_t deadline_ns);
+  Result<protocol::ReplyBody> next_any(uint64_t deadline_ns);
+  Result<protocol::ReplyBody> await(uint64_t deadline_ns);
 
   const uint64_t no_quorum_after_ns_;
   const std::unique_ptr<LeaderLink> link_;
@@ -47,4 +47,4 @@ class LastingRequest {
   Error failure_{Code::ok, {}};  // the last one that was no timeout
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -4,7 +4,7 @@
 #include "core/client/leader_link_impl.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -33,9 +33,9 @@ uint64_t LeaderLink::connection(Needs needs) const {
 }
 
 ReplicaId LeaderLink::node() const { return impl_->current->known.id; }
-const client::LogOpened& LeaderLink::opened() const { return *impl_->current->said; }
+const protocol::LogOpened& LeaderLink::opened() const { return *impl_->current->said; }
 
-uint64_t LeaderLink::send(client::RequestBody body) {
+uint64_t LeaderLink::send(protocol::RequestBody body) {
   std::visit(
       [&](auto& request) {
         if constexpr (requires { request.log; }) request.log = opened().log;
@@ -45,7 +45,7 @@ uint64_t LeaderLink::send(client::RequestBody body) {
   return impl_->last_id;
 }
 
-std::optional<client::Reply> LeaderLink::receive() {
+std::optional<protocol::Reply> LeaderLink::receive() {
   impl_->read_on();
   if (impl_->replies.empty()) return std::nullopt;
   std::optional reply = std::move(impl_->replies.front());
@@ -72,12 +72,12 @@ void LeaderLink::recheck() {
 // Nodes of every release take a Cancel of an unknown request, and do not answer it.
 void LeaderLink::show_life() {
   if (impl_->current == nullptr) return;
-  send(client::Cancel{});
+  send(protocol::Cancel{});
   impl_->exchange(0);
 }
 
 void LeaderLink::cancel(uint64_t id) {
-  if (impl_->current != nullptr) Impl::send(*impl_->current, id, client::Cancel{});
+  if (impl_->current != nullptr) Impl::send(*impl_->current, id, protocol::Cancel{});
 }
 
 void LeaderLink::give_up(const Error& why) {
@@ -142,7 +142,7 @@ bool LeaderLink::hopeless(Needs needs) const {
   if (link.search_ns == 0 || (link.current != nullptr && link.leads(*link.current))) return false;
   size_t asked = 0, insisting = 0, unresolved = 0, undecided = 0;
   ReplicaSet refusing, denying;
-  const client::LogOpened* newest = nullptr;
+  const protocol::LogOpened* newest = nullptr;
   for (const auto& node : link.nodes) {
     if (!link.may_ask(*node)) continue;
     ++asked;
@@ -188,7 +188,7 @@ Error LeaderLink::failure() const {
       continue;
     Error problem = node.problem ? *node.problem
                     : node.dial  ? node.dial->too_late()
-                                 : explain(asio::error::timed_out, nullptr, node.who());
+                                 : links::explain(asio::error::timed_out, nullptr, node.who());
     if (link.only != ReplicaId{}) {
       if (problem.code == Code::closed) problem.code = Code::no_quorum;
       return problem;
@@ -219,4 +219,4 @@ Error LeaderLink::failure() const {
               lines};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -6,7 +6,7 @@
 
 #include "core/client/client_context.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // The latest leader that any connection to a log has met. Any thread.
 class KnownLeader {
@@ -65,11 +65,11 @@ class LeaderLink {
   uint64_t connection(Needs needs) const;
   // These three need a connection.
   ReplicaId node() const;
-  const client::LogOpened& opened() const;
-  uint64_t send(client::RequestBody body);  // returns the id of the request
-  void cancel(uint64_t id);                 // the caller waits for that request no more
+  const protocol::LogOpened& opened() const;
+  uint64_t send(protocol::RequestBody body);  // returns the id of the request
+  void cancel(uint64_t id);                   // the caller waits for that request no more
 
-  std::optional<client::Reply> receive();
+  std::optional<protocol::Reply> receive();
   // Restarts the count of the node's silence, because the caller has expected no reply until now.
   void begin_waiting();
   // Asks the node whether it still leads, unless it has said so lately. A deposed leader still
@@ -113,4 +113,4 @@ class LeaderLink {
 // True if another node, or the same one later, may give a better answer than this.
 bool passes_with_the_lead(Code code);
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -12,7 +12,7 @@
 #include "base/text.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -31,7 +31,7 @@ constexpr uint64_t kCountedPauseMaxNs = 500'000'000;  // see unserved_ns()
 constexpr size_t kRepliesBytesMax = size_t{1} << 20;
 
 // True if the other machine has not acknowledged all bytes that were sent.
-bool is_unacknowledged(FrameStream& stream) {
+bool is_unacknowledged(links::FrameStream& stream) {
   int queued = 0, unsent = 0;
   const int socket = stream.socket().native_handle();
   return ::ioctl(socket, SIOCOUTQ, &queued) != 0 || ::ioctl(socket, SIOCOUTQNSD, &unsent) != 0 ||
@@ -41,7 +41,7 @@ bool is_unacknowledged(FrameStream& stream) {
 void double_patience(uint64_t& ns) { ns = std::min(2 * ns, kPatienceMaxNs); }
 
 // True if the leader can commit without the voters that it suspects.
-bool hears_a_quorum(const client::LogDetails& details) {
+bool hears_a_quorum(const protocol::LogDetails& details) {
   const Members& members = details.members;
   const ReplicaSet heard = members.voters - details.condition.suspected;
   return heard == members.voters || static_cast<uint32_t>(heard.count()) >= members.commit_quorum;
@@ -115,8 +115,8 @@ bool LeaderLink::Impl::served() const {
          (takes_any() || hears_a_quorum(current->said->details));
 }
 
-void LeaderLink::Impl::send(Node& node, uint64_t id, client::RequestBody body) {
-  node.queue->push(client::encode(client::Request{id, std::move(body)}));
+void LeaderLink::Impl::send(Node& node, uint64_t id, protocol::RequestBody body) {
+  node.queue->push(protocol::encode(protocol::Request{id, std::move(body)}));
   node.stream->pump();
 }
 
@@ -192,7 +192,7 @@ bool LeaderLink::Impl::replaces_current(const Node& node) {
   return true;
 }
 
-void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
+void LeaderLink::Impl::on_opened(Node& node, protocol::LogOpened opened) {
   if (known.is_other(opened.log)) {
     known.note_replaced();
     return lose(node,
@@ -200,7 +200,7 @@ void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
                  formatted("{}: log '{}' was removed, and another one has its name: open it again",
                            node.who(), log)});
   }
-  for (const client::LeaderHint& each : opened.details.nodes)
+  for (const protocol::LeaderHint& each : opened.details.nodes)
     context.learn({{each.host, each.port}, each.leader});
   list_nodes();
   node.refuses_ns = 0;
@@ -231,11 +231,11 @@ void LeaderLink::Impl::on_opened(Node& node, client::LogOpened opened) {
 }
 
 void LeaderLink::Impl::on_frame(Node& node, const std::string& frame) {
-  auto reply = client::decode_reply(std::as_bytes(std::span(frame)));
+  auto reply = protocol::decode_reply(std::as_bytes(std::span(frame)));
   if (!reply) return lose(node, {reply.error().code, node.who() + ": " + reply.error().message});
   if (reply->id > kOwnRequest) {
     if (current.get() != &node) return;
-    if (!std::holds_alternative<client::Failed>(reply->body)) {
+    if (!std::holds_alternative<protocol::Failed>(reply->body)) {
       node.pause_ns = kRetryMinNs;
       replace_ns_ = kReplaceNs;
     }
@@ -245,9 +245,9 @@ void LeaderLink::Impl::on_frame(Node& node, const std::string& frame) {
   } else if (reply->id == kOwnRequest && log.empty()) {
     on_opened(node,
               {});  // no log has the name that was asked for, but the refusal is a sign of life
-  } else if (auto* const opened = std::get_if<client::LogOpened>(&reply->body)) {
+  } else if (auto* const opened = std::get_if<protocol::LogOpened>(&reply->body)) {
     on_opened(node, std::move(*opened));
-  } else if (const auto* const failed = std::get_if<client::Failed>(&reply->body)) {
+  } else if (const auto* const failed = std::get_if<protocol::Failed>(&reply->body)) {
     // A node without this log names one that has it.
     if (!failed->hint.host.empty()) {
       context.learn({{failed->hint.host, failed->hint.port}, failed->hint.leader});
@@ -260,7 +260,7 @@ void LeaderLink::Impl::on_frame(Node& node, const std::string& frame) {
 void LeaderLink::Impl::ask_connected(Node& node) {
   if (node.asked_ns == 0) node.asked_ns = monotonic_ns();
   if (log.empty() && !node.said) return on_opened(node, {});
-  send(node, kOwnRequest, client::OpenLog{log.empty() ? "?" : log});
+  send(node, kOwnRequest, protocol::OpenLog{log.empty() ? "?" : log});
 }
 
 void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
@@ -273,39 +273,41 @@ void LeaderLink::Impl::ask(const std::shared_ptr<Node>& node) {
 void LeaderLink::Impl::dial(const std::shared_ptr<Node>& node) {
   const auto credentials = context.credentials();
   if (!credentials) return lose(*node, credentials.error());
-  DialOptions options;
+  links::DialOptions options;
   options.host = node->known.address.host;
   options.port = node->known.address.port;
   options.tls = credentials->tls;
   options.self = credentials->self;
   if (node->known.fixed || only != ReplicaId{}) options.expected_node = node->known.id;
   options.brief = context.brief();
-  if (context.of_mirrors()) options.wanted = DialOptions::Wanted::mirror;
+  if (context.of_mirrors()) options.wanted = links::DialOptions::Wanted::mirror;
   options.no_clients = &node->no_clients;
   options.timeout = std::chrono::milliseconds(node->dial_ns / 1'000'000);
   node->asked_ns = monotonic_ns();
-  auto begun = Dial::start(io, std::move(options), [this, node](Result<Dialled> dialled) {
-    // A crowd would never get through if all its handshakes began anew after the same time.
-    const bool late = !dialled && dialled.error().code == Code::timed_out && node->dial &&
-                      node->dial->connected();
-    node->dial_ns = late ? std::min(2 * node->dial_ns, kDialMaxNs) : kUnansweredNs;
-    node->dial.reset();
-    if (!dialled) return lose(*node, dialled.error());
-    node->known.id = dialled->node;
-    context.learn(node->known);
-    node->heard_ns = monotonic_ns();
-    // The dial of a spare stands still between the calls of the application.
-    if (!node->spare) context.note_handshake(node->heard_ns - node->asked_ns, node->heard_ns);
-    // The callers of send() bound what they send.
-    node->queue = std::make_shared<FrameQueue>(SIZE_MAX, FrameQueue::Overflow::refuse);
-    node->stream = dialled->stream;
-    node->stream->open(node, node->queue, kFrameBytesMax);
-    if (!node->stream) return;
-    if (node->spare) return keep_spare(*node, dialled->version);
-    // An overloaded node must not get a second handshake because its first answer is late.
-    node->patience_ns = std::max(node->patience_ns, 4 * (node->heard_ns - node->asked_ns));
-    ask_connected(*node);
-  });
+  auto begun =
+      links::Dial::start(io, std::move(options), [this, node](Result<links::Dialled> dialled) {
+        // A crowd would never get through if all its handshakes began anew after the same time.
+        const bool late = !dialled && dialled.error().code == Code::timed_out && node->dial &&
+                          node->dial->connected();
+        node->dial_ns = late ? std::min(2 * node->dial_ns, kDialMaxNs) : kUnansweredNs;
+        node->dial.reset();
+        if (!dialled) return lose(*node, dialled.error());
+        node->known.id = dialled->node;
+        context.learn(node->known);
+        node->heard_ns = monotonic_ns();
+        // The dial of a spare stands still between the calls of the application.
+        if (!node->spare) context.note_handshake(node->heard_ns - node->asked_ns, node->heard_ns);
+        // The callers of send() bound what they send.
+        node->queue =
+            std::make_shared<links::FrameQueue>(SIZE_MAX, links::FrameQueue::Overflow::refuse);
+        node->stream = dialled->stream;
+        node->stream->open(node, node->queue, links::kFrameBytesMax);
+        if (!node->stream) return;
+        if (node->spare) return keep_spare(*node, dialled->version);
+        // An overloaded node must not get a second handshake because its first answer is late.
+        node->patience_ns = std::max(node->patience_ns, 4 * (node->heard_ns - node->asked_ns));
+        ask_connected(*node);
+      });
   if (node->asked_ns != 0) node->dial = std::move(begun);  // else it has failed at once
 }
 
@@ -361,7 +363,7 @@ void LeaderLink::Impl::search(uint64_t now_ns) {
     if (node->stream && node->asked_ns != 0 &&
         now_ns > std::max(node->asked_ns, node->heard_ns) + node->patience_ns) {
       double_patience(node->patience_ns);
-      lose(*node, explain(asio::error::timed_out, nullptr, node->who()));
+      lose(*node, links::explain(asio::error::timed_out, nullptr, node->who()));
     }
     if ((node->asked_ns == 0 || node->spare) && now_ns >= node->due_ns) ask(node);
     if (node->asked_ns == 0) due_ns_ = std::min(due_ns_, node->due_ns);
@@ -409,7 +411,7 @@ void LeaderLink::Impl::end_doubt() {
 // A standby that the leader does not hear may have taken over. Its higher term then ends this
 // connection (R70). True while an answer is awaited.
 bool LeaderLink::Impl::asks_standbys(uint64_t now_ns) {
-  const client::LogDetails& details = current->said->details;
+  const protocol::LogDetails& details = current->said->details;
   const ReplicaSet unheard = details.members.standbys & details.condition.suspected;
   if (unheard.empty() || takes_any()) return false;
   const bool due = now_ns >= standbys_due_ns_;
@@ -441,7 +443,7 @@ bool LeaderLink::Impl::wants_spare(const Node& node) const {
 void LeaderLink::Impl::keep_spare(Node& node, uint32_t link_version) {
   node.asked_ns = 0;
   // A node of release 0.1 would refuse other clients for it.
-  if (link_version < kLinkVersionSpares) lose_spare(node);
+  if (link_version < links::kLinkVersionSpares) lose_spare(node);
 }
 
 // The loss says nothing about the leader, so it leaves no trace for the verdicts of a search.
@@ -497,7 +499,7 @@ void LeaderLink::Impl::tend(uint64_t now_ns) {
   if (doubted() && now_ns > current->heard_ns + std::max(kUnansweredNs, replace_ns_)) {
     double_patience(replace_ns_);
     const auto silent = current;
-    lose(*silent, explain(asio::error::timed_out, nullptr, silent->who()));
+    lose(*silent, links::explain(asio::error::timed_out, nullptr, silent->who()));
   }
   if (current == nullptr || doubted() || !leads(*current)) return search(now_ns);
   if (now_ns >= current->heard_ns + silence_ns_) {
@@ -560,4 +562,4 @@ uint64_t LeaderLink::Impl::next_run_ns() const {
   return next_ns;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

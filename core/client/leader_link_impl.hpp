@@ -10,7 +10,7 @@
 #include "core/client/readiness.hpp"
 #include "core/links/link_dialer.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class LeaderLink::Impl {
  public:
@@ -30,20 +30,20 @@ class LeaderLink::Impl {
   static constexpr uint64_t kRetryMinNs = 500'000;
   static constexpr uint64_t kOwnRequest = 1;  // the id of the link's own questions
 
-  struct Node final : FrameStream::Owner {
+  struct Node final : links::FrameStream::Owner {
     Node(Impl& of, size_t at) : link(of), place(at) {}
     void on_stream_bytes() override;
     void on_stream_frame(std::string frame) override { link.on_frame(*this, frame); }
     void on_stream_closed(const Error& why) override { link.lose(*this, why); }
-    std::string who() const { return address_text(known.address.host, known.address.port); }
+    std::string who() const { return config::address_text(known.address.host, known.address.port); }
 
     Impl& link;
     const size_t place;  // in `nodes`
     ClientContext::KnownNode known;
-    std::shared_ptr<Dial> dial;
-    std::shared_ptr<FrameStream> stream;
-    std::shared_ptr<FrameQueue> queue;
-    std::optional<client::LogOpened> said;  // its last answer on this connection
+    std::shared_ptr<links::Dial> dial;
+    std::shared_ptr<links::FrameStream> stream;
+    std::shared_ptr<links::FrameQueue> queue;
+    std::optional<protocol::LogOpened> said;  // its last answer on this connection
     std::optional<Error> problem;
     uint64_t said_ns = 0;
     uint64_t heard_ns = 0;    // its last bytes
@@ -83,7 +83,7 @@ class LeaderLink::Impl {
   bool doubted() const { return current != nullptr && nodes[current->place] != current; }
   bool served() const;
   static bool refuses_for_good(Code code);
-  static void send(Node& node, uint64_t id, client::RequestBody body);
+  static void send(Node& node, uint64_t id, protocol::RequestBody body);
   static void hang_up(Node& node);
   void read_on();  // once the caller has taken all replies
   void run(uint64_t deadline_ns);
@@ -105,7 +105,7 @@ class LeaderLink::Impl {
   uint64_t last_id = kOwnRequest;
   uint64_t search_ns = 0;  // when the search began; 0: there is none
   uint64_t unserved_ns = 0;
-  std::deque<client::Reply> replies;
+  std::deque<protocol::Reply> replies;
   size_t replies_bytes = 0;
 
  private:
@@ -126,7 +126,7 @@ class LeaderLink::Impl {
   static void keep_spare(Node& node, uint32_t link_version);
   static void lose_spare(Node& node);
   void on_frame(Node& node, const std::string& frame);
-  void on_opened(Node& node, client::LogOpened opened);
+  void on_opened(Node& node, protocol::LogOpened opened);
   bool replaces_current(const Node& node);
   void adopt(Node& node);
   void publish(bool again);
@@ -144,4 +144,4 @@ class LeaderLink::Impl {
   uint64_t replace_ns_ = kReplaceNs;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

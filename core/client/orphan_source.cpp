@@ -3,7 +3,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 Result<bool> OrphanSource::walk(uint64_t record, OrphanPayloads payloads, const Visit& visit) {
   log::Cursor from;
@@ -20,33 +20,34 @@ Result<bool> OrphanSource::walk(uint64_t record, OrphanPayloads payloads, const 
   }
 }
 
-Result<RemoteOrphans> RemoteOrphans::open(RemoteLog& log) {
+Result<RemoteOrphans> RemoteOrphans::open(engine::RemoteLog& log) {
   if (log.only() == ReplicaId{})
     return fail(Code::unsupported, "each replica has orphans of its own: use Client::open_log_at");
   return log
-      .call<client::LogOpened>(client::OpenLog{log.name()}, Needs::any_node,
-                               log.usual_deadline_ns())
-      .map([&](const client::LogOpened& said) { return RemoteOrphans(log, said.log); });
+      .call<protocol::LogOpened>(protocol::OpenLog{log.name()}, Needs::any_node,
+                                 log.usual_deadline_ns())
+      .map([&](const protocol::LogOpened& said) { return RemoteOrphans(log, said.log); });
 }
 
 Result<Orphans> RemoteOrphans::records() {
   return log_
-      .call<client::OrphanRecords>(client::OrphansOf{}, Needs::any_node, log_.usual_deadline_ns())
-      .map([](client::OrphanRecords said) { return std::move(said.all); });
+      .call<protocol::OrphanRecords>(protocol::OrphansOf{}, Needs::any_node,
+                                     log_.usual_deadline_ns())
+      .map([](protocol::OrphanRecords said) { return std::move(said.all); });
 }
 
 Result<replication::OrphanPage> RemoteOrphans::page(uint64_t record, const log::Cursor& from,
                                                     OrphanPayloads payloads) {
-  const client::OrphansOf request{0, record, from, payloads == OrphanPayloads::copied};
-  return log_.call<client::OrphanEntries>(request, Needs::any_node, log_.usual_deadline_ns())
-      .map([](client::OrphanEntries said) {
+  const protocol::OrphansOf request{0, record, from, payloads == OrphanPayloads::copied};
+  return log_.call<protocol::OrphanEntries>(request, Needs::any_node, log_.usual_deadline_ns())
+      .map([](protocol::OrphanEntries said) {
         return replication::OrphanPage{std::move(said.entries), said.next, said.last, said.damaged};
       });
 }
 
 Result<void> RemoteOrphans::discard(uint64_t record) {
-  const auto done = log_.call<client::Done>(client::DiscardOrphans{0, record}, Needs::any_node,
-                                            log_.usual_deadline_ns());
+  const auto done = log_.call<protocol::Done>(protocol::DiscardOrphans{0, record}, Needs::any_node,
+                                              log_.usual_deadline_ns());
   if (!done) return tl::unexpected(done.error());
   const std::string who = formatted("record {} of replica {}", record, replica());
   switch (done->code) {
@@ -61,27 +62,4 @@ Result<void> RemoteOrphans::discard(uint64_t record) {
   }
 }
 
-Result<Orphans> RemoteLog::orphans(OrphanPayloads payloads) {
-  auto source = RemoteOrphans::open(*this);
-  auto all = source.and_then([](RemoteOrphans& opened) { return opened.records(); });
-  if (!all) return all;
-  for (OrphanRecord& record : all->records) {
-    const auto whole = source->walk(record.id, payloads, [&](const OrphanEntry& entry) {
-      record.entries.push_back(entry);
-      return true;
-    });
-    if (!whole && whole.error().code != Code::not_found) return tl::unexpected(whole.error());
-    if (!whole) record.id = 0;  // another caller has discarded it meanwhile
-    record.damaged |= whole && !*whole;
-  }
-  std::erase_if(all->records, [](const OrphanRecord& record) { return record.id == 0; });
-  return all;
-}
-
-Code RemoteLog::discard_orphans(uint64_t id) {
-  const auto done =
-      RemoteOrphans::open(*this).and_then([&](RemoteOrphans source) { return source.discard(id); });
-  return done ? Code::ok : noted(done.error());
-}
-
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -7,7 +7,7 @@
 #include "core/client/remote_log.hpp"
 #include "core/replication/orphans.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class OrphanSource {
  public:
@@ -35,8 +35,8 @@ class OrphanSource {
 class RemoteOrphans : public OrphanSource {
  public:
   // `log` is that of one replica, and `log_id` its number.
-  RemoteOrphans(RemoteLog& log, uint64_t log_id) : log_(log), log_id_(log_id) {}
-  static Result<RemoteOrphans> open(RemoteLog& log);
+  RemoteOrphans(engine::RemoteLog& log, uint64_t log_id) : log_(log), log_id_(log_id) {}
+  static Result<RemoteOrphans> open(engine::RemoteLog& log);
 
   ReplicaId replica() const override { return log_.only(); }
   uint64_t log_id() const override { return log_id_; }
@@ -47,8 +47,8 @@ class RemoteOrphans : public OrphanSource {
   Result<replication::OrphanPage> page(uint64_t record, const log::Cursor& from,
                                        OrphanPayloads payloads) override;
 
-  RemoteLog& log_;
+  engine::RemoteLog& log_;
   uint64_t log_id_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -11,7 +11,7 @@
 
 #include "base/deadline.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -105,4 +105,4 @@ Code PendingAppends::outcome() const {
   return lost == Code::ok && pending ? Code::timed_out : lost;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

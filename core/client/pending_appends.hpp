@@ -11,7 +11,7 @@
 
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // The wait of a destructor, of close(), and of exit().
 inline constexpr uint64_t kLingerNs = 1'000'000'000;
@@ -55,4 +55,4 @@ class PendingAppends {
   PendingAppends* next_ = nullptr;  // in the list of this process
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

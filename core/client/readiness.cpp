@@ -12,7 +12,7 @@
 #include "base/clock.hpp"
 #include "core/links/open_files.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -31,7 +31,7 @@ Result<std::unique_ptr<Readiness>> Readiness::make() {
   if (made->epoll_ >= 0) made->timer_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
   if (add_to_set(made->epoll_, made->timer_)) return made;
   return fail(Code::io, std::string("cannot make a descriptor: ") + std::strerror(errno) + ": " +
-                            kOpenFilesCure);
+                            links::kOpenFilesCure);
 }
 
 Readiness::~Readiness() {
@@ -65,4 +65,4 @@ void Readiness::wake_at(uint64_t at_ns) {
   ::timerfd_settime(timer_, TFD_TIMER_ABSTIME, &when, nullptr);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

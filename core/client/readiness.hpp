@@ -8,7 +8,7 @@
 
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 class Readiness {
  public:
@@ -37,4 +37,4 @@ class Readiness {
   uint64_t armed_ns_ = UINT64_MAX;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -4,11 +4,11 @@
 
 #include "core/client/leader_link.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // The node has lost its region or its disk, and so the lead. Other damage comes without a hint.
-inline bool has_withdrawn(const client::Failed& failed) {
+inline bool has_withdrawn(const protocol::Failed& failed) {
   return failed.code == Code::damaged && failed.hint.term != Term{};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -4,14 +4,14 @@
 #include "base/deadline.hpp"
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
 constexpr uint64_t kReopenPauseNs = 50'000'000;
 
 // A node of release 0.1.0 takes each payload as a field of its own.
-void unpack(client::Append& message, std::string_view packed) {
+void unpack(protocol::Append& message, std::string_view packed) {
   size_t at = 0;
   for (const uint32_t length : message.lengths)
     message.payloads.emplace_back(packed.substr(std::exchange(at, at + length), length));
@@ -20,12 +20,12 @@ void unpack(client::Append& message, std::string_view packed) {
 
 }  // namespace
 
-RemoteAppender::RemoteAppender(RemoteLog& log, const AppenderOptions& options)
-    : AnyAppender(OneCaller::Check::exact),
+RemoteAppender::RemoteAppender(engine::RemoteLog& log, const AppenderOptions& options)
+    : engine::AnyAppender(threads::OneCaller::Check::exact),
       log_(log),
       options_(options),
       link_(log.take_link()),
-      client_(options.client != 0 ? options.client : random_client()),
+      client_(options.client != 0 ? options.client : engine::random_client()),
       opening_(
           Opening{{0, client_, options.resume, options.told.incarnation, options.told.sequence}}),
       window_(options.outstanding_max) {
@@ -39,17 +39,17 @@ RemoteAppender::~RemoteAppender() {
     log_.context().pending().note_loss(Code::timed_out);
 }
 
-Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open(RemoteLog& log,
+Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open(engine::RemoteLog& log,
                                                              const AppenderOptions& options) {
   if (options.outstanding_max == 0 || options.outstanding_max > AppendWindow::kEntriesMax) {
     return fail(Code::invalid,
                 formatted("AppenderOptions::outstanding_max is {}; allowed are 1 to {}",
                           options.outstanding_max, AppendWindow::kEntriesMax));
   }
-  if (options.compare_last > (options.resume ? kStreamWindow : 0)) {
+  if (options.compare_last > (options.resume ? engine::kStreamWindow : 0)) {
     return fail(Code::invalid, formatted("AppenderOptions::compare_last needs `resume`, and is at "
                                          "most {}",
-                                         kStreamWindow));
+                                         engine::kStreamWindow));
   }
   auto appender = std::make_unique<RemoteAppender>(log, options);
   if (!appender->drive_until(deadline_in(options.timeout_ns),
@@ -106,15 +106,15 @@ void RemoteAppender::send() {
   }
 }
 
-void RemoteAppender::take(const client::AppendResult& result) {
+void RemoteAppender::take(const protocol::AppendResult& result) {
   if (result.client != client_ || result.incarnation != incarnation_) return;
-  for (const client::AppendOutcome& each : result.outcomes) {
+  for (const protocol::AppendOutcome& each : result.outcomes) {
     if (!on_failed_attempt_) break;
     if (each.code == Code::not_appended && each.term != Term{})
       on_failed_attempt_(each.sequence + skipped_, each.term);
   }
   Term term;
-  for (client::AppendOutcome outcome : result.outcomes) {
+  for (protocol::AppendOutcome outcome : result.outcomes) {
     outcome.sequence += skipped_;
     if (outcome.code == Code::ok) {
       term = outcome.term;
@@ -129,7 +129,7 @@ void RemoteAppender::take(const client::AppendResult& result) {
   log_.known_leader().note(term);
 }
 
-void RemoteAppender::take(const client::StreamOpened& opened) {
+void RemoteAppender::take(const protocol::StreamOpened& opened) {
   if (!opening_) return;
   if (incarnation_ == 0) {
     if (window_.empty()) {  // else see begin_anew()
@@ -150,7 +150,7 @@ void RemoteAppender::take(const client::StreamOpened& opened) {
   opening_.reset();
 }
 
-void RemoteAppender::take(uint64_t id, const client::Failed& failed) {
+void RemoteAppender::take(uint64_t id, const protocol::Failed& failed) {
   if (passes_with_the_lead(failed.code) || failed.code == Code::timed_out)
     return link_->give_up({failed.code, failed.message});
   if (opening_ && opening_->id == id && incarnation_ != 0 && failed.code == Code::held) {
@@ -177,7 +177,7 @@ void RemoteAppender::end(const Error& why) {
 // The log has forgotten this stream, and has taken none of the outstanding entries. The application
 // does not know the stream by its number, so a new one serves as well.
 void RemoteAppender::begin_anew() {
-  client_ = random_client();
+  client_ = engine::random_client();
   incarnation_ = 0;
   skipped_ = window_.first() - 1;
   window_.settle(skipped_);
@@ -210,9 +210,9 @@ void RemoteAppender::exchange(uint64_t deadline_ns) try {
   const bool refused = !opening_ && window_.refusal() != Code::ok;
   link_->run(refused ? 0 : std::min(deadline_ns, window_.next_deadline_ns()));
   while (const auto reply = link_->receive()) {
-    if (const auto* const result = std::get_if<client::AppendResult>(&reply->body)) take(*result);
-    if (const auto* const opened = std::get_if<client::StreamOpened>(&reply->body)) take(*opened);
-    if (const auto* const failed = std::get_if<client::Failed>(&reply->body))
+    if (const auto* const result = std::get_if<protocol::AppendResult>(&reply->body)) take(*result);
+    if (const auto* const opened = std::get_if<protocol::StreamOpened>(&reply->body)) take(*opened);
+    if (const auto* const failed = std::get_if<protocol::Failed>(&reply->body))
       take(reply->id, *failed);
   }
   if (const Code refusal = window_.refusal(); refusal != Code::ok && !opening_) conclude(refusal);
@@ -285,8 +285,9 @@ Code RemoteAppender::admit(AppendWindow::Payloads payloads) const {
   if (payloads.size() == 1) return Code::ok;
   const uint64_t bytes_max =
       limits_.details.known ? limits_.details.batch_bytes_max : limits_.entry_bytes_max;
-  const bool fits = payloads.size() <= std::min(kBatchEntriesMax, options_.outstanding_max) &&
-                    bytes <= std::min<uint64_t>(bytes_max, client::kBatchBytesMax);
+  const bool fits =
+      payloads.size() <= std::min(engine::kBatchEntriesMax, options_.outstanding_max) &&
+      bytes <= std::min<uint64_t>(bytes_max, protocol::kBatchBytesMax);
   return fits ? Code::ok : Code::too_large;
 }
 
@@ -378,8 +379,8 @@ EntryIdentity RemoteAppender::acknowledged() const {
 Code RemoteAppender::take_apologies(Position through, uint64_t timeout_ns) {
   if (apologies_.empty() || through < apologies_.front().noted) return Code::ok;
   const auto done =
-      log_.call<client::Done>(client::TakeApologies{0, last_identity().client, through},
-                              Needs::leader, deadline_in(timeout_ns));
+      log_.call<protocol::Done>(protocol::TakeApologies{0, last_identity().client, through},
+                                Needs::leader, deadline_in(timeout_ns));
   if (!done) return done.error().code == Code::no_quorum ? Code::timed_out : done.error().code;
   if (done->code == Code::ok)
     std::erase_if(apologies_, [&](const Apology& each) { return each.noted <= through; });
@@ -404,7 +405,7 @@ Result<int> RemoteAppender::descriptor() {
 
 // ---- Commands ----
 
-Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open_patiently(RemoteLog& log,
+Result<std::unique_ptr<RemoteAppender>> RemoteAppender::open_patiently(engine::RemoteLog& log,
                                                                        AppenderOptions options) {
   for (const uint64_t deadline_ns = deadline_in(options.timeout_ns);;) {
     auto opened = open(log, options);
@@ -440,4 +441,4 @@ void RemoteAppender::on_failed_attempt(OnFailedAttempt listener) {
   on_failed_attempt_ = std::move(listener);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

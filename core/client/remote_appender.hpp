@@ -6,16 +6,16 @@
 #include "core/client/append_window.hpp"
 #include "core/client/remote_log.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 // A value for AppenderOptions::compare_last. The log's memory of a stream is a little longer.
 inline constexpr uint32_t kComparedUsually = 960;
 
-class RemoteAppender final : public AnyAppender, private Pumped {
+class RemoteAppender final : public engine::AnyAppender, private Pumped {
  public:
-  static Result<std::unique_ptr<RemoteAppender>> open(RemoteLog& log,
+  static Result<std::unique_ptr<RemoteAppender>> open(engine::RemoteLog& log,
                                                       const AppenderOptions& options);
-  RemoteAppender(RemoteLog& log, const AppenderOptions& options);
+  RemoteAppender(engine::RemoteLog& log, const AppenderOptions& options);
   ~RemoteAppender() override;
   RemoteAppender(const RemoteAppender&) = delete;
   RemoteAppender& operator=(const RemoteAppender&) = delete;
@@ -41,7 +41,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
 
   // ---- For commands ----
   // As open(), but asks again while the leader has no room or no quorum.
-  static Result<std::unique_ptr<RemoteAppender>> open_patiently(RemoteLog& log,
+  static Result<std::unique_ptr<RemoteAppender>> open_patiently(engine::RemoteLog& log,
                                                                 AppenderOptions options);
   struct Facts {
     ReplicaId leader;  // 0: it is being looked for
@@ -63,7 +63,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
  private:
   // An OpenStream that is sent until it is answered.
   struct Opening {
-    client::OpenStream request;
+    protocol::OpenStream request;
     uint64_t id = 0;          // 0: not sent on this connection
     uint32_t unanswered = 0;  // sendings that may each have begun an incarnation
     uint64_t due_ns = 0;
@@ -87,15 +87,15 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   bool has_pending() const { return counts_->settled < counts_->pending_end; }
   bool has_dropped() const { return dropped_ || (closed() && has_pending()); }
   void send();
-  void take(const client::AppendResult& result);
-  void take(const client::StreamOpened& opened);
-  void take(uint64_t id, const client::Failed& failed);
+  void take(const protocol::AppendResult& result);
+  void take(const protocol::StreamOpened& opened);
+  void take(uint64_t id, const protocol::Failed& failed);
   void begin_anew();
   void signal();
   void conclude(Code refusal);
   void end(const Error& why);
 
-  RemoteLog& log_;
+  engine::RemoteLog& log_;
   const AppenderOptions options_;
   const std::shared_ptr<Counts> counts_ = std::make_shared<Counts>();
   std::vector<Apology> apologies_;  // only the application's thread uses it
@@ -104,7 +104,7 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   const std::unique_ptr<LeaderLink> link_;
   uint64_t connection_ = 0;
   uint64_t reopened_on_ = 0;  // a second new incarnation on one connection would settle nothing
-  client::LogOpened limits_;
+  protocol::LogOpened limits_;
   uint64_t client_;
   uint32_t incarnation_ = 0;
   uint64_t resumed_after_ = 0;
@@ -123,4 +123,4 @@ class RemoteAppender final : public AnyAppender, private Pumped {
   bool driven_ = false;  // by the application, since the last pump()
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

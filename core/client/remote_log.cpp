@@ -3,6 +3,7 @@
 
 #include "base/deadline.hpp"
 #include "base/text.hpp"
+#include "core/client/orphan_source.hpp"
 #include "core/client/refusals.hpp"
 #include "core/client/remote_appender.hpp"
 #include "core/client/status_json.hpp"
@@ -26,7 +27,7 @@ struct LastFailure {
 };
 constinit thread_local LastFailure g_last_failure;
 
-LogOverview overview_of(client::LogOpened said) {
+LogOverview overview_of(protocol::LogOpened said) {
   Marks marks = said.details.marks;
   marks.committed = said.committed;
   marks.trimmed = said.trimmed;
@@ -37,9 +38,9 @@ LogOverview overview_of(client::LogOpened said) {
 }
 
 // Null if the node does not wait for anything.
-uint64_t* timeout_us_of(client::RequestBody& request) {
-  if (auto* const wait = std::get_if<client::WaitFor>(&request)) return &wait->timeout_us;
-  auto* const tail = std::get_if<client::Tail>(&request);
+uint64_t* timeout_us_of(protocol::RequestBody& request) {
+  if (auto* const wait = std::get_if<protocol::WaitFor>(&request)) return &wait->timeout_us;
+  auto* const tail = std::get_if<protocol::Tail>(&request);
   return tail != nullptr ? &tail->timeout_us : nullptr;
 }
 
@@ -49,9 +50,10 @@ Code as_timeout(Code code) { return code == Code::no_quorum ? Code::timed_out : 
 
 uint64_t RemoteLog::usual_deadline_ns() const { return deadline_in(context_.timeout_ns()); }
 
-std::unique_ptr<LeaderLink> RemoteLog::take_link() {
+std::unique_ptr<client::LeaderLink> RemoteLog::take_link() {
   std::unique_lock lock(mutex_);
-  if (idle_.empty()) return std::make_unique<LeaderLink>(context_, name_, known_leader_, only_);
+  if (idle_.empty())
+    return std::make_unique<client::LeaderLink>(context_, name_, known_leader_, only_);
   auto link = std::move(idle_.back());
   idle_.pop_back();
   lock.unlock();
@@ -60,7 +62,7 @@ std::unique_ptr<LeaderLink> RemoteLog::take_link() {
   return link;
 }
 
-void RemoteLog::give_back(std::unique_ptr<LeaderLink> link) {
+void RemoteLog::give_back(std::unique_ptr<client::LeaderLink> link) {
   const std::lock_guard lock(mutex_);
   if (idle_.size() < kIdleLinksMax) idle_.push_back(std::move(link));
 }
@@ -74,8 +76,8 @@ void RemoteLog::let_go() {
 Result<void> RemoteLog::reach() {
   const uint64_t deadline_ns = usual_deadline_ns();
   auto link = take_link();
-  while (link->connection(Needs::any_node) == 0) {
-    if (link->hopeless(Needs::any_node) || link->turned_away() || has_passed(deadline_ns))
+  while (link->connection(client::Needs::any_node) == 0) {
+    if (link->hopeless(client::Needs::any_node) || link->turned_away() || has_passed(deadline_ns))
       return tl::unexpected(link->failure());
     link->run(deadline_ns);
   }
@@ -96,11 +98,11 @@ std::string RemoteLog::explain(Code code) const {
   const bool for_silence =
       last.code == Code::no_quorum && (code == Code::timed_out || code == Code::not_yet);
   if (last.log == this && (last.code == code || for_silence)) return last.message.data();
-  return "log '" + name_ + "': " + std::string(advice(code));
+  return "log '" + name_ + "': " + std::string(client::advice(code));
 }
 
-Result<client::ReplyBody> RemoteLog::call_any(client::RequestBody request, Needs needs,
-                                              uint64_t deadline_ns, Delivery* delivery) {
+Result<protocol::ReplyBody> RemoteLog::call_any(protocol::RequestBody request, client::Needs needs,
+                                                uint64_t deadline_ns, Delivery* delivery) {
   Delivery unused;
   auto reply =
       exchange(std::move(request), needs, deadline_ns, delivery != nullptr ? *delivery : unused);
@@ -109,13 +111,13 @@ Result<client::ReplyBody> RemoteLog::call_any(client::RequestBody request, Needs
   return reply;
 }
 
-Result<client::ReplyBody> RemoteLog::exchange(client::RequestBody request, Needs needs,
-                                              uint64_t deadline_ns, Delivery& delivery) {
+Result<protocol::ReplyBody> RemoteLog::exchange(protocol::RequestBody request, client::Needs needs,
+                                                uint64_t deadline_ns, Delivery& delivery) {
   uint64_t* const timeout_us = timeout_us_of(request);
   const uint64_t end_ns =
       timeout_us != nullptr ? std::max(deadline_ns, deadline_ns + kAnswerNs) : deadline_ns;
   // A follower answers this request only when the wait is over.
-  const bool waits_for_news = std::holds_alternative<client::WaitFor>(request);
+  const bool waits_for_news = std::holds_alternative<protocol::WaitFor>(request);
   const uint64_t silence_ns = waits_for_news ? context_.no_quorum_after_ns() : kNoDeadline;
   const uint64_t reports_ns = deadline_in(silence_ns);
   auto link = take_link();
@@ -132,15 +134,15 @@ Result<client::ReplyBody> RemoteLog::exchange(client::RequestBody request, Needs
     link->run(end_ns);
     while (auto reply = link->receive()) {
       if (reply->id != id) continue;
-      const auto* const failed = std::get_if<client::Failed>(&reply->body);
-      const auto* const opened = std::get_if<client::LogOpened>(&reply->body);
-      const auto* const waited = std::get_if<client::Waited>(&reply->body);
+      const auto* const failed = std::get_if<protocol::Failed>(&reply->body);
+      const auto* const opened = std::get_if<protocol::LogOpened>(&reply->body);
+      const auto* const waited = std::get_if<protocol::Waited>(&reply->body);
       if (only_ == ReplicaId{} && failed != nullptr &&
-          (passes_with_the_lead(failed->code) || has_withdrawn(*failed))) {
+          (client::passes_with_the_lead(failed->code) || client::has_withdrawn(*failed))) {
         link->give_up({failed->code, failed->message});
         break;
       }
-      if (only_ == ReplicaId{} && needs == Needs::leader && opened != nullptr &&
+      if (only_ == ReplicaId{} && needs == client::Needs::leader && opened != nullptr &&
           opened->leader != delivery.node) {
         link->give_up({Code::not_leader, "it has lost the lead"});
         break;
@@ -169,7 +171,7 @@ Result<client::ReplyBody> RemoteLog::exchange(client::RequestBody request, Needs
 Result<std::unique_ptr<AnyAppender>> RemoteLog::appender(const AppenderOptions& options) {
   if (only_ != ReplicaId{})
     return fail(Code::unsupported, "a stream follows the leader: use Client::open_log");
-  return RemoteAppender::open(*this, options);
+  return client::RemoteAppender::open(*this, options);
 }
 
 Result<std::unique_ptr<AnyHold>> RemoteLog::hold(Position /*from*/,
@@ -179,11 +181,13 @@ Result<std::unique_ptr<AnyHold>> RemoteLog::hold(Position /*from*/,
 
 Result<LogOverview> RemoteLog::overview() {
   const uint64_t deadline_ns = usual_deadline_ns();
-  auto said = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
+  auto said =
+      call<protocol::LogOpened>(protocol::OpenLog{name_}, client::Needs::any_node, deadline_ns);
   if (said && said->leader != ReplicaId{} && said->term > known_leader_.term()) {
     // The node has lost the lead, so it knows less than the leader that it names.
     known_leader_.note(said->term);
-    said = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
+    said =
+        call<protocol::LogOpened>(protocol::OpenLog{name_}, client::Needs::any_node, deadline_ns);
   }
   if (!said) return tl::unexpected(said.error());
   const std::lock_guard lock(mutex_);
@@ -210,9 +214,9 @@ LogOverview RemoteLog::last_overview() {
 
 Code RemoteLog::read(Position position, std::vector<std::byte>& out, Token* token) {
   if (position == Position{}) return Code::not_found;
-  client::Read request;
+  protocol::Read request;
   request.from = request.to = position;
-  const auto found = call<client::Entries>(request, Needs::any_node, usual_deadline_ns());
+  const auto found = call<protocol::Entries>(request, client::Needs::any_node, usual_deadline_ns());
   if (!found) return found.error().code;
   if (found->entries.empty()) return found->next > position ? Code::not_found : Code::not_yet;
   const auto bytes = std::as_bytes(std::span(found->entries.front().payload));
@@ -231,16 +235,16 @@ Code RemoteLog::read_at_least(Position position, const ReadOptions& options,
 }
 
 Result<Position> RemoteLog::read_point(ReadPath path, uint64_t timeout_ns) {
-  const auto tail = call<client::TailIs>(client::Tail{0, static_cast<uint32_t>(path), 0},
-                                         Needs::leader, deadline_in(timeout_ns));
+  const auto tail = call<protocol::TailIs>(protocol::Tail{0, static_cast<uint32_t>(path), 0},
+                                           client::Needs::leader, deadline_in(timeout_ns));
   if (!tail) return tl::unexpected(tail.error());
   return tail->position;
 }
 
 Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns, bool ends_span) {
   for (;; std::this_thread::sleep_for(kChangePause)) {
-    const auto before = call<client::TailIs>(client::Tail{0, 0, 0, wall_ns, ends_span},
-                                             Needs::any_node, deadline_ns);
+    const auto before = call<protocol::TailIs>(protocol::Tail{0, 0, 0, wall_ns, ends_span},
+                                               client::Needs::any_node, deadline_ns);
     if (before && before->by_time) return before->position + 1;
     if (before) return fail(Code::unsupported, "a node cannot read by time: upgrade it");
     if (before.error().code != Code::not_yet || has_passed(deadline_ns))
@@ -249,8 +253,8 @@ Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns, b
 }
 
 Code RemoteLog::wait_for(Position position, uint64_t timeout_ns) {
-  const auto waited = call<client::Waited>(client::WaitFor{0, position, 0}, Needs::any_node,
-                                           deadline_in(timeout_ns));
+  const auto waited = call<protocol::Waited>(protocol::WaitFor{0, position, 0},
+                                             client::Needs::any_node, deadline_in(timeout_ns));
   return waited ? waited->code : waited.error().code;
 }
 
@@ -259,13 +263,14 @@ Code RemoteLog::confirm(Token entry, uint64_t deadline_ns) {
     // Short waits, because a later leader's log may never reach that position.
     const Term led = known_leader_.term();
     const uint64_t look_ns = std::min(deadline_ns, deadline_in(kAnswerNs));
-    const auto waited =
-        call<client::Waited>(client::WaitFor{0, entry.position, 0}, Needs::leader, look_ns);
+    const auto waited = call<protocol::Waited>(protocol::WaitFor{0, entry.position, 0},
+                                               client::Needs::leader, look_ns);
     if (!waited && as_timeout(waited.error().code) != Code::timed_out) return waited.error().code;
     if (waited && waited->code == Code::ok) {
       if (waited->term != Term{}) return waited->term == entry.term ? Code::ok : Code::fenced;
       // The entry is trimmed. It was this one if its leader still leads.
-      const auto now = call<client::LogOpened>(client::OpenLog{name_}, Needs::leader, deadline_ns);
+      const auto now =
+          call<protocol::LogOpened>(protocol::OpenLog{name_}, client::Needs::leader, deadline_ns);
       if (!now) return as_timeout(now.error().code);
       return now->term == entry.term ? Code::ok : Code::fenced;
     }
@@ -276,27 +281,27 @@ Code RemoteLog::confirm(Token entry, uint64_t deadline_ns) {
 
 Code RemoteLog::trim(Position position, TrimHolder& holder) {
   holder = {};
-  const auto trimmed =
-      call<client::Trimmed>(client::Trim{0, position}, Needs::leader, usual_deadline_ns());
+  const auto trimmed = call<protocol::Trimmed>(protocol::Trim{0, position}, client::Needs::leader,
+                                               usual_deadline_ns());
   if (!trimmed) return trimmed.error().code;
   holder = {trimmed->holder, trimmed->reader, trimmed->expires_in_ns};
   if (trimmed->code != Code::held) return trimmed->code;
-  return noted({Code::held, why_held(holder)});
+  return noted({Code::held, client::why_held(holder)});
 }
 
 Result<Position> RemoteLog::trimmable() {
-  return call<client::Trimmed>(client::Trim{}, Needs::leader, usual_deadline_ns())
-      .map([](const client::Trimmed& said) { return said.trimmable; });
+  return call<protocol::Trimmed>(protocol::Trim{}, client::Needs::leader, usual_deadline_ns())
+      .map([](const protocol::Trimmed& said) { return said.trimmable; });
 }
 
 Code RemoteLog::change_members(const MemberChange& change, uint64_t timeout_ns) {
   const uint64_t deadline_ns = deadline_in(timeout_ns);
-  client::ChangeMembers request{0,           change.add,    change.learn, change.remove,
-                                change.view, change.standby};
+  protocol::ChangeMembers request{0,           change.add,    change.learn, change.remove,
+                                  change.view, change.standby};
   for (bool taken = false; !has_passed(deadline_ns); std::this_thread::sleep_for(kChangePause)) {
     // As LogImpl::change_members_and_wait(), which explains the codes.
     Delivery delivery;
-    const auto done = call<client::Done>(request, Needs::leader, deadline_ns, &delivery);
+    const auto done = call<protocol::Done>(request, client::Needs::leader, deadline_ns, &delivery);
     if (!done) return as_timeout(done.error().code);
     // The first sending may itself have changed the view.
     if (delivery.sent_again && done->code == Code::wrong_view) return Code::timed_out;
@@ -312,7 +317,8 @@ Code RemoteLog::change_members(const MemberChange& change, uint64_t timeout_ns) 
 Code RemoteLog::hand_over(ReplicaId to, uint64_t timeout_ns) {
   const uint64_t deadline_ns = deadline_in(timeout_ns);
   for (; !has_passed(deadline_ns); std::this_thread::sleep_for(kChangePause)) {
-    const auto done = call<client::Done>(client::HandOver{0, to}, Needs::leader, deadline_ns);
+    const auto done =
+        call<protocol::Done>(protocol::HandOver{0, to}, client::Needs::leader, deadline_ns);
     if (!done) return as_timeout(done.error().code);
     if (done->code != Code::ok || known_leader_.id() == to || only_ != ReplicaId{})
       return done->code;
@@ -321,8 +327,8 @@ Code RemoteLog::hand_over(ReplicaId to, uint64_t timeout_ns) {
 }
 
 Result<monitoring::NodeStatus> RemoteLog::node_status() {
-  return call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns())
-      .and_then([](const client::StatusIs& said) { return decode_status(said.json); });
+  return call<protocol::StatusIs>(protocol::Status{}, client::Needs::any_node, usual_deadline_ns())
+      .and_then([](const protocol::StatusIs& said) { return client::decode_status(said.json); });
 }
 
 Result<monitoring::LogStatus> RemoteLog::status() {
@@ -337,8 +343,31 @@ Result<monitoring::LogStatus> RemoteLog::status() {
 }
 
 Result<std::string> RemoteLog::status_json() {
-  return call<client::StatusIs>(client::Status{}, Needs::any_node, usual_deadline_ns())
-      .map([&](const client::StatusIs& said) { return log_part_of(said.json, name_); });
+  return call<protocol::StatusIs>(protocol::Status{}, client::Needs::any_node, usual_deadline_ns())
+      .map([&](const protocol::StatusIs& said) { return client::log_part_of(said.json, name_); });
+}
+
+Result<Orphans> RemoteLog::orphans(OrphanPayloads payloads) {
+  auto source = client::RemoteOrphans::open(*this);
+  auto all = source.and_then([](client::RemoteOrphans& opened) { return opened.records(); });
+  if (!all) return all;
+  for (OrphanRecord& record : all->records) {
+    const auto whole = source->walk(record.id, payloads, [&](const OrphanEntry& entry) {
+      record.entries.push_back(entry);
+      return true;
+    });
+    if (!whole && whole.error().code != Code::not_found) return tl::unexpected(whole.error());
+    if (!whole) record.id = 0;  // another caller has discarded it meanwhile
+    record.damaged |= whole && !*whole;
+  }
+  std::erase_if(all->records, [](const OrphanRecord& record) { return record.id == 0; });
+  return all;
+}
+
+Code RemoteLog::discard_orphans(uint64_t id) {
+  const auto done = client::RemoteOrphans::open(*this).and_then(
+      [&](client::RemoteOrphans source) { return source.discard(id); });
+  return done ? Code::ok : noted(done.error());
 }
 
 }  // namespace caisson::engine

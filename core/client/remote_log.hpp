@@ -7,18 +7,20 @@
 
 namespace caisson::engine {
 
+namespace protocol = client::protocol;
+
 class RemoteLog final : public AnyLog {
  public:
   // An empty name stands for the nodes themselves. With `only`, all calls go to that replica.
-  RemoteLog(ClientContext& context, std::string name, ReplicaId only = {})
+  RemoteLog(client::ClientContext& context, std::string name, ReplicaId only = {})
       : context_(context), name_(std::move(name)), only_(only) {}
 
   const std::string& name() const { return name_; }
   ReplicaId only() const { return only_; }
-  ClientContext& context() const { return context_; }
-  KnownLeader& known_leader() { return known_leader_; }
+  client::ClientContext& context() const { return context_; }
+  client::KnownLeader& known_leader() { return known_leader_; }
   // A link that no call uses now, or a new one.
-  std::unique_ptr<LeaderLink> take_link();
+  std::unique_ptr<client::LeaderLink> take_link();
   // The name no longer stands for this log. Closes the idle links.
   void let_go();
 
@@ -33,7 +35,7 @@ class RemoteLog final : public AnyLog {
   // Sends a request, again after each change of the node, and returns its only reply. `Failed`
   // becomes an Error. If the request has a timeout, it is set to the time left until `deadline_ns`.
   template <class Answer>
-  Result<Answer> call(client::RequestBody request, Needs needs, uint64_t deadline_ns,
+  Result<Answer> call(protocol::RequestBody request, client::Needs needs, uint64_t deadline_ns,
                       Delivery* delivery = nullptr) {
     auto reply = call_any(std::move(request), needs, deadline_ns, delivery);
     if (!reply) return tl::unexpected(reply.error());
@@ -82,20 +84,20 @@ class RemoteLog final : public AnyLog {
   Code discard_orphans(uint64_t id) override;
 
  private:
-  Result<client::ReplyBody> call_any(client::RequestBody request, Needs needs, uint64_t deadline_ns,
-                                     Delivery* delivery);
-  Result<client::ReplyBody> exchange(client::RequestBody request, Needs needs, uint64_t deadline_ns,
-                                     Delivery& delivery);
-  void give_back(std::unique_ptr<LeaderLink> link);
+  Result<protocol::ReplyBody> call_any(protocol::RequestBody request, client::Needs needs,
+                                       uint64_t deadline_ns, Delivery* delivery);
+  Result<protocol::ReplyBody> exchange(protocol::RequestBody request, client::Needs needs,
+                                       uint64_t deadline_ns, Delivery& delivery);
+  void give_back(std::unique_ptr<client::LeaderLink> link);
   Code noted(const Error& error) const;  // keeps it for explain()
   LogOverview last_overview();           // the last answer, without a leader, if none comes
 
-  ClientContext& context_;
+  client::ClientContext& context_;
   const std::string name_;
   const ReplicaId only_;
-  KnownLeader known_leader_;
+  client::KnownLeader known_leader_;
   std::mutex mutex_;  // guards the rest
-  std::vector<std::unique_ptr<LeaderLink>> idle_;
+  std::vector<std::unique_ptr<client::LeaderLink>> idle_;
   LogOverview described_;
   Term described_term_;  // the highest one in any description
 };

@@ -20,9 +20,10 @@ tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
 class RemoteSubscription final : public AnySubscription {
  public:
   RemoteSubscription(RemoteLog& log, Position from, const SubscribeOptions& options)
-      : AnySubscription(OneCaller::Check::exact),
+      : AnySubscription(threads::OneCaller::Check::exact),
         context_(log.context()),
-        request_(log, Needs::any_node, [this](const auto& node) { return request_for(node); }),
+        request_(log, client::Needs::any_node,
+                 [this](const auto& node) { return request_for(node); }),
         views_(options.views),
         hold_ttl_ns_(std::min(options.hold_ttl_ns, kHoldTtlMaxNs)),
         seen_(options.seen) {
@@ -56,7 +57,7 @@ class RemoteSubscription final : public AnySubscription {
       }
     }
     renew_hold();
-    const client::ReadEntry& entry = page_.entries[taken_++];
+    const protocol::ReadEntry& entry = page_.entries[taken_++];
     out = {entry.position, entry.term, entry.identity, std::as_bytes(std::span(entry.payload))};
     passed_ = entry.position;
     seen_ = out.token();
@@ -89,9 +90,9 @@ class RemoteSubscription final : public AnySubscription {
     request_.link().show_life();
   }
 
-  Result<client::RequestBody> request_for(const client::LogOpened& node) {
+  Result<protocol::RequestBody> request_for(const protocol::LogOpened& node) {
     if (views_ && !node.details.known) return too_old_for("views", request_.link().node());
-    client::Read read;
+    protocol::Read read;
     read.from = page_.next;
     read.follow = read.progress = true;
     read.views = views_;
@@ -101,7 +102,7 @@ class RemoteSubscription final : public AnySubscription {
   }
 
   Result<void> fetch(uint64_t deadline_ns) {
-    auto page = request_.next<client::Entries>(deadline_ns);
+    auto page = request_.next<protocol::Entries>(deadline_ns);
     if (!page) return tl::unexpected(page.error());
     if (page->next > page_.next) request_.link().note_progress();
     page_ = std::move(*page);
@@ -109,13 +110,13 @@ class RemoteSubscription final : public AnySubscription {
     return {};
   }
 
-  ClientContext& context_;
-  LastingRequest request_;
+  client::ClientContext& context_;
+  client::LastingRequest request_;
   const bool views_;
   const uint64_t hold_ttl_ns_;
   Token seen_;
   uint64_t renewed_ns_ = monotonic_ns();
-  client::Entries page_;
+  protocol::Entries page_;
   size_t taken_ = 0;  // of its entries
   Position passed_;
   Members members_;  // of the view handed out last
@@ -124,11 +125,12 @@ class RemoteSubscription final : public AnySubscription {
 class RemoteEvents final : public EventSource {
  public:
   explicit RemoteEvents(RemoteLog& log)
-      : log_(log),
-        request_(log, Needs::any_node, [this](const auto& node) { return request_for(node); }) {}
+      : log_(log), request_(log, client::Needs::any_node, [this](const auto& node) {
+          return request_for(node);
+        }) {}
 
   Result<void> begin() {
-    const auto first = request_.next<client::LogOpened>(log_.usual_deadline_ns());
+    const auto first = request_.next<protocol::LogOpened>(log_.usual_deadline_ns());
     if (!first) return tl::unexpected(request_.explained(first.error()));
     said_ = first->details.condition;
     return {};
@@ -140,14 +142,14 @@ class RemoteEvents final : public EventSource {
   static constexpr uint64_t kLeaderlessNs = 1'000'000'000;  // longer than a usual failover
   static constexpr uint64_t kEventLookNs = 100'000'000;
 
-  Result<client::RequestBody> request_for(const client::LogOpened& node) {
+  Result<protocol::RequestBody> request_for(const protocol::LogOpened& node) {
     if (!node.details.known) return too_old_for("events", request_.link().node());
-    return client::OpenLog{log_.name(), true};
+    return protocol::OpenLog{log_.name(), true};
   }
 
   // The last word of a node holds only while a node answers.
   LogCondition present() {
-    const LeaderLink& link = request_.link();
+    const client::LeaderLink& link = request_.link();
     if (link.answered() || link.unserved_ns() < kLeaderlessNs) return said_;
     return {{}, {}, said_.view, said_.suspected, {}, {}};
   }
@@ -157,7 +159,7 @@ class RemoteEvents final : public EventSource {
     const uint64_t reports_ns = deadline_in(log_.context().no_quorum_after_ns());
     while (reported_ == present()) {
       const auto now =
-          request_.next<client::LogOpened>(std::min(deadline_ns, deadline_in(kEventLookNs)));
+          request_.next<protocol::LogOpened>(std::min(deadline_ns, deadline_in(kEventLookNs)));
       if (now) said_ = now->details.condition;
       if (now || reported_ != present()) continue;
       const Code code = now.error().code;
@@ -166,12 +168,12 @@ class RemoteEvents final : public EventSource {
         return code;
     }
     reported_ = out = present();
-    request_.link().want(LeaderLink::Wanted::now);
+    request_.link().want(client::LeaderLink::Wanted::now);
     return Code::ok;
   }
 
   RemoteLog& log_;
-  LastingRequest request_;
+  client::LastingRequest request_;
   LogCondition said_;
   std::optional<LogCondition> reported_;
 };
@@ -185,7 +187,8 @@ Result<std::unique_ptr<AnySubscription>> RemoteLog::subscribe(Position from,
                 "a speculative subscription needs a replica in this process: use Engine::open");
   const uint64_t deadline_ns = usual_deadline_ns();
   for (;;) {
-    const auto now = call<client::LogOpened>(client::OpenLog{name_}, Needs::any_node, deadline_ns);
+    const auto now =
+        call<protocol::LogOpened>(protocol::OpenLog{name_}, client::Needs::any_node, deadline_ns);
     if (!now) return tl::unexpected(now.error());
     auto subscription = std::make_unique<RemoteSubscription>(
         *this, from == Position{} ? now->trimmed + 1 : from, options);

@@ -7,7 +7,7 @@
 #include "base/text.hpp"
 #include "core/client/remote_appender.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace {
 
@@ -15,7 +15,7 @@ constexpr std::chrono::milliseconds kResubmissionAskEvery{20};
 
 class Resubmission {
  public:
-  Resubmission(OrphanSource& source, uint64_t record, RemoteLog& log,
+  Resubmission(OrphanSource& source, uint64_t record, engine::RemoteLog& log,
                const ResubmissionOptions& options)
       : source_(source), record_(record), log_(log), options_(options) {}
   Result<Resubmitted> run();
@@ -37,7 +37,7 @@ class Resubmission {
 
   OrphanSource& source_;
   const uint64_t record_;
-  RemoteLog& log_;
+  engine::RemoteLog& log_;
   const ResubmissionOptions& options_;
   std::vector<Run> runs_;
   uint64_t doubtful_ = 0;  // in the log again, or possibly
@@ -175,9 +175,9 @@ Result<Resubmitted> Resubmission::run() {
 
 }  // namespace
 
-Result<Resubmitted> resubmit(OrphanSource& source, uint64_t record, RemoteLog& log,
+Result<Resubmitted> resubmit(OrphanSource& source, uint64_t record, engine::RemoteLog& log,
                              const ResubmissionOptions& options) {
   return Resubmission(source, record, log, options).run();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -13,7 +13,7 @@
 
 #include "core/client/orphan_source.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 struct ResubmissionOptions {
   bool again = false;       // also if the log has some of the entries, or may have them
@@ -22,7 +22,7 @@ struct ResubmissionOptions {
 };
 
 // Appends to `log`, which follows the leader. The errors are those of Client::resubmit_orphans().
-Result<Resubmitted> resubmit(OrphanSource& source, uint64_t record, RemoteLog& log,
+Result<Resubmitted> resubmit(OrphanSource& source, uint64_t record, engine::RemoteLog& log,
                              const ResubmissionOptions& options);
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

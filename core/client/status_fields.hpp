@@ -6,7 +6,7 @@
 
 #include "core/client/status_fields_of_log.hpp"
 
-namespace caisson::engine::status_table {
+namespace caisson::client::status_table {
 
 template <class Visit>
 void fields(Of<PollerStatus> /*type*/, Visit&& field) {
@@ -168,4 +168,4 @@ void fields(Of<NodeStatus> /*type*/, Visit&& field) {
   field("logs", &S::logs, kAlways, "its replicas");
 }
 
-}  // namespace caisson::engine::status_table
+}  // namespace caisson::client::status_table

@@ -6,7 +6,7 @@
 
 #include "caisson/status.hpp"
 
-namespace caisson::engine::status_table {
+namespace caisson::client::status_table {
 
 using namespace monitoring;
 
@@ -312,4 +312,4 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
         "the [mirrors](../operate/mirrors.md) that copy from this replica, directly or not");
 }
 
-}  // namespace caisson::engine::status_table
+}  // namespace caisson::client::status_table

@@ -5,7 +5,7 @@
 #include "caisson/mirror_status.hpp"
 #include "core/client/status_fields.hpp"
 
-namespace caisson::engine::status_table {
+namespace caisson::client::status_table {
 
 template <class Visit>
 void fields(Of<SourceStatus> /*type*/, Visit&& field) {
@@ -55,4 +55,4 @@ void fields(Of<MirrorStatus> /*type*/, Visit&& field) {
   field("logs", &S::logs, kAlways, "the logs that it copies");
 }
 
-}  // namespace caisson::engine::status_table
+}  // namespace caisson::client::status_table

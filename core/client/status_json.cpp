@@ -8,7 +8,7 @@
 #include "core/catalogue/catalogue.hpp"
 #include "core/client/status_shapes.hpp"
 
-namespace caisson::engine {
+namespace caisson::client {
 
 namespace status_table {
 namespace {
@@ -161,4 +161,4 @@ std::string log_part_of(std::string_view json, std::string_view log) {
   return "{}";
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -12,7 +12,7 @@ namespace caisson::catalogue {
 struct Catalogue;
 }
 
-namespace caisson::engine {
+namespace caisson::client {
 
 std::string json_of(const monitoring::NodeStatus& status);
 std::string json_of(const monitoring::LogStatus& status);
@@ -32,4 +32,4 @@ Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json);  /
 // The part of that answer about one log, with all its fields; "{}": there is none.
 std::string log_part_of(std::string_view json, std::string_view log);
 
-}  // namespace caisson::engine
+}  // namespace caisson::client

@@ -7,7 +7,7 @@
 
 #include "core/client/status_fields_of_mirror.hpp"
 
-namespace caisson::engine::status_table {
+namespace caisson::client::status_table {
 
 template <class T>
 concept Optional = std::is_same_v<T, std::optional<typename T::value_type>>;
@@ -22,4 +22,4 @@ concept Record = requires {
   fields(Of<T>(), nullptr);
 };
 
-}  // namespace caisson::engine::status_table
+}  // namespace caisson::client::status_table

@@ -7,7 +7,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // "host:port". An IPv6 address stands in brackets, because its port could not be told apart
 // otherwise.
@@ -23,4 +23,4 @@ inline std::string plain_host(const std::string& host) {
   return bracketed ? host.substr(1, host.size() - 2) : host;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

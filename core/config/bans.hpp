@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 struct Ban {
   std::string who;         // "client:NAME", "mirror:NAME", "node:3" or "key:FINGERPRINT"
@@ -30,4 +30,4 @@ inline bool is_banned(const Bans& bans, const Holder& holder) {
   });
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -7,7 +7,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -50,4 +50,4 @@ std::set<std::string> changed_keys(const EngineOptions& before, const EngineOpti
   return keys;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

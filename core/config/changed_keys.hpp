@@ -7,9 +7,9 @@
 
 #include "caisson/options.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // Such as "poller.idle" and "log[id = 1].slow"; "peer[id = 4]" if only one of them has that table.
 std::set<std::string> changed_keys(const EngineOptions& before, const EngineOptions& after);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

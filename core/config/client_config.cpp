@@ -8,7 +8,7 @@
 #include "core/config/mirror_config.hpp"
 #include "core/config/toml_reader.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -121,4 +121,4 @@ Result<ClientOptions> load_client_config(const std::filesystem::path& path) {
   });
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -6,7 +6,7 @@
 #include "caisson/client.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 inline constexpr size_t kAddressesMax = 64;
 
@@ -30,4 +30,4 @@ Result<ClientOptions> parse_client_config(std::string_view text, std::string_vie
                                           const std::filesystem::path& base = {});
 Result<ClientOptions> load_client_config(const std::filesystem::path& path);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -11,7 +11,7 @@
 #include "core/config/keys.hpp"
 #include "transport/fabric_traits.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 int hex_digit(char c) {
@@ -206,4 +206,4 @@ std::string to_toml(const EngineOptions& options) {
   return out.str();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -15,7 +15,7 @@
 
 #include "caisson/options.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 inline constexpr uint64_t kKiB = 1024;
 inline constexpr uint64_t kMiB = 1024 * kKiB;
@@ -143,4 +143,4 @@ std::string to_toml(const EngineOptions& options);
 // "256 MiB" where the number is a whole multiple of a unit, else "1000 B".
 std::string bytes_text(uint64_t bytes);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -5,7 +5,7 @@
 
 #include "core/config/keys.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 // For a field in which 0 means that the key is left out.
@@ -113,4 +113,4 @@ Result<EngineOptions> parse_config(std::string_view text, std::string_view sourc
   return options;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

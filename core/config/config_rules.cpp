@@ -12,7 +12,7 @@
 #include "transport/fabric_traits.hpp"
 #include "transport/ipv4.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 using Found = std::optional<Violation>;
@@ -537,4 +537,4 @@ std::string bytes_text(uint64_t bytes) {
   return formatted("{} B", bytes);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

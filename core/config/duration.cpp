@@ -9,7 +9,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -71,4 +71,4 @@ std::string duration_text(uint64_t ms) {
   return formatted("{}{}", ms / unit->ms, unit->names.front());
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

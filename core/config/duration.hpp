@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 inline constexpr uint64_t kDayMs = 86'400'000;
 inline constexpr uint64_t kDurationMsMax = 36'500 * kDayMs;
@@ -17,4 +17,4 @@ std::optional<uint64_t> duration_ms_of(std::string_view text);
 // In the largest unit that leaves no rest.
 std::string duration_text(uint64_t ms);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -7,7 +7,7 @@
 #include "core/config/duration.hpp"
 #include "core/config/sites.hpp"
 
-namespace caisson::engine::keys {
+namespace caisson::config::keys {
 
 namespace {
 
@@ -504,4 +504,4 @@ Rows of_logging(EngineOptions& node) {
   };
 }
 
-}  // namespace caisson::engine::keys
+}  // namespace caisson::config::keys

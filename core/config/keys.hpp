@@ -9,7 +9,7 @@
 #include "core/config/toml_reader.hpp"
 #include "core/config/toml_writer.hpp"
 
-namespace caisson::engine::keys {
+namespace caisson::config::keys {
 
 // Refers to one field, and describes the value that the field had when the row was made. Only the
 // manual uses `allowed`, `meaning` and `default_text`, which are Markdown.
@@ -180,4 +180,4 @@ Rows of_metrics(MetricsOptions& metrics);
 Rows of_failure_detection(EngineOptions& node);
 Rows of_logging(EngineOptions& node);
 
-}  // namespace caisson::engine::keys
+}  // namespace caisson::config::keys

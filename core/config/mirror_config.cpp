@@ -8,7 +8,7 @@
 #include "core/config/client_config.hpp"
 #include "core/config/keys.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -202,4 +202,4 @@ std::string to_toml(const MirrorOptions& options) {
   return out.str();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

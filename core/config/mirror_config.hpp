@@ -6,7 +6,7 @@
 #include "caisson/mirror.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // A command beside the mirror is the client "mirror-NAME".
 inline constexpr size_t kMirrorNameBytesMax = 56;
@@ -27,4 +27,4 @@ Result<MirrorOptions> parse_mirror_config(std::string_view text, std::string_vie
 Result<MirrorOptions> load_mirror_config(const std::filesystem::path& path);
 std::string to_toml(const MirrorOptions& options);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

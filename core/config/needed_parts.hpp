@@ -5,7 +5,7 @@
 #include "base/parts.hpp"
 #include "caisson/options.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 inline Result<void> expect_parts_for(const EngineOptions& node) {
   [[maybe_unused]] const bool adapter =
@@ -15,4 +15,4 @@ inline Result<void> expect_parts_for(const EngineOptions& node) {
   return {};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

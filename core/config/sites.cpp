@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -53,4 +53,4 @@ EngineOptions far_part_of(EngineOptions options) {
   return options;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -5,7 +5,7 @@
 
 #include "caisson/options.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // A poller on another fabric than TCP may sleep for so long before it looks at its sockets.
 inline constexpr uint64_t kFarRoundTripUsMin = 50'000;
@@ -20,4 +20,4 @@ EngineOptions near_part_of(EngineOptions options);
 // The same with only the far peers, and with the fabric that reaches them.
 EngineOptions far_part_of(EngineOptions options);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <string>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -42,4 +42,4 @@ std::optional<uint64_t> size_bytes_of(std::string_view text) {
   return number * unit / divisor;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

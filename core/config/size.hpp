@@ -6,9 +6,9 @@
 #include <optional>
 #include <string_view>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // Nothing: it is no size, has a part of a byte without a unit, or is too large.
 std::optional<uint64_t> size_bytes_of(std::string_view text);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

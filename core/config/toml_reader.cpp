@@ -13,7 +13,7 @@
 #include "core/config/size.hpp"
 #include "core/config/utf8.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 namespace {
 
@@ -330,4 +330,4 @@ Result<void> read_toml(std::string_view text, std::string_view source,
   return fail(Code::invalid, std::string(source) + ": " + one_line(error.what()) + hint(manual));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

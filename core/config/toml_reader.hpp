@@ -20,20 +20,20 @@
 #include "caisson/types.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 // Some malformed files, such as "[[|log]]", make an assertion of toml++ 3.3 fail. Here they cause
 // an error like any other, and do not end the process.
 [[noreturn]] void refuse_broken_toml();
-}  // namespace caisson::engine
+}  // namespace caisson::config
 
 #define TOML_HEADER_ONLY 1
 #define TOML_EXCEPTIONS 1
-#define TOML_ASSERT(expr) ((expr) ? void() : ::caisson::engine::refuse_broken_toml())
+#define TOML_ASSERT(expr) ((expr) ? void() : ::caisson::config::refuse_broken_toml())
 #include <toml++/toml.h>
 
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // The value of a node, for a message.
 std::string found_text(const toml::node& node);
@@ -246,4 +246,4 @@ Result<void> read_toml(std::string_view text, std::string_view source,
                        const std::filesystem::path& base, std::string_view manual,
                        const std::function<void(Table& root)>& read);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

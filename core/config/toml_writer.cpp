@@ -3,7 +3,7 @@
 
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 
 // A TOML basic string.
 std::string toml_string(std::string_view text) {
@@ -35,4 +35,4 @@ std::string toml_words(const std::vector<std::string>& words) {
   return list.empty() ? list : list + "]";
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 std::string toml_string(std::string_view text);
 std::string toml_bytes(uint64_t bytes);
 std::string toml_words(const std::vector<std::string>& words);  // empty for an empty list
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

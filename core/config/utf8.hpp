@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace caisson::engine {
+namespace caisson::config {
 
 struct Character {
   char32_t code = 0;
@@ -20,4 +20,4 @@ void append_utf8(std::string& out, char32_t code);
 
 bool is_utf8(std::string_view text);
 
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -52,8 +52,9 @@ void EngineImpl::hand_over_all(uint64_t timeout_ns) {
       const Leadership now = log->leadership();
       return (!now.is_self && now.leader != ReplicaId{}) || (tried[log] - suspected()).empty();
     };
-    const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns / 2);
-    while (!std::ranges::all_of(handed, settled) && FastClock::instance().now_ns() < deadline_ns)
+    const uint64_t deadline_ns = threads::FastClock::instance().deadline_ns(timeout_ns / 2);
+    while (!std::ranges::all_of(handed, settled) &&
+           threads::FastClock::instance().now_ns() < deadline_ns)
       std::this_thread::sleep_for(std::chrono::nanoseconds(kHandOverLookNs));
   }
 }

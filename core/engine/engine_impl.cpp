@@ -36,8 +36,9 @@ EngineImpl::EngineImpl(const EngineOptions& options)
     : options_(completed(options)), peers_(options_.peers) {}
 
 Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& options) {
-  if (const auto checked = check(options); !checked) return tl::unexpected(checked.error());
-  if (const auto parts = expect_parts_for(options); !parts) return tl::unexpected(parts.error());
+  if (const auto checked = config::check(options); !checked) return tl::unexpected(checked.error());
+  if (const auto parts = config::expect_parts_for(options); !parts)
+    return tl::unexpected(parts.error());
   std::unique_ptr<EngineImpl> engine(new EngineImpl(options));
   if (const auto started = engine->start(options); !started) return tl::unexpected(started.error());
   return engine;
@@ -60,7 +61,8 @@ Result<void> EngineImpl::take_catalogue(const EngineOptions& file) {
 
 Result<void> EngineImpl::start(const EngineOptions& file) {
   const auto fits = options_in_force(file).and_then([](const EngineOptions& in_force) {
-    return expect_open_files(in_force).and_then([&] { return expect_rings_to_fit(in_force); });
+    return links::expect_open_files(in_force).and_then(
+        [&] { return expect_rings_to_fit(in_force); });
   });
   if (!fits) return tl::unexpected(fits.error());
   auto lock = NodeLock::take(options_.directory);
@@ -90,15 +92,16 @@ Result<void> EngineImpl::start(const EngineOptions& file) {
   router_ = std::make_unique<Router>(options_, *fabric_, pollers_, logs_, *courier_, *health_,
                                      *steward_, *housekeeper_);
   const std::function<void()> turn = [this] {
-    if (poll() == 0) give_way();
+    if (poll() == 0) threads::give_way();
   };
-  forwarding_ = std::make_unique<ClientContext>(client_beside(options_),
-                                                options_.inline_poller ? turn : nullptr);
+  forwarding_ = std::make_unique<client::ClientContext>(config::client_beside(options_),
+                                                        options_.inline_poller ? turn : nullptr);
   for (const LogOptions& log : options_.logs) {
     if (const auto hosted = host(log); !hosted) return hosted;
   }
-  certificates_ = std::make_unique<CertificateKeeper>(
-      links_options(options_).tls, [keeper = housekeeper_.get()](bool warning, const auto& text) {
+  certificates_ = std::make_unique<links::CertificateKeeper>(
+      links::links_options(options_).tls,
+      [keeper = housekeeper_.get()](bool warning, const auto& text) {
         keeper->say(warning, text);
       });
   housekeeper_->set_chore(
@@ -119,22 +122,22 @@ Result<void> EngineImpl::start(const EngineOptions& file) {
   }
   health_->start(*links_);
   steward_->start();
-  if (const OpenFiles files = open_files(); files.left < kFilesForClients) {
+  if (const links::OpenFiles files = links::open_files(); files.left < kFilesForClients) {
     housekeeper_->say(true, formatted("this process may have {} open files, but only {} more can "
                                       "be opened, so clients may be refused; {}",
-                                      files.limit, files.left, kOpenFilesCure));
+                                      files.limit, files.left, links::kOpenFilesCure));
   }
   return {};
 }
 
 Result<void> EngineImpl::make_pollers() {
-  auto topology = Topology::load();
+  auto topology = threads::Topology::load();
   if (!topology) return tl::unexpected(topology.error());
   topology_ = std::move(*topology);
   const auto site = Fabric::site(options_, *topology_);
   if (!site) return tl::unexpected(site.error());
   adapter_site_ = *site;
-  auto placement = topology_->place(near_part_of(options_), adapter_site_);
+  auto placement = topology_->place(config::near_part_of(options_), adapter_site_);
   if (!placement) return tl::unexpected(placement.error());
   placement_ = std::move(*placement);
   fault_hooks().place(placement_);
@@ -148,12 +151,13 @@ Result<void> EngineImpl::make_pollers() {
   auto fabric =
       Fabric::open({options_, lock_, adapter_site_, placement_, [this] { return logs_.names(); },
                     [this](ReplicaId peer) {
-                      const Links* const links = router_->links();
+                      const links::Links* const links = router_->links();
                       return links != nullptr && links->up(peer);
                     },
                     [keeper = housekeeper_.get()](const Error& error) { keeper->problem(error); },
-                    [this](ReplicaId peer, SocketEnds ends) {
-                      if (Links* const links = router_->links()) links->dial_socket(peer, ends);
+                    [this](ReplicaId peer, links::SocketEnds ends) {
+                      if (links::Links* const links = router_->links())
+                        links->dial_socket(peer, ends);
                     },
                     [this](uint32_t poller) { pollers_[poller]->hint(); }});
   if (!fabric) return tl::unexpected(fabric.error());
@@ -173,7 +177,7 @@ Result<void> EngineImpl::make_pollers() {
     poller.detection = detection_of(options_);
     poller.self = options_.replica;
     poller.peers = others_of(options_);
-    poller.far = far_peers_of(options_);
+    poller.far = config::far_peers_of(options_);
     pollers_.push_back(std::make_unique<Poller>(
         poller, *fabric_, crew_,
         std::make_unique<BeatGate>(fabric_->heartbeats(), beats_arrived_, i, count)));
@@ -181,7 +185,7 @@ Result<void> EngineImpl::make_pollers() {
     housekeeper_->watch(pollers_.back()->events());
   }
   first_poller().on_silence([this](ReplicaId peer) {
-    if (Links* const links = router_->links()) links->hang_up(peer);
+    if (links::Links* const links = router_->links()) links->hang_up(peer);
   });
   return {};
 }
@@ -203,7 +207,7 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
   std::vector<std::string> paths{options_.directory};
   for (const std::string& log : logs_.names())
     paths.push_back(region_path(options_.directory, log));
-  for (const PeerOptions& peer : near_part_of(options_).peers) {
+  for (const PeerOptions& peer : config::near_part_of(options_).peers) {
     if (peer.id != options_.replica && fabric_->traits().shared_memory)
       paths.push_back(peer.directory);
   }
@@ -211,7 +215,7 @@ std::vector<std::string> EngineImpl::paths_to_watch() const {
 }
 
 Result<void> EngineImpl::start_links() {
-  LinksOptions options = links_options(options_);
+  links::LinksOptions options = links::links_options(options_);
   options.settings = [this](ReplicaId peer) {
     return settings_of(with_present_peers(), logs_, peer, steward_->has_catalogue());
   };
@@ -232,7 +236,8 @@ Result<void> EngineImpl::start_links() {
   options.on_mirror = [this](std::unique_ptr<transport::OpenSocket> socket) {
     if (const auto taken = feeds_->feeder().take(std::move(socket)); !taken) report(taken.error());
   };
-  auto links = Links::start(options, fault_hooks().arrivals(static_cast<LinksHandler&>(*router_)));
+  auto links = links::Links::start(
+      options, fault_hooks().arrivals(static_cast<links::LinksHandler&>(*router_)));
   if (!links) return tl::unexpected(links.error());
   links_ = std::move(*links);
   router_->send_by(links_.get());
@@ -240,7 +245,7 @@ Result<void> EngineImpl::start_links() {
 }
 
 void EngineImpl::look_after_certificates() {
-  Links* const links = router_->links();
+  links::Links* const links = router_->links();
   const auto now = std::chrono::steady_clock::now();
   if (links == nullptr || (!refresh_.exchange(false) && now < look_again_)) return;
   look_again_ = now + kCertificatesPeriod;
@@ -330,7 +335,7 @@ uint32_t EngineImpl::poll() {
 }
 
 Code EngineImpl::wait_ready(uint64_t timeout_ns) {
-  const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns);
+  const uint64_t deadline_ns = threads::FastClock::instance().deadline_ns(timeout_ns);
   for (const auto& each : logs_.all()) {
     const Code code = each->log.await_leader(deadline_ns);
     if (code != Code::ok) return code;

@@ -80,13 +80,13 @@ class EngineImpl {
   const EngineOptions& options() const { return options_; }
   const LogTable& logs() const { return logs_; }
   Steward& steward() const { return *steward_; }
-  Links& links() const { return *links_; }
+  links::Links& links() const { return *links_; }
   // A log was closed, or rights have changed. The count grows with each call.
   void tell_clients();
   uint64_t changes_for_clients() const { return changes_for_clients_.load(); }
   void report_health();  // to the peers, now
   const HealthKeeper& health_keeper() const { return *health_; }
-  ClientContext& forwarding() const { return *forwarding_; }
+  client::ClientContext& forwarding() const { return *forwarding_; }
   Fabric& fabric() const { return *fabric_; }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
   void set_client_acceptor(ClientAcceptor* acceptor) { router_->set_client_acceptor(acceptor); }
@@ -143,19 +143,19 @@ class EngineImpl {
   // Constant after start(). A part is destroyed before those above it.
   EngineOptions options_;  // with every default filled in
   NodeLock lock_;
-  Crew crew_{ask_for_prompt_turns};
+  Crew crew_{threads::ask_for_prompt_turns};
   std::unique_ptr<Housekeeper> housekeeper_;
   std::unique_ptr<Steward> steward_;
-  std::unique_ptr<Topology> topology_;
-  AdapterSite adapter_site_;
-  Placement placement_;
+  std::unique_ptr<threads::Topology> topology_;
+  threads::AdapterSite adapter_site_;
+  threads::Placement placement_;
   std::unique_ptr<Fabric> fabric_;
   std::atomic<uint64_t> beats_arrived_{0};
   std::vector<std::unique_ptr<Poller>> pollers_;
   std::unique_ptr<HealthKeeper> health_;
   std::unique_ptr<Router> router_;
-  std::unique_ptr<Links> links_;
-  std::unique_ptr<ClientContext> forwarding_;
+  std::unique_ptr<links::Links> links_;
+  std::unique_ptr<client::ClientContext> forwarding_;
   LogTable logs_;
   std::unique_ptr<ReplicaFeeds> feeds_;
   std::unique_ptr<StateCourier> courier_;
@@ -163,7 +163,7 @@ class EngineImpl {
 
   // For the housekeeper only.
   std::string said_of_marks_;
-  std::unique_ptr<CertificateKeeper> certificates_;
+  std::unique_ptr<links::CertificateKeeper> certificates_;
   std::chrono::steady_clock::time_point look_again_{};
 
   mutable std::mutex peers_mutex_;

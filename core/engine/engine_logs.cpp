@@ -54,10 +54,11 @@ void set_pace(replication::ReplicaOptions& replica, uint64_t round_trip_us) {
 }
 
 void stretch_for_far_peers(replication::ReplicaOptions& replica, const EngineOptions& options) {
-  replica.far = far_peers_of(options);
+  replica.far = config::far_peers_of(options);
   for_each(replica.far, [&](ReplicaId peer) {
     replica.stretch[peer.value] = static_cast<uint32_t>(
-        (round_trip_us_to(options, peer) + options.round_trip_us - 1) / options.round_trip_us);
+        (config::round_trip_us_to(options, peer) + options.round_trip_us - 1) /
+        options.round_trip_us);
   });
 }
 
@@ -122,7 +123,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   replica.demotes_slow = log.slow == SlowPolicy::demote;
   replica.demote_after_ns = log.slow_patience_ms * 1'000'000;
   replica.demotes_absent = log.absent == AbsentPolicy::demote;
-  replica.voters_min = voters_min_of(options, log);
+  replica.voters_min = config::voters_min_of(options, log);
   replica.standby_bounds = log.standby_lag;
   replica.standby_refuses = log.standby_policy == StandbyPolicy::error;
   return replica;
@@ -153,7 +154,7 @@ Result<void> EngineImpl::open_backend(const LogOptions& log, Poller& poller, Hea
   const auto flushes = on_disk ? std::make_shared<FlushTimer>() : nullptr;
   const auto on_poller = [&](const std::function<void()>& job) {
     // Such an endpoint shares nothing with its poller, and takes long to map its peers.
-    if (fabric_->traits().shared_memory && far_peers_of(options_).empty()) return job();
+    if (fabric_->traits().shared_memory && config::far_peers_of(options_).empty()) return job();
     poller.call_from_outside([&](uint64_t) {
       poller.note_alive(kNever);  // an adapter may take long to register a ring
       job();
@@ -245,7 +246,7 @@ Result<void> EngineImpl::open_replica(const EngineOptions& node, const LogOption
 
 // A ring on another NUMA node than its poller's core is slow.
 Result<void> EngineImpl::expect_near(const LogOptions& log, int ring_node, const Poller& poller) {
-  const PollerSeat& seat = placement_.seats[poller.options().index];
+  const threads::PollerSeat& seat = placement_.seats[poller.options().index];
   if (seat.numa_node < 0 || ring_node < 0 || seat.numa_node == ring_node) return {};
   const std::string where =
       formatted("log {}: its ring lies on NUMA node {}, its poller's core {} is on node {}",
@@ -274,15 +275,15 @@ Result<void> EngineImpl::check_logs(std::vector<LogOptions> logs) const {
   node.logs = std::move(logs);
   for (LogOptions& log : node.logs) {
     if (log.quorum != Quorums::flexible) continue;
-    if (log.commit_quorum < 2 || log.commit_quorum > kVotersMax) {
+    if (log.commit_quorum < 2 || log.commit_quorum > config::kVotersMax) {
       return fail(Code::invalid,
                   formatted("log '{}': commit_quorum = {} is not allowed: use 2 to {}", log.name,
-                            log.commit_quorum, kVotersMax));
+                            log.commit_quorum, config::kVotersMax));
     }
     log.quorum = Quorums::majority;
     log.commit_quorum = 0;
   }
-  return check(node);
+  return config::check(node);
 }
 
 Result<void> EngineImpl::add_log(const LogOptions& log, ReplicaSet hosts, HeadStart* head_start) {
@@ -299,8 +300,8 @@ Result<void> EngineImpl::add_log(const LogOptions& log, ReplicaSet hosts, HeadSt
 
 Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& log) {
   const auto send = [this](ReplicaId to, std::string frame) {
-    Links* const links = router_->links();
-    if (links == nullptr || !links->up(to) || links->version(to) < kLinkVersionArchives)
+    links::Links* const links = router_->links();
+    if (links == nullptr || !links->up(to) || links->version(to) < links::kLinkVersionArchives)
       return false;
     links->send(to, std::move(frame));
     return true;

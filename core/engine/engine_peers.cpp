@@ -41,7 +41,7 @@ EngineOptions EngineImpl::with_present_peers() const {
 
 EngineOptions EngineImpl::among(ReplicaSet hosts) const {
   EngineOptions node = with_present_peers();
-  const ReplicaSet far = far_peers_of(node);
+  const ReplicaSet far = config::far_peers_of(node);
   std::erase_if(node.peers, [&](const PeerOptions& peer) {
     const bool has_log = hosts.empty() || hosts.has(peer.id);
     return peer.id != node.replica && !(has_log && fabric_->can_reach(peer.id, far.has(peer.id)));
@@ -51,9 +51,9 @@ EngineOptions EngineImpl::among(ReplicaSet hosts) const {
 
 transport::Reach EngineImpl::reach() const {
   const EngineOptions node = among({});
-  transport::Reach all{others_of(node), far_peers_of(node)};
+  transport::Reach all{others_of(node), config::far_peers_of(node)};
   for_each(all.far, [&](ReplicaId peer) {
-    all.far_round_trip_ns[peer.value] = round_trip_us_to(node, peer) * 1000;
+    all.far_round_trip_ns[peer.value] = config::round_trip_us_to(node, peer) * 1000;
   });
   return all;
 }
@@ -62,8 +62,8 @@ control::FailureDetectorOptions EngineImpl::detection_of(const EngineOptions& op
   control::FailureDetectorOptions detection{
       options.suspect_after_us * 1000, options.link_hint_us * 1000,
       std::max(kUnreachableAfterNs, 2 * options.suspect_after_us * 1000)};
-  for_each(far_peers_of(options), [&](ReplicaId peer) {
-    detection.far_suspect_after_ns[peer.value] = suspect_after_us_of(options, peer) * 1000;
+  for_each(config::far_peers_of(options), [&](ReplicaId peer) {
+    detection.far_suspect_after_ns[peer.value] = config::suspect_after_us_of(options, peer) * 1000;
   });
   return detection;
 }
@@ -99,8 +99,8 @@ void EngineImpl::tell_peers_to_links(const std::vector<PeerOptions>& before,
     const auto was = std::ranges::find(before, peer.id, &PeerOptions::id);
     if (was != before.end() && was->host == peer.host && was->port == peer.port) continue;
     links_->set_peer({peer.id, peer.host, peer.port});
-    housekeeper_->say(
-        false, formatted("replica {} is at {} now", peer.id, address_text(peer.host, peer.port)));
+    housekeeper_->say(false, formatted("replica {} is at {} now", peer.id,
+                                       config::address_text(peer.host, peer.port)));
   }
   for (const PeerOptions& peer : before) {
     if (std::ranges::count(now, peer.id, &PeerOptions::id) != 0) continue;

@@ -9,7 +9,7 @@ namespace caisson::engine {
 
 namespace {
 
-monitoring::PollerStatus poller_status(const Poller& poller, const PollerSeat& seat) {
+monitoring::PollerStatus poller_status(const Poller& poller, const threads::PollerSeat& seat) {
   const BatcherCounts sent = poller.outgoing().counts();
   return {.index = poller.options().index,
           .runs_inline = poller.runs_inline(),
@@ -17,7 +17,7 @@ monitoring::PollerStatus poller_status(const Poller& poller, const PollerSeat& s
           .pinned = seat.core >= 0,
           .running_on = poller.running_on(),
           .numa_node = seat.numa_node,
-          .idle = std::string(name(poller.options().idle)),
+          .idle = std::string(config::name(poller.options().idle)),
           .priority = poller.options().priority,
           .turns = poller.turns(),
           .borrowed_turns = poller.borrowed_turns(),
@@ -28,11 +28,11 @@ monitoring::PollerStatus poller_status(const Poller& poller, const PollerSeat& s
           .seal_frames = sent.seal_frames};
 }
 
-void describe_links(const Links& links, monitoring::NodeStatus& status) {
+void describe_links(const links::Links& links, monitoring::NodeStatus& status) {
   status.clients = links.clients();
-  status.certificates = certificate_status(links);
-  for (const Difference& each : links.differences()) {
-    status.problems.push_back(describe(each, status.replica));
+  status.certificates = links::certificate_status(links);
+  for (const links::Difference& each : links.differences()) {
+    status.problems.push_back(links::describe(each, status.replica));
     status.differences.push_back({each.peer, each.key, each.ours, each.theirs});
   }
 }
@@ -52,7 +52,7 @@ void limit_mirrors(std::vector<monitoring::LogStatus>& logs) {
   }
 }
 
-void describe_way(const Links& links, const Fabric& fabric, const Poller& poller,
+void describe_way(const links::Links& links, const Fabric& fabric, const Poller& poller,
                   monitoring::PeerStatus& peer) {
   const uint64_t since_ns = poller.suspects_since_ns(peer.id);
   const uint64_t now_ns = std::max(poller.clock().now_ns(), since_ns);
@@ -81,7 +81,7 @@ monitoring::NodeStatus EngineImpl::published_status() const {
 monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus> logs) const {
   monitoring::NodeStatus status;
   status.version = version();
-  status.cluster = to_hex(options_.cluster);
+  status.cluster = config::to_hex(options_.cluster);
   status.replica = options_.replica;
   status.closed = closed();
   status.directory = options_.directory;
@@ -91,8 +91,8 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
   status.adapter = adapter_site_.name;
   status.adapter_numa_node = adapter_site_.numa_node;
   status.adapter_fault = fabric_->fault();
-  status.persistence = name(options_.persistence);
-  status.clock = FastClock::instance().invariant() ? "tsc" : "kernel";
+  status.persistence = config::name(options_.persistence);
+  status.clock = threads::FastClock::instance().invariant() ? "tsc" : "kernel";
   status.cores_allowed = placement_.cores_allowed;
   status.numa_nodes = placement_.numa_nodes;
   status.warning = placement_.warning;

@@ -18,11 +18,16 @@ namespace caisson::transport::message {
 class Carrier;
 }
 
+namespace caisson::links {
+class LinksHandler;
+}
+namespace caisson::threads {
+struct Placement;
+}
+
 namespace caisson::engine {
 
 class DirectMessageHandler;
-class LinksHandler;
-struct Placement;
 
 enum class RegionUse : uint8_t {
   replica,   // the region of a replica that is about to run
@@ -54,12 +59,12 @@ class FaultHooks {
     return made;
   }
   // May seat the pollers as another machine would.
-  virtual void place(Placement& /*chosen*/) {}
+  virtual void place(threads::Placement& /*chosen*/) {}
   // The carrier of one poller. The returned one exists as long as the hooks.
   virtual transport::message::Carrier& carrier(transport::message::Carrier& made) { return made; }
   // `to` is the engine, which takes direct messages and those of links. The returned handler exists
   // as long as the hooks.
-  virtual LinksHandler& arrivals(LinksHandler& to) { return to; }
+  virtual links::LinksHandler& arrivals(links::LinksHandler& to) { return to; }
   virtual DirectMessageHandler& arrivals(DirectMessageHandler& to) { return to; }
 };
 

@@ -28,7 +28,7 @@ std::string quorum_setting(const LogOptions& log) {
 // The founders of a log have to begin with the same entries. Later, views name the members, and
 // `spare` means nothing. True: this replica has seen no leader of the log yet.
 bool add_founding(const EngineOptions& options, const LogImpl& log, const std::string& prefix,
-                  Settings& settings) {
+                  links::Settings& settings) {
   const Position founded_at = log.parts().founded_at;
   log::EntryView first;
   const bool held = log.state().read(founded_at, first) == Code::ok;
@@ -37,7 +37,7 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
   settings[prefix + ".founders"] = {list_of(view ? view->voters : voters_of(options)), founding};
   if (!view) return false;
   // The chain also covers the history and the trim point of the backup.
-  settings[prefix + std::string(kBackupKeyEnd)] = {
+  settings[prefix + std::string(links::kBackupKeyEnd)] = {
       founded_at == Position{1} ? "none"
                                 : formatted("the one through position {} (checksum {})",
                                             founded_at.value - 1, first.header.chain)};
@@ -46,18 +46,19 @@ bool add_founding(const EngineOptions& options, const LogImpl& log, const std::s
 
 }  // namespace
 
-Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer,
-                     bool has_catalogue) {
+links::Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer,
+                            bool has_catalogue) {
   if (!others_of(options).has(peer)) return {};  // it brings a catalogue that names it
   const auto in_quotes = [](std::string_view text) { return '"' + std::string(text) + '"'; };
-  const bool far = far_peers_of(options).has(peer);
-  Settings settings{{"peer.site", {far ? "not that of the other node" : "that of the other node"}}};
-  if (!far) settings["node.fabric"] = {in_quotes(name(options.fabric))};
+  const bool far = config::far_peers_of(options).has(peer);
+  links::Settings settings{
+      {"peer.site", {far ? "not that of the other node" : "that of the other node"}}};
+  if (!far) settings["node.fabric"] = {in_quotes(config::name(options.fabric))};
   // One copy in memory would count for a quorum whose entries have to be on disks. A spare at
   // another site has no vote, unless an operator gives it one.
   const ReplicaSet founders = has_catalogue ? ReplicaSet{} : voters_of(options);
   if (!far || (founders.has(peer) && founders.has(options.replica))) {
-    settings["node.persistence"] = {in_quotes(name(options.persistence)),
+    settings["node.persistence"] = {in_quotes(config::name(options.persistence)),
                                     options.persistence == PersistenceMode::disk};
   }
   std::set<std::string> names;
@@ -66,19 +67,19 @@ Settings settings_of(const EngineOptions& options, const LogTable& logs, Replica
     const LogOptions& of = each->log.options();
     // The two nodes may know different versions, and need this link to learn the newer one.
     if (has_catalogue) {
-      Settings own;
+      links::Settings own;
       add_founding(options, each->log, "", own);
-      if (const auto backup = own.find(std::string(kBackupKeyEnd)); backup != own.end())
-        settings[formatted("log[id = {}]{}", of.id, kBackupKeyEnd)] = backup->second;
+      if (const auto backup = own.find(std::string(links::kBackupKeyEnd)); backup != own.end())
+        settings[formatted("log[id = {}]{}", of.id, links::kBackupKeyEnd)] = backup->second;
       continue;
     }
     const std::string prefix = "log[" + of.name + "]";
     settings[formatted("log[id = {}].name", of.id)] = {in_quotes(of.name)};
     settings[prefix + ".id"] = {std::to_string(of.id)};
-    settings[prefix + ".ring_bytes"] = {bytes_text(of.ring_bytes)};
+    settings[prefix + ".ring_bytes"] = {config::bytes_text(of.ring_bytes)};
     settings[prefix + ".quorum"] = {quorum_setting(of)};
     if (transport::traits_of(options.fabric).shared_memory && !far)
-      settings[prefix + ".segment_bytes"] = {bytes_text(of.segment_bytes)};
+      settings[prefix + ".segment_bytes"] = {config::bytes_text(of.segment_bytes)};
     founding = add_founding(options, each->log, prefix, settings) || founding;
     names.insert(of.name);
   }

@@ -8,7 +8,7 @@
 
 namespace caisson::engine {
 
-Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer,
-                     bool has_catalogue);  // any thread
+links::Settings settings_of(const EngineOptions& options, const LogTable& logs, ReplicaId peer,
+                            bool has_catalogue);  // any thread
 
 }  // namespace caisson::engine

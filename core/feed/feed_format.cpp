@@ -57,7 +57,7 @@ log::Cursor cursor_of(const pb::Cursor& in) {
 
 void put(const ClusterNews& news, pb::ClusterNews& out) {
   out.set_version(news.version);
-  for (const engine::Ban& ban : news.bans) {
+  for (const config::Ban& ban : news.bans) {
     pb::Ban& row = *out.add_bans();
     row.set_who(ban.who);
     row.set_spared_key(ban.spared_key);

@@ -77,7 +77,7 @@ struct News {
 // The part of the catalogue that mirrors need (R52). The highest version counts.
 struct ClusterNews {
   uint64_t version = 0;
-  engine::Bans bans;
+  config::Bans bans;
   std::vector<std::string> addresses;  // "host:port" of all nodes
   bool operator==(const ClusterNews&) const = default;
 };

@@ -3,11 +3,11 @@
 
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::links {
 
-Result<void> BanList::check(const Holder& holder) const {
+Result<void> BanList::check(const config::Holder& holder) const {
   const std::lock_guard lock(mutex_);
-  if (!is_banned(bans_, holder)) return {};
+  if (!config::is_banned(bans_, holder)) return {};
   std::string who = holder.who;
   std::ranges::replace(who, ':', ' ');
   return fail(Code::denied, "the certificate of " + who +
@@ -15,11 +15,11 @@ Result<void> BanList::check(const Holder& holder) const {
 }
 
 std::unique_ptr<transport::OpenSocket> BanList::watch(std::unique_ptr<transport::OpenSocket> socket,
-                                                      const Holder& holder) {
+                                                      const config::Holder& holder) {
   if (socket == nullptr) return nullptr;
   socket->leash = std::make_shared<transport::Leash>(socket->fd);
   const std::lock_guard lock(mutex_);
-  if (is_banned(bans_, holder)) socket->leash->pull();  // since its greeting
+  if (config::is_banned(bans_, holder)) socket->leash->pull();  // since its greeting
   if (watched_.size() > 2 * open_count_) {
     std::erase_if(watched_, [](const Watched& each) { return each.leash.expired(); });
     open_count_ = watched_.size();
@@ -28,7 +28,7 @@ std::unique_ptr<transport::OpenSocket> BanList::watch(std::unique_ptr<transport:
   return socket;
 }
 
-void BanList::set(Bans bans) {
+void BanList::set(config::Bans bans) {
   const std::lock_guard lock(mutex_);
   if (bans == bans_) return;
   bans_ = std::move(bans);
@@ -37,13 +37,14 @@ void BanList::set(Bans bans) {
 
 void BanList::end_sockets_of(const std::string& who) {
   const std::lock_guard lock(mutex_);
-  end_sockets({Ban{who, ""}});
+  end_sockets({config::Ban{who, ""}});
 }
 
-void BanList::end_sockets(const Bans& bans) const {
+void BanList::end_sockets(const config::Bans& bans) const {
   for (const Watched& each : watched_) {
-    if (const auto leash = each.leash.lock(); leash && is_banned(bans, each.holder)) leash->pull();
+    if (const auto leash = each.leash.lock(); leash && config::is_banned(bans, each.holder))
+      leash->pull();
   }
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -10,31 +10,31 @@
 #include "core/config/bans.hpp"
 #include "transport/open_socket.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class BanList {
  public:
-  explicit BanList(Bans bans) : bans_(std::move(bans)) {}
+  explicit BanList(config::Bans bans) : bans_(std::move(bans)) {}
 
-  Result<void> check(const Holder& holder) const;  // denied
+  Result<void> check(const config::Holder& holder) const;  // denied
   // Returns `socket`, which ends once its holder is banned. Null stays null.
   std::unique_ptr<transport::OpenSocket> watch(std::unique_ptr<transport::OpenSocket> socket,
-                                               const Holder& holder);
+                                               const config::Holder& holder);
   // The watched sockets of banned holders have ended when this call returns.
-  void set(Bans bans);
+  void set(config::Bans bans);
   void end_sockets_of(const std::string& who);
 
  private:
   struct Watched {
-    Holder holder;
+    config::Holder holder;
     std::weak_ptr<transport::Leash> leash;
   };
-  void end_sockets(const Bans& bans) const;
+  void end_sockets(const config::Bans& bans) const;
 
   mutable std::mutex mutex_;  // guards the rest
-  Bans bans_;
+  config::Bans bans_;
   std::vector<Watched> watched_;
   size_t open_count_ = 0;  // when the closed sockets were last dropped from watched_
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -9,7 +9,7 @@
 #include "base/text.hpp"
 #include "core/links/utc.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 using Time = std::chrono::system_clock::time_point;
@@ -104,4 +104,4 @@ void CertificateKeeper::warn_of_end(const CertificateEnds& ends, Time now) {
            "; renew it, see caisson cert renew --help. This node takes the new file by itself");
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

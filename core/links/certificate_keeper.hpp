@@ -12,7 +12,7 @@
 #include "caisson/options.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // Warnings begin this long before a certificate ends. They come once a day.
 inline constexpr std::chrono::hours kCertificateWarningAhead{24 * 30};
@@ -50,4 +50,4 @@ class CertificateKeeper {
   int64_t warned_day_ = INT64_MAX;  // days left when the last warning was given
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

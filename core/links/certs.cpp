@@ -28,7 +28,7 @@
 #include "core/links/pass_phrase.hpp"
 #include "core/links/utc.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 template <auto Free>
@@ -219,11 +219,12 @@ std::string common_name(const Identity& identity) {
   const std::string name = describe(identity);
   return name.size() <= kCommonNameMax ? name : identity.client;
 }
-static_assert(kClientNameBytesMax <= 64);
+static_assert(config::kClientNameBytesMax <= 64);
 
 // A version 3 certificate of `key`: everything but issuer, extensions and signature.
-Result<Certificate> unsigned_certificate(const ClusterUuid& cluster, const std::string& common_name,
-                                         EVP_PKEY* key, const Validity& validity) {
+Result<Certificate> unsigned_certificate(const config::ClusterUuid& cluster,
+                                         const std::string& common_name, EVP_PKEY* key,
+                                         const Validity& validity) {
   if (validity.ends_in <= validity.starts_in) {
     return fail(Code::invalid,
                 "a certificate cannot end before it starts: choose "
@@ -236,7 +237,7 @@ Result<Certificate> unsigned_certificate(const ClusterUuid& cluster, const std::
   const bool made =
       subject != nullptr && X509_set_version(certificate.get(), X509_VERSION_3) == 1 &&
       set_random_serial(certificate.get()) && set_validity(certificate.get(), validity) &&
-      add_name(subject.get(), "O", "caisson " + to_hex(cluster)) &&
+      add_name(subject.get(), "O", "caisson " + config::to_hex(cluster)) &&
       add_name(subject.get(), "CN", common_name) &&
       X509_set_subject_name(certificate.get(), subject.get()) == 1 &&
       X509_set_pubkey(certificate.get(), key) == 1;
@@ -245,7 +246,7 @@ Result<Certificate> unsigned_certificate(const ClusterUuid& cluster, const std::
 }
 
 // Makes a new key, and a certificate as unsigned_certificate() does.
-Result<Pair> fresh(const ClusterUuid& cluster, const std::string& common_name,
+Result<Pair> fresh(const config::ClusterUuid& cluster, const std::string& common_name,
                    const Validity& validity) {
   Key key(EVP_EC_gen("P-256"));
   if (!key) return openssl_failed("making a key");
@@ -254,8 +255,8 @@ Result<Pair> fresh(const ClusterUuid& cluster, const std::string& common_name,
   return Pair{std::move(*certificate), std::move(key)};
 }
 
-std::string authority_uri(const ClusterUuid& cluster) {
-  return "caisson://" + to_hex(cluster) + "/authority";
+std::string authority_uri(const config::ClusterUuid& cluster) {
+  return "caisson://" + config::to_hex(cluster) + "/authority";
 }
 
 std::vector<std::string> uris_of(X509* certificate) {
@@ -279,7 +280,7 @@ std::string name_text(const X509_NAME* name) {
   return text_of(bio.get());
 }
 
-Result<Pair> read_authority(const KeyPairFiles& files, const ClusterUuid& cluster) {
+Result<Pair> read_authority(const KeyPairFiles& files, const config::ClusterUuid& cluster) {
   auto certificate = read_certificate(files.certificate);
   if (!certificate) return tl::unexpected(std::move(certificate.error()));
   auto key = read_key(files.key);
@@ -293,14 +294,14 @@ Result<Pair> read_authority(const KeyPairFiles& files, const ClusterUuid& cluste
   }
   const auto uris = uris_of(certificate->get());
   if (uris.size() != 1 || uris.front() != authority_uri(cluster)) {
-    return fail(Code::wrong_cluster, files.certificate.string() +
-                                         ": not the authority of cluster " + to_hex(cluster) +
-                                         "; name that cluster's authority");
+    return fail(Code::wrong_cluster,
+                files.certificate.string() + ": not the authority of cluster " +
+                    config::to_hex(cluster) + "; name that cluster's authority");
   }
   return Pair{std::move(*certificate), std::move(*key)};
 }
 
-bool sign_authority(X509* certificate, EVP_PKEY* key, const ClusterUuid& cluster) {
+bool sign_authority(X509* certificate, EVP_PKEY* key, const config::ClusterUuid& cluster) {
   return X509_set_issuer_name(certificate, X509_get_subject_name(certificate)) == 1 &&
          add_extension(certificate, certificate, NID_basic_constraints,
                        "critical,CA:TRUE,pathlen:0") &&
@@ -355,7 +356,7 @@ std::optional<Identity> identity_in(X509* certificate) {
 
 }  // namespace
 
-Result<void> make_authority(const ClusterUuid& cluster, const KeyPairFiles& files,
+Result<void> make_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                             const Validity& validity) {
   if (auto absent = expect_absent(files); !absent) return absent;
   auto made = fresh(cluster, kAuthorityName, validity);
@@ -385,7 +386,7 @@ Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& id
   return write_pair(files, made->certificate.get(), made->key.get());
 }
 
-Result<void> renew_authority(const ClusterUuid& cluster, const KeyPairFiles& files,
+Result<void> renew_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                              const Validity& validity) {
   const auto old = read_authority(files, cluster);
   if (!old) return tl::unexpected(old.error());
@@ -449,4 +450,4 @@ Result<CertificateInfo> inspect_certificate(const std::filesystem::path& path) {
   return info;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

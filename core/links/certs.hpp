@@ -15,7 +15,7 @@
 #include "caisson/types.hpp"
 #include "core/links/identity.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 struct KeyPairFiles {
   std::filesystem::path certificate;
@@ -32,7 +32,7 @@ inline constexpr Validity kAuthorityValidity{std::chrono::seconds(-3600),
                                              std::chrono::hours(24 * 3650)};
 
 // Makes the cluster's authority. exists: one of the files is there · denied, no_space, io, invalid.
-Result<void> make_authority(const ClusterUuid& cluster, const KeyPairFiles& files,
+Result<void> make_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                             const Validity& validity = kAuthorityValidity);
 
 // Issues a certificate for `identity`, with a new key. Codes as make_authority(), and not_found: an
@@ -44,7 +44,7 @@ Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& id
 // These two renew a certificate. Its key stays, so that only the certificate file changes, in one
 // step. A process that reads both files meanwhile therefore gets a pair that fits. Certificates
 // that an authority signed before its renewal stay valid. Codes: as issue_certificate().
-Result<void> renew_authority(const ClusterUuid& cluster, const KeyPairFiles& files,
+Result<void> renew_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                              const Validity& validity = kAuthorityValidity);
 Result<void> renew_certificate(const KeyPairFiles& authority,
                                const std::filesystem::path& certificate,
@@ -73,4 +73,4 @@ struct CertificateInfo {
 // The first certificate of a PEM file.
 Result<CertificateInfo> inspect_certificate(const std::filesystem::path& certificate);
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -10,7 +10,7 @@
 #include "core/links/links_impl.hpp"
 #include "core/links/tls_cipher.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 
@@ -20,7 +20,7 @@ constexpr size_t kSentAtOnceBytes = size_t{256} << 10;  // if so many wait
 
 }  // namespace
 
-ClientSession::ClientSession(Links::Impl& links, std::string name, Holder holder, Seat seat,
+ClientSession::ClientSession(Links::Impl& links, std::string name, config::Holder holder, Seat seat,
                              bool of_node)
     : links_(links),
       name_(std::move(name)),
@@ -163,4 +163,4 @@ void ClientSession::end(const Error& why) {
   handler->on_closed({why.code, "client " + name_ + ": " + why.message});
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

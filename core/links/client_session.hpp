@@ -10,7 +10,7 @@
 #include "core/links/links.hpp"
 #include "transport/buffered_socket.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The limit against which the connection of a client counts. An ordinary connection that has sent
 // nothing in its first second is a spare, which its client keeps for a failover. Spares use the
@@ -20,12 +20,13 @@ enum class Seat : uint8_t { ordinary, of_command, of_node, spare, none };
 class ClientSession final : public ClientChannel,
                             public std::enable_shared_from_this<ClientSession> {
  public:
-  ClientSession(Links::Impl& links, std::string name, Holder holder, Seat seat, bool of_node);
+  ClientSession(Links::Impl& links, std::string name, config::Holder holder, Seat seat,
+                bool of_node);
 
   Code send(std::string frame) override;
   size_t queued_bytes() const override { return queue_.bytes(); }
   bool of_node() const override { return of_node_; }
-  Holder holder() const override { return holder_; }
+  config::Holder holder() const override { return holder_; }
   void pause_reading(bool paused) override;
   void close() override { close_because("closed by this node"); }
   void close_because(const char* why);
@@ -52,7 +53,7 @@ class ClientSession final : public ClientChannel,
 
   Links::Impl& links_;
   const std::string name_;
-  const Holder holder_;
+  const config::Holder holder_;
   const bool of_node_;
   Seat seat_;
   FrameQueue queue_;
@@ -70,4 +71,4 @@ class ClientSession final : public ClientChannel,
   Crew::Task task_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

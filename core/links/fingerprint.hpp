@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The SHA-256 of the SubjectPublicKeyInfo, as in bans.hpp. Empty: OpenSSL has failed.
 inline std::string key_fingerprint(const X509* certificate) {
@@ -26,4 +26,4 @@ inline std::string key_fingerprint(const X509* certificate) {
   return text;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -7,7 +7,7 @@
 
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 constexpr std::chrono::milliseconds kFoundingLookEvery{50};
@@ -79,4 +79,4 @@ Result<Beginning> ask_how_to_begin(const EngineOptions& options,
   }
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -8,7 +8,7 @@
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 enum class Beginning { found, join };
 
@@ -20,4 +20,4 @@ Result<Beginning> ask_how_to_begin(const EngineOptions& options,
                                    const std::function<bool(ReplicaSet awaited)>& go_on,
                                    const std::function<void(const Error&)>& on_problem = {});
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 size_t wire_bytes(const std::string& frame) { return frame.size() + kFrameHeaderBytes; }
@@ -81,4 +81,4 @@ size_t FrameQueue::bytes() const {
   return bytes_;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

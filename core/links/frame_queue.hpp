@@ -7,7 +7,7 @@
 #include <mutex>
 #include <string>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class FrameQueue {
  public:
@@ -56,4 +56,4 @@ class FrameQueue {
 
 inline constexpr size_t kFrameHeaderBytes = 4;
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

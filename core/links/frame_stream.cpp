@@ -18,7 +18,7 @@
 #include "core/links/private_sockets.hpp"
 #include "core/links/tls_cipher.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 constexpr size_t kInputBytes = size_t{64} << 10;
@@ -76,7 +76,7 @@ void FrameStream::configure(unsigned lost_after_ms) {
 }
 
 Error FrameStream::explain(const asio::error_code& error) const {
-  return engine::explain(error, tls_ ? tls_->native() : nullptr, who_);
+  return links::explain(error, tls_ ? tls_->native() : nullptr, who_);
 }
 
 bool FrameStream::meets_other_kind() {
@@ -385,4 +385,4 @@ void FrameStream::drain_input() {
                           });
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

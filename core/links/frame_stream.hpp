@@ -16,7 +16,7 @@
 #include "core/links/tls_session.hpp"
 #include "transport/open_socket.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class FrameStream : public std::enable_shared_from_this<FrameStream> {
  public:
@@ -144,4 +144,4 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool closed_ = false;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

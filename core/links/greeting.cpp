@@ -10,7 +10,7 @@
 #include "core/control/wire_code.hpp"
 #include "core/links/greeting.pb.h"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 constexpr uint32_t kGreetingMagic = 0x53494143;  // "CAIS"
@@ -177,11 +177,11 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
                                             ": upgrade the older one");
   }
   if (greeting.self.cluster != self.cluster) {
-    return refused(Code::wrong_cluster, who + " is of cluster " + to_hex(greeting.self.cluster) +
-                                            ", " + describe(self) + " is of cluster " +
-                                            to_hex(self.cluster) +
-                                            ": check cluster.uuid and the "
-                                            "address");
+    return refused(Code::wrong_cluster,
+                   who + " is of cluster " + config::to_hex(greeting.self.cluster) + ", " +
+                       describe(self) + " is of cluster " + config::to_hex(self.cluster) +
+                       ": check cluster.uuid and the "
+                       "address");
   }
   if (certificate && *certificate != greeting.self &&
       !is_command_of_node(greeting, *certificate, self, peers)) {
@@ -211,4 +211,4 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
   return Welcome{Code::ok, std::min(kLinkVersion, greeting.version_max), self, {}};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -17,7 +17,7 @@
 #include "core/links/socket_ends.hpp"
 #include "transport/fabric.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // 2: several control messages in a frame (core/control/batch_format.hpp).
 // 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
@@ -72,4 +72,4 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
 Result<void> check_reads_catalogue(const Identity& other, uint32_t link_version,
                                    uint64_t catalogue_version);
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -8,21 +8,21 @@
 #include "base/text.hpp"
 #include "core/config/mirror_config.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 constexpr std::string_view kScheme = "caisson://";
 constexpr size_t kUuidDigits = 32;
 }  // namespace
 
-Identity Identity::of_node(const ClusterUuid& cluster, ReplicaId id) {
+Identity Identity::of_node(const config::ClusterUuid& cluster, ReplicaId id) {
   return Identity{cluster, PeerRole::node, id, {}};
 }
 
-Identity Identity::of_client(const ClusterUuid& cluster, std::string name) {
+Identity Identity::of_client(const config::ClusterUuid& cluster, std::string name) {
   return Identity{cluster, PeerRole::client, ReplicaId{}, std::move(name)};
 }
 
-Identity Identity::of_mirror(const ClusterUuid& cluster, std::string name) {
+Identity Identity::of_mirror(const config::ClusterUuid& cluster, std::string name) {
   return Identity{cluster, PeerRole::mirror, ReplicaId{}, std::move(name)};
 }
 
@@ -32,7 +32,7 @@ Identity Identity::of_command_at(const Identity& node) {
 }
 
 std::string to_uri(const Identity& identity) {
-  const std::string start = std::string(kScheme) + to_hex(identity.cluster);
+  const std::string start = std::string(kScheme) + config::to_hex(identity.cluster);
   if (identity.role == PeerRole::node) return formatted("{}/node/{}", start, identity.node);
   return start + (identity.role == PeerRole::mirror ? "/mirror/" : "/client/") + identity.client;
 }
@@ -42,17 +42,17 @@ std::optional<Identity> parse_identity(std::string_view uri) {
   uri.remove_prefix(kScheme.size());
   const std::string_view digits = uri.substr(0, kUuidDigits);
   if (digits.find('-') != std::string_view::npos) return std::nullopt;
-  const auto cluster = parse_cluster_uuid(digits);
+  const auto cluster = config::parse_cluster_uuid(digits);
   if (!cluster) return std::nullopt;
   uri.remove_prefix(digits.size());
   if (uri.starts_with("/client/")) {
     uri.remove_prefix(8);
-    if (!client_name_allowed(uri)) return std::nullopt;
+    if (!config::client_name_allowed(uri)) return std::nullopt;
     return Identity::of_client(*cluster, std::string(uri));
   }
   if (uri.starts_with("/mirror/")) {
     uri.remove_prefix(8);
-    if (!mirror_name_allowed(uri)) return std::nullopt;
+    if (!config::mirror_name_allowed(uri)) return std::nullopt;
     return Identity::of_mirror(*cluster, std::string(uri));
   }
   if (!uri.starts_with("/node/")) return std::nullopt;
@@ -66,7 +66,7 @@ std::optional<Identity> parse_identity(std::string_view uri) {
   return Identity::of_node(*cluster, ReplicaId{id});
 }
 
-Holder holder_of(const Identity& identity, std::string key) {
+config::Holder holder_of(const Identity& identity, std::string key) {
   if (identity.role == PeerRole::node) return {formatted("node:{}", identity.node), std::move(key)};
   return {(identity.role == PeerRole::mirror ? "mirror:" : "client:") + identity.client,
           std::move(key)};
@@ -77,4 +77,4 @@ std::string describe(const Identity& identity) {
   return (identity.role == PeerRole::mirror ? "mirror " : "client ") + identity.client;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -13,21 +13,21 @@
 #include "core/config/bans.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // A mirror gets the bytes of rings, with the secret that no client may know (P14).
 enum class PeerRole : uint8_t { node = 1, client = 2, mirror = 3 };
 
 struct Identity {
-  ClusterUuid cluster{};
+  config::ClusterUuid cluster{};
   PeerRole role = PeerRole::client;
   ReplicaId node;      // role node
   std::string client;  // the name of a client or a mirror
   bool operator==(const Identity&) const = default;
 
-  static Identity of_node(const ClusterUuid& cluster, ReplicaId id);
-  static Identity of_client(const ClusterUuid& cluster, std::string name);
-  static Identity of_mirror(const ClusterUuid& cluster, std::string name);
+  static Identity of_node(const config::ClusterUuid& cluster, ReplicaId id);
+  static Identity of_client(const config::ClusterUuid& cluster, std::string name);
+  static Identity of_mirror(const config::ClusterUuid& cluster, std::string name);
   // The identity of a command that runs beside a node or a mirror, and shows its certificate: the
   // client "node-2", or "mirror-NAME".
   static Identity of_command_at(const Identity& node);
@@ -39,6 +39,6 @@ std::optional<Identity> parse_identity(std::string_view uri);
 // "node 2", "client ops" or "mirror west", for people.
 std::string describe(const Identity& identity);
 
-Holder holder_of(const Identity& identity, std::string key = {});
+config::Holder holder_of(const Identity& identity, std::string key = {});
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

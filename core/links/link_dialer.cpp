@@ -9,7 +9,7 @@
 #include "base/text.hpp"
 #include "core/links/private_sockets.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The connection to one address. Closing its stream ends all calls of it.
 struct Dial::Attempt {
@@ -38,13 +38,13 @@ struct Dial::Attempt {
   const std::weak_ptr<Dial> dial;
   std::shared_ptr<FrameStream> stream;  // null: the attempt is over
   Stage stage = Stage::connecting;
-  std::optional<Holder> proven;
+  std::optional<config::Holder> proven;
 };
 
 Dial::Dial(asio::io_context& io, DialOptions options, Done done)
     : io_(io),
       options_(std::move(options)),
-      who_(address_text(options_.host, options_.port)),
+      who_(config::address_text(options_.host, options_.port)),
       done_(std::move(done)),
       lookup_(io),
       timer_(io),
@@ -157,9 +157,9 @@ Result<void> Dial::check_certificate(Attempt& attempt) const {
   if (!proven) return fail(proven.error().code, who_ + ": " + proven.error().message);
   const Identity* const identity = &proven->identity;
   if (identity->cluster != options_.self.cluster) {
-    return fail(Code::wrong_cluster, who_ + " belongs to cluster " + to_hex(identity->cluster) +
-                                         ", not to " + to_hex(options_.self.cluster) +
-                                         ": check the address");
+    return fail(Code::wrong_cluster,
+                who_ + " belongs to cluster " + config::to_hex(identity->cluster) + ", not to " +
+                    config::to_hex(options_.self.cluster) + ": check the address");
   }
   if (auto fits = check_role(*identity); !fits) return fits;
   if (options_.expected_node.value != 0 && identity->node != options_.expected_node) {
@@ -171,7 +171,7 @@ Result<void> Dial::check_certificate(Attempt& attempt) const {
   return check_bans(*attempt.proven);
 }
 
-Result<void> Dial::check_bans(const Holder& holder) const {
+Result<void> Dial::check_bans(const config::Holder& holder) const {
   if (options_.bans == nullptr) return {};
   const auto allowed = options_.bans->check(holder);
   if (!allowed) return fail(allowed.error().code, who_ + ": " + allowed.error().message);
@@ -224,7 +224,7 @@ Result<Welcome> Dial::check_welcome(const std::string& frame) const {
   if (node.cluster != options_.self.cluster ||
       (options_.expected_node.value != 0 && node.node != options_.expected_node)) {
     return fail(Code::wrong_cluster, who_ + " is " + describe(node) + " of cluster " +
-                                         to_hex(node.cluster) + ": check the address");
+                                         config::to_hex(node.cluster) + ": check the address");
   }
   if (welcome->version < kLinkVersionMin || welcome->version > kLinkVersion) {
     return fail(
@@ -243,7 +243,7 @@ void Dial::on_welcome(Attempt& attempt, const std::string& frame) {
   if (!attempt.stream) return;
   const auto welcome = check_welcome(frame);
   if (!welcome) return lose(attempt, welcome.error());
-  Holder holder = attempt.proven.value_or(holder_of(welcome->self));
+  config::Holder holder = attempt.proven.value_or(holder_of(welcome->self));
   if (const auto allowed = check_bans(holder); !allowed) return lose(attempt, allowed.error());
   finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->version,
                  welcome->process, welcome->fresh, std::move(holder)});
@@ -286,4 +286,4 @@ void Dial::finish(Result<Dialled> result) {
   done(std::move(result));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -19,7 +19,7 @@
 #include "core/links/greeting.hpp"
 #include "core/links/name_lookup.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 struct DialOptions {
   std::string host;
@@ -46,7 +46,7 @@ struct Dialled {
   uint32_t version = 0;  // that both speak
   uint64_t process = 0;  // as in the Welcome
   bool fresh = false;    // likewise
-  Holder holder{};
+  config::Holder holder{};
 };
 
 // The object exists as long as the dial is under way. If a name has several addresses, the next one
@@ -75,7 +75,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
   void await_next();
   void on_connected(const std::shared_ptr<Attempt>& attempt);
   Result<void> check_certificate(Attempt& attempt) const;
-  Result<void> check_bans(const Holder& holder) const;
+  Result<void> check_bans(const config::Holder& holder) const;
   Result<void> check_role(const Identity& other) const;
   void greet();
   Result<Welcome> check_welcome(const std::string& frame) const;
@@ -99,4 +99,4 @@ class Dial : public std::enable_shared_from_this<Dial> {
   asio::steady_timer next_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

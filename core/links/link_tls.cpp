@@ -21,7 +21,7 @@
 #include "core/links/utc.hpp"
 #include "transport/openssl_use.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 constexpr const char* kIssueCure = "issue a new one with `caisson cert make`";
@@ -375,4 +375,4 @@ Error explain(const asio::error_code& error, SSL* ssl, const std::string& who) {
   return Error{Code::closed, who + " hung up (" + error.message() + ")"};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

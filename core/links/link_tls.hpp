@@ -13,7 +13,7 @@
 #include "core/links/identity.hpp"
 #include "core/links/link_key.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 using TlsContext = std::shared_ptr<asio::ssl::context>;
 
@@ -51,4 +51,4 @@ std::optional<LinkKey> derive_key(SSL* ssl);
 // Why a connection to `who` ended, as the error, the verification result and TLS's alerts tell.
 Error explain(const asio::error_code& error, SSL* ssl, const std::string& who);
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

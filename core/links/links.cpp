@@ -18,7 +18,7 @@
 #include "core/links/private_sockets.hpp"
 #include "core/threads/scheduling.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 // Limit of connections that have not said who they are. Beyond it the oldest one is closed, so that
@@ -29,7 +29,7 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 constexpr int kAcceptsInARowMax = 16;
 
 tl::unexpected<Error> listen_failed(const LinksOptions& options, const asio::error_code& error) {
-  const std::string address = address_text(options.listen_host, options.listen_port);
+  const std::string address = config::address_text(options.listen_host, options.listen_port);
   if (!options.mirror.empty()) {
     const bool taken = error == asio::error::address_in_use;
     return fail(taken                                 ? Code::busy
@@ -71,9 +71,9 @@ Result<void> expect_identity(const TlsContext& context, const TlsOptions& tls,
   const auto identity = own_identity(tls, *context);
   if (!identity) return tl::unexpected(identity.error());
   if (identity->cluster != self.cluster) {
-    return fail(Code::wrong_cluster, tls.certificate_file + ": made for cluster " +
-                                         to_hex(identity->cluster) + ", this node is of cluster " +
-                                         to_hex(self.cluster));
+    return fail(Code::wrong_cluster,
+                tls.certificate_file + ": made for cluster " + config::to_hex(identity->cluster) +
+                    ", this node is of cluster " + config::to_hex(self.cluster));
   }
   if (*identity != self) {
     return fail(Code::denied, tls.certificate_file + ": made for " + describe(*identity) +
@@ -164,7 +164,7 @@ Result<void> Links::Impl::open() {
   }
   for (const LinkPeer& peer : options.peers) set_peer(peer);
   thread_ = own_thread("caisson-links", [this] {
-    prefer_short_turns();
+    threads::prefer_short_turns();
     io.run();
   });
   return {};
@@ -270,7 +270,7 @@ void Links::Impl::end_input(ReplicaId peer) {
   on_peer_lost(input.get(), peer);
 }
 
-void Links::Impl::on_peer_connected(ReplicaId peer, const Holder& holder,
+void Links::Impl::on_peer_connected(ReplicaId peer, const config::Holder& holder,
                                     const std::shared_ptr<FrameStream>& stream, uint32_t version) {
   // The newest connection counts, because the peer may have restarted before the end of the old one
   // was seen.
@@ -389,7 +389,7 @@ void Links::Impl::on_accepted(asio::ip::tcp::socket socket) {
   asio::error_code error;
   const auto remote = socket.remote_endpoint(error);
   if (error) return;
-  const std::string who = address_text(remote.address().to_string(), remote.port());
+  const std::string who = config::address_text(remote.address().to_string(), remote.port());
   const auto stream = std::make_shared<FrameStream>(io, std::move(socket), tls(), who);
   stream->configure(0);
   const auto incoming = std::make_shared<Incoming>(*this, stream);
@@ -501,7 +501,7 @@ std::string Links::twin(ReplicaId peer) const {
 monitoring::ClientsStatus Links::clients() const { return impl_->clients(); }
 void Links::set_peer(const LinkPeer& peer) { impl_->set_peer(peer); }
 void Links::remove_peer(ReplicaId peer) { impl_->remove_peer(peer); }
-void Links::set_bans(Bans bans) {
+void Links::set_bans(config::Bans bans) {
   impl_->bans.set(std::move(bans));
   asio::post(impl_->io, [&impl = *impl_] { impl.end_banned(); });
 }
@@ -532,7 +532,7 @@ void Links::hang_up(ReplicaId peer) {
 Result<void> Links::reload_certificates() { return impl_->load_certificates(true); }
 std::optional<CertificateEnds> Links::certificate_ends() const {
   const TlsContext context = impl_->tls();
-  return context ? engine::certificate_ends(context->native_handle()) : std::nullopt;
+  return context ? links::certificate_ends(context->native_handle()) : std::nullopt;
 }
 void Links::later(uint64_t after_ns, std::function<void()> job) {
   impl_->later(after_ns, std::move(job));
@@ -540,4 +540,4 @@ void Links::later(uint64_t after_ns, std::function<void()> job) {
 uint16_t Links::port() const { return impl_->port; }
 void Links::stop() { impl_->stop(); }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -30,7 +30,7 @@
 #include "core/links/socket_ends.hpp"
 #include "transport/open_socket.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The longest frame has one largest payload with its envelope.
 inline constexpr size_t kFrameBytesMax = (size_t{1} << 20) + (size_t{64} << 10);
@@ -46,7 +46,7 @@ struct LinkPeer {
 };
 
 struct LinksOptions {
-  ClusterUuid cluster{};
+  config::ClusterUuid cluster{};
   ReplicaId self;
   std::string listen_host = "127.0.0.1";
   uint16_t listen_port = 0;     // 0: any free one, see Links::port()
@@ -69,7 +69,7 @@ struct LinksOptions {
   std::function<void(std::unique_ptr<transport::OpenSocket>)> on_mirror{};
   // Those that this node has to share with `peer`. Called on the links thread.
   std::function<Settings(ReplicaId peer)> settings = [](ReplicaId) { return Settings(); };
-  Bans bans{};  // until Links::set_bans()
+  config::Bans bans{};  // until Links::set_bans()
   // 0: there is no catalogue. A node with a higher version gets a control link to this node even if
   // it is no peer, so `settings` and the handler may meet any id. Called on the links thread.
   std::function<uint64_t()> catalogue_version = [] { return uint64_t{0}; };
@@ -95,7 +95,7 @@ class ClientChannel {
   // named itself so.
   virtual bool of_node() const = 0;
   // For a command that shows the certificate of a node or a mirror: that node or mirror.
-  virtual Holder holder() const = 0;
+  virtual config::Holder holder() const = 0;
   // While paused no further frame is read, and the client's sends meet TCP's back-pressure. A frame
   // or two that had already been read may still arrive.
   virtual void pause_reading(bool paused) = 0;
@@ -172,7 +172,7 @@ class Links {
   void remove_peer(ReplicaId peer);
   // Replaces the bans. Banned certificates are refused in both directions. Their control links end
   // in the next turn of the links thread, and their other connections during this call. Any thread.
-  void set_bans(Bans bans);
+  void set_bans(config::Bans bans);
 
   // Dials until the handler has got one such connection. Any thread.
   void dial_socket(ReplicaId peer, SocketEnds ends);
@@ -202,4 +202,4 @@ class Links {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -25,7 +25,7 @@
 #include "core/links/socket_dialer.hpp"
 #include "core/links/twins.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The sending half of the link to one peer. It is dialled again and again until it is up.
 class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<PeerLink> {
@@ -67,8 +67,8 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   std::shared_ptr<Dial> dial_;
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
-  uint64_t process_ = 0;  // that the link has last reached
-  Holder holder_;         // likewise
+  uint64_t process_ = 0;   // that the link has last reached
+  config::Holder holder_;  // likewise
   mutable std::mutex mutex_;
   std::string last_problem_;  // guarded by mutex_
   Twins twins_;               // guarded by mutex_
@@ -104,17 +104,18 @@ class Incoming : public FrameStream::Owner, public std::enable_shared_from_this<
   std::shared_ptr<FrameStream> stream_;
   std::shared_ptr<FrameQueue> queue_;
   std::optional<Proven> certificate_;
-  Holder holder_;  // from the greeting on
+  config::Holder holder_;  // from the greeting on
 };
 
 // The receiving half of the link from one peer.
 class PeerInput : public FrameStream::Owner {
  public:
-  PeerInput(Links::Impl& links, ReplicaId peer, Holder holder, std::shared_ptr<FrameStream> stream)
+  PeerInput(Links::Impl& links, ReplicaId peer, config::Holder holder,
+            std::shared_ptr<FrameStream> stream)
       : links_(links), peer_(peer), holder_(std::move(holder)), stream_(std::move(stream)) {}
   void admit();  // from now on, the frames and direct messages of the peer count
   void stop() { stream_->close(); }
-  const Holder& holder() const { return holder_; }
+  const config::Holder& holder() const { return holder_; }
 
  private:
   void on_stream_frame(std::string frame) override;
@@ -123,7 +124,7 @@ class PeerInput : public FrameStream::Owner {
 
   Links::Impl& links_;
   ReplicaId peer_;
-  const Holder holder_;
+  const config::Holder holder_;
   std::shared_ptr<FrameStream> stream_;
   // A refused peer stays connected, so that the difference is known until that peer ends.
   enum class State : uint8_t { awaits_settings, admitted, refused } state_ = State::awaits_settings;
@@ -152,7 +153,7 @@ class Links::Impl {
   std::shared_ptr<PeerLink> link(ReplicaId peer) const;  // any thread
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }
 
-  void on_peer_connected(ReplicaId peer, const Holder& holder,
+  void on_peer_connected(ReplicaId peer, const config::Holder& holder,
                          const std::shared_ptr<FrameStream>& stream, uint32_t version);
   void set_differences(ReplicaId peer, std::vector<Difference> differences);
   std::vector<Difference> differences() const;  // any thread
@@ -219,4 +220,4 @@ class Links::Impl {
   std::thread thread_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "core/links/links_impl.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 // A connection ends if the peer acknowledges no bytes for so long. The failure detector suspects
@@ -429,4 +429,4 @@ void PeerInput::take_settings(const std::string& frame) {
 
 void PeerInput::on_stream_closed(const Error&) { links_.on_peer_lost(this, peer_); }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -16,7 +16,7 @@
 #include "core/links/link_tls.hpp"
 #include "core/links/private_sockets.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 
@@ -86,7 +86,7 @@ Result<Endpoints> find_addresses(const std::string& host, uint16_t port) try {
   asio::error_code error;
   const auto found = asio::ip::tcp::resolver(unused).resolve(host, std::to_string(port), error);
   if (!error && found.empty()) error = asio::error::host_not_found;
-  if (error) return tl::unexpected(explain(error, nullptr, address_text(host, port)));
+  if (error) return tl::unexpected(explain(error, nullptr, config::address_text(host, port)));
   return Endpoints(found.begin(), found.end());
 } catch (const std::exception& error) {
   return lookup_failed(host, error.what());
@@ -126,4 +126,4 @@ void NameLookup::cancel() {
   finished_.close(ignored);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -13,7 +13,7 @@
 
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 using Endpoints = std::vector<asio::ip::tcp::endpoint>;
 // May block for long, on any thread. A success has at least one address.
@@ -41,4 +41,4 @@ class NameLookup {
   asio::posix::stream_descriptor finished_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -12,7 +12,7 @@
 #include "core/config/sites.hpp"
 #include "transport/fabric_traits.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 uint64_t open_files_needed(const EngineOptions& options) {
   // Standard streams, the directory's lock, heartbeat and post, the port, and descriptors that wait
@@ -24,7 +24,7 @@ uint64_t open_files_needed(const EngineOptions& options) {
   const uint64_t own = options.persistence == PersistenceMode::disk ? 2 : 1;  // file and memory
   const uint64_t regions = transport::traits_of(options.fabric).shared_memory ? replicas : own;
   const uint64_t far_sockets =
-      links_of_peer == 2 ? 2 * static_cast<uint64_t>(far_peers_of(options).count()) : 0;
+      links_of_peer == 2 ? 2 * static_cast<uint64_t>(config::far_peers_of(options).count()) : 0;
   return kOfNode + far_sockets + links_of_peer * (replicas - (replicas > 0 ? 1 : 0)) +
          options.logs.size() * regions;
 }
@@ -63,4 +63,4 @@ OpenFiles open_files() {
   return {limit.rlim_cur, limit.rlim_cur > open ? limit.rlim_cur - open : 0};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -7,7 +7,7 @@
 
 #include "caisson/options.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The remedy, for messages.
 inline constexpr const char* kOpenFilesCure =
@@ -34,4 +34,4 @@ struct OpenFiles {
 };
 OpenFiles open_files();
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

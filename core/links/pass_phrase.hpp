@@ -8,7 +8,7 @@
 #include "base/shell_word.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // The callback for every PEM file. `asked` is null, or a bool that is set.
 inline int refuse_pass_phrase(char*, int, int, void* asked) {
@@ -25,4 +25,4 @@ inline tl::unexpected<Error> refuse_encrypted_key(const std::string& path) {
                   shell_word(path) + " -out " + shell_word(path + ".plain"));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

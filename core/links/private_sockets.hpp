@@ -11,7 +11,7 @@
 #include <asio/ip/tcp.hpp>
 #include <cerrno>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 inline asio::error_code last_socket_error() { return {errno, asio::error::get_system_category()}; }
 
@@ -41,4 +41,4 @@ inline void accept_private(asio::ip::tcp::acceptor& acceptor, asio::ip::tcp::soc
   if (error) ::close(fd);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -3,7 +3,7 @@
 
 #include "base/text.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 
@@ -55,4 +55,4 @@ std::vector<Error> Refusals::sum_up() {
   return lines;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -12,7 +12,7 @@
 
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // For one thread.
 class Refusals {
@@ -36,4 +36,4 @@ class Refusals {
   uint64_t others_ = 0;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -4,7 +4,7 @@
 #include "base/text.hpp"
 #include "core/control/differences.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 std::vector<Difference> compare(const Settings& ours, ReplicaId peer, const Settings& theirs) {
   std::vector<Difference> found;
@@ -23,4 +23,4 @@ std::string describe(const Difference& difference, ReplicaId self) {
                    control::difference_cure(difference.key.ends_with(kBackupKeyEnd)));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

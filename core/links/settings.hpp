@@ -9,7 +9,7 @@
 
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 struct Setting {
   std::string value;    // plain text, for people
@@ -34,4 +34,4 @@ std::string describe(const Difference& difference, ReplicaId self);
 // The key of the backup from which a log was restored ends with this.
 inline constexpr std::string_view kBackupKeyEnd = ".backup";
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

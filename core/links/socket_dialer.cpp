@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 
@@ -68,4 +68,4 @@ void SocketDialer::on_dialled(Way& way, Result<Dialled> dialled) {
   handler_.on_socket(dialled->node, way.ends, std::move(socket));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

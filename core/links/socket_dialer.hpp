@@ -12,7 +12,7 @@
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class SocketDialer {
  public:
@@ -44,4 +44,4 @@ class SocketDialer {
   bool link_up_ = false;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

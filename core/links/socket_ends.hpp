@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 inline constexpr uint32_t kSocketEndMax = 63;
 
@@ -15,4 +15,4 @@ struct SocketEnds {
   bool operator==(const SocketEnds&) const = default;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

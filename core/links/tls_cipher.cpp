@@ -3,7 +3,7 @@
 
 #include <asio/error.hpp>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 static_assert(TlsSession::kRecordBytesMax == transport::Cipher::kRecordBytesMax);
 
@@ -32,4 +32,4 @@ void TlsCipher::end(std::string& output) {
   session_->end();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

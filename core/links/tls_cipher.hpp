@@ -7,7 +7,7 @@
 #include "core/links/tls_session.hpp"
 #include "transport/open_socket.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class TlsCipher final : public transport::Cipher {
  public:
@@ -24,4 +24,4 @@ class TlsCipher final : public transport::Cipher {
   bool ended_ = false;  // by the other end
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

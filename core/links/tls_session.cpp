@@ -11,7 +11,7 @@
 
 #include "transport/openssl_use.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 namespace {
 
@@ -135,4 +135,4 @@ void TlsSession::end() {
   if (SSL_shutdown(native()) < 0) ERR_clear_error();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

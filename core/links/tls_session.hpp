@@ -12,7 +12,7 @@
 
 #include "core/links/link_tls.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 class TlsSession {
  public:
@@ -61,4 +61,4 @@ class TlsSession {
   const std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // For one peer.
 class Twins {
@@ -48,4 +48,4 @@ class Twins {
   Time refused_at_{};
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

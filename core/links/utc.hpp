@@ -8,7 +8,7 @@
 #include <ctime>
 #include <string>
 
-namespace caisson::engine {
+namespace caisson::links {
 
 // A date of a certificate; the epoch if it is none.
 inline std::chrono::system_clock::time_point time_of(const ASN1_TIME* time) {
@@ -26,4 +26,4 @@ inline std::string utc_text(std::chrono::system_clock::time_point when) {
   return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts)};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -53,10 +53,10 @@ Reading reading_of(const engine::EngineImpl& engine) {
 Reading reading_of(const EngineOptions& options) {
   Reading reading;
   reading.node.version = version();
-  reading.node.cluster = engine::to_hex(options.cluster);
+  reading.node.cluster = config::to_hex(options.cluster);
   reading.node.replica = options.replica;
-  reading.node.fabric = engine::name(options.fabric);
-  reading.node.persistence = engine::name(options.persistence);
+  reading.node.fabric = config::name(options.fabric);
+  reading.node.persistence = config::name(options.persistence);
   return reading;
 }
 

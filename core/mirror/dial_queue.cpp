@@ -3,9 +3,10 @@
 
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
-void DialQueue::add(const std::string& address, std::weak_ptr<void> wish, Links::OnSource done) {
+void DialQueue::add(const std::string& address, std::weak_ptr<void> wish,
+                    links::Links::OnSource done) {
   const std::lock_guard lock(mutex_);
   Source& source = sources_[address];
   source.waiting.push_back({std::move(wish), std::move(done)});
@@ -30,4 +31,4 @@ void DialQueue::go_on(const std::string& address, Source& source) {
   }
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -9,22 +9,22 @@
 
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 class DialQueue {
  public:
   static constexpr size_t kUnderWayMax = 4;  // for each source
   // As Links::dial_source(). It must not call `done` before it returns.
-  using Dial = std::function<void(const std::string& address, Links::OnSource done)>;
+  using Dial = std::function<void(const std::string& address, links::Links::OnSource done)>;
   explicit DialQueue(Dial dial) : dial_(std::move(dial)) {}
 
   // The dial is dropped if `wish` has ended when its turn comes.
-  void add(const std::string& address, std::weak_ptr<void> wish, Links::OnSource done);
+  void add(const std::string& address, std::weak_ptr<void> wish, links::Links::OnSource done);
 
  private:
   struct Waiting {
     std::weak_ptr<void> wish;
-    Links::OnSource done;
+    links::Links::OnSource done;
   };
   struct Source {
     size_t under_way = 0;
@@ -37,4 +37,4 @@ class DialQueue {
   std::map<std::string, Source> sources_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

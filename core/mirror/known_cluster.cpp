@@ -5,7 +5,7 @@
 
 #include "core/config/client_config.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 void KnownCluster::take(const feed::ClusterNews& news, bool from_node) {
   if (news_ == nullptr || news.version > news_->version) {
@@ -21,9 +21,9 @@ void KnownCluster::take(const feed::ClusterNews& news, bool from_node) {
       std::remove_if(sources_.begin() + configured_count_, sources_.end(), std::not_fn(is_node)),
       sources_.end());
   for (const std::string& address : news_->addresses) {
-    if (parse_address(address) && std::ranges::count(sources_, address) == 0)
+    if (config::parse_address(address) && std::ranges::count(sources_, address) == 0)
       sources_.push_back(address);
   }
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -8,11 +8,11 @@
 
 #include "core/feed/feed_format.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 class KnownCluster {
  public:
-  KnownCluster(std::vector<std::string> sources, std::function<void(const Bans&)> set_bans)
+  KnownCluster(std::vector<std::string> sources, std::function<void(const config::Bans&)> set_bans)
       : configured_count_(std::ssize(sources)),
         set_bans_(std::move(set_bans)),
         sources_(std::move(sources)) {}
@@ -24,10 +24,10 @@ class KnownCluster {
 
  private:
   const ptrdiff_t configured_count_;
-  const std::function<void(const Bans&)> set_bans_;
+  const std::function<void(const config::Bans&)> set_bans_;
   std::vector<std::string> sources_;
   std::shared_ptr<const feed::ClusterNews> news_;
   bool uses_nodes_ = false;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

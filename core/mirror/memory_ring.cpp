@@ -12,7 +12,7 @@
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 Result<std::unique_ptr<MemoryRing>> MemoryRing::make(uint64_t ring_bytes) {
   auto ring = std::make_unique<MemoryRing>();
@@ -30,7 +30,7 @@ Result<std::unique_ptr<MemoryRing>> MemoryRing::make(uint64_t ring_bytes) {
   if (made) return ring;
   return fail(Code::no_space,
               formatted("its ring of {} has to fit into memory ({}): lower ring_bytes",
-                        bytes_text(ring_bytes), std::generic_category().message(error)));
+                        config::bytes_text(ring_bytes), std::generic_category().message(error)));
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

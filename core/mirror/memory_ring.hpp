@@ -6,7 +6,7 @@
 
 #include "pmem/ring_mapping.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 class MemoryRing {
  public:
@@ -18,4 +18,4 @@ class MemoryRing {
   pmem::RingMapping mapping_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -23,23 +23,24 @@ constexpr uint64_t kMirrorHangsAfterNs = 10 * kMirrorTurnEveryNs;
 MirrorImpl::MirrorImpl(MirrorOptions options)
     : options_(std::move(options)),
       adapter_(options_.verbs),
-      dials_([this](const std::string& source, Links::OnSource done) {
-        const NodeAddress address = parse_address(source).value_or(NodeAddress{});
+      dials_([this](const std::string& source, links::Links::OnSource done) {
+        const config::NodeAddress address =
+            config::parse_address(source).value_or(config::NodeAddress{});
         links_->dial_source(address.host, address.port, std::move(done));
       }),
-      cluster_(options_.sources, [this](const Bans& bans) { links_->set_bans(bans); }),
-      server_(std::make_shared<Server>(Server::Host{crew_})),
+      cluster_(options_.sources, [this](const config::Bans& bans) { links_->set_bans(bans); }),
+      server_(std::make_shared<server::Server>(server::Server::Host{crew_})),
       feeder_([this](uint64_t log) { return source(log); }, this) {}
 
 Result<std::unique_ptr<MirrorImpl>> MirrorImpl::open(const MirrorOptions& options) {
-  if (const auto found = find_violation(options))
+  if (const auto found = config::find_violation(options))
     return fail(found->code, "configuration: " + found->key + ": " + found->sentence);
   auto mirror = std::make_unique<MirrorImpl>(options);
   return mirror->start().map([&] { return std::move(mirror); });
 }
 
 Result<void> MirrorImpl::start() {
-  const EngineOptions node = as_node(options_);
+  const EngineOptions node = config::as_node(options_);
   auto housekeeper = Housekeeper::start(node, "mirror " + options_.name);
   if (!housekeeper) return tl::unexpected(housekeeper.error());
   housekeeper_ = std::move(*housekeeper);
@@ -50,13 +51,13 @@ Result<void> MirrorImpl::start() {
     keeper->say(warning, text);
   };
   for (const LogOptions& log : node.logs) {
-    auto opened = MirroredLog::open(
+    auto opened = mirror::MirroredLog::open(
         log, {options_, adapter_, dials_, cluster_, [this] { feeder_.wake(); }, say, crew_});
     if (!opened) return tl::unexpected(opened.error());
     logs_.push_back(std::move(*opened));
   }
   if (const auto linked = start_links(node); !linked) return linked;
-  certificates_ = std::make_unique<CertificateKeeper>(links_options(node).tls, say);
+  certificates_ = std::make_unique<links::CertificateKeeper>(links::links_options(node).tls, say);
   housekeeper_->set_chore(
       [this] {
         if (closed_ || monotonic_ns() < certificates_at_ns_) return;
@@ -69,7 +70,7 @@ Result<void> MirrorImpl::start() {
 }
 
 Result<void> MirrorImpl::start_links(const EngineOptions& node) {
-  LinksOptions links = links_options(node);
+  links::LinksOptions links = links::links_options(node);
   links.self = {};
   links.crew = &crew_;
   links.mirror = options_.name;
@@ -79,13 +80,13 @@ Result<void> MirrorImpl::start_links(const EngineOptions& node) {
     if (turned_ns_ == 0) return;
     if (const auto taken = feeder_.take(std::move(socket)); !taken) on_problem(taken.error());
   };
-  return Links::start(links, *this).map([&](auto started) { links_ = std::move(started); });
+  return links::Links::start(links, *this).map([&](auto started) { links_ = std::move(started); });
 }
 
-std::shared_ptr<ClientHandler> MirrorImpl::on_client(const std::string& name,
-                                                     std::shared_ptr<ClientChannel> channel) {
-  return server_->add(std::make_shared<MirrorSession>(
-      *this, server_, std::make_shared<Caller>(name, std::move(channel))));
+std::shared_ptr<links::ClientHandler> MirrorImpl::on_client(
+    const std::string& name, std::shared_ptr<links::ClientChannel> channel) {
+  return server_->add(std::make_shared<mirror::MirrorSession>(
+      *this, server_, std::make_shared<server::Caller>(name, std::move(channel))));
 }
 
 void MirrorImpl::close() {
@@ -111,7 +112,7 @@ uint64_t MirrorImpl::turn(std::span<const pollfd> polled, uint64_t now_ns) {
   uint64_t due_ns = now_ns + kMirrorTurnEveryNs;
   for (const auto& log : logs_) {
     const size_t count = std::min(polled.size(), log->descriptors());
-    const MirroredLog::Turn done = log->turn(polled.first(count), now_ns);
+    const mirror::MirroredLog::Turn done = log->turn(polled.first(count), now_ns);
     polled = polled.subspan(count);
     due_ns = std::min(due_ns, done.due_ns);
     if (done.news) server_->on_news();
@@ -133,7 +134,7 @@ Result<std::shared_ptr<const feed::Source>> MirrorImpl::source(uint64_t log) con
 
 // ---- For others ----
 
-Result<MirroredLog*> MirrorImpl::log(std::string_view name) const {
+Result<mirror::MirroredLog*> MirrorImpl::log(std::string_view name) const {
   std::string names;
   for (const auto& each : logs_) {
     if (each->name() == name) return each.get();
@@ -143,9 +144,9 @@ Result<MirroredLog*> MirrorImpl::log(std::string_view name) const {
 }
 
 Code MirrorImpl::wait_ready(uint64_t timeout_ns) const {
-  const uint64_t deadline_ns = FastClock::instance().deadline_ns(timeout_ns);
+  const uint64_t deadline_ns = threads::FastClock::instance().deadline_ns(timeout_ns);
   for (const auto& log : logs_) {
-    Waiter waiter(log->waiting_room(), deadline_ns);
+    threads::Waiter waiter(log->waiting_room(), deadline_ns);
     while (log->news().depth == 0 || !log->serves()) {
       if (!log->serves()) return log->readable() != Code::ok ? log->readable() : Code::too_large;
       if (interrupted() || !waiter.step()) return Code::timed_out;
@@ -155,10 +156,10 @@ Code MirrorImpl::wait_ready(uint64_t timeout_ns) const {
 }
 
 monitoring::MirrorStatus MirrorImpl::status() const {
-  monitoring::MirrorStatus status{std::string(version()), to_hex(options_.cluster),
+  monitoring::MirrorStatus status{std::string(version()), config::to_hex(options_.cluster),
                                   options_.name,          options_.listen_port,
                                   std::nullopt,           {}};
-  if (turned_ns_ != 0) status.certificates = certificate_status(*links_);
+  if (turned_ns_ != 0) status.certificates = links::certificate_status(*links_);
   for (const auto& log : logs_) status.logs.push_back(log->status());
   // A status has to fit into one reply.
   size_t room = 2 * feed::kMirrorsListedMax;

@@ -12,7 +12,7 @@
 namespace caisson::engine {
 
 // Any thread.
-class MirrorImpl final : private Feeder::Guest, private LinksHandler {
+class MirrorImpl final : private Feeder::Guest, private links::LinksHandler {
  public:
   static Result<std::unique_ptr<MirrorImpl>> open(const MirrorOptions& options);
   explicit MirrorImpl(MirrorOptions options);
@@ -21,8 +21,8 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   MirrorImpl& operator=(const MirrorImpl&) = delete;
 
   bool inherited() const { return process_.inherited(); }
-  Result<MirroredLog*> log(std::string_view name) const;
-  const std::vector<std::shared_ptr<MirroredLog>>& logs() const { return logs_; }
+  Result<mirror::MirroredLog*> log(std::string_view name) const;
+  const std::vector<std::shared_ptr<mirror::MirroredLog>>& logs() const { return logs_; }
   Code wait_ready(uint64_t timeout_ns) const;
   monitoring::MirrorStatus status() const;
   // Says for how long its thread has hung; empty: it is live.
@@ -39,8 +39,8 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   void await(std::vector<pollfd>& polled) override;
   void on_frame(ReplicaId /*from*/, std::string /*frame*/) override {}  // a mirror has no peers
   void on_link(ReplicaId /*peer*/, bool /*up*/) override {}
-  std::shared_ptr<ClientHandler> on_client(const std::string& name,
-                                           std::shared_ptr<ClientChannel> channel) override;
+  std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& name, std::shared_ptr<links::ClientChannel> channel) override;
   void on_problem(const Error& error) override { housekeeper_->problem(error); }
 
   // Constant after start(). A part is destroyed before those above it.
@@ -49,13 +49,13 @@ class MirrorImpl final : private Feeder::Guest, private LinksHandler {
   std::unique_ptr<Housekeeper> housekeeper_;
   FeedAdapter adapter_;
   Crew crew_;
-  DialQueue dials_;
-  KnownCluster cluster_;
-  std::vector<std::shared_ptr<MirroredLog>> logs_;
-  const std::shared_ptr<Server> server_;
+  mirror::DialQueue dials_;
+  mirror::KnownCluster cluster_;
+  std::vector<std::shared_ptr<mirror::MirroredLog>> logs_;
+  const std::shared_ptr<server::Server> server_;
   Feeder feeder_;
-  std::unique_ptr<CertificateKeeper> certificates_;
-  std::unique_ptr<Links> links_;
+  std::unique_ptr<links::CertificateKeeper> certificates_;
+  std::unique_ptr<links::Links> links_;
 
   std::atomic<uint64_t> turned_ns_{0};
   uint64_t certificates_at_ns_ = 0;  // for the housekeeper

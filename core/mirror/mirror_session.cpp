@@ -7,9 +7,9 @@
 #include "core/client/status_json.hpp"
 #include "core/feed/copies.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
-Result<void> MirrorSession::may_read(const ReadableLog& readable) const {
+Result<void> MirrorSession::may_read(const engine::ReadableLog& readable) const {
   const auto& log = static_cast<const MirroredLog&>(readable);
   if (caller_.of_node()) return {};
   const auto readers = log.news().readers;
@@ -43,7 +43,8 @@ MirroredLog* MirrorSession::find(uint64_t id, const Matches& matches) const {
   return nullptr;
 }
 
-ReadableLog* MirrorSession::find_readable(uint64_t request, uint64_t log, Right /*right*/) const {
+engine::ReadableLog* MirrorSession::find_readable(uint64_t request, uint64_t log,
+                                                  server::Right /*right*/) const {
   return find(request, [&](const LogOptions& each) { return each.id == log; });
 }
 
@@ -52,49 +53,49 @@ void MirrorSession::handle(uint64_t id, const Other& /*request*/) {
   refuse(id, {Code::unsupported, "a mirror serves only reads: connect to the members for this"});
 }
 
-void MirrorSession::handle_other(const client::Request& request) {
+void MirrorSession::handle_other(const protocol::Request& request) {
   std::visit([&](const auto& body) { handle(request.id, body); }, request.body);
 }
 
 // The client takes the leader of the condition as the sign that this mirror is up to date.
-void MirrorSession::handle(uint64_t id, const client::OpenLog& request) {
-  if (request.watch) return handle<client::OpenLog>(id, request);
+void MirrorSession::handle(uint64_t id, const protocol::OpenLog& request) {
+  if (request.watch) return handle<protocol::OpenLog>(id, request);
   const auto* const log =
       find(id, [&](const LogOptions& each) { return each.name == request.name; });
   if (log == nullptr) return;
   const log::Cursor newest = feed::newest_of(log->state());
-  client::LogOpened opened{.log = log->options().id,
-                           .entry_bytes_max = kEntryBytesLimit,
-                           .leader = {},
-                           .term = newest.term,
-                           .committed = newest.position,
-                           .trimmed = log->trimmed()};
+  protocol::LogOpened opened{.log = log->options().id,
+                             .entry_bytes_max = config::kEntryBytesLimit,
+                             .leader = {},
+                             .term = newest.term,
+                             .committed = newest.position,
+                             .trimmed = log->trimmed()};
   opened.details.known = true;
   opened.details.condition.leader = log->news().leader;
   caller_.reply(id, std::move(opened));
 }
 
-void MirrorSession::handle(uint64_t id, const client::Tail& request) {
+void MirrorSession::handle(uint64_t id, const protocol::Tail& request) {
   const auto* const log = find(id, [&](const LogOptions& each) { return each.id == request.log; });
   if (log == nullptr) return;
   if (log->readable() != Code::ok)
     return refuse(id, {log->readable(), log->serves().error().message});
   const log::Cursor newest = feed::newest_of(log->state());
   if (request.path == 0)
-    return caller_.reply(id, client::TailIs{request.log, newest.position, newest.term});
+    return caller_.reply(id, protocol::TailIs{request.log, newest.position, newest.term});
   refuse(id,
          {Code::unsupported,
           "a mirror may be behind, so it has no linearizable reads: its marks say how far it is; "
           "or ask the members for a read point, and wait for that position here"});
 }
 
-void MirrorSession::handle(uint64_t id, const client::Status& /*request*/) {
+void MirrorSession::handle(uint64_t id, const protocol::Status& /*request*/) {
   Result<void> allowed;
   for (const auto& log : mirror_.logs()) {
     if (allowed = may_read(*log); allowed)
-      return caller_.reply(id, client::StatusIs{json_of(mirror_.status())});
+      return caller_.reply(id, protocol::StatusIs{client::json_of(mirror_.status())});
   }
   refuse(id, allowed.error());
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -5,15 +5,15 @@
 #include "base/text.hpp"
 #include "core/engine/readers/log_subscription.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 namespace {
 
-class MirrorSubscription final : public LogSubscription {
+class MirrorSubscription final : public engine::LogSubscription {
  public:
-  MirrorSubscription(MirroredLog& log, ReaderHolds::Seat* hold, Position from,
+  MirrorSubscription(MirroredLog& log, engine::ReaderHolds::Seat* hold, Position from,
                      const SubscribeOptions& options)
-      : LogSubscription(log, hold, from, options), log_(log) {}
+      : engine::LogSubscription(log, hold, from, options), log_(log) {}
 
   Code next(Entry& out) override {
     if (const Code code = log_.readable(); code != Code::ok) return code;
@@ -21,7 +21,8 @@ class MirrorSubscription final : public LogSubscription {
     return code == Code::ok ? next_committed(out) : code;
   }
   Code next_wait(Entry& out, uint64_t timeout_ns) override {
-    Waiter waiter(log_.waiting_room(), FastClock::instance().deadline_ns(timeout_ns));
+    threads::Waiter waiter(log_.waiting_room(),
+                           threads::FastClock::instance().deadline_ns(timeout_ns));
     for (;;) {
       if (const Code code = next(out); code != Code::not_yet) return code;
       if (interrupted() || !waiter.step()) return Code::timed_out;
@@ -51,8 +52,8 @@ class MirrorSubscription final : public LogSubscription {
 
 }  // namespace
 
-Result<std::unique_ptr<AnySubscription>> subscribe_at(MirroredLog& log, Position from,
-                                                      const SubscribeOptions& options) {
+Result<std::unique_ptr<engine::AnySubscription>> subscribe_at(MirroredLog& log, Position from,
+                                                              const SubscribeOptions& options) {
   if (options.speculative) {
     return fail(Code::unsupported,
                 "a mirror has only committed entries: leave out SubscribeOptions::speculative");
@@ -68,4 +69,4 @@ Result<std::unique_ptr<AnySubscription>> subscribe_at(MirroredLog& log, Position
   return opened;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -5,9 +5,9 @@
 #include "core/client/handles.hpp"
 #include "core/mirror/mirrored_log.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
-Result<std::unique_ptr<AnySubscription>> subscribe_at(MirroredLog& log, Position from,
-                                                      const SubscribeOptions& options);
+Result<std::unique_ptr<engine::AnySubscription>> subscribe_at(MirroredLog& log, Position from,
+                                                              const SubscribeOptions& options);
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -6,22 +6,22 @@
 #include "core/config/mirror_config.hpp"
 #include "core/feed/copies.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
                                                        const Surroundings& with) {
   auto ring = MemoryRing::make(log.ring_bytes);
   if (!ring) return fail(ring.error().code, "log '" + log.name + "': " + ring.error().message);
   const auto to_no_peer = [](ReplicaId, const std::string&) { return false; };
-  auto archivist =
-      Archivist::open(as_node(with.mirror), log, {to_no_peer, with.say, with.crew}, true);
+  auto archivist = engine::Archivist::open(config::as_node(with.mirror), log,
+                                           {to_no_peer, with.say, with.crew}, true);
   if (!archivist) return tl::unexpected(archivist.error());
   auto opened = std::make_unique<MirroredLog>(log, with, std::move(*ring), std::move(*archivist));
   return opened->start().map([&] { return std::move(opened); });
 }
 
 MirroredLog::MirroredLog(LogOptions log, const Surroundings& with, std::unique_ptr<MemoryRing> ring,
-                         std::unique_ptr<Archivist> archivist)
+                         std::unique_ptr<engine::Archivist> archivist)
     : options_(std::move(log)),
       cluster_(with.cluster),
       adapter_(with.adapter),
@@ -138,8 +138,8 @@ std::string MirroredLog::why_unreadable(Position /*position*/) const {
          "member";
 }
 
-Result<ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_view reader,
-                                                  uint64_t expires_ns) {
+Result<engine::ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_view reader,
+                                                          uint64_t expires_ns) {
   const std::lock_guard lock(mutex_);
   const Position gone = trimmed();
   if (from == Position{}) from = gone + 1;
@@ -152,13 +152,13 @@ Result<ReaderHolds::Seat*> MirroredLog::take_seat(Position& from, std::string_vi
   if (auto* const seat = holds_.take(Position{from.value - 1}, reader, expires_ns)) return seat;
   return fail(Code::too_large,
               formatted("log '{}' has {} readers, the most there can be: end one first", name(),
-                        kReadersMax));
+                        engine::kReadersMax));
 }
 
 Result<Position> MirroredLog::position_at(int64_t wall_ns, bool ends_span) const {
   if (archivist_ == nullptr)
     return fail(Code::unsupported, "this mirror knows no times: give it an archive");
-  return position_by_time(state(), archivist_->catalog(), trimmed(), wall_ns, ends_span);
+  return engine::position_by_time(state(), archivist_->catalog(), trimmed(), wall_ns, ends_span);
 }
 
 monitoring::MirroredLogStatus MirroredLog::status() const {
@@ -169,9 +169,9 @@ monitoring::MirroredLogStatus MirroredLog::status() const {
   status.ring_bytes = options_.ring_bytes;
   status.trimmed = trimmed();
   status.mirrors = roster_.rows(now_ns);
-  for (const ReaderHolds::Reader& reader : holds_.readers()) {
+  for (const engine::ReaderHolds::Reader& reader : holds_.readers()) {
     status.readers.push_back({reader.name, reader.nothing_above + 1, std::nullopt});
-    if (reader.expires_ns == ReaderHolds::kNone) continue;
+    if (reader.expires_ns == engine::ReaderHolds::kNone) continue;
     status.readers.back().expires_in_ms =
         (reader.expires_ns - std::min(reader.expires_ns, now_ns)) / 1'000'000;
   }
@@ -194,4 +194,4 @@ monitoring::MirroredLogStatus MirroredLog::status() const {
   return status;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

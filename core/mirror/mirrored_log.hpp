@@ -13,13 +13,13 @@
 #include "core/mirror/source_wires.hpp"
 #include "core/threads/waiting.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
-class MirroredLog final : public feed::Source, public ReadableLog {
+class MirroredLog final : public feed::Source, public engine::ReadableLog {
  public:
   struct Surroundings {
     const MirrorOptions& mirror;
-    FeedAdapter& adapter;
+    engine::FeedAdapter& adapter;
     DialQueue& dials;
     KnownCluster& cluster;
     std::function<void()> wake;  // the Feeder
@@ -29,7 +29,7 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   // `log` is one of as_node(). Codes of Mirror::open().
   static Result<std::unique_ptr<MirroredLog>> open(const LogOptions& log, const Surroundings& with);
   MirroredLog(LogOptions log, const Surroundings& with, std::unique_ptr<MemoryRing> ring,
-              std::unique_ptr<Archivist> archivist);
+              std::unique_ptr<engine::Archivist> archivist);
   ~MirroredLog() override { close(); }
   MirroredLog(const MirroredLog&) = delete;
   MirroredLog& operator=(const MirroredLog&) = delete;
@@ -63,11 +63,12 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   Term term() const override;
   Code readable() const override { return readable_.load(); }
   std::string why_unreadable(Position position) const override;
-  EntrySource entries(Position from) const override { return {state(), from, past_}; }
+  engine::EntrySource entries(Position from) const override { return {state(), from, past_}; }
   // As take_seat() of a replica. Null if the log has an archive, whose readers get copies.
-  Result<ReaderHolds::Seat*> take_seat(Position& from, std::string_view name, uint64_t expires_ns);
-  ReaderHolds& holds() override { return holds_; }
-  WaitingRoom& waiting_room() { return waiting_room_; }
+  Result<engine::ReaderHolds::Seat*> take_seat(Position& from, std::string_view name,
+                                               uint64_t expires_ns);
+  engine::ReaderHolds& holds() override { return holds_; }
+  threads::WaitingRoom& waiting_room() { return waiting_room_; }
   Result<Position> position_at(int64_t wall_ns, bool ends_span) const override;
   monitoring::MirroredLogStatus status() const;
   void close();  // the Feeder has stopped
@@ -79,14 +80,14 @@ class MirroredLog final : public feed::Source, public ReadableLog {
 
   const LogOptions options_;
   KnownCluster& cluster_;
-  FeedAdapter& adapter_;
+  engine::FeedAdapter& adapter_;
   std::atomic<bool> woken_{false};
   const std::function<void()> wake_;
   uint64_t due_ns_ = 0;  // of the next turn without news
   const std::unique_ptr<MemoryRing> ring_;
   mutable feed::Roster roster_;
-  ReaderHolds holds_;
-  WaitingRoom waiting_room_;
+  engine::ReaderHolds holds_;
+  threads::WaitingRoom waiting_room_;
   std::atomic<uint64_t> news_mark_{0};
   std::atomic<Code> readable_{Code::ok};
   std::atomic<bool> serving_{true};
@@ -94,11 +95,11 @@ class MirroredLog final : public feed::Source, public ReadableLog {
   // Held during a turn, so that a new reader's hold is in force before the next one.
   mutable std::mutex mutex_;
   feed::MirrorRing store_;
-  const std::unique_ptr<Archivist> archivist_;  // null: there is no archive
-  LogPast past_;
+  const std::unique_ptr<engine::Archivist> archivist_;  // null: there is no archive
+  engine::LogPast past_;
   SourceWires wires_;
-  const std::unique_ptr<AwaitedRingReader> reader_;  // null: there is no adapter
+  const std::unique_ptr<engine::AwaitedRingReader> reader_;  // null: there is no adapter
   feed::Upstream upstream_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 SourceWires::SourceWires(std::vector<std::string> addresses, DialQueue& dials,
                          std::function<void()> wake)
@@ -47,7 +47,7 @@ void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
     Wire& wire = wires_[outcome.source];
     wire.dial.reset();
     if (outcome.socket) {
-      wire.socket = std::make_shared<FeedSocket>(std::move(*outcome.socket));
+      wire.socket = std::make_shared<engine::FeedSocket>(std::move(*outcome.socket));
       upstream.on_connected(outcome.source, now_ns);
     } else {
       upstream.on_lost(outcome.source, outcome.socket.error(), now_ns);
@@ -77,4 +77,4 @@ void SourceWires::turn(feed::Upstream& upstream, std::span<const pollfd> polled,
   take_dialled(upstream, now_ns);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

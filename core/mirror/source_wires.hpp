@@ -8,7 +8,7 @@
 #include "core/feed/upstream.hpp"
 #include "core/mirror/dial_queue.hpp"
 
-namespace caisson::engine {
+namespace caisson::mirror {
 
 class SourceWires final : public feed::Wires {
  public:
@@ -31,7 +31,7 @@ class SourceWires final : public feed::Wires {
  private:
   struct Wire {
     std::shared_ptr<void> dial;  // stands for the one under way
-    std::shared_ptr<FeedSocket> socket;
+    std::shared_ptr<engine::FeedSocket> socket;
     bool held = false;  // its first frame was not taken
   };
   struct Outcome {
@@ -50,4 +50,4 @@ class SourceWires final : public feed::Wires {
   std::vector<Outcome> dialled_;  // guarded by mutex_
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::mirror

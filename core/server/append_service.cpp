@@ -4,13 +4,13 @@
 #include "base/text.hpp"
 #include "core/client/handles.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 namespace {
 
 constexpr uint32_t kFeedEntries = 4096;
 constexpr uint32_t kIndexBits = 17;  // of a tag: the place of the entry in its request
-static_assert(client::kBatchEntriesMax < (1U << kIndexBits));
+static_assert(protocol::kBatchEntriesMax < (1U << kIndexBits));
 
 // Unless pollers call, the service looks for outcomes: without a pause for kEagerNs after its
 // last work, then with short pauses, and after kShortPausesNs with long ones.
@@ -20,44 +20,45 @@ constexpr uint64_t kLongPauseNs = 1'000'000;
 // A part of a request's outcomes waits so long for the rest, because each reply wakes the client.
 constexpr uint64_t kGatherAppendsNs = 100'000;
 
-void pack(client::Append& request) {
+void pack(protocol::Append& request) {
   for (const std::string& payload : std::exchange(request.payloads, {})) {
     request.lengths.push_back(static_cast<uint32_t>(payload.size()));
     request.packed += payload;
   }
 }
 
-uint64_t lane_bytes_of(const client::Append& request) {
+uint64_t lane_bytes_of(const protocol::Append& request) {
   uint64_t bytes = 0;
-  for (const uint32_t length : request.lengths) bytes += Lane::ring_bytes_of(length);
+  for (const uint32_t length : request.lengths) bytes += engine::Lane::ring_bytes_of(length);
   return bytes;
 }
 
 // Empty: the request is within the limits.
-std::string excess_of(const client::Append& request, const LogImpl& log) {
+std::string excess_of(const protocol::Append& request, const engine::LogImpl& log) {
   if (const uint32_t longest = std::ranges::max(request.lengths); longest > log.entry_bytes_max()) {
     return formatted("an entry of {} bytes: log '{}' takes at most {}", longest, log.name(),
                      log.entry_bytes_max());
   }
-  if (!request.atomic || (request.lengths.size() <= kBatchEntriesMax &&
+  if (!request.atomic || (request.lengths.size() <= engine::kBatchEntriesMax &&
                           lane_bytes_of(request) <= batch_bytes_max(log)))
     return {};
   return formatted("an atomic append of {} entries and {} bytes: at most {} entries, and {} bytes",
-                   request.lengths.size(), lane_bytes_of(request), kBatchEntriesMax,
+                   request.lengths.size(), lane_bytes_of(request), engine::kBatchEntriesMax,
                    batch_bytes_max(log));
 }
 
 }  // namespace
 
-uint64_t batch_bytes_max(const LogImpl& log) {
-  return std::min<uint64_t>(log.ring_bytes() / 4,
-                            client::kBatchBytesMax + kBatchEntriesMax * Lane::ring_bytes_of(1));
+uint64_t batch_bytes_max(const engine::LogImpl& log) {
+  return std::min<uint64_t>(
+      log.ring_bytes() / 4,
+      protocol::kBatchBytesMax + engine::kBatchEntriesMax * engine::Lane::ring_bytes_of(1));
 }
 
-AppendService::Feed& AppendService::feed_of(const Sender& sender, LogImpl& log) {
+AppendService::Feed& AppendService::feed_of(const Sender& sender, engine::LogImpl& log) {
   const NodeCaller* const owner = sender.apart ? sender.caller.get() : nullptr;
   if (const auto found = feeds_.find({&log, owner}); found != feeds_.end()) return found->second;
-  auto lane = std::make_shared<Lane>(kFeedEntries, batch_bytes_max(log));
+  auto lane = std::make_shared<engine::Lane>(kFeedEntries, batch_bytes_max(log));
   if (!log.poller().mailbox().post_function(
           [&log, lane](uint64_t) { log.closed() ? lane->close() : log.attach_here(lane); }))
     lane->close();
@@ -69,10 +70,10 @@ void AppendService::retire(const Feed& feed) {
 }
 
 void AppendService::take(const std::shared_ptr<NodeCaller>& caller, uint64_t id,
-                         client::Append request, size_t held_bytes) {
+                         protocol::Append request, size_t held_bytes) {
   const std::lock_guard lock(mutex_);
   if (stopped_) return;
-  LogImpl* const log = caller->find_log(id, request.log, Right::append);
+  engine::LogImpl* const log = caller->find_log(id, request.log, Right::append);
   if (log == nullptr) return caller->release(held_bytes);
   pack(request);
   request.atomic = request.atomic && request.lengths.size() > 1;
@@ -83,14 +84,15 @@ void AppendService::take(const std::shared_ptr<NodeCaller>& caller, uint64_t id,
   // In a lane, the name follows the payload.
   request.packed += request.name;
   request.lengths.back() += static_cast<uint32_t>(request.name.size());
-  const uint64_t deadline_ns = request.timeout_us > kNever / 1000
-                                   ? kNever
-                                   : FastClock::instance().deadline_ns(request.timeout_us * 1000);
+  const uint64_t deadline_ns =
+      request.timeout_us > engine::kNever / 1000
+          ? engine::kNever
+          : threads::FastClock::instance().deadline_ns(request.timeout_us * 1000);
   Sender& sender = senders_[caller.get()];
   sender.caller = caller;
   if (sender.arriving.empty()) waiting_.push_back(&sender);
   sender.arriving.push_back({id, log, std::move(request), held_bytes, deadline_ns});
-  worked_ns_ = FastClock::instance().now_ns();
+  worked_ns_ = threads::FastClock::instance().now_ns();
   task_.ring();
 }
 
@@ -132,27 +134,28 @@ void AppendService::stop() {
 
 // Returns true if the lane has taken an entry.
 bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
-  const client::Append& request = arriving.request;
+  const protocol::Append& request = arriving.request;
   const size_t count = request.lengths.size();
-  Lane& lane = *feed.lane;
+  engine::Lane& lane = *feed.lane;
   if (request.atomic && lane.unfinished() + count > kFeedEntries) return false;
-  const uint64_t first_bytes =
-      request.atomic ? lane_bytes_of(request) : Lane::ring_bytes_of(request.lengths[arriving.next]);
+  const uint64_t first_bytes = request.atomic
+                                   ? lane_bytes_of(request)
+                                   : engine::Lane::ring_bytes_of(request.lengths[arriving.next]);
   if (!lane.fits(request.atomic ? static_cast<uint32_t>(count) : 1, first_bytes)) return false;
   // The bytes before the wrap are all that the next turn gets, and with sockets a turn is costly.
   lane.return_to_start(
-      std::max(first_bytes, feed.log->has_agenda() ? Intake::kDrainedBytesPerTurn : 0));
-  LaneRecord common;
+      std::max(first_bytes, feed.log->has_agenda() ? engine::Intake::kDrainedBytesPerTurn : 0));
+  engine::LaneRecord common;
   common.deadline_ns = arriving.deadline_ns;
   common.identity = {request.client, request.incarnation, 0};
   common.level = request.durability;
-  common.flags = LaneRecord::kForeign | LaneRecord::kReports;
+  common.flags = engine::LaneRecord::kForeign | engine::LaneRecord::kReports;
   common.view = request.view;
   if (!request.name.empty()) common.end_with_name(request.name.size());
   for (size_t& i = arriving.next; i < count; ++i) {
     const uint32_t length = request.lengths[i];
-    if (!request.atomic && !lane.fits(1, Lane::ring_bytes_of(length))) break;
-    LaneRecord& record =
+    if (!request.atomic && !lane.fits(1, engine::Lane::ring_bytes_of(length))) break;
+    engine::LaneRecord& record =
         lane.push(common, std::as_bytes(std::span(request.packed)).subspan(arriving.at, length));
     record.tag = arriving.serial << kIndexBits | i;
     record.identity.sequence = request.first_sequence + i;
@@ -170,7 +173,7 @@ bool AppendService::push_entries(Feed& feed, Arriving& arriving) {
 bool AppendService::push(Sender& sender) {
   Arriving& arriving = sender.arriving.front();
   if (arriving.log->closed()) return false;  // no lane may outlive its log
-  const client::Append& request = arriving.request;
+  const protocol::Append& request = arriving.request;
   if (request.durability == Durability::all && !sender.apart) {
     if (sender.pending != 0) return false;  // it would overtake the entries in the shared lane
     sender.apart = true;
@@ -220,11 +223,11 @@ bool AppendService::push_waiting() {
 // ---- Back to the clients ----
 
 bool AppendService::collect(Feed& feed) {
-  const uint64_t now_ns = FastClock::instance().now_ns();
+  const uint64_t now_ns = threads::FastClock::instance().now_ns();
   bool worked = false;
   uint64_t serial = 0;
   Pending* pending = nullptr;
-  while (const LaneCompletion* const done = feed.lane->pop()) {
+  while (const engine::LaneCompletion* const done = feed.lane->pop()) {
     worked = true;
     if (std::exchange(serial, done->tag >> kIndexBits) != done->tag >> kIndexBits) {
       const auto found = pending_.find(serial);
@@ -253,19 +256,19 @@ bool AppendService::collect(Feed& feed) {
   return worked;
 }
 
-void AppendService::answer(uint64_t serial, const LogImpl& log) {
+void AppendService::answer(uint64_t serial, const engine::LogImpl& log) {
   Pending& pending = pending_.at(serial);
   auto outcomes = std::exchange(pending.result.outcomes, {});
-  client::AppendResult result = pending.result;
+  protocol::AppendResult result = pending.result;
   const NodeCaller& caller = *pending.sender->caller;
   const auto failed =
       std::ranges::find_if(outcomes, [](const auto& each) { return each.code != Code::ok; });
   if (failed != outcomes.end()) {
-    const client::AppendOutcome first = *failed;
+    const protocol::AppendOutcome first = *failed;
     result.hint = caller.hint_of(log);
     if (first.code == Code::unsupported) result.message = log.why_refused(first.code);
     // The entries of a batch share their fate.
-    for (client::AppendOutcome& each : outcomes) {
+    for (protocol::AppendOutcome& each : outcomes) {
       if (pending.atomic) each = {each.sequence, first.code, {}, first.term};
     }
   }
@@ -285,7 +288,7 @@ void AppendService::announce(Feed& feed) {
   const Durability weakest = std::exchange(feed.weakest, Durability::all);
   if (entries == 0) return;
   if (feed.log->has_agenda()) return feed.log->note_pushed(entries, weakest);
-  Poller& poller = feed.log->poller();
+  engine::Poller& poller = feed.log->poller();
   if (!(poller.thrifty() && poller.borrow_turn(*feed.log) && feed.lane->idle())) poller.hint();
 }
 
@@ -308,13 +311,13 @@ uint64_t AppendService::turn() {
   }
   if (called && waiting_.empty()) return partly ? kGatherAppendsNs : Crew::kUntilRung;
   if (called) return worked ? 0 : kLongPauseNs;
-  const uint64_t now_ns = FastClock::instance().now_ns();
+  const uint64_t now_ns = threads::FastClock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   if (now_ns >= worked_ns_ + kEagerNs)
-    return now_ns < worked_ns_ + kShortPausesNs ? kNapNs : kLongPauseNs;
+    return now_ns < worked_ns_ + kShortPausesNs ? threads::kNapNs : kLongPauseNs;
   lock.unlock();
-  if (!worked) give_way();
+  if (!worked) threads::give_way();
   return 0;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -17,17 +17,17 @@
 
 #include "core/server/node_caller.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 // The most ring bytes of a client's atomic batch.
-uint64_t batch_bytes_max(const LogImpl& log);
+uint64_t batch_bytes_max(const engine::LogImpl& log);
 
 class AppendService {
  public:
-  explicit AppendService(EngineImpl& engine) : engine_(engine) {}
+  explicit AppendService(engine::EngineImpl& engine) : engine_(engine) {}
 
   // `held_bytes` are released to the caller once the request is in a lane.
-  void take(const std::shared_ptr<NodeCaller>& caller, uint64_t id, client::Append request,
+  void take(const std::shared_ptr<NodeCaller>& caller, uint64_t id, protocol::Append request,
             size_t held_bytes);
   // The connection has ended. Appends that are in a lane go on.
   void forget(const NodeCaller& caller);
@@ -40,9 +40,9 @@ class AppendService {
 
  private:
   struct Feed {
-    LogImpl* log = nullptr;
+    engine::LogImpl* log = nullptr;
     const NodeCaller* owner = nullptr;  // null: shared
-    std::shared_ptr<Lane> lane;
+    std::shared_ptr<engine::Lane> lane;
     std::vector<uint64_t> touched{};       // serials with outcomes to send
     Durability weakest = Durability::all;  // of the next ones
     int64_t unserved = 0;                  // entries of which the poller has not been told
@@ -51,10 +51,10 @@ class AppendService {
   };
   struct Arriving {  // a request that its lane has not taken as a whole yet
     uint64_t id = 0;
-    LogImpl* log = nullptr;
-    client::Append request;
+    engine::LogImpl* log = nullptr;
+    protocol::Append request;
     size_t held_bytes = 0;
-    uint64_t deadline_ns = kNever;
+    uint64_t deadline_ns = engine::kNever;
     uint64_t serial = 0;  // of its Pending, once it has one
     size_t next = 0;      // entry
     size_t at = 0;        // of that entry in `request.packed`
@@ -68,7 +68,7 @@ class AppendService {
   struct Pending {
     Sender* sender = nullptr;
     uint64_t id = 0;
-    client::AppendResult result;  // with the outcomes that are not sent yet
+    protocol::AppendResult result;  // with the outcomes that are not sent yet
     uint64_t first_sequence = 0;
     std::vector<bool> told;  // by entry. A second outcome, after `indefinite`, is not reported.
     size_t untold = 0;
@@ -76,21 +76,21 @@ class AppendService {
     uint64_t due_ns = 0;  // of the outcomes that are not sent yet
   };
 
-  Feed& feed_of(const Sender& sender, LogImpl& log);
+  Feed& feed_of(const Sender& sender, engine::LogImpl& log);
   bool push(Sender& sender);
   bool push_entries(Feed& feed, Arriving& arriving);
   bool push_waiting();
   bool collect(Feed& feed);
-  void answer(uint64_t serial, const LogImpl& log);
+  void answer(uint64_t serial, const engine::LogImpl& log);
   static void announce(Feed& feed);
   uint64_t turn();  // returns the pause after it
   static void retire(const Feed& feed);
 
-  EngineImpl& engine_;
+  engine::EngineImpl& engine_;
   std::atomic<bool> awaits_news_{false};
   std::mutex mutex_;  // guards the rest
   bool stopped_ = false;
-  std::map<std::pair<const LogImpl*, const NodeCaller*>, Feed> feeds_;
+  std::map<std::pair<const engine::LogImpl*, const NodeCaller*>, Feed> feeds_;
   std::vector<Feed*> busy_;  // those with appends under way
   std::unordered_map<const NodeCaller*, Sender> senders_;
   std::list<Sender*> waiting_;  // those with arriving requests, in the order of their turns
@@ -100,4 +100,4 @@ class AppendService {
   Crew::Task task_{engine_.crew(), Crew::Kind::quick, [this](SocketEvents) { return turn(); }};
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/server/caller.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
-void Caller::reply(uint64_t id, client::ReplyBody body) const {
+void Caller::reply(uint64_t id, protocol::ReplyBody body) const {
   // A client would wait for ever for a reply that is dropped. It does notice the end of its
   // connection.
-  if (channel_->send(client::encode(client::Reply{id, std::move(body)})) != Code::ok) hang_up();
+  if (channel_->send(protocol::encode(protocol::Reply{id, std::move(body)})) != Code::ok) hang_up();
 }
 
-void Caller::fail(uint64_t id, Code code, std::string message, client::LeaderHint hint) const {
-  reply(id, client::Failed{code, std::move(message), std::move(hint)});
+void Caller::fail(uint64_t id, Code code, std::string message, protocol::LeaderHint hint) const {
+  reply(id, protocol::Failed{code, std::move(message), std::move(hint)});
 }
 
 void Caller::hold(size_t bytes) {
@@ -26,4 +26,4 @@ void Caller::release(size_t bytes) {
     channel_->pause_reading(false);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

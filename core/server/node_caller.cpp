@@ -4,7 +4,7 @@
 #include "base/text.hpp"
 #include "core/engine/catalogue/steward.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 bool NodeCaller::allows(const LogRights& rights, Right right) const {
   const auto listed = [&](const auto& names) { return catalogue::names(names, name()); };
@@ -15,7 +15,7 @@ bool NodeCaller::allows(const LogRights& rights, Right right) const {
 }
 
 const NodeCaller::Used& NodeCaller::renewed(Used& used) const {
-  const Steward& steward = engine_.steward();
+  const engine::Steward& steward = engine_.steward();
   if (const uint64_t now = steward.changes(); std::exchange(used.changes, now) == now) return used;
   const LogRights rights = steward.rights(used.hosted->log.options());
   used.ready = steward.is_ready(used.hosted->log.options().id);
@@ -24,7 +24,7 @@ const NodeCaller::Used& NodeCaller::renewed(Used& used) const {
   return used;
 }
 
-bool NodeCaller::may(const LogImpl& log, Right right) const {
+bool NodeCaller::may(const engine::LogImpl& log, Right right) const {
   const std::lock_guard lock(used_mutex_);
   return renewed(used_.at(log.options().id)).rights[static_cast<size_t>(right)];
 }
@@ -49,7 +49,7 @@ bool NodeCaller::outdated() const {
   });
 }
 
-LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) const {
+engine::LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) const {
   static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
   static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
                                     "operators"};
@@ -81,10 +81,10 @@ LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) co
   return nullptr;
 }
 
-LogImpl* NodeCaller::find_log(uint64_t request, const std::string& log) const {
+engine::LogImpl* NodeCaller::find_log(uint64_t request, const std::string& log) const {
   const auto now = engine_.steward().catalogue();
   const catalogue::Log* const listed = now->version != 0 ? now->log(log) : nullptr;
-  const SharedLog hosted = now->version == 0 ? engine_.logs().find(log) : nullptr;
+  const engine::SharedLog hosted = now->version == 0 ? engine_.logs().find(log) : nullptr;
   if (hosted != nullptr) return find_log(request, hosted->log.options().id, Right::any);
   if (listed == nullptr) {
     fail(request, Code::not_found,
@@ -105,13 +105,13 @@ LogImpl* NodeCaller::find_log(uint64_t request, const std::string& log) const {
   return nullptr;
 }
 
-client::LeaderHint NodeCaller::hint_of(const LogImpl& log) const {
-  const LogCondition known = log.conditions().present();
+protocol::LeaderHint NodeCaller::hint_of(const engine::LogImpl& log) const {
+  const engine::LogCondition known = log.conditions().present();
   return hint_at(known.leader, known.term);
 }
 
-client::LeaderHint NodeCaller::hint_at(ReplicaId node, Term term) const {
-  client::LeaderHint hint{node, term, {}, 0};
+protocol::LeaderHint NodeCaller::hint_at(ReplicaId node, Term term) const {
+  protocol::LeaderHint hint{node, term, {}, 0};
   for (const PeerOptions& peer : engine_.peers()) {
     if (peer.id != node) continue;
     hint.host = peer.host;
@@ -120,4 +120,4 @@ client::LeaderHint NodeCaller::hint_at(ReplicaId node, Term term) const {
   return hint;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

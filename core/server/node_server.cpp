@@ -5,9 +5,9 @@
 #include "core/engine/catalogue/steward.hpp"
 #include "core/server/node_server_session.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
-NodeServer::NodeServer(EngineImpl& engine)
+NodeServer::NodeServer(engine::EngineImpl& engine)
     : engine_(engine),
       server_(
           std::make_shared<Server>(Server::Host{engine.crew(), engine.options().inline_poller,
@@ -16,15 +16,15 @@ NodeServer::NodeServer(EngineImpl& engine)
       appends_(std::make_shared<AppendService>(engine)),
       status_(
           engine.crew(),
-          [&engine] { return answer_of(engine.status(), *engine.steward().catalogue()); },
+          [&engine] { return client::answer_of(engine.status(), *engine.steward().catalogue()); },
           [this] { server_->ring(); }) {}
 
 Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {
-  EngineImpl& impl = EngineAccess::of(engine);
+  engine::EngineImpl& impl = engine::EngineAccess::of(engine);
   if (const auto started = impl.crew().start(); !started) return tl::unexpected(started.error());
   std::unique_ptr<NodeServer> made(new NodeServer(impl));
   if (impl.options().inline_poller) {
-    Poller& poller = impl.first_poller();
+    engine::Poller& poller = impl.first_poller();
     poller.host([&poller, server = made->server_] { server->turn_inline(poller.now_ns()); });
   } else {
     const auto ring = [server = made->server_, appends = made->appends_] {
@@ -45,8 +45,8 @@ NodeServer::~NodeServer() {
   appends_->stop();
 }
 
-std::shared_ptr<ClientHandler> NodeServer::on_client(const std::string& name,
-                                                     std::shared_ptr<ClientChannel> channel) {
+std::shared_ptr<links::ClientHandler> NodeServer::on_client(
+    const std::string& name, std::shared_ptr<links::ClientChannel> channel) {
   return server_->add(std::make_shared<ServerSession>(
       engine_, server_, appends_, status_,
       std::make_shared<NodeCaller>(engine_, name, std::move(channel))));
@@ -57,4 +57,4 @@ void NodeServer::on_change() {
   server_->ring();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

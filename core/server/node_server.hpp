@@ -10,12 +10,12 @@
 #include "core/engine/engine_impl.hpp"
 #include "core/server/status_writer.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 class AppendService;
 class Server;
 
-class NodeServer final : public ClientAcceptor {
+class NodeServer final : public engine::ClientAcceptor {
  public:
   // Serves until this object ends, which must be before the engine closes.
   static Result<std::unique_ptr<NodeServer>> start(Engine& engine);
@@ -23,17 +23,17 @@ class NodeServer final : public ClientAcceptor {
   NodeServer(const NodeServer&) = delete;
   NodeServer& operator=(const NodeServer&) = delete;
 
-  std::shared_ptr<ClientHandler> on_client(const std::string& name,
-                                           std::shared_ptr<ClientChannel> channel) override;
+  std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& name, std::shared_ptr<links::ClientChannel> channel) override;
   void on_change() override;
 
  private:
-  explicit NodeServer(EngineImpl& engine);
+  explicit NodeServer(engine::EngineImpl& engine);
 
-  EngineImpl& engine_;
+  engine::EngineImpl& engine_;
   const std::shared_ptr<Server> server_;
   const std::shared_ptr<AppendService> appends_;
   StatusWriter status_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

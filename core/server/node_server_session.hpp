@@ -6,11 +6,11 @@
 #include "core/server/session.hpp"
 #include "core/server/status_writer.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 class ServerSession final : public Session {
  public:
-  ServerSession(EngineImpl& engine, std::shared_ptr<Server> server,
+  ServerSession(engine::EngineImpl& engine, std::shared_ptr<Server> server,
                 std::shared_ptr<AppendService> appends, StatusWriter& status,
                 std::shared_ptr<NodeCaller> caller);
 
@@ -21,14 +21,14 @@ class ServerSession final : public Session {
 
   struct Watch {
     uint64_t request = 0;
-    const LogImpl* log = nullptr;
+    const engine::LogImpl* log = nullptr;
     uint64_t next = 0;  // in its ConditionJournal
   };
   struct Opening {
     uint64_t request = 0;
-    client::OpenStream asked;
+    protocol::OpenStream asked;
     bool taking = false;  // only takes apologies
-    LogImpl* log = nullptr;
+    engine::LogImpl* log = nullptr;
     struct Outcome {
       std::atomic<bool> done{false};
       Code code = Code::again;
@@ -38,7 +38,7 @@ class ServerSession final : public Session {
   };
   struct TailWait {  // a Tail request that needs a proof
     uint64_t request = 0;
-    LogImpl* log = nullptr;
+    engine::LogImpl* log = nullptr;
     struct Outcome {
       std::atomic<bool> done{false};
       replication::ReadPoint point;
@@ -51,44 +51,44 @@ class ServerSession final : public Session {
   };
   struct Trimming {
     uint64_t request = 0;
-    LogImpl* log = nullptr;
+    engine::LogImpl* log = nullptr;
     Position position;
-    uint64_t deadline_ns = kNever;
+    uint64_t deadline_ns = engine::kNever;
   };
 
-  bool take_at_once(client::Request& request, size_t held_bytes) override;
-  ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const override {
+  bool take_at_once(protocol::Request& request, size_t held_bytes) override;
+  engine::ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const override {
     return caller_->find_log(request, log, right);
   }
-  void handle_other(const client::Request& request) override;
+  void handle_other(const protocol::Request& request) override;
   bool check_others() override;
   bool outdated() override;
   Others others() const override;
 
-  client::LogOpened describe(const LogImpl& log) const;
+  protocol::LogOpened describe(const engine::LogImpl& log) const;
   bool check_watches();
-  void handle(uint64_t id, const client::OpenLog& request);
-  void handle(uint64_t id, const client::OpenStream& request);
-  void handle(uint64_t id, const client::TakeApologies& request);
-  void ask_stream(uint64_t id, const client::OpenStream& request, Position taken_through,
-                  LogImpl& log);
-  void handle(uint64_t id, const client::Trim& request);
-  void handle(uint64_t id, const client::Tail& request);
-  void handle(uint64_t id, const client::ChangeMembers& request);
-  void handle(uint64_t id, const client::HandOver& request);
-  void handle(uint64_t id, const client::OrphansOf& request);
-  void handle(uint64_t id, const client::DiscardOrphans& request);
-  void answer_done(uint64_t id, const LogImpl& log, uint64_t log_id, Code code,
+  void handle(uint64_t id, const protocol::OpenLog& request);
+  void handle(uint64_t id, const protocol::OpenStream& request);
+  void handle(uint64_t id, const protocol::TakeApologies& request);
+  void ask_stream(uint64_t id, const protocol::OpenStream& request, Position taken_through,
+                  engine::LogImpl& log);
+  void handle(uint64_t id, const protocol::Trim& request);
+  void handle(uint64_t id, const protocol::Tail& request);
+  void handle(uint64_t id, const protocol::ChangeMembers& request);
+  void handle(uint64_t id, const protocol::HandOver& request);
+  void handle(uint64_t id, const protocol::OrphansOf& request);
+  void handle(uint64_t id, const protocol::DiscardOrphans& request);
+  void answer_done(uint64_t id, const engine::LogImpl& log, uint64_t log_id, Code code,
                    bool settled = false);
-  void handle(uint64_t id, const client::Status& request);
-  void handle(uint64_t id, const client::Cancel& request);
+  void handle(uint64_t id, const protocol::Status& request);
+  void handle(uint64_t id, const protocol::Cancel& request);
   bool check_openings();
   bool try_trim(const Trimming& trim);
-  void make_sure(uint64_t id, const client::Tail& request, LogImpl& log);
+  void make_sure(uint64_t id, const protocol::Tail& request, engine::LogImpl& log);
   bool check_tails();
   bool check_statuses();
 
-  EngineImpl& engine_;
+  engine::EngineImpl& engine_;
   const std::shared_ptr<AppendService> appends_;
   StatusWriter& status_;  // it outlives the turns of the server
   const std::shared_ptr<NodeCaller> caller_;
@@ -100,4 +100,4 @@ class ServerSession final : public Session {
   std::vector<StatusWait> statuses_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -4,7 +4,7 @@
 #include "core/links/links.hpp"
 #include "core/log/view_entry.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 namespace {
 
@@ -12,10 +12,10 @@ namespace {
 constexpr size_t kEnvelopeBytes = 1024;
 
 size_t encoded_bytes(size_t payload_bytes, size_t entries) {
-  return payload_bytes + entries * client::kEntryOverheadBytes + kEnvelopeBytes;
+  return payload_bytes + entries * protocol::kEntryOverheadBytes + kEnvelopeBytes;
 }
 
-bool wanted(const client::Read& asked, const log::EntryView& entry) {
+bool wanted(const protocol::Read& asked, const log::EntryView& entry) {
   const auto kind = static_cast<log::Kind>(entry.header.kind);
   if (kind != log::Kind::view || !asked.views) return kind == log::Kind::data;
   const auto view = log::decode_view(entry.payload);
@@ -24,7 +24,8 @@ bool wanted(const client::Read& asked, const log::EntryView& entry) {
 
 }  // namespace
 
-Code fill_page(EntrySource& source, const client::Read& asked, client::Entries& entries) {
+Code fill_page(engine::EntrySource& source, const protocol::Read& asked,
+               protocol::Entries& entries) {
   size_t payload_bytes = 0;
   while (entries.entries.size() < asked.entries_max) {
     if (asked.to.value != 0 && source.passed() + 1 > asked.to) return Code::ok;
@@ -34,10 +35,10 @@ Code fill_page(EntrySource& source, const client::Read& asked, client::Entries& 
       const size_t with_it = payload_bytes + view.payload.size();
       const size_t count = entries.entries.size() + 1;
       if (count > 1 &&
-          (with_it > asked.bytes_max || encoded_bytes(with_it, count) > kFrameBytesMax)) {
+          (with_it > asked.bytes_max || encoded_bytes(with_it, count) > links::kFrameBytesMax)) {
         return Code::ok;
       }
-      client::ReadEntry entry;
+      protocol::ReadEntry entry;
       entry.position = view.cursor.position;
       entry.term = Term{view.header.term};
       entry.kind = static_cast<log::Kind>(view.header.kind);
@@ -52,12 +53,12 @@ Code fill_page(EntrySource& source, const client::Read& asked, client::Entries& 
   return Code::ok;
 }
 
-bool is_last_page(const client::Read& asked, const client::Entries& entries, Code code, bool sent,
-                  bool late) {
+bool is_last_page(const protocol::Read& asked, const protocol::Entries& entries, Code code,
+                  bool sent, bool late) {
   const bool open_ended = asked.to.value == 0;
   if (!open_ended && entries.next > asked.to) return true;
   return code == Code::not_yet && !asked.follow &&
          ((open_ended && (sent || !entries.entries.empty())) || late);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -5,14 +5,17 @@
 #include "core/client/client_protocol.hpp"
 #include "core/engine/readers/entry_source.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
+
+namespace protocol = client::protocol;
 
 // Adds the committed entries to the reply, as far as they fit. ok: the reply is full, or `to` is
 // reached · not_yet: there are no more · trimmed, damaged.
-Code fill_page(EntrySource& source, const client::Read& asked, client::Entries& entries);
+Code fill_page(engine::EntrySource& source, const protocol::Read& asked,
+               protocol::Entries& entries);
 
 // `code` is that of fill_page(). `sent`: there was an earlier page. `late`: the timeout has passed.
-bool is_last_page(const client::Read& asked, const client::Entries& entries, Code code, bool sent,
-                  bool late);
+bool is_last_page(const protocol::Read& asked, const protocol::Entries& entries, Code code,
+                  bool sent, bool late);
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -6,7 +6,7 @@
 #include "core/server/session.hpp"
 #include "core/threads/waiting.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 namespace {
 
@@ -62,14 +62,14 @@ bool Server::turn() {
 void Server::turn_inline(uint64_t now_ns) {
   if (!(rung_.load() && rung_.exchange(false)) && now_ns < due_ns_) return;
   const bool worked = turn();
-  due_ns_ = worked ? 0 : waiting_ ? now_ns + kNapNs : kNoDeadline;
+  due_ns_ = worked ? 0 : waiting_ ? now_ns + threads::kNapNs : kNoDeadline;
 }
 
 uint64_t Server::run() {
   // Read before the turn, so that all later news rings.
   const bool silent = listens_.load() && host_.silent();
   const bool worked = turn();
-  const uint64_t now_ns = FastClock::instance().now_ns();
+  const uint64_t now_ns = threads::FastClock::instance().now_ns();
   if (worked) worked_ns_ = now_ns;
   const uint64_t idle_ns = now_ns - worked_ns_;
   listens_.store(waiting_ && (host_.calls || idle_ns >= kNapsNs));
@@ -78,8 +78,8 @@ uint64_t Server::run() {
   if (host_.calls)
     return silent ? std::min(std::max(idle_ns, kCalledSleepMinNs), sleep_ns(now_ns)) : 0;
   if (idle_ns >= kNapsNs) return silent ? sleep_ns(now_ns) : kRestNs;
-  if (idle_ns >= kGiveWayNs) return kNapNs;
-  give_way();
+  if (idle_ns >= kGiveWayNs) return threads::kNapNs;
+  threads::give_way();
   return 0;
 }
 
@@ -91,4 +91,4 @@ uint64_t Server::sleep_ns(uint64_t now_ns) const {
   return std::max(due_ns, now_ns + kRestNs) - now_ns;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

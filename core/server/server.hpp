@@ -10,7 +10,7 @@
 
 #include "base/crew.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 class Session;
 
@@ -55,4 +55,4 @@ class Server {
   Crew::Task task_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "core/threads/clock.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 namespace {
 
@@ -19,14 +19,14 @@ Session::Session(std::shared_ptr<Server> server, std::shared_ptr<Caller> caller)
 
 uint64_t Session::deadline_after_us(uint64_t timeout_us) {
   if (timeout_us > UINT64_MAX / 1000) return kNoDeadline;
-  return FastClock::instance().deadline_ns(timeout_us * 1000);
+  return threads::FastClock::instance().deadline_ns(timeout_us * 1000);
 }
 
 // ---- The connection ----
 
 void Session::on_frame(std::string_view frame) {
   if (deaf_) return;
-  auto request = client::decode_request(std::as_bytes(std::span(frame)));
+  auto request = protocol::decode_request(std::as_bytes(std::span(frame)));
   if (!request) {
     deaf_ = true;
     return client_->fail(0, request.error().code, request.error().message);
@@ -44,7 +44,7 @@ void Session::on_frame(std::string_view frame) {
 
 // The client's question whether this node lives waits behind that frame.
 void Session::on_slow_frame() {
-  if (!client_->congested()) client_->reply(0, client::Done{});
+  if (!client_->congested()) client_->reply(0, protocol::Done{});
 }
 
 void Session::on_closed(const Error& /*why*/) {
@@ -118,22 +118,22 @@ bool Session::take_requests() {
   }
 }
 
-void Session::dispatch(const client::Request& request) {
+void Session::dispatch(const protocol::Request& request) {
   const uint64_t id = request.id;
-  if (const auto* const read = std::get_if<client::Read>(&request.body))
+  if (const auto* const read = std::get_if<protocol::Read>(&request.body))
     return begin_reading(id, *read);
-  if (const auto* const wait = std::get_if<client::WaitFor>(&request.body)) {
-    ReadableLog* const log = find_readable(id, wait->log, Right::any);
+  if (const auto* const wait = std::get_if<protocol::WaitFor>(&request.body)) {
+    engine::ReadableLog* const log = find_readable(id, wait->log, Right::any);
     if (log == nullptr || crowded(id)) return;
     return waits_.push_back({id, log, wait->position, deadline_after_us(wait->timeout_us)});
   }
-  if (const auto* const tail = std::get_if<client::Tail>(&request.body);
+  if (const auto* const tail = std::get_if<protocol::Tail>(&request.body);
       tail != nullptr && tail->wall_ns) {
-    ReadableLog* const log = find_readable(id, tail->log, Right::read);
+    engine::ReadableLog* const log = find_readable(id, tail->log, Right::read);
     if (log == nullptr || crowded(id)) return;
     return searches_.push_back({id, log, *tail, log->term()});
   }
-  if (std::holds_alternative<client::Cancel>(request.body)) {
+  if (std::holds_alternative<protocol::Cancel>(request.body)) {
     std::erase_if(readings_, [&](const Reading& reading) { return reading.request == id; });
     std::erase_if(waits_, [&](const Wait& wait) { return wait.request == id; });
   }
@@ -151,7 +151,7 @@ bool Session::crowded(uint64_t request) {
 
 bool Session::check_waits() {
   if (waits_.empty()) return false;
-  const uint64_t now_ns = FastClock::instance().now_ns();
+  const uint64_t now_ns = threads::FastClock::instance().now_ns();
   return std::erase_if(waits_, [&](const Wait& wait) {
            if (wait.log->readable() == Code::set_back) {
              client_->fail(wait.request, Code::set_back, wait.log->why_unreadable(wait.position));
@@ -171,10 +171,10 @@ bool Session::check_waits() {
            }
            log::EntryView entry;  // its term stays 0 if the entry cannot be read
            (void)wait.log->state().read(wait.position, entry);
-           client_->reply(wait.request, client::Waited{wait.log->options().id, code, committed,
-                                                       Term{entry.header.term}});
+           client_->reply(wait.request, protocol::Waited{wait.log->options().id, code, committed,
+                                                         Term{entry.header.term}});
            return true;
          }) != 0;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -10,9 +10,9 @@
 #include "core/server/caller.hpp"
 #include "core/server/server.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
-class Session : public ClientHandler {
+class Session : public links::ClientHandler {
  public:
   // ---- The connection ----
   void on_frame(std::string_view frame) override;
@@ -36,14 +36,14 @@ class Session : public ClientHandler {
   static uint64_t deadline_after_us(uint64_t timeout_us);
 
   // On the task of the connection. True: the request does not go to the server.
-  virtual bool take_at_once(client::Request& /*request*/, size_t /*held_bytes*/) { return false; }
+  virtual bool take_at_once(protocol::Request& /*request*/, size_t /*held_bytes*/) { return false; }
   // Null: the request is refused, and has its answer.
-  virtual ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const = 0;
+  virtual engine::ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const = 0;
   // A right may end while a read waits.
-  virtual Result<void> may_read(const ReadableLog& /*log*/) const { return {}; }
+  virtual Result<void> may_read(const engine::ReadableLog& /*log*/) const { return {}; }
   virtual bool outdated() { return false; }  // true: the connection has to end
   // The requests that this class does not answer, and each Cancel.
-  virtual void handle_other(const client::Request& request) = 0;
+  virtual void handle_other(const protocol::Request& request) = 0;
   virtual bool check_others() { return false; }  // true: one has got its answer
   struct Others {
     size_t count = 0;
@@ -53,14 +53,14 @@ class Session : public ClientHandler {
 
  private:
   struct Arrived {
-    client::Request request;
+    protocol::Request request;
     size_t held_bytes = 0;
   };
   // While a client takes the replies to a Read, its seat keeps the entries that it has yet to read
   // from being trimmed.
   struct SeatReturner {
-    ReaderHolds* holds;
-    void operator()(ReaderHolds::Seat* seat) const { holds->give_back(*seat); }
+    engine::ReaderHolds* holds;
+    void operator()(engine::ReaderHolds::Seat* seat) const { holds->give_back(*seat); }
   };
   struct Reading {
     Position next() const { return source.passed() + 1; }
@@ -68,35 +68,35 @@ class Session : public ClientHandler {
       return log->archived(continuity.decided() ? next() : continuity.seen().position);
     }
     uint64_t request = 0;
-    ReadableLog* log = nullptr;
-    client::Read asked;
-    EntrySource source;
-    Continuity continuity;
+    engine::ReadableLog* log = nullptr;
+    protocol::Read asked;
+    engine::EntrySource source;
+    engine::Continuity continuity;
     uint64_t deadline_ns = kNoDeadline;
-    std::unique_ptr<ReaderHolds::Seat, SeatReturner> seat{};
+    std::unique_ptr<engine::ReaderHolds::Seat, SeatReturner> seat{};
     bool sent = false;
     bool done = false;
   };
   struct Wait {
     uint64_t request = 0;
-    ReadableLog* log = nullptr;
+    engine::ReadableLog* log = nullptr;
     Position position;
     uint64_t deadline_ns = kNoDeadline;
   };
 
   struct Search {  // for a time
     uint64_t request = 0;
-    ReadableLog* log = nullptr;
-    client::Tail asked;
+    engine::ReadableLog* log = nullptr;
+    protocol::Tail asked;
     Term term;
   };
 
   bool take_requests();
-  void dispatch(const client::Request& request);
+  void dispatch(const protocol::Request& request);
   bool check_waits();
 
   // session_reads.cpp
-  void begin_reading(uint64_t id, const client::Read& request);
+  void begin_reading(uint64_t id, const protocol::Read& request);
   bool read_rings();
   void leave_for_archives();
   void read_archives();
@@ -125,4 +125,4 @@ class Session : public ClientHandler {
   std::optional<Crew::Task> old_reads_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -9,7 +9,7 @@
 #include "core/server/session.hpp"
 #include "core/threads/clock.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 namespace {
 
@@ -19,11 +19,11 @@ constexpr uint64_t kMissingEntriesLookNs = 10'000'000;  // while an archive fetc
 
 }  // namespace
 
-void Session::begin_reading(uint64_t id, const client::Read& request) {
-  ReadableLog* const log = find_readable(id, request.log, Right::read);
+void Session::begin_reading(uint64_t id, const protocol::Read& request) {
+  engine::ReadableLog* const log = find_readable(id, request.log, Right::read);
   if (log == nullptr || crowded(id)) return;
-  readings_.push_back({id, log, request, log->entries(request.from), Continuity(request.seen),
-                       deadline_after_us(request.timeout_us)});
+  readings_.push_back({id, log, request, log->entries(request.from),
+                       engine::Continuity(request.seen), deadline_after_us(request.timeout_us)});
   hold(readings_.back());
 }
 
@@ -40,7 +40,7 @@ bool Session::read_rings() {
 
 void Session::leave_for_archives() {
   if (searches_.empty() && (std::ranges::none_of(readings_, &Reading::archived) ||
-                            FastClock::instance().now_ns() < archives_due_ns_))
+                            threads::FastClock::instance().now_ns() < archives_due_ns_))
     return;
   if (!old_reads_) {
     old_reads_.emplace(server_->crew(), Crew::Kind::old_read, [this](SocketEvents) {
@@ -58,7 +58,8 @@ void Session::read_archives() {
         log->readable() == Code::ok ? log->position_at(asked.wall_ns.value_or(0), asked.ends_span)
                                     : fail(log->readable(), log->why_unreadable({}));
     if (first) {
-      client_->reply(id, client::TailIs{asked.log, Position{first->value - 1}, term, false, true});
+      client_->reply(id,
+                     protocol::TailIs{asked.log, Position{first->value - 1}, term, false, true});
     } else {
       client_->fail(id, first.error().code, first.error().message);
     }
@@ -69,7 +70,7 @@ void Session::read_archives() {
   }
   archives_due_ns_ = worked || client_->congested() || readings_.empty()
                          ? 0
-                         : FastClock::instance().now_ns() + kMissingEntriesLookNs;
+                         : threads::FastClock::instance().now_ns() + kMissingEntriesLookNs;
   away_.store(false);
   server_->ring();
 }
@@ -82,7 +83,7 @@ uint64_t Session::hold_ns(const Reading& reading) {
 // Keeps the entries that the reading has yet to send. A log has a limited number of seats for that.
 // A reader without a seat gets an error if its entries are trimmed.
 void Session::hold(Reading& reading) const {
-  const uint64_t end_ns = FastClock::instance().now_ns() + hold_ns(reading);
+  const uint64_t end_ns = threads::FastClock::instance().now_ns() + hold_ns(reading);
   const Position before = reading.source.passed();
   if (reading.seat != nullptr) {
     reading.seat->move(before);
@@ -93,7 +94,7 @@ void Session::hold(Reading& reading) const {
 }
 
 void Session::refuse(Reading& reading, Code code) const {
-  const ReadableLog& log = *reading.log;
+  const engine::ReadableLog& log = *reading.log;
   std::string message = formatted("log '{}', position {}: {}", log.options().name, reading.next(),
                                   caisson::name(code));
   if (code == Code::damaged || log.readable() != Code::ok) {
@@ -101,7 +102,7 @@ void Session::refuse(Reading& reading, Code code) const {
   } else if (code == Code::trimmed) {
     message += formatted("; the oldest entry held is {}: begin there, or later", log.trimmed() + 1);
   } else if (code == Code::set_back) {
-    message += "; " + why_set_back(reading.asked.seen);
+    message += "; " + client::why_set_back(reading.asked.seen);
   }
   // A term tells the client to look for another node (core/client/refusals.hpp).
   client_->fail(reading.request, code, std::move(message), {{}, log.withdrawn_in(), {}, 0});
@@ -111,7 +112,7 @@ void Session::refuse(Reading& reading, Code code) const {
 bool Session::advance(Reading& reading) const {
   if (client_->congested()) return false;
   if (reading.seat != nullptr) hold(reading);
-  client::Entries entries;
+  protocol::Entries entries;
   entries.log = reading.asked.log;
   const Position from = reading.next();
   Code code = reading.log->readable();
@@ -133,7 +134,7 @@ bool Session::advance(Reading& reading) const {
     return true;
   }
   entries.last = is_last_page(reading.asked, entries, code, reading.sent,
-                              FastClock::instance().now_ns() >= reading.deadline_ns);
+                              threads::FastClock::instance().now_ns() >= reading.deadline_ns);
   if (code == Code::not_yet && !entries.last) reading.log->expect_entries();
   const bool progress = reading.asked.progress && (!reading.sent || reading.next() != from);
   if (entries.entries.empty() && !entries.last && !progress) return false;
@@ -143,4 +144,4 @@ bool Session::advance(Reading& reading) const {
   return true;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::server {
 
 StatusWriter::StatusWriter(Crew& crew, std::function<std::string()> write,
                            std::function<void()> written)
@@ -30,4 +30,4 @@ void StatusWriter::run() {
   written_();
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

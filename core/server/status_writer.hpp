@@ -9,7 +9,7 @@
 
 #include "base/crew.hpp"
 
-namespace caisson::engine {
+namespace caisson::server {
 
 class StatusWriter {
  public:
@@ -33,4 +33,4 @@ class StatusWriter {
   Crew::Task task_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::server

@@ -7,7 +7,7 @@
 
 #include "base/clock.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 const FastClock& FastClock::instance() {
   static const FastClock clock;
@@ -65,4 +65,4 @@ FastClock::FastClock() : invariant_(counter_is_invariant()) {
 FastClock::FastClock() = default;
 #endif
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -14,7 +14,7 @@
 
 #include "base/clock.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 class FastClock {
  public:
@@ -51,4 +51,4 @@ class FastClock {
 #endif
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -5,7 +5,7 @@
 
 #include "core/threads/waiting.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 namespace {
 
@@ -68,4 +68,4 @@ Pause pause_for(const IdleRules& rules, const IdleState& state) {
   return {Pause::Kind::sleep, kDeepSleepNs, deep_heartbeat_ns(rules), WokenBy::any_news};
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

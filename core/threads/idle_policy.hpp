@@ -8,7 +8,7 @@
 #include "caisson/options.hpp"
 #include "transport/fabric.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 // After this idle time, a poller may sleep until there is news. Before that it keeps looking,
 // because such a sleep costs every processor a fence at its beginning.
@@ -62,4 +62,4 @@ Pause pause_for(const IdleRules& rules, const IdleState& state);
 // The sleep of a poller for which no thread and no peer waits.
 inline constexpr uint64_t kUnawaitedSleepNs = 1'000'000;
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -10,7 +10,7 @@
 
 #include "core/threads/waiting.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 // A job. Runs on the poller's thread, once.
 class Mail {
@@ -115,4 +115,4 @@ class Mailbox {
   std::atomic<Mail*> top_{nullptr};
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -5,7 +5,7 @@
 
 #include <atomic>
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 class OneCaller {
  public:
@@ -46,4 +46,4 @@ inline constexpr const char* kSecondCallerMessage =
     "another thread is in a call on this object, which belongs to one thread at a time: guard it "
     "with a mutex, or give each thread its own";
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

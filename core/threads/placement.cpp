@@ -15,7 +15,7 @@
 #include "core/threads/scheduling.hpp"
 #include "transport/fabric_traits.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 struct Topology::Handle {
   hwloc_topology_t topology = nullptr;
@@ -237,4 +237,4 @@ void Topology::prefer_node(int node) const {
   hwloc_bitmap_free(nodes);
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

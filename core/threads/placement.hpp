@@ -11,7 +11,7 @@
 #include "caisson/options.hpp"
 #include "caisson/types.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 struct PollerSeat {
   int core = -1;       // operating system's number; -1: not pinned
@@ -71,4 +71,4 @@ class Topology {
   std::unique_ptr<Handle> handle_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <type_traits>
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 template <class T>
 class Published {
@@ -49,4 +49,4 @@ class Published {
   std::array<std::atomic<uint64_t>, kWords> words_{};
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

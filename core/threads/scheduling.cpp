@@ -11,7 +11,7 @@
 #include <fstream>
 #include <utility>
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 namespace {
 
@@ -125,4 +125,4 @@ bool priority_allowed() {
          pthread_setschedparam(pthread_self(), SCHED_OTHER, &ordinary) == 0;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 // Asks for frequent and short turns of the calling thread, for the case that it shares a processor
 // with threads that never sleep. Linux 6.12 and later follow the wish (sched_setattr(2),
@@ -68,4 +68,4 @@ bool core_allowed(int core);
 // which is an ordinary one before and after.
 bool priority_allowed();
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

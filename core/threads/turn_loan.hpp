@@ -10,7 +10,7 @@
 #include "core/threads/waiting.hpp"
 #include "pmem/persist.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 // At any time, either the poller or one borrower may touch the poller's data.
 class alignas(kCacheLineBytes) TurnLoan {
@@ -78,4 +78,4 @@ class alignas(kCacheLineBytes) TurnLoan {
   std::atomic<bool> demand_{false};
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -12,7 +12,7 @@
 #include <cerrno>
 #include <climits>
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 namespace {
 
@@ -102,4 +102,4 @@ bool Waiter::rest() {
   return true;
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

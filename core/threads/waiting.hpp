@@ -13,7 +13,7 @@
 #include "core/threads/clock.hpp"
 #include "transport/fabric.hpp"
 
-namespace caisson::engine {
+namespace caisson::threads {
 
 inline constexpr uint64_t kNapNs = 50'000;
 
@@ -171,4 +171,4 @@ class Waiter {
   uint32_t spins_ = 0;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::threads

@@ -25,7 +25,7 @@ struct Store::Parts {
   void close();
 
   // A forked child has none of the threads, and its parent goes on using the files.
-  engine::ProcessMark process;
+  ProcessMark process;
   store::SharedParts shared;
   store::Proposer proposer{shared};
   store::Saver saver{shared};
@@ -77,7 +77,7 @@ Result<void> Store::Parts::start(const EngineOptions& node, uint64_t scrub_bytes
 }
 
 Result<void> Store::Parts::expect_a_caller_that_may_wait() const {
-  if (process.inherited()) return fail(Code::closed, engine::kInheritedMessage);
+  if (process.inherited()) return fail(Code::closed, kInheritedMessage);
   if (!store::InApplication::of(&shared.machine)) return {};
   return fail(Code::busy,
               "the machine, a query or a callback has called its own store, and would wait for "
@@ -168,7 +168,7 @@ Result<Answer> Store::submit(std::string_view command) {
 }
 
 Result<void> Store::submit_async(std::string_view command, Done done) {
-  if (parts_->process.inherited()) return fail(Code::closed, engine::kInheritedMessage);
+  if (parts_->process.inherited()) return fail(Code::closed, kInheritedMessage);
   return parts_->proposer.submit_async(command, std::move(done));
 }
 
@@ -191,8 +191,7 @@ Result<Position> Store::snapshot() {
 }
 
 StoreStatus Store::status() const {
-  if (parts_->process.inherited())
-    return {{}, {}, 0, Error{Code::closed, engine::kInheritedMessage}};
+  if (parts_->process.inherited()) return {{}, {}, 0, Error{Code::closed, kInheritedMessage}};
   const auto saved = parts_->shared.snapshots->usable();
   const StateCondition now = parts_->shared.snapshots->condition();
   return {parts_->shared.machine.progress().applied.position, saved->position, saved->bytes(),

@@ -165,12 +165,12 @@ TEST_F(CatalogueRules_R52, ReplacedAndRemovedNodesAreBannedAndAMajorityStays) {
   EXPECT_EQ(take(replace), Code::busy);
   now_.erase(id_of(3));
   ASSERT_EQ(take(replace), Code::ok);
-  EXPECT_TRUE(engine::is_banned(known_.bans(), {"node:3", "old"}));
-  EXPECT_FALSE(engine::is_banned(known_.bans(), {"node:3", "new"}));
+  EXPECT_TRUE(config::is_banned(known_.bans(), {"node:3", "old"}));
+  EXPECT_FALSE(config::is_banned(known_.bans(), {"node:3", "new"}));
   EXPECT_EQ(take({.kind = Kind::set_part, .node = {id_of(2)}}), Code::no_quorum);
   ASSERT_EQ(take({.kind = Kind::set_part, .node = {.id = id_of(3), .part = Part::removed}}),
             Code::ok);
-  EXPECT_TRUE(engine::is_banned(known_.bans(), {"node:3", "new"}));
+  EXPECT_TRUE(config::is_banned(known_.bans(), {"node:3", "new"}));
 }
 
 TEST_F(CatalogueRules_R52, RecordComesBackWholeOrIsRefused) {

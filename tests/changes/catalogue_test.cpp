@@ -64,9 +64,9 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
     });
   }
   Changed change(const Asked& request) {
-    engine::ClientContext context(client_of(cluster_, "boss"));
+    client::ClientContext context(client_of(cluster_, "boss"));
     engine::RemoteLog nodes(context, "");
-    return must(engine::change_catalogue(nodes, request, nodes.usual_deadline_ns()));
+    return must(client::change_catalogue(nodes, request, nodes.usual_deadline_ns()));
   }
   bool has_file(int id, const std::string& path) const {
     return std::filesystem::exists(cluster_.home(id) + "/" + path);
@@ -134,14 +134,14 @@ TEST_P(Catalogue_R52, OlderCommandsFindEachLogAndKeepToTheFirst) {
   must(client_->create_log("here", kSmall));
   must(client_->create_log("there", {.ring_bytes = 1 << 20, .nodes = just(ReplicaId{2})}));
   must(client_->remove_log("main", true));
-  engine::ClientContext context(client_of(cluster_, "boss", {1}));
+  client::ClientContext context(client_of(cluster_, "boss", {1}));
   engine::RemoteLog node(context, "");
   ASSERT_TRUE(cluster_.until([&] {
     const auto own = must(node.node_status()).logs;
     return own.size() == 1 && own[0].name == "here";
   }));
-  const auto said = node.call<engine::client::StatusIs>(
-      engine::client::Status{}, engine::Needs::any_node, node.usual_deadline_ns());
+  const auto said = node.call<client::protocol::StatusIs>(
+      client::protocol::Status{}, client::Needs::any_node, node.usual_deadline_ns());
   const auto answer = nlohmann::json::parse(must(said).json);
   Texts names;
   for (const auto& log : answer.at("logs")) names.push_back(log.at("name"));

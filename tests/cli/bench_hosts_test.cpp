@@ -40,7 +40,7 @@ TEST(BenchHosts, SlurmJobNamesItsOwn) {
 }
 
 TEST(BenchHosts, PerftestTakesTheAdapterAndTheClassOfTheNode) {
-  const auto hosts = must(tools::parse_hosts(R"(traffic_class = 104
+  const auto hosts = must(bench::parse_hosts(R"(traffic_class = 104
 [[host]]
 name = "a"
 [[host]]

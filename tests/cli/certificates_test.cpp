@@ -70,10 +70,10 @@ TEST(Certificates_R46, OfNodesMadeByHandAreRenewedByTheirAuthority) {
 
 // As they would be after a year.
 void end_all(const std::filesystem::path& cluster) {
-  const engine::KeyPairFiles authority{cluster / "authority.crt", cluster / "authority.key"};
+  const links::KeyPairFiles authority{cluster / "authority.crt", cluster / "authority.key"};
   for (const char* file :
        {"client.crt", "replica-1/node.crt", "replica-2/node.crt", "replica-3/node.crt"}) {
-    const auto ended = engine::renew_certificate(
+    const auto ended = links::renew_certificate(
         authority, cluster / file, {std::chrono::hours(-9000), std::chrono::hours(-24)});
     ASSERT_TRUE(ended) << ended.error().message;
   }

@@ -22,7 +22,7 @@ TEST(ClusterInit, SparesHaveTheFabricOfTheVotersAndComeBeforeTheStandby) {
                         "10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4"});
   ASSERT_EQ(made.exit, 0) << made.errors;
   EXPECT_THAT(made.output, testing::HasSubstr("--replica 5 --standby"));
-  const EngineOptions spare = engine::load_config(scratch.path() / "node-4/node.toml").value();
+  const EngineOptions spare = config::load_config(scratch.path() / "node-4/node.toml").value();
   EXPECT_EQ(spare.verbs.address, "10.0.0.4");
   EXPECT_EQ(spare.listen_port, 7);
   EXPECT_EQ(spare.logs.at(0).commit_quorum, 2U);
@@ -30,7 +30,7 @@ TEST(ClusterInit, SparesHaveTheFabricOfTheVotersAndComeBeforeTheStandby) {
     EXPECT_EQ(peer.spare, peer.id.value > 2);
     EXPECT_EQ(peer.site, peer.id.value == 5 ? "far" : "");
   }
-  EXPECT_EQ(engine::load_config(scratch.path() / "node-5/node.toml").value().fabric,
+  EXPECT_EQ(config::load_config(scratch.path() / "node-5/node.toml").value().fabric,
             FabricKind::tcp);
   EXPECT_THAT(init_in(Scratch(), {"a", "--spares", "b"}).output,
               testing::Not(testing::HasSubstr("standby")));

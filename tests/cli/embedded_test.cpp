@@ -74,7 +74,7 @@ TEST(EmbeddedEngines_R48, MemberListAwaitsASlowLearnerThatNeedsAState) {
   engine_test::Relay relay;
   std::vector<std::unique_ptr<Engine>> engines;
   for (const char* const home : {"replica-1", "replica-2"}) {
-    EngineOptions options = engine::load_config(cluster.directory() / home / "node.toml").value();
+    EngineOptions options = config::load_config(cluster.directory() / home / "node.toml").value();
     options.server.enabled = true;
     options.logs.at(0).auto_apply = false;
     relay.aim_at(options.peers.at(1).port);

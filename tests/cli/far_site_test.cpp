@@ -46,7 +46,7 @@ class FarSite_S18 : public testing::TestWithParam<std::string> {
   }
   std::string file(int id) const { return directory / formatted("node-{}/node.toml", id); }
   void configure(int id) const {
-    EngineOptions node = must(engine::load_config(file(id)));
+    EngineOptions node = must(config::load_config(file(id)));
     node.logs[0].standby_lag.entries = kLagEntries;
     if (id != kFar && GetParam() == "shm") {
       const auto data = [&](ReplicaId of) { return memory.path() / std::to_string(of.value); };
@@ -55,7 +55,7 @@ class FarSite_S18 : public testing::TestWithParam<std::string> {
       for (PeerOptions& peer : std::span(node.peers).first(kFar - 1))
         peer.directory = data(peer.id);
     }
-    write_file(file(id), engine::to_toml(node));
+    write_file(file(id), config::to_toml(node));
   }
   void start(int id, Arguments more = {}) {
     const MadeNetwork::At there(*network, id == kFar ? far_host : MadeNetwork::kRouter);

@@ -16,7 +16,7 @@ constexpr double kInfinite = std::numeric_limits<double>::infinity();
 constexpr double kNone = std::numeric_limits<double>::quiet_NaN();
 
 TEST(HtmlPage, PointsThatAreNotFiniteAreLeftOut) {
-  const std::string drawn = html_curves(
+  const std::string drawn = bench::html_curves(
       {{"all", {{64, 10}, {128, kInfinite}, {256, kNone}, {kInfinite, 1}, {512, 20}}, true}}, "x",
       "y", false);
   EXPECT_THAT(drawn, HasSubstr("<polyline"));
@@ -25,7 +25,7 @@ TEST(HtmlPage, PointsThatAreNotFiniteAreLeftOut) {
 }
 
 TEST(HtmlPage, CurveWithoutPointsSaysThatNothingWasMeasured) {
-  EXPECT_THAT(html_curves({{"none", {{64, kInfinite}}, true}}, "x", "y", false),
+  EXPECT_THAT(bench::html_curves({{"none", {{64, kInfinite}}, true}}, "x", "y", false),
               HasSubstr("Nothing was measured."));
 }
 

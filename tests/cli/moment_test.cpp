@@ -65,8 +65,8 @@ TEST_F(Moments, DoubtfulSpellingsAreRefused) {
 
 TEST(Durations, TextIsReadBackAsItWasWritten) {
   for (const uint64_t ms :
-       {uint64_t{1}, uint64_t{1500}, uint64_t{90'000}, 14 * engine::kDayMs, engine::kDurationMsMax})
-    EXPECT_EQ(engine::duration_ms_of(engine::duration_text(ms)), ms);
+       {uint64_t{1}, uint64_t{1500}, uint64_t{90'000}, 14 * config::kDayMs, config::kDurationMsMax})
+    EXPECT_EQ(config::duration_ms_of(config::duration_text(ms)), ms);
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ std::set<std::string> settings_of(const EngineOptions& node) {
       "ring_bytes",   "segment_bytes", "salvage_bytes", "entry_bytes_max", "outstanding_max",
       "link_hint_us", "round_trip_us"};
   std::set<std::string> settings;
-  std::istringstream lines(engine::to_toml(node));
+  std::istringstream lines(config::to_toml(node));
   for (std::string line; std::getline(lines, line);) {
     const std::string key = line.substr(0, line.find(' '));
     if (key == "archive") settings.insert(key);

@@ -30,7 +30,7 @@ class ResumedWindow : public ::testing::Test {
     window.answer({sequence, code, Position{sequence}, Term{1}}, Term{1});
   }
 
-  AppendWindow window{16};
+  client::AppendWindow window{16};
 };
 
 TEST_F(ResumedWindow, NewEntryWaitsUntilEveryComparisonHasSucceeded) {

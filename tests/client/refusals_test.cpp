@@ -17,7 +17,7 @@ TEST(ClientErrors, EachMistakeHasItsCodeAndItsCure) {
     spoil(options);
     return Client::connect(options);
   };
-  const engine::Validity ended{std::chrono::hours(-2), std::chrono::hours(-1)};
+  const links::Validity ended{std::chrono::hours(-2), std::chrono::hours(-1)};
   expect_error(connect([](auto& o) { o.addresses = {"127.0.0.1"}; }), Code::invalid, "host:port");
   expect_error(
       connect([](auto& o) { o.addresses = {"127.0.0.1:" + std::to_string(free_ports(1)[0])}; }),
@@ -55,23 +55,23 @@ TEST(ClientErrors, NewConnectionsUseAReplacedCertificateUnlessItIsFaulty) {
 
 TEST(ClientErrors, FileIsReadHoweverItWasSavedAndMistakesNameTheirLine) {
   const std::string tls = "[tls]\r\nca = 'a'\r\ncertificate = 'b'\r\nkey = '/c'";
-  const auto read = must(engine::parse_client_config(
+  const auto read = must(config::parse_client_config(
       "\xef\xbb\xbf[client]\r\naddresses = ['[::1]:7', 'db-1:65535']\r\ntimeout_ms = 5\r\n" + tls,
       "f", "/base"));
   EXPECT_EQ(read.timeout_ns, 5'000'000U);
   EXPECT_EQ(read.tls.ca_file, "/base/a");
-  EXPECT_EQ(engine::parse_address(read.addresses[0]), (engine::NodeAddress{"::1", 7}));
+  EXPECT_EQ(config::parse_address(read.addresses[0]), (config::NodeAddress{"::1", 7}));
   for (const std::string address : {"::1:7", "a:0", "a:65536", ":7", "tcp://a:7", "a :7", "a:7x"}) {
     expect_error(
-        engine::parse_client_config("[client]\naddresses = ['" + address + "']\n" + tls, "f"),
+        config::parse_client_config("[client]\naddresses = ['" + address + "']\n" + tls, "f"),
         Code::invalid, "f:2");
   }
-  expect_error(engine::parse_client_config("[client]\nadresses = ['a:7']\n" + tls, "f"),
+  expect_error(config::parse_client_config("[client]\nadresses = ['a:7']\n" + tls, "f"),
                Code::invalid, "adresses");
   expect_error(
-      engine::parse_client_config("[client]\naddresses = ['a:7']\n[tls]\nenabled = false", "f"),
+      config::parse_client_config("[client]\naddresses = ['a:7']\n[tls]\nenabled = false", "f"),
       Code::invalid, "cluster.uuid");
-  expect_error(engine::parse_config("[client]\naddresses = ['a:7']\n" + tls, "f"), Code::invalid,
+  expect_error(config::parse_config("[client]\naddresses = ['a:7']\n" + tls, "f"), Code::invalid,
                "the file of a client");
 }
 
@@ -80,7 +80,7 @@ TEST(Rights, ClientMayDoOnlyWhatItsLogGrantsIt) {
                            options.logs[0].rights = {{"reader"}, {"writer"}, {"admin"}};
                            options.logs[2].rights.readers = {"*"};
                          }});
-  const auto written = must(engine::parse_config(engine::to_toml(cluster.options(1)), "f"));
+  const auto written = must(config::parse_config(config::to_toml(cluster.options(1)), "f"));
   EXPECT_TRUE(written.server.enabled &&
               written.logs[0].rights == cluster.options(1).logs[0].rights);
   const auto allowed = [&](Log& log) {
@@ -107,7 +107,7 @@ TEST(Rights, ClientMayDoOnlyWhatItsLogGrantsIt) {
   EXPECT_EQ(allowed(*must(stranger->open_log("public"))), "r----");
   EXPECT_EQ(
       allowed(*must(
-          must(Client::connect(engine::client_beside(cluster.options(2))))->open_log("main"))),
+          must(Client::connect(config::client_beside(cluster.options(2))))->open_log("main"))),
       "ratmh");
 }
 

@@ -7,9 +7,9 @@
 namespace caisson::engine_test {
 namespace {
 
-namespace protocol = engine::client;
+namespace protocol = client::protocol;
 
-class ScriptedNode : public testing::Test, private engine::LinksHandler {
+class ScriptedNode : public testing::Test, private links::LinksHandler {
  protected:
   // Set these before connect(). The node's thread uses them.
   // The code of the nth entry that arrives. closed: the node hangs up · not_yet: it stays silent.
@@ -20,11 +20,11 @@ class ScriptedNode : public testing::Test, private engine::LinksHandler {
   std::string suffix;  // of every reply
 
   Result<Log*> connect() {
-    engine::LinksOptions options;
+    links::LinksOptions options;
     options.cluster = {1};
     options.self = replica(1);
     options.tls.enabled = false;
-    links_ = must(engine::Links::start(options, *this));
+    links_ = must(links::Links::start(options, *this));
     client_ = must(Client::connect(
         {{"127.0.0.1:" + std::to_string(links_->port())}, options.tls, options.cluster}));
     return client_->open_log("main");
@@ -36,8 +36,8 @@ class ScriptedNode : public testing::Test, private engine::LinksHandler {
   }
 
  private:
-  struct Connected final : engine::ClientHandler {
-    Connected(ScriptedNode& of, std::shared_ptr<engine::ClientChannel> to)
+  struct Connected final : links::ClientHandler {
+    Connected(ScriptedNode& of, std::shared_ptr<links::ClientChannel> to)
         : node(of), channel(std::move(to)) {}
     void on_frame(std::string_view frame) override {
       const protocol::Request request = must(protocol::decode_request(bytes_of(frame)));
@@ -47,11 +47,11 @@ class ScriptedNode : public testing::Test, private engine::LinksHandler {
     }
     void on_closed(const Error& /*why*/) override {}
     ScriptedNode& node;
-    std::shared_ptr<engine::ClientChannel> channel;
+    std::shared_ptr<links::ClientChannel> channel;
   };
 
   std::optional<protocol::ReplyBody> reply_to(const protocol::RequestBody& request,
-                                              engine::ClientChannel& channel) {
+                                              links::ClientChannel& channel) {
     const Term now = term(hang_ups_);
     if (std::holds_alternative<protocol::OpenLog>(request)) {
       protocol::LogOpened opened{1, 1000, 4096, replica(1), now, {}, {}};
@@ -86,15 +86,15 @@ class ScriptedNode : public testing::Test, private engine::LinksHandler {
   }
   void on_frame(ReplicaId /*from*/, std::string /*frame*/) override {}
   void on_link(ReplicaId /*peer*/, bool /*up*/) override {}
-  std::shared_ptr<engine::ClientHandler> on_client(
-      const std::string& /*name*/, std::shared_ptr<engine::ClientChannel> channel) override {
+  std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& /*name*/, std::shared_ptr<links::ClientChannel> channel) override {
     return std::make_shared<Connected>(*this, std::move(channel));
   }
 
   uint32_t incarnation_ = 0;
   size_t hang_ups_ = 0;
   std::vector<std::string> arrived_;
-  std::unique_ptr<engine::Links> links_;
+  std::unique_ptr<links::Links> links_;
   std::unique_ptr<Client> client_;
 };
 

@@ -45,7 +45,7 @@ class ServedCluster : public Cluster {
 
   // Knows only the address of replica 1.
   ClientOptions client_options(const std::string& name = "alice",
-                               const engine::Validity& validity = {}) const {
+                               const links::Validity& validity = {}) const {
     return {.addresses = {"127.0.0.1:" + std::to_string(options(1).listen_port)},
             .tls = tls_of_client(name, validity),
             .timeout_ns = kPatienceNs};

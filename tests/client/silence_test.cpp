@@ -176,9 +176,9 @@ TEST(Silence_R48, WaitsEndWithNoQuorumWhileAMajorityIsAwayAndGoOnAfterwards) {
 
 TEST(Silence_R48, EveryCodeHasACauseAndACure) {
   for (uint32_t number = 1; const auto code = control::code_from_wire(number); ++number) {
-    EXPECT_THAT(std::string(engine::advice(*code)), testing::ContainsRegex(".{12}[;:] .{6}"))
+    EXPECT_THAT(std::string(client::advice(*code)), testing::ContainsRegex(".{12}[;:] .{6}"))
         << name(*code);
-    EXPECT_THAT(engine::why_refused("main", *code, 1), testing::ContainsRegex("': .{12}.*[;:] "));
+    EXPECT_THAT(client::why_refused("main", *code, 1), testing::ContainsRegex("': .{12}.*[;:] "));
   }
 }
 

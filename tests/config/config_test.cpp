@@ -14,7 +14,7 @@
 
 #include "core/config/size.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 constexpr const char* kUuid = "0123456789abcdef0123456789abcdef";
@@ -644,12 +644,12 @@ TEST(ClusterUuid, TakesDashesAndBothCases) {
 }
 
 TEST(Sizes_R72, AreTakenAsPeopleTypeThem) {
-  EXPECT_EQ(engine::size_bytes_of("500GB"), 500'000'000'000U);
-  EXPECT_EQ(engine::size_bytes_of("500g"), uint64_t{500} << 30);
-  EXPECT_EQ(engine::size_bytes_of("1.5 TiB"), uint64_t{3} << 39);
+  EXPECT_EQ(size_bytes_of("500GB"), 500'000'000'000U);
+  EXPECT_EQ(size_bytes_of("500g"), uint64_t{500} << 30);
+  EXPECT_EQ(size_bytes_of("1.5 TiB"), uint64_t{3} << 39);
   for (const char* const bad : {"", "GB", "1.5", "1,5 GB", "1.000 GB", "1..5G", "-1", "1e3"})
-    EXPECT_EQ(engine::size_bytes_of(bad), std::nullopt) << bad;
+    EXPECT_EQ(size_bytes_of(bad), std::nullopt) << bad;
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

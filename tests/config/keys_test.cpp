@@ -6,7 +6,7 @@
 
 #include <sstream>
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 struct Sample {
@@ -43,4 +43,4 @@ TEST(Keys, EachPathOfAListStartsAtTheFile) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

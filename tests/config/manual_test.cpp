@@ -8,7 +8,7 @@
 #include "core/config/client_config.hpp"
 #include "core/config/keys.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 constexpr const char* kManualPage = "docs/reference/configuration.md";
@@ -75,4 +75,4 @@ TEST(ConfigManual, ExamplesAreValid) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

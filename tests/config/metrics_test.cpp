@@ -4,7 +4,7 @@
 
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 // `first` is the beginning of the file.
@@ -57,4 +57,4 @@ TEST(MetricsConfig_R59, WrongTableIsRefusedWithItsLineAndCure) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

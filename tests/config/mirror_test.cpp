@@ -5,7 +5,7 @@
 #include "core/config/mirror_config.hpp"
 #include "core/config/sites.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 constexpr char kClusterAndLog[] = R"(
@@ -65,4 +65,4 @@ TEST(Sites_R56, BothEndsOfAPairHaveTheSameTimeLimits) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

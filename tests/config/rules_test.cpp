@@ -7,7 +7,7 @@
 
 #include "core/config/config.hpp"
 
-namespace caisson::engine {
+namespace caisson::config {
 namespace {
 
 EngineOptions sound() {
@@ -162,4 +162,4 @@ TEST(Rules, PeersThatAreAllSparesAreCalledSo) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::config

@@ -36,7 +36,7 @@ void expect_appends_to_all(Cluster& cluster) {
 }
 
 TEST(QuietLogs_R73, CostNoThreadNoMessageAndLittleMemory) {
-  engine::raise_open_files();
+  links::raise_open_files();
   g_kernel.flush_us = 1;
   ServedCluster cluster(on_disks(64));
   expect_appends_to_all(cluster);
@@ -55,7 +55,7 @@ TEST(QuietLogs_R73, CostNoThreadNoMessageAndLittleMemory) {
 }
 
 TEST(SlowDisks_R70, ManyLogsElectWithTheDefaultLimits) {
-  engine::raise_open_files();
+  links::raise_open_files();
   g_kernel.flush_us = 1;
   Shape shape = on_disks(48);
   shape.adjust = [](EngineOptions& node) { node.round_trip_us = 5'000; };

@@ -118,7 +118,7 @@ TEST(Overload_R73, RequestsForTheStatusShareATextThatIsNewerThanThey) {
     asked.wait();
     return std::to_string(texts);
   };
-  engine::StatusWriter writer(crew, write, [] {});
+  server::StatusWriter writer(crew, write, [] {});
   const auto first = writer.ask();
   begun.wait();
   const auto second = writer.ask(), third = writer.ask();

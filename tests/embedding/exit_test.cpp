@@ -34,7 +34,7 @@ class HostProgram : public testing::Test {
     return said;
   }
   void leave_replica_to_program() {
-    std::ofstream(node_file()) << engine::to_toml(cluster_.options(3));
+    std::ofstream(node_file()) << config::to_toml(cluster_.options(3));
     cluster_.close(3);
     ASSERT_NE(cluster_.leader(), 0);
   }

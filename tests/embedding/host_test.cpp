@@ -87,7 +87,7 @@ TEST(Host, ProgramsThatTheHostStartsInheritNoDescriptorOfTheEngine) {
 }
 
 TEST(Host, ObjectOfOneThreadRefusesASecondCallUntilTheFirstHasEnded) {
-  using engine::OneCaller;
+  using threads::OneCaller;
   for (const auto check : {OneCaller::Check::fast, OneCaller::Check::exact}) {
     OneCaller object(check);
     EXPECT_TRUE(OneCaller::Call(object));

@@ -38,12 +38,12 @@ class AdapterSleep_R60 : public testing::Test, private engine::FaultHooks {
  private:
   using engine::FaultHooks::arrivals;
   // A cluster opens its nodes in the order of their ids.
-  engine::LinksHandler& arrivals(engine::LinksHandler& to) override {
+  links::LinksHandler& arrivals(links::LinksHandler& to) override {
     return *links_.emplace_back(&to);
   }
 
   engine::FaultHooks& before_ = engine::fault_hooks();
-  std::vector<engine::LinksHandler*> links_;
+  std::vector<links::LinksHandler*> links_;
 };
 
 TEST_F(AdapterSleep_R60, FirstAppendAfterAPauseWakesTheFollowers) {

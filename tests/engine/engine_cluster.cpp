@@ -112,14 +112,14 @@ EngineOptions Cluster::options(int id) const {
   return options;
 }
 
-TlsOptions Cluster::tls_of_client(const std::string& name, const engine::Validity& validity) const {
+TlsOptions Cluster::tls_of_client(const std::string& name, const links::Validity& validity) const {
   if (!shape_.with_tls) return test::without_tls();
-  return test::certified(keys(), name, engine::Identity::of_client(shape_.uuid, name), validity);
+  return test::certified(keys(), name, links::Identity::of_client(shape_.uuid, name), validity);
 }
 
 TlsOptions Cluster::tls_of_mirror(const std::string& name) const {
   if (!shape_.with_tls) return test::without_tls();
-  return test::certified(keys(), "mirror-" + name, engine::Identity::of_mirror(shape_.uuid, name));
+  return test::certified(keys(), "mirror-" + name, links::Identity::of_mirror(shape_.uuid, name));
 }
 
 void Cluster::create_all() {

@@ -74,7 +74,7 @@ struct Shape {
   bool on_dpdk = getenv("CAISSON_TEST_DPDK") != nullptr;
   bool on_tcp = tcp_wanted();
   bool on_disks = disks_wanted();
-  engine::ClusterUuid uuid{0xca, 0x15, 0x50, 0x17};
+  config::ClusterUuid uuid{0xca, 0x15, 0x50, 0x17};
   bool with_tls = test::wanted_setup().tls;
   bool with_archives = test::wanted_setup().archives;
   bool with_demotions = test::wanted_setup().demotions;
@@ -104,7 +104,7 @@ class Cluster {
   EngineOptions options(int id) const;
   // The certificates of a client and of a mirror; disabled if the nodes have none.
   TlsOptions tls_of_client(const std::string& name = "client",
-                           const engine::Validity& validity = {}) const;
+                           const links::Validity& validity = {}) const;
   TlsOptions tls_of_mirror(const std::string& name) const;
 
   void create_all();

@@ -13,23 +13,27 @@ using transport::WokenBy;
 
 struct IdleRow {
   const char* what;
-  void (*change)(IdleRules&);
-  IdleState state;
-  Pause pause;
+  void (*change)(threads::IdleRules&);
+  threads::IdleState state;
+  threads::Pause pause;
 };
 
 TEST(IdlePolicy_R60, GivesThePauseOfEachRow) {
   constexpr uint64_t kUs = 1'000, kMs = 1'000'000;
-  constexpr Pause kSpin{Pause::Kind::spin}, kYield{Pause::Kind::yield};
-  constexpr Pause kWait{Pause::Kind::wait, 50 * kUs};
-  const auto sleep = [](uint64_t ns, WokenBy by) { return Pause{Pause::Kind::sleep, ns, ns, by}; };
-  const auto deep = [](uint64_t beat_ns) { return Pause{Pause::Kind::sleep, 50 * kMs, beat_ns}; };
-  const auto usual = [](IdleRules&) {};
-  const auto pinned = [](IdleRules& rules) { rules.pinned = true; };
-  const auto hasty = [](IdleRules& rules) { rules.suspect_after_ns = 2 * kMs; };
-  const IdleState calm{.idle_ns = 2 * kMs, .calm = true};
-  const IdleState long_calm{.idle_ns = 2000 * kMs, .asleep_ns = 1000 * kMs, .calm = true};
-  IdleState suspecting = long_calm;
+  constexpr threads::Pause kSpin{threads::Pause::Kind::spin}, kYield{threads::Pause::Kind::yield};
+  constexpr threads::Pause kWait{threads::Pause::Kind::wait, 50 * kUs};
+  const auto sleep = [](uint64_t ns, WokenBy by) {
+    return threads::Pause{threads::Pause::Kind::sleep, ns, ns, by};
+  };
+  const auto deep = [](uint64_t beat_ns) {
+    return threads::Pause{threads::Pause::Kind::sleep, 50 * kMs, beat_ns};
+  };
+  const auto usual = [](threads::IdleRules&) {};
+  const auto pinned = [](threads::IdleRules& rules) { rules.pinned = true; };
+  const auto hasty = [](threads::IdleRules& rules) { rules.suspect_after_ns = 2 * kMs; };
+  const threads::IdleState calm{.idle_ns = 2 * kMs, .calm = true};
+  const threads::IdleState long_calm{.idle_ns = 2000 * kMs, .asleep_ns = 1000 * kMs, .calm = true};
+  threads::IdleState suspecting = long_calm;
   suspecting.suspects = true;
   const std::vector<IdleRow> rows{
       {"just after work", usual, {.idle_ns = 19 * kUs}, kSpin},
@@ -54,21 +58,24 @@ TEST(IdlePolicy_R60, GivesThePauseOfEachRow) {
       {"long calm", usual, long_calm, deep(50 * kMs)},
       {"a peer is missing", usual, suspecting, sleep(10 * kMs, WokenBy::any_news)},
       {"three heartbeats in a suspicious silence",
-       [](IdleRules& rules) { rules.suspect_after_ns = 30 * kMs; }, long_calm, deep(10 * kMs)},
-      {"two heartbeats end with a turn",
-       [](IdleRules& rules) { rules.suspect_after_ns = 149 * kMs; }, long_calm, deep(25 * kMs)},
-      {"a heartbeat may skip one wake-up", [](IdleRules& rules) { rules.alone = false; }, long_calm,
+       [](threads::IdleRules& rules) { rules.suspect_after_ns = 30 * kMs; }, long_calm,
        deep(10 * kMs)},
-      {"the shortest silence", [](IdleRules& rules) { rules.suspect_after_ns = 999 * kUs; },
-       long_calm, kWait},
-      {"no peer can wake it", [](IdleRules& rules) { rules.wakeable = false; }, long_calm, kWait},
-      {"yield", [](IdleRules& rules) { rules.idle = Idle::yield; }, long_calm, kYield},
-      {"busy", [](IdleRules& rules) { rules.idle = Idle::busy; }, long_calm, kSpin},
+      {"two heartbeats end with a turn",
+       [](threads::IdleRules& rules) { rules.suspect_after_ns = 149 * kMs; }, long_calm,
+       deep(25 * kMs)},
+      {"a heartbeat may skip one wake-up", [](threads::IdleRules& rules) { rules.alone = false; },
+       long_calm, deep(10 * kMs)},
+      {"the shortest silence",
+       [](threads::IdleRules& rules) { rules.suspect_after_ns = 999 * kUs; }, long_calm, kWait},
+      {"no peer can wake it", [](threads::IdleRules& rules) { rules.wakeable = false; }, long_calm,
+       kWait},
+      {"yield", [](threads::IdleRules& rules) { rules.idle = Idle::yield; }, long_calm, kYield},
+      {"busy", [](threads::IdleRules& rules) { rules.idle = Idle::busy; }, long_calm, kSpin},
   };
   for (const IdleRow& row : rows) {
-    IdleRules rules{.spin_ns = 20 * kUs, .suspect_after_ns = 500 * kMs};
+    threads::IdleRules rules{.spin_ns = 20 * kUs, .suspect_after_ns = 500 * kMs};
     row.change(rules);
-    EXPECT_TRUE(pause_for(rules, row.state) == row.pause) << row.what;
+    EXPECT_TRUE(threads::pause_for(rules, row.state) == row.pause) << row.what;
   }
 }
 

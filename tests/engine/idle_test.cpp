@@ -116,21 +116,21 @@ TEST_F(Idle_R60, ThreadThatAwaitsTheLeadSleepsWhileAnotherReplicaAppends) {
 }
 
 TEST(WaitingRoom_R60, NoSleepBeginsAfterNewsAndAnotherSilence) {
-  engine::WaitingRoom room;
+  threads::WaitingRoom room;
   room.fall_silent();
   const uint32_t state = room.state();
   room.wake_all();
   room.fall_silent();
-  const uint64_t before = engine::FastClock::instance().now_ns();
+  const uint64_t before = threads::FastClock::instance().now_ns();
   room.sleep(state, 20 * kSecondNs);
-  EXPECT_LT(engine::FastClock::instance().now_ns() - before, 10 * kSecondNs);
+  EXPECT_LT(threads::FastClock::instance().now_ns() - before, 10 * kSecondNs);
 }
 
 // The poller falls silent again right after each piece of news, so a lost wake-up would last.
 TEST(WaitingRoom_R60, NoNewsIsSleptThrough) {
   constexpr uint32_t kNews = 20'000;
   constexpr uint64_t kLostNs = 10'000'000'000;
-  engine::WaitingRoom room;
+  threads::WaitingRoom room;
   std::atomic<uint32_t> news{0};
   std::atomic<uint32_t> seen{0};
   std::thread poller([&] {
@@ -138,10 +138,10 @@ TEST(WaitingRoom_R60, NoNewsIsSleptThrough) {
       news.store(round, std::memory_order_release);
       room.wake_all();
       room.fall_silent();
-      while (seen.load() < round) engine::give_way();
+      while (seen.load() < round) threads::give_way();
     }
   });
-  const engine::FastClock& clock = engine::FastClock::instance();
+  const threads::FastClock& clock = threads::FastClock::instance();
   for (bool lost = false; !lost;) {
     const uint32_t state = room.state();
     seen = news.load(std::memory_order_acquire);

@@ -226,8 +226,8 @@ TEST_F(Mirrors_R57, AReadThatWaitsEndsWithTheRightOfItsClient) {
   ASSERT_EQ(subscription->next_wait(entry, kSecondNs / 10), Code::timed_out);
   // The library also asks a silent mirror anew, and may be refused for that. This one only waits.
   Connection waiting(led->cluster, ports[1], true);
-  const client::Read follow{.log = 1, .from = last, .to = {}, .follow = true};
-  ASSERT_EQ(waiting.ask<client::Entries>(follow).entries.size(), 1u);
+  const protocol::Read follow{.log = 1, .from = last, .to = {}, .follow = true};
+  ASSERT_EQ(waiting.ask<protocol::Entries>(follow).entries.size(), 1u);
   first.reset();
   options = options_of(0);
   options.logs[0].readers = {"bob"};
@@ -235,7 +235,7 @@ TEST_F(Mirrors_R57, AReadThatWaitsEndsWithTheRightOfItsClient) {
   append(1, false);
   await(*second);
   EXPECT_EQ(subscription->next_wait(entry, kPatienceNs), Code::denied);
-  EXPECT_EQ(waiting.expect<client::Failed>().code, Code::denied);
+  EXPECT_EQ(waiting.expect<protocol::Failed>().code, Code::denied);
 }
 
 TEST_F(Mirrors_R57, AReaderLearnsThatNoLeaderIsHeard) {

@@ -13,10 +13,10 @@ class Server : public ServerFixture {};
 
 TEST_F(Server, AppendsAndReadsBack) {
   Connection connection(*cluster, leader);
-  const auto opened = connection.ask<client::LogOpened>(client::OpenLog{"main"});
+  const auto opened = connection.ask<protocol::LogOpened>(protocol::OpenLog{"main"});
   EXPECT_EQ(opened.log, 1u);
   EXPECT_EQ(opened.leader.value, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   EXPECT_EQ(stream.last_sequence, 0u);
   std::vector<std::string> texts;
   for (int i = 0; i < 500; ++i) texts.push_back("line " + std::to_string(i));
@@ -30,14 +30,14 @@ TEST_F(Server, AppendsAndReadsBack) {
   }
   EXPECT_EQ(cluster->contents(leader), texts);
   // Pieces as asked for, the last one marked.
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
   read.entries_max = 100;
   connection.send(read);
   std::vector<std::string> found;
   for (bool over = false; !over && !HasFailure();) {
-    const auto entries = connection.expect<client::Entries>();
+    const auto entries = connection.expect<protocol::Entries>();
     EXPECT_LE(entries.entries.size(), 100u);
     for (const auto& entry : entries.entries) found.push_back(entry.payload);
     over = entries.last;
@@ -47,7 +47,7 @@ TEST_F(Server, AppendsAndReadsBack) {
 
 TEST_F(Server, ARetryIsAnsweredWithTheOriginalPosition) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   connection.send(append(stream.incarnation, 1, {"a", "b", "c"}));
   const auto first = outcomes(connection, 3);
   Connection another(*cluster, leader);
@@ -61,7 +61,7 @@ TEST_F(Server, ARetryIsAnsweredWithTheOriginalPosition) {
   EXPECT_EQ(outcomes(another, 1).at(2).code, Code::identity_reused);
   another.send(append(stream.incarnation, 9, {"gap"}));
   EXPECT_EQ(outcomes(another, 1).at(9).code, Code::broken_stream);
-  const auto resumed = another.ask<client::StreamOpened>(client::OpenStream{1, 77, true});
+  const auto resumed = another.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, true});
   EXPECT_EQ(resumed.last_sequence, 4u);
   another.send(append(stream.incarnation, 5, {"old"}));
   EXPECT_EQ(outcomes(another, 1).at(5).code, Code::stale_stream);
@@ -72,12 +72,12 @@ TEST_F(Server, AFollowerNamesTheLeadersAddress) {
   ASSERT_TRUE(
       cluster->until([&] { return cluster->log(follower).leadership().leader.value == leader; }));
   Connection connection(*cluster, follower);
-  const auto refused = connection.ask<client::Failed>(client::OpenStream{1, 77, false});
+  const auto refused = connection.ask<protocol::Failed>(protocol::OpenStream{1, 77, false});
   EXPECT_EQ(refused.code, Code::not_leader);
   EXPECT_EQ(refused.hint.leader.value, leader);
   EXPECT_EQ(refused.hint.port, cluster->options(leader).listen_port);
   connection.send(append(1, 1, {"a", "b"}));
-  const auto result = connection.expect<client::AppendResult>();
+  const auto result = connection.expect<protocol::AppendResult>();
   ASSERT_FALSE(result.outcomes.empty());
   EXPECT_EQ(result.outcomes.front().code, Code::not_leader);
   EXPECT_EQ(result.hint.leader.value, leader);
@@ -86,8 +86,8 @@ TEST_F(Server, AFollowerNamesTheLeadersAddress) {
 
 TEST_F(Server, AnAtomicAppendIsOneRun) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
-  client::Append request = append(stream.incarnation, 1, {"x", "y", "z"});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
+  protocol::Append request = append(stream.incarnation, 1, {"x", "y", "z"});
   request.atomic = true;
   connection.send(request);
   const auto done = outcomes(connection, 3);
@@ -98,14 +98,14 @@ TEST_F(Server, AnAtomicAppendIsOneRun) {
   EXPECT_EQ(cluster->contents(leader), (std::vector<std::string>{"x", "y", "z"}));
   request.first_sequence = 4;
   request.payloads.assign(300, "x");
-  EXPECT_EQ(connection.ask<client::Failed>(request).code, Code::too_large);
+  EXPECT_EQ(connection.ask<protocol::Failed>(request).code, Code::too_large);
 }
 
 TEST_F(Server, FollowsUntilCancelled) {
   Connection writer(*cluster, leader);
-  const auto stream = writer.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = writer.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   Connection reader(*cluster, leader == 1 ? 2 : 1);
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
   read.follow = true;
@@ -113,14 +113,14 @@ TEST_F(Server, FollowsUntilCancelled) {
   for (uint64_t i = 1; i <= 20; ++i) {
     writer.send(append(stream.incarnation, i, {std::to_string(i)}));
     ASSERT_EQ(outcomes(writer, 1).at(i).code, Code::ok);
-    const auto entries = reader.expect<client::Entries>();
+    const auto entries = reader.expect<protocol::Entries>();
     ASSERT_EQ(entries.entries.size(), 1u);
     EXPECT_EQ(entries.entries[0].payload, std::to_string(i));
     EXPECT_FALSE(entries.last);
   }
-  reader.send_as(id, client::Cancel{});
-  (void)reader.ask<client::TailIs>(
-      client::Tail{1});  // requests are taken in order: it is cancelled now
+  reader.send_as(id, protocol::Cancel{});
+  (void)reader.ask<protocol::TailIs>(
+      protocol::Tail{1});  // requests are taken in order: it is cancelled now
   writer.send(append(stream.incarnation, 21, {"unseen"}));
   ASSERT_EQ(outcomes(writer, 1).at(21).code, Code::ok);
   EXPECT_FALSE(reader.receive(milliseconds(200)));
@@ -128,46 +128,47 @@ TEST_F(Server, FollowsUntilCancelled) {
 
 TEST_F(Server, WaitsTailsTrimsAndTellsItsStatus) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   connection.send(append(stream.incarnation, 1, {"a", "b"}));
   const Position last = outcomes(connection, 2).at(2).position;
-  const auto waited = connection.ask<client::Waited>(client::WaitFor{1, last, client::kForever});
+  const auto waited =
+      connection.ask<protocol::Waited>(protocol::WaitFor{1, last, protocol::kForever});
   EXPECT_EQ(waited.code, Code::ok);
-  EXPECT_EQ(connection.ask<client::Waited>(client::WaitFor{1, last + 1, 1000}).code,
+  EXPECT_EQ(connection.ask<protocol::Waited>(protocol::WaitFor{1, last + 1, 1000}).code,
             Code::timed_out);
-  const auto tail = connection.ask<client::TailIs>(client::Tail{1});
+  const auto tail = connection.ask<protocol::TailIs>(protocol::Tail{1});
   EXPECT_EQ(tail.position, last);
   EXPECT_FALSE(tail.linearizable);
   for (const ReadPath path : {ReadPath::log, ReadPath::leader, ReadPath::proof}) {
-    const auto sure = connection.ask<client::TailIs>(
-        client::Tail{1, static_cast<uint32_t>(path), client::kForever});
+    const auto sure = connection.ask<protocol::TailIs>(
+        protocol::Tail{1, static_cast<uint32_t>(path), protocol::kForever});
     EXPECT_GE(sure.position, last) << name(path);
     EXPECT_TRUE(sure.linearizable);
   }
-  client::Trimmed trimmed;
+  protocol::Trimmed trimmed;
   ASSERT_TRUE(cluster->until([&] {
-    trimmed = connection.ask<client::Trimmed>(client::Trim{1, last});
+    trimmed = connection.ask<protocol::Trimmed>(protocol::Trim{1, last});
     return trimmed.code == Code::ok || HasFailure();
   }));
   EXPECT_EQ(trimmed.trimmed, last);
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
-  EXPECT_EQ(connection.ask<client::Failed>(read).code, Code::trimmed);
-  const auto status = connection.ask<client::StatusIs>(client::Status{});
+  EXPECT_EQ(connection.ask<protocol::Failed>(read).code, Code::trimmed);
+  const auto status = connection.ask<protocol::StatusIs>(protocol::Status{});
   EXPECT_NE(status.json.find("\"leads\":true"), std::string::npos) << status.json;
-  EXPECT_EQ(connection.ask<client::Failed>(client::OpenLog{"nope"}).code, Code::not_found);
-  EXPECT_EQ(connection.ask<client::Failed>(client::Tail{99}).code, Code::not_found);
+  EXPECT_EQ(connection.ask<protocol::Failed>(protocol::OpenLog{"nope"}).code, Code::not_found);
+  EXPECT_EQ(connection.ask<protocol::Failed>(protocol::Tail{99}).code, Code::not_found);
 }
 
 TEST_F(Server, RefusesWhatIsNoRequestAndWhatIsTooLarge) {
   Connection hostile(*cluster, leader);
   hostile.send_raw("no protobuf at all, and then some");
-  EXPECT_EQ(hostile.expect<client::Failed>().code, Code::invalid);
+  EXPECT_EQ(hostile.expect<protocol::Failed>().code, Code::invalid);
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   const std::string large(cluster->options(1).logs[0].entry_bytes_max + 1, 'x');
-  EXPECT_EQ(connection.ask<client::Failed>(append(stream.incarnation, 1, {"ok", large})).code,
+  EXPECT_EQ(connection.ask<protocol::Failed>(append(stream.incarnation, 1, {"ok", large})).code,
             Code::too_large);
   connection.send(append(stream.incarnation, 1, {"ok"}));
   EXPECT_EQ(outcomes(connection, 1).at(1).code, Code::ok);
@@ -175,11 +176,11 @@ TEST_F(Server, RefusesWhatIsNoRequestAndWhatIsTooLarge) {
 
 TEST_F(Server, TakesFarMoreThanItsBuffersAndLosesNothing) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   constexpr uint64_t kRequests = 300;
   constexpr uint64_t kPerRequest = 50;
   const std::string payload(1000, 'p');
-  std::map<uint64_t, client::AppendOutcome> done;
+  std::map<uint64_t, protocol::AppendOutcome> done;
   Position last;
   uint64_t sent = 0;
   // 15 MB through a ring of 4 MiB: trimmed on the way, or it would stand still.
@@ -190,7 +191,7 @@ TEST_F(Server, TakesFarMoreThanItsBuffersAndLosesNothing) {
       ++sent;
       continue;
     }
-    for (const auto& outcome : connection.expect<client::AppendResult>().outcomes) {
+    for (const auto& outcome : connection.expect<protocol::AppendResult>().outcomes) {
       EXPECT_EQ(outcome.code, Code::ok) << name(outcome.code);
       EXPECT_TRUE(done.emplace(outcome.sequence, outcome).second);
       last = std::max(last, outcome.position);
@@ -206,10 +207,10 @@ TEST_F(Server, TakesFarMoreThanItsBuffersAndLosesNothing) {
 
 TEST_F(Server, EndsWithClientsStillThere) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   connection.send(append(stream.incarnation, 1, {"a"}));
   ASSERT_EQ(outcomes(connection, 1).at(1).code, Code::ok);
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
   read.follow = true;
@@ -219,7 +220,7 @@ TEST_F(Server, EndsWithClientsStillThere) {
   }
   serve(leader);
   Connection again(*cluster, leader);
-  EXPECT_EQ(again.ask<client::LogOpened>(client::OpenLog{"main"}).log, 1u);
+  EXPECT_EQ(again.ask<protocol::LogOpened>(protocol::OpenLog{"main"}).log, 1u);
 }
 
 }  // namespace

@@ -33,9 +33,9 @@ TEST(OpenFiles, TooFewForAllLogsAreRefusedBeforehand) {
   EngineOptions options;
   options.peers.resize(3);
   options.logs.resize(256);
-  EXPECT_TRUE(expect_open_files(options));
+  EXPECT_TRUE(links::expect_open_files(options));
   const Limit limit(512);
-  const auto refused = expect_open_files(options);
+  const auto refused = links::expect_open_files(options);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::too_large);
   EXPECT_THAT(refused.error().message, HasSubstr("this process may have 512"));
@@ -48,7 +48,7 @@ TEST(OpenFiles, ClientsGetOnlyAShareOfAnyLimit) {
   options.logs.resize(1);
   const auto clients_under = [&](rlim_t files) {
     const Limit limit(files);
-    return links_options(options).clients_max;
+    return links::links_options(options).clients_max;
   };
   EXPECT_EQ(clients_under(128), 64U);
   EXPECT_EQ(clients_under(256), 172U);
@@ -58,8 +58,8 @@ TEST(OpenFiles, ClientsGetOnlyAShareOfAnyLimit) {
 
 TEST(OpenFiles, ALimitIsRaisedAsFarAsItMay) {
   const Limit limit(64);
-  EXPECT_EQ(open_files().limit, 64u);
-  raise_open_files();
+  EXPECT_EQ(links::open_files().limit, 64u);
+  links::raise_open_files();
   rlimit now{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &now), 0);
   EXPECT_EQ(now.rlim_cur, now.rlim_max);

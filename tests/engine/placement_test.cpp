@@ -29,7 +29,7 @@ bool may_use(int core) {
 }
 
 TEST(Placement, ReplicasThatFitOntoTheMachineHaveCoresOfTheirOwn) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology) << topology.error().message;
   const auto alone = (*topology)->place(replica_of(1, 1));
   ASSERT_TRUE(alone);
@@ -41,7 +41,7 @@ TEST(Placement, ReplicasThatFitOntoTheMachineHaveCoresOfTheirOwn) {
       // Cores share what they run on with their hyperthreads: there may be fewer that are free.
       if (!placement->warning.empty()) continue;
       ASSERT_FALSE(placement->seats.empty());
-      for (const PollerSeat& seat : placement->seats) {
+      for (const threads::PollerSeat& seat : placement->seats) {
         EXPECT_TRUE(may_use(seat.core)) << seat.core;
         EXPECT_TRUE(taken.insert(seat.core).second) << seat.core << " is given twice";
       }
@@ -50,7 +50,7 @@ TEST(Placement, ReplicasThatFitOntoTheMachineHaveCoresOfTheirOwn) {
 }
 
 TEST(Placement, TooManyForTheMachineAreNotPinnedAndItIsSaid) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology);
   EngineOptions crowd = replica_of(63, 1);
   while (crowd.peers.size() < 5000) crowd.peers.push_back(crowd.peers.back());
@@ -62,7 +62,7 @@ TEST(Placement, TooManyForTheMachineAreNotPinnedAndItIsSaid) {
 }
 
 TEST(Placement, NamedCoresAreTakenOrRefused) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology);
   int first = 0;
   while (!may_use(first)) ++first;
@@ -81,7 +81,7 @@ TEST(Placement, NamedCoresAreTakenOrRefused) {
 
 // Every process begins without the cores of isolcpus=, which are there to be named.
 TEST(Placement, ACoreOutsideOfTheInheritedAffinityIsTakenWhereItIsNamed) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology);
   cpu_set_t before;
   ASSERT_EQ(sched_getaffinity(0, sizeof before, &before), 0);
@@ -105,16 +105,16 @@ TEST(Placement, ACoreOutsideOfTheInheritedAffinityIsTakenWhereItIsNamed) {
 
 // R36: who names a core on another NUMA node than the adapter's is asked whether they mean it.
 TEST(Placement, ACoreFarFromTheAdapterIsRefusedUnlessItIsMeant) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology);
   EngineOptions options = replica_of(1, 1);
   const auto chosen = (*topology)->place(options);
   ASSERT_TRUE(chosen);
-  const PollerSeat seat = chosen->seats.front();
+  const threads::PollerSeat seat = chosen->seats.front();
   ASSERT_GE(seat.numa_node, 0);
   options.poller_cores = {seat.core};
-  const AdapterSite near{"mlx5_0", seat.numa_node};
-  const AdapterSite far{"mlx5_1", seat.numa_node + 40};
+  const threads::AdapterSite near{"mlx5_0", seat.numa_node};
+  const threads::AdapterSite far{"mlx5_1", seat.numa_node + 40};
   EXPECT_TRUE((*topology)->place(options, near));
   EXPECT_TRUE((*topology)->place(options, {"rxe0", -1})) << "nobody knows where it is";
   const auto refused = (*topology)->place(options, far);
@@ -127,7 +127,7 @@ TEST(Placement, ACoreFarFromTheAdapterIsRefusedUnlessItIsMeant) {
 }
 
 TEST(Placement, OnMachinesOfTheirOwnReplicasDoNotShareCores) {
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   ASSERT_TRUE(topology);
   EngineOptions crowd = replica_of(63, 5);
   while (crowd.peers.size() < 5000) crowd.peers.push_back(crowd.peers.back());

@@ -12,7 +12,7 @@ namespace caisson::engine_test {
 
 // False if the kernel lacks futex_waitv() or membarrier().
 inline bool pollers_can_sleep() {
-  engine::ParkingPlace place;
+  threads::ParkingPlace place;
   place.announce_sleep(transport::WokenBy::any_news);
   return place.sleep_on({}, 1) && transport::shm::heavy_half_available();
 }

@@ -12,22 +12,22 @@ namespace caisson::engine {
 namespace {
 
 TEST(RealTimeShare, TheShareStaysBelowTheKernelsLimit) {
-  EXPECT_EQ((Throttling{950'000, 1'000'000}.share_permille()), 900u);
-  EXPECT_EQ((Throttling{10'000, 1'000'000}.share_permille()), 0u);
-  EXPECT_EQ((Throttling{-1, 1'000'000}.share_permille()), 1000u) << "there is no limit";
-  EXPECT_EQ((Throttling{1'000'000, 1'000'000}.share_permille()), 1000u);
+  EXPECT_EQ((threads::Throttling{950'000, 1'000'000}.share_permille()), 900u);
+  EXPECT_EQ((threads::Throttling{10'000, 1'000'000}.share_permille()), 0u);
+  EXPECT_EQ((threads::Throttling{-1, 1'000'000}.share_permille()), 1000u) << "there is no limit";
+  EXPECT_EQ((threads::Throttling{1'000'000, 1'000'000}.share_permille()), 1000u);
 }
 
 TEST(RealTimeShare, ABusyThreadIsAnOrdinaryOneForATenthOfTheTime) {
-  if (!priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  if (!threads::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   int policies[3] = {-1, -1, -1};
   int unlimited = -1;
   std::thread busy([&] {
-    ASSERT_EQ(set_priority(pthread_self(), 1), 0);
-    RealTimeShare none(1, {-1, 1'000'000});
+    ASSERT_EQ(threads::set_priority(pthread_self(), 1), 0);
+    threads::RealTimeShare none(1, {-1, 1'000'000});
     none.keep(1'000'000'000);
     unlimited = sched_getscheduler(0);
-    RealTimeShare share(1, {950'000, 1'000'000});
+    threads::RealTimeShare share(1, {950'000, 1'000'000});
     share.keep(1'000'000'000);
     policies[0] = sched_getscheduler(0);
     share.keep(1'001'000'000);
@@ -43,10 +43,10 @@ TEST(RealTimeShare, ABusyThreadIsAnOrdinaryOneForATenthOfTheTime) {
 }
 
 TEST(RealTimeShare, ThreadSleepsWithItsPriorityAndThenBeginsANewRound) {
-  if (!priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  if (!threads::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   std::thread([] {
-    ASSERT_EQ(set_priority(pthread_self(), 1), 0);
-    RealTimeShare share(1, {950'000, 1'000'000});
+    ASSERT_EQ(threads::set_priority(pthread_self(), 1), 0);
+    threads::RealTimeShare share(1, {950'000, 1'000'000});
     share.keep(1'000'000'000);
     ASSERT_EQ(sched_getscheduler(0), SCHED_OTHER);
     share.pause();
@@ -59,11 +59,11 @@ TEST(RealTimeShare, ThreadSleepsWithItsPriorityAndThenBeginsANewRound) {
 }
 
 TEST(RealTimeShare, WaitsEndOnTimeWhileTheThreadIsAnOrdinaryOne) {
-  if (!priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  if (!threads::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   std::thread([] {
-    end_waits_on_time();
-    ASSERT_EQ(set_priority(pthread_self(), 1), 0);
-    RealTimeShare share(1, {950'000, 1'000'000});
+    threads::end_waits_on_time();
+    ASSERT_EQ(threads::set_priority(pthread_self(), 1), 0);
+    threads::RealTimeShare share(1, {950'000, 1'000'000});
     share.keep(1'000'000'000);
     ASSERT_EQ(sched_getscheduler(0), SCHED_OTHER);
     EXPECT_EQ(prctl(PR_GET_TIMERSLACK), 1);

@@ -11,7 +11,7 @@
 
 namespace caisson::engine_test {
 
-namespace client = engine::client;
+namespace protocol = client::protocol;
 using std::chrono::milliseconds;
 
 class Connection {
@@ -19,31 +19,35 @@ class Connection {
   Connection(const Cluster& cluster, int id)
       : Connection(cluster, cluster.options(id).listen_port, false) {}
   Connection(const Cluster& cluster, uint16_t port, bool at_mirror) {
-    engine::ClientConnectionOptions options;
+    links::ClientConnectionOptions options;
     options.host = "127.0.0.1";
     options.port = port;
     options.at_mirror = at_mirror;
     options.cluster = cluster.options(1).cluster;
     options.tls = cluster.tls_of_client();
-    auto connection = engine::ClientConnection::connect(options);
+    auto connection = links::ClientConnection::connect(options);
     EXPECT_TRUE(connection) << connection.error().message;
     if (connection) connection_ = std::move(*connection);
   }
-  uint64_t send(client::RequestBody body) {
-    EXPECT_EQ(connection_->send(client::encode(client::Request{++id_, std::move(body)})), Code::ok);
+  uint64_t send(protocol::RequestBody body) {
+    EXPECT_EQ(connection_->send(protocol::encode(protocol::Request{++id_, std::move(body)})),
+              Code::ok);
     return id_;
   }
   void send_raw(std::string bytes) { EXPECT_EQ(connection_->send(std::move(bytes)), Code::ok); }
-  void send_as(uint64_t id, client::RequestBody body) {
-    EXPECT_EQ(connection_->send(client::encode(client::Request{id, std::move(body)})), Code::ok);
+  void send_as(uint64_t id, protocol::RequestBody body) {
+    EXPECT_EQ(connection_->send(protocol::encode(protocol::Request{id, std::move(body)})),
+              Code::ok);
   }
-  std::optional<client::Reply> receive(milliseconds timeout = test::patient(milliseconds(60'000))) {
+  std::optional<protocol::Reply> receive(
+      milliseconds timeout = test::patient(milliseconds(60'000))) {
     while (const auto frame = connection_->receive(timeout)) {
-      auto reply = client::decode_reply(std::as_bytes(std::span(*frame)));
+      auto reply = protocol::decode_reply(std::as_bytes(std::span(*frame)));
       EXPECT_TRUE(reply) << reply.error().message;
       if (!reply) break;
       // A node sends this while a request arrives slowly.
-      const bool sign_of_life = reply->id == 0 && std::holds_alternative<client::Done>(reply->body);
+      const bool sign_of_life =
+          reply->id == 0 && std::holds_alternative<protocol::Done>(reply->body);
       if (!sign_of_life) return std::move(*reply);
     }
     return std::nullopt;
@@ -56,8 +60,8 @@ class Connection {
       ADD_FAILURE() << "no reply";
       return {};
     }
-    if (const auto* failed = std::get_if<client::Failed>(&reply->body);
-        failed != nullptr && !std::is_same_v<T, client::Failed>) {
+    if (const auto* failed = std::get_if<protocol::Failed>(&reply->body);
+        failed != nullptr && !std::is_same_v<T, protocol::Failed>) {
       ADD_FAILURE() << name(failed->code) << ": " << failed->message;
       return {};
     }
@@ -69,13 +73,13 @@ class Connection {
     return *body;
   }
   template <class T>
-  T ask(client::RequestBody body) {
+  T ask(protocol::RequestBody body) {
     send(std::move(body));
     return expect<T>();
   }
 
  private:
-  std::unique_ptr<engine::ClientConnection> connection_;
+  std::unique_ptr<links::ClientConnection> connection_;
   uint64_t id_ = 0;
 };
 
@@ -93,12 +97,12 @@ class ServerFixture : public testing::Test {
     for (auto& server : servers) server.reset();
   }
   void serve(int id) {
-    auto server = engine::NodeServer::start(cluster->engine(id));
+    auto server = server::NodeServer::start(cluster->engine(id));
     ASSERT_TRUE(server) << server.error().message;
     servers[static_cast<size_t>(id - 1)] = std::move(*server);
   }
-  client::Append append(uint32_t incarnation, uint64_t first, std::vector<std::string> payloads) {
-    client::Append request;
+  protocol::Append append(uint32_t incarnation, uint64_t first, std::vector<std::string> payloads) {
+    protocol::Append request;
     request.log = 1;
     request.client = 77;
     request.incarnation = incarnation;
@@ -107,10 +111,10 @@ class ServerFixture : public testing::Test {
     return request;
   }
   // Outcomes by sequence of `count` entries.
-  std::map<uint64_t, client::AppendOutcome> outcomes(Connection& connection, size_t count) {
-    std::map<uint64_t, client::AppendOutcome> found;
+  std::map<uint64_t, protocol::AppendOutcome> outcomes(Connection& connection, size_t count) {
+    std::map<uint64_t, protocol::AppendOutcome> found;
     while (found.size() < count && !HasFailure()) {
-      for (const auto& outcome : connection.expect<client::AppendResult>().outcomes) {
+      for (const auto& outcome : connection.expect<protocol::AppendResult>().outcomes) {
         EXPECT_TRUE(found.emplace(outcome.sequence, outcome).second)
             << outcome.sequence << " told twice";
       }
@@ -118,7 +122,7 @@ class ServerFixture : public testing::Test {
     return found;
   }
   std::unique_ptr<Cluster> cluster;
-  std::array<std::unique_ptr<engine::NodeServer>, 3> servers;
+  std::array<std::unique_ptr<server::NodeServer>, 3> servers;
   int leader = 0;
 };
 

@@ -24,7 +24,7 @@ class ServerRequests : public ServerFixture {
     ASSERT_TRUE(cluster->until(
         [&] { return cluster->log(follower()).leadership().leader == id_of(leader); }));
   }
-  void expect_names_the_leader(const client::Failed& refused, const char* what) {
+  void expect_names_the_leader(const protocol::Failed& refused, const char* what) {
     EXPECT_EQ(refused.code, Code::not_leader) << what;
     EXPECT_EQ(refused.hint.leader, id_of(leader)) << what;
     EXPECT_EQ(refused.hint.port, cluster->options(leader).listen_port) << what;
@@ -48,42 +48,42 @@ class ServerRequests : public ServerFixture {
 TEST_F(ServerRequests, OnlyTheLeaderChangesMembersHandsOverTrimsOrTakesApologies) {
   settle();
   Connection connection(*cluster, follower());
-  client::ChangeMembers change;
+  protocol::ChangeMembers change;
   change.log = 1;
   change.remove = just(id_of(3));
-  expect_names_the_leader(connection.ask<client::Failed>(change), "members");
-  expect_names_the_leader(connection.ask<client::Failed>(client::HandOver{1, id_of(follower())}),
-                          "hand over");
-  expect_names_the_leader(connection.ask<client::Failed>(client::Trim{1, Position{1}}), "trim");
-  expect_names_the_leader(connection.ask<client::Failed>(client::TakeApologies{1, 77, Position{1}}),
-                          "apologies");
+  expect_names_the_leader(connection.ask<protocol::Failed>(change), "members");
+  expect_names_the_leader(
+      connection.ask<protocol::Failed>(protocol::HandOver{1, id_of(follower())}), "hand over");
+  expect_names_the_leader(connection.ask<protocol::Failed>(protocol::Trim{1, Position{1}}), "trim");
+  expect_names_the_leader(
+      connection.ask<protocol::Failed>(protocol::TakeApologies{1, 77, Position{1}}), "apologies");
   EXPECT_EQ(cluster->log(leader).members().voters.count(), 3);
   EXPECT_TRUE(cluster->log(leader).leadership().is_self);
 }
 
 TEST_F(ServerRequests, NameALogThatIsThere) {
   Connection connection(*cluster, leader);
-  client::Read read;
+  protocol::Read read;
   read.log = 99;
   read.from = Position{1};
-  client::ChangeMembers change;
+  protocol::ChangeMembers change;
   change.log = 99;
   change.remove = just(id_of(3));
-  client::OrphansOf orphans;
+  protocol::OrphansOf orphans;
   orphans.log = 99;
-  const std::vector<client::RequestBody> requests{client::OpenStream{99, 77, false},
-                                                  client::TakeApologies{99, 77, Position{1}},
-                                                  append(1, 1, {"x"}),
-                                                  read,
-                                                  client::Trim{99, Position{1}},
-                                                  client::WaitFor{99, Position{1}, 0},
-                                                  change,
-                                                  client::HandOver{99, id_of(1)},
-                                                  orphans,
-                                                  client::DiscardOrphans{99, 1}};
-  for (client::RequestBody body : requests) {
-    if (auto* const appended = std::get_if<client::Append>(&body)) appended->log = 99;
-    const auto refused = connection.ask<client::Failed>(body);
+  const std::vector<protocol::RequestBody> requests{protocol::OpenStream{99, 77, false},
+                                                    protocol::TakeApologies{99, 77, Position{1}},
+                                                    append(1, 1, {"x"}),
+                                                    read,
+                                                    protocol::Trim{99, Position{1}},
+                                                    protocol::WaitFor{99, Position{1}, 0},
+                                                    change,
+                                                    protocol::HandOver{99, id_of(1)},
+                                                    orphans,
+                                                    protocol::DiscardOrphans{99, 1}};
+  for (protocol::RequestBody body : requests) {
+    if (auto* const appended = std::get_if<protocol::Append>(&body)) appended->log = 99;
+    const auto refused = connection.ask<protocol::Failed>(body);
     EXPECT_EQ(refused.code, Code::not_found) << body.index();
     EXPECT_THAT(refused.message, HasSubstr("99")) << body.index();
   }
@@ -92,33 +92,34 @@ TEST_F(ServerRequests, NameALogThatIsThere) {
 TEST_F(ServerRequests, AChangeOfMembersIsDoneOrSaysWhyNot) {
   Connection connection(*cluster, leader);
   const int leaves = leader == 3 ? 2 : 3;
-  client::ChangeMembers change;
+  protocol::ChangeMembers change;
   change.log = 1;
   change.remove = just(id_of(leaves));
   change.view = View{12345};
-  EXPECT_EQ(connection.ask<client::Done>(change).code, Code::wrong_view);
+  EXPECT_EQ(connection.ask<protocol::Done>(change).code, Code::wrong_view);
   change.view = {};
   ASSERT_TRUE(cluster->until(
-      [&] { return connection.ask<client::Done>(change).code == Code::ok || HasFailure(); }));
+      [&] { return connection.ask<protocol::Done>(change).code == Code::ok || HasFailure(); }));
   ASSERT_TRUE(cluster->until([&] {
     const Members now = cluster->log(leader).members();
     return now.settled() && now.voters.count() == 2;
   }));
   EXPECT_FALSE(cluster->log(leader).members().voters.has(id_of(leaves)));
-  client::ChangeMembers unseen;
+  protocol::ChangeMembers unseen;
   unseen.log = 1;
   unseen.add = just(ReplicaId{9});
-  EXPECT_EQ(connection.ask<client::Done>(unseen).code, Code::not_found) << "it never said hello";
+  EXPECT_EQ(connection.ask<protocol::Done>(unseen).code, Code::not_found) << "it never said hello";
 }
 
 TEST_F(ServerRequests, TheLeadIsHandedToAVoter) {
   Connection connection(*cluster, leader);
-  EXPECT_EQ(connection.ask<client::Done>(client::HandOver{1, ReplicaId{9}}).code, Code::not_found);
+  EXPECT_EQ(connection.ask<protocol::Done>(protocol::HandOver{1, ReplicaId{9}}).code,
+            Code::not_found);
   const int successor = follower();
   ASSERT_TRUE(cluster->until([&] {
-    connection.send(client::HandOver{1, id_of(successor)});
+    connection.send(protocol::HandOver{1, id_of(successor)});
     const auto reply = connection.receive();
-    const auto* const done = reply ? std::get_if<client::Done>(&reply->body) : nullptr;
+    const auto* const done = reply ? std::get_if<protocol::Done>(&reply->body) : nullptr;
     return done == nullptr || done->code == Code::ok;
   }));
   EXPECT_TRUE(cluster->until([&] { return cluster->log(successor).leadership().is_self; }));
@@ -126,28 +127,28 @@ TEST_F(ServerRequests, TheLeadIsHandedToAVoter) {
 
 TEST_F(ServerRequests, ApologiesAreTakenForAStream) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   connection.send(append(stream.incarnation, 1, {"a", "b"}));
   ASSERT_EQ(outcomes(connection, 2).at(2).code, Code::ok);
   // Its client was told of 9 appends; the log holds 2.
-  client::OpenStream back{1, 77, true};
+  protocol::OpenStream back{1, 77, true};
   back.told_incarnation = stream.incarnation;
   back.told_sequence = 9;
-  const auto resumed = connection.ask<client::StreamOpened>(back);
+  const auto resumed = connection.ask<protocol::StreamOpened>(back);
   ASSERT_EQ(resumed.apologies.size(), 1u);
   EXPECT_EQ(resumed.apologies[0].first_sequence, 3u);
   EXPECT_EQ(resumed.apologies[0].last_sequence, 9u);
   const auto taken =
-      connection.ask<client::Done>(client::TakeApologies{1, 77, resumed.apologies[0].noted});
+      connection.ask<protocol::Done>(protocol::TakeApologies{1, 77, resumed.apologies[0].noted});
   EXPECT_EQ(taken.code, Code::ok);
   EXPECT_TRUE(
-      connection.ask<client::StreamOpened>(client::OpenStream{1, 77, true}).apologies.empty());
+      connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, true}).apologies.empty());
 }
 
 TEST_F(ServerRequests, OrphansAreListedReadAndDiscarded) {
   {
     Connection connection(*cluster, leader);
-    const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+    const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
     connection.send(append(stream.incarnation, 1, {"one", "two"}));
     ASSERT_EQ(outcomes(connection, 2).at(2).code, Code::ok);
   }
@@ -162,20 +163,20 @@ TEST_F(ServerRequests, OrphansAreListedReadAndDiscarded) {
   ASSERT_FALSE(HasFatalFailure());
 
   Connection connection(*cluster, held);
-  client::OrphansOf all;
+  protocol::OrphansOf all;
   all.log = 1;
-  const auto listed = connection.ask<client::OrphanRecords>(all).all;
+  const auto listed = connection.ask<protocol::OrphanRecords>(all).all;
   ASSERT_EQ(listed.records.size(), 1u);
   EXPECT_EQ(listed.records[0].id, record);
   EXPECT_EQ(listed.records[0].sealed_by, Term{999});
   EXPECT_TRUE(listed.records[0].entries.empty()) << "read one by one";
   for (const bool payloads : {false, true}) {
-    client::OrphansOf one = all;
+    protocol::OrphansOf one = all;
     one.record = record;
     one.payloads = payloads;
     std::vector<std::string> found;
     for (bool last = false; !last && !HasFailure();) {
-      const auto page = connection.ask<client::OrphanEntries>(one);
+      const auto page = connection.ask<protocol::OrphanEntries>(one);
       EXPECT_FALSE(page.damaged);
       for (const OrphanEntry& entry : page.entries) {
         if (entry.data) found.push_back(text_of(entry.payload));
@@ -186,15 +187,15 @@ TEST_F(ServerRequests, OrphansAreListedReadAndDiscarded) {
     EXPECT_EQ(found, payloads ? (std::vector<std::string>{"one", "two"})
                               : (std::vector<std::string>{"", ""}));
   }
-  client::OrphansOf unknown = all;
+  protocol::OrphansOf unknown = all;
   unknown.record = record + 1;
-  const auto refused = connection.ask<client::Failed>(unknown);
+  const auto refused = connection.ask<protocol::Failed>(unknown);
   EXPECT_EQ(refused.code, Code::not_found);
   EXPECT_THAT(refused.message, HasSubstr("record " + std::to_string(record + 1)));
-  EXPECT_EQ(connection.ask<client::Done>(client::DiscardOrphans{1, record + 1}).code,
+  EXPECT_EQ(connection.ask<protocol::Done>(protocol::DiscardOrphans{1, record + 1}).code,
             Code::not_found);
-  EXPECT_EQ(connection.ask<client::Done>(client::DiscardOrphans{1, record}).code, Code::ok);
-  EXPECT_TRUE(connection.ask<client::OrphanRecords>(all).all.records.empty());
+  EXPECT_EQ(connection.ask<protocol::Done>(protocol::DiscardOrphans{1, record}).code, Code::ok);
+  EXPECT_TRUE(connection.ask<protocol::OrphanRecords>(all).all.records.empty());
 }
 
 TEST_F(ServerRequests, MoreThanAThousandAtATimeAreRefusedAndOneThatEndsMakesRoom) {
@@ -202,25 +203,26 @@ TEST_F(ServerRequests, MoreThanAThousandAtATimeAreRefusedAndOneThatEndsMakesRoom
   constexpr int kMost = 1024;
   uint64_t last = 0;
   for (int i = 0; i < kMost; ++i) {
-    last = connection.send(client::WaitFor{1, Position{1'000'000}, client::kForever});
+    last = connection.send(protocol::WaitFor{1, Position{1'000'000}, protocol::kForever});
   }
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
-  const std::vector<client::RequestBody> more{
-      client::WaitFor{1, Position{1}, 0}, read, client::OpenStream{1, 77, false},
-      client::TakeApologies{1, 77, Position{1}},
-      client::Tail{1, static_cast<uint32_t>(ReadPath::log), client::kForever}};
-  for (const client::RequestBody& body : more) {
-    const auto refused = connection.ask<client::Failed>(body);
+  const std::vector<protocol::RequestBody> more{
+      protocol::WaitFor{1, Position{1}, 0}, read, protocol::OpenStream{1, 77, false},
+      protocol::TakeApologies{1, 77, Position{1}},
+      protocol::Tail{1, static_cast<uint32_t>(ReadPath::log), protocol::kForever}};
+  for (const protocol::RequestBody& body : more) {
+    const auto refused = connection.ask<protocol::Failed>(body);
     EXPECT_EQ(refused.code, Code::again) << body.index();
     EXPECT_THAT(refused.message, HasSubstr(std::to_string(kMost))) << body.index();
   }
-  connection.send_as(last, client::Cancel{});
-  EXPECT_EQ(connection.ask<client::Waited>(client::WaitFor{1, Position{1}, client::kForever}).code,
-            Code::ok);
+  connection.send_as(last, protocol::Cancel{});
+  EXPECT_EQ(
+      connection.ask<protocol::Waited>(protocol::WaitFor{1, Position{1}, protocol::kForever}).code,
+      Code::ok);
   Connection other(*cluster, leader);
-  EXPECT_EQ(other.ask<client::Waited>(client::WaitFor{1, Position{1}, client::kForever}).code,
+  EXPECT_EQ(other.ask<protocol::Waited>(protocol::WaitFor{1, Position{1}, protocol::kForever}).code,
             Code::ok)
       << "another client has room of its own";
 }
@@ -228,7 +230,7 @@ TEST_F(ServerRequests, MoreThanAThousandAtATimeAreRefusedAndOneThatEndsMakesRoom
 // A ring of 4 MiB takes no more until it is trimmed; what came meanwhile waits where it is.
 TEST_F(ServerRequests, AppendsToAFullLogWaitAndAreMadeOnceInOrder) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   constexpr uint64_t kRequests = 400;
   constexpr uint64_t kEach = 50;
   const std::string payload(1000, 'p');
@@ -239,7 +241,7 @@ TEST_F(ServerRequests, AppendsToAFullLogWaitAndAreMadeOnceInOrder) {
   std::map<uint64_t, Position> done;
   Position last;
   while (done.size() < kRequests * kEach && !HasFailure()) {
-    for (const auto& outcome : connection.expect<client::AppendResult>().outcomes) {
+    for (const auto& outcome : connection.expect<protocol::AppendResult>().outcomes) {
       EXPECT_EQ(outcome.code, Code::ok) << name(outcome.code);
       EXPECT_TRUE(done.emplace(outcome.sequence, outcome.position).second) << outcome.sequence;
       last = std::max(last, outcome.position);
@@ -251,27 +253,27 @@ TEST_F(ServerRequests, AppendsToAFullLogWaitAndAreMadeOnceInOrder) {
 
 TEST_F(ServerRequests, RetryIsRecognisedInAnotherViewAndInAFullLog) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   const std::string payload(100 << 10, 'p');
-  client::Append batch = append(stream.incarnation, 1, {payload, payload});
+  protocol::Append batch = append(stream.incarnation, 1, {payload, payload});
   batch.atomic = true;
-  const auto first = connection.ask<client::AppendResult>(batch).outcomes;
+  const auto first = connection.ask<protocol::AppendResult>(batch).outcomes;
   ASSERT_EQ(first.at(1).code, Code::ok);
   batch.view = View{99};
-  EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
+  EXPECT_EQ(connection.ask<protocol::AppendResult>(batch).outcomes, first);
   const auto filler = cluster->appender(leader);
   // With an archive the ring never fills, and the batch leaves it instead.
   for (uint64_t filled = 0; filled < 2 * cluster->shape().ring_bytes; filled += payload.size()) {
     if (filler->append(bytes_of(payload), {.timeout_ns = kSecondNs / 2}).code != Code::ok) break;
   }
-  EXPECT_EQ(connection.ask<client::AppendResult>(batch).outcomes, first);
+  EXPECT_EQ(connection.ask<protocol::AppendResult>(batch).outcomes, first);
 }
 
 TEST_F(ServerRequests, RetryGetsTheOriginalTokenFromALaterLeaderAndAfterATrim) {
   Connection connection(*cluster, leader);
-  const auto stream = connection.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
-  client::Append request = append(stream.incarnation, 1, {"once"});
-  const auto first = connection.ask<client::AppendResult>(request).outcomes;
+  const auto stream = connection.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
+  protocol::Append request = append(stream.incarnation, 1, {"once"});
+  const auto first = connection.ask<protocol::AppendResult>(request).outcomes;
   ASSERT_EQ(first.at(0).code, Code::ok);
   ASSERT_TRUE(cluster->until(
       [&] { return cluster->log(leader).hand_over(id_of(follower()), kPatienceNs) == Code::ok; }));
@@ -284,7 +286,7 @@ TEST_F(ServerRequests, RetryGetsTheOriginalTokenFromALaterLeaderAndAfterATrim) {
   const auto expect_original = [&] {
     for (const Durability level : {Durability::persisted, Durability::all}) {
       request.durability = level;
-      EXPECT_EQ(again.ask<client::AppendResult>(request).outcomes, first) << name(level);
+      EXPECT_EQ(again.ask<protocol::AppendResult>(request).outcomes, first) << name(level);
     }
   };
   expect_original();
@@ -295,7 +297,7 @@ TEST_F(ServerRequests, RetryGetsTheOriginalTokenFromALaterLeaderAndAfterATrim) {
 
 TEST_F(ServerRequests, ClientThatTakesNoAnswersHoldsUpNoOtherClient) {
   Connection writer(*cluster, leader);
-  const auto stream = writer.ask<client::StreamOpened>(client::OpenStream{1, 77, false});
+  const auto stream = writer.ask<protocol::StreamOpened>(protocol::OpenStream{1, 77, false});
   constexpr uint64_t kEntries = 2'000;
   constexpr uint64_t kEach = 500;
   for (uint64_t first = 1; first <= kEntries; first += kEach) {
@@ -305,7 +307,7 @@ TEST_F(ServerRequests, ClientThatTakesNoAnswersHoldsUpNoOtherClient) {
   }
   Connection lazy(*cluster, leader);
   constexpr uint64_t kReads = 20;
-  client::Read read;
+  protocol::Read read;
   read.log = 1;
   read.from = Position{1};
   // 40 MB of answers: far more than sockets and the node keep for it.
@@ -319,7 +321,7 @@ TEST_F(ServerRequests, ClientThatTakesNoAnswersHoldsUpNoOtherClient) {
   while (ended.size() < kReads && !HasFailure()) {
     const auto reply = lazy.receive();
     ASSERT_TRUE(reply);
-    const auto* const found = std::get_if<client::Entries>(&reply->body);
+    const auto* const found = std::get_if<protocol::Entries>(&reply->body);
     ASSERT_NE(found, nullptr);
     entries[reply->id] += found->entries.size();
     if (found->last) ended.insert(reply->id);

@@ -12,7 +12,7 @@ namespace caisson::engine_test {
 namespace {
 
 TEST(TurnLoan, PollerAndBorrowersNeverWorkAtOnce) {
-  engine::TurnLoan loan;
+  threads::TurnLoan loan;
   std::atomic<int> working{0};
   std::atomic<int> overlaps{0};
   std::atomic<int> turns{0};
@@ -74,7 +74,7 @@ TEST_F(SharedCore, RealTimePollerLendsNoTurn) {
 #ifdef __SANITIZE_THREAD__
   GTEST_SKIP() << "with this sanitizer, three real-time pollers leave two cores too little time";
 #endif
-  if (!engine::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
+  if (!threads::priority_allowed()) GTEST_SKIP() << "needs the right to a real-time priority";
   Led led(unpinned(Idle::adaptive, 1));
   ASSERT_NE(led.appender, nullptr);
   EXPECT_EQ(borrowed_by_appends(led), 0u);

@@ -10,7 +10,7 @@
 #include "core/client/status_shapes.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
-namespace caisson::engine::status_table {
+namespace caisson::client::status_table {
 namespace {
 
 using engine_test::bytes_of;
@@ -130,4 +130,4 @@ TEST(StatusFields, ElectionThatFailsIsBegunAndNotWon) {
 }
 
 }  // namespace
-}  // namespace caisson::engine::status_table
+}  // namespace caisson::client::status_table

@@ -10,22 +10,22 @@
 namespace caisson::engine_test {
 namespace {
 
-engine::ClusterUuid cluster_of(const EngineOptions& options) { return options.cluster; }
+config::ClusterUuid cluster_of(const EngineOptions& options) { return options.cluster; }
 
 // A cluster whose nodes have certificates that are valid so long.
 struct Certified {
-  explicit Certified(const engine::Validity& validity = {}) : cluster(shape()) {
+  explicit Certified(const links::Validity& validity = {}) : cluster(shape()) {
     keys = cluster.directory();
-    const engine::ClusterUuid uuid = cluster_of(cluster.options(1));
-    EXPECT_TRUE(engine::make_authority(uuid, authority()));
+    const config::ClusterUuid uuid = cluster_of(cluster.options(1));
+    EXPECT_TRUE(links::make_authority(uuid, authority()));
     for (uint8_t id = 1; id <= 3; ++id) {
       const auto issued =
-          engine::issue_certificate(authority(), engine::Identity::of_node(uuid, ReplicaId{id}),
-                                    {node(id) + ".crt", node(id) + ".key"}, validity);
+          links::issue_certificate(authority(), links::Identity::of_node(uuid, ReplicaId{id}),
+                                   {node(id) + ".crt", node(id) + ".key"}, validity);
       EXPECT_TRUE(issued) << issued.error().message;
     }
   }
-  engine::KeyPairFiles authority() const {
+  links::KeyPairFiles authority() const {
     return {keys + "/authority.crt", keys + "/authority.key"};
   }
   std::string node(int id) const { return keys + "/node-" + std::to_string(id); }
@@ -54,7 +54,7 @@ TEST(Tls, RunningNodesTakeRenewedCertificatesByThemselves) {
   };
   for (int id = 1; id <= 3; ++id) {
     EXPECT_TRUE(certificates(id).contains("warning")) << certificates(id);
-    ASSERT_TRUE(engine::renew_certificate(certified.authority(), certified.node(id) + ".crt"));
+    ASSERT_TRUE(links::renew_certificate(certified.authority(), certified.node(id) + ".crt"));
   }
   const auto until = std::chrono::steady_clock::now() + kTerm + std::chrono::seconds(1);
   std::this_thread::sleep_until(until);

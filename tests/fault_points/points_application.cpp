@@ -153,7 +153,7 @@ class Application final : public StateHook {
 };
 
 Result<void> run_node(const std::string& configuration, const sigset_t& signals) {
-  auto options = engine::load_config(configuration);
+  auto options = config::load_config(configuration);
   if (!options) return tl::unexpected(options.error());
   LogOptions& log = options->logs.front();
   auto disk = CheckpointedState::open(state_path(options->directory, log.name),
@@ -164,7 +164,7 @@ Result<void> run_node(const std::string& configuration, const sigset_t& signals)
   log.state = application;
   auto engine = Engine::open(*options);
   if (!engine) return tl::unexpected(engine.error());
-  auto server = engine::NodeServer::start(**engine);
+  auto server = server::NodeServer::start(**engine);
   if (!server) return tl::unexpected(server.error());
   const auto opened = (*engine)->open_log(log.name);
   if (!opened) return tl::unexpected(opened.error());

@@ -21,11 +21,11 @@ class PointsHooks final : public engine::FaultHooks {
       std::unique_ptr<transport::Heartbeats> made) override;
   std::unique_ptr<transport::Postbox> postbox(std::unique_ptr<transport::Postbox> made) override;
   std::unique_ptr<control::Outbox> outbox(std::unique_ptr<control::Outbox> made) override;
-  engine::LinksHandler& arrivals(engine::LinksHandler& to) override;
+  links::LinksHandler& arrivals(links::LinksHandler& to) override;
   engine::DirectMessageHandler& arrivals(engine::DirectMessageHandler& to) override;
 
  private:
-  std::vector<std::unique_ptr<engine::LinksHandler>> by_links_;
+  std::vector<std::unique_ptr<links::LinksHandler>> by_links_;
   std::vector<std::unique_ptr<engine::DirectMessageHandler>> by_direct_messages_;
 };
 

@@ -17,8 +17,8 @@ namespace caisson::points {
 
 namespace {
 
-using engine::ClientChannel;
-using engine::ClientHandler;
+using links::ClientChannel;
+using links::ClientHandler;
 
 // By index of control::Message.
 constexpr std::array kSent{at("send.pre_seal"),   at("send.pre_seal_reply"), at("send.seal"),
@@ -79,9 +79,9 @@ class PointsChannel final : public ClientChannel {
  public:
   explicit PointsChannel(std::shared_ptr<ClientChannel> under) : under_(std::move(under)) {}
   Code send(std::string frame) override {
-    const auto reply = engine::client::decode_reply(std::as_bytes(std::span(frame)));
+    const auto reply = client::protocol::decode_reply(std::as_bytes(std::span(frame)));
     const bool appended =
-        reply && std::holds_alternative<engine::client::AppendResult>(reply->body);
+        reply && std::holds_alternative<client::protocol::AppendResult>(reply->body);
     if (pass(appended ? at("client.reply.append") : at("client.reply.read"))) {
       under_->close();
       return Code::closed;
@@ -90,7 +90,7 @@ class PointsChannel final : public ClientChannel {
   }
   size_t queued_bytes() const override { return under_->queued_bytes(); }
   bool of_node() const override { return under_->of_node(); }
-  engine::Holder holder() const override { return under_->holder(); }
+  config::Holder holder() const override { return under_->holder(); }
   void pause_reading(bool paused) override { under_->pause_reading(paused); }
   void close() override { under_->close(); }
 
@@ -103,8 +103,8 @@ class PointsClient final : public ClientHandler {
   PointsClient(std::shared_ptr<ClientHandler> under, std::shared_ptr<ClientChannel> channel)
       : under_(std::move(under)), channel_(std::move(channel)) {}
   void on_frame(std::string_view frame) override {
-    const auto request = engine::client::decode_request(std::as_bytes(std::span(frame)));
-    const bool appends = request && std::holds_alternative<engine::client::Append>(request->body);
+    const auto request = client::protocol::decode_request(std::as_bytes(std::span(frame)));
+    const bool appends = request && std::holds_alternative<client::protocol::Append>(request->body);
     if (pass(appends ? at("client.request.append") : at("client.request.read"))) {
       return channel_->close();
     }
@@ -120,14 +120,14 @@ class PointsClient final : public ClientHandler {
 
 // ---- Messages that arrive ----
 
-class PointsByLinks final : public engine::LinksHandler {
+class PointsByLinks final : public links::LinksHandler {
  public:
-  explicit PointsByLinks(engine::LinksHandler& to) : to_(to) {}
+  explicit PointsByLinks(links::LinksHandler& to) : to_(to) {}
   void on_frame(ReplicaId from, std::string frame) override {
     if (!pass_frame(frame)) to_.on_frame(from, std::move(frame));
   }
   void on_link(ReplicaId peer, bool up) override { to_.on_link(peer, up); }
-  void on_link_key(ReplicaId peer, engine::LinkHalf half, const engine::LinkKey* key) override {
+  void on_link_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key) override {
     to_.on_link_key(peer, half, key);
   }
   std::shared_ptr<ClientHandler> on_client(const std::string& name,
@@ -141,7 +141,7 @@ class PointsByLinks final : public engine::LinksHandler {
   void on_problem(const Error& error) override { to_.on_problem(error); }
 
  private:
-  engine::LinksHandler& to_;
+  links::LinksHandler& to_;
 };
 
 class PointsByDirectMessages final : public engine::DirectMessageHandler {
@@ -162,7 +162,7 @@ std::unique_ptr<control::Outbox> PointsHooks::outbox(std::unique_ptr<control::Ou
   return std::make_unique<PointsOutbox>(std::move(made));
 }
 
-engine::LinksHandler& PointsHooks::arrivals(engine::LinksHandler& to) {
+links::LinksHandler& PointsHooks::arrivals(links::LinksHandler& to) {
   return *by_links_.emplace_back(std::make_unique<PointsByLinks>(to));
 }
 

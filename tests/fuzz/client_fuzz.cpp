@@ -22,8 +22,8 @@ void check(std::span<const std::byte> bytes, Result<Message> (*decode)(std::span
     require(!decoded.error().message.empty(), "a refusal says why");
     return;
   }
-  const std::string encoded = engine::client::encode(*decoded);
-  require(encoded == engine::client::encode_generated(*decoded), "both encoders agree");
+  const std::string encoded = client::protocol::encode(*decoded);
+  require(encoded == client::protocol::encode_generated(*decoded), "both encoders agree");
   const auto again = decode(fuzz::as_bytes(encoded.data(), encoded.size()));
   require(again.has_value() && *again == *decoded, "what was decoded means the same again");
 }
@@ -32,7 +32,7 @@ void check(std::span<const std::byte> bytes, Result<Message> (*decode)(std::span
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto bytes = fuzz::as_bytes(data, size);
-  check(bytes, engine::client::decode_request, engine::client::decode_generated_request(bytes));
-  check(bytes, engine::client::decode_reply, engine::client::decode_generated_reply(bytes));
+  check(bytes, client::protocol::decode_request, client::protocol::decode_generated_request(bytes));
+  check(bytes, client::protocol::decode_reply, client::protocol::decode_generated_reply(bytes));
   return 0;
 }

@@ -12,18 +12,18 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace caisson;
   using caisson::fuzz::require;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  if (engine::is_client_config(text)) {
-    const auto client = engine::parse_client_config(text, "fuzz.toml", "/base");
-    require(client ? !engine::find_violation(*client)
+  if (config::is_client_config(text)) {
+    const auto client = config::parse_client_config(text, "fuzz.toml", "/base");
+    require(client ? !config::find_violation(*client)
                    : client.error().message.find_first_of("\n\r\x1b") == std::string::npos,
             "a client's file keeps the rules, or is refused on one plain line");
   }
-  if (const auto mirror = engine::parse_mirror_config(text, "fuzz.toml", "/base")) {
-    const auto again = engine::parse_mirror_config(engine::to_toml(*mirror), "again.toml", "/base");
-    require(again && engine::to_toml(*again) == engine::to_toml(*mirror),
+  if (const auto mirror = config::parse_mirror_config(text, "fuzz.toml", "/base")) {
+    const auto again = config::parse_mirror_config(config::to_toml(*mirror), "again.toml", "/base");
+    require(again && config::to_toml(*again) == config::to_toml(*mirror),
             "a mirror's file can be written and read again");
   }
-  const auto parsed = engine::parse_config(text, "fuzz.toml", "/base");
+  const auto parsed = config::parse_config(text, "fuzz.toml", "/base");
   if (!parsed) {
     require(parsed.error().code != Code::ok && parsed.error().code != Code::internal,
             "a refusal is typed");
@@ -32,10 +32,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
             "on one plain line");
     return 0;
   }
-  require(engine::check(*parsed).has_value(), "what is accepted keeps the rules");
-  const std::string written = engine::to_toml(*parsed);
-  const auto again = engine::parse_config(written, "again.toml", "/base");
+  require(config::check(*parsed).has_value(), "what is accepted keeps the rules");
+  const std::string written = config::to_toml(*parsed);
+  const auto again = config::parse_config(written, "again.toml", "/base");
   require(again.has_value(), "what was read can be written and read again");
-  require(engine::to_toml(*again) == written, "and says the same");
+  require(config::to_toml(*again) == written, "and says the same");
   return 0;
 }

@@ -33,11 +33,11 @@ void config_seeds(const AddSeed& add) {
   options.logs[1].name = "other";
   options.logs[1].id = 2;
   options.logs[1].auto_apply = false;
-  add(engine::to_toml(options));
+  add(config::to_toml(options));
   options.tls.enabled = false;
   options.poller_cores = {0, -1};
   options.log_file = "/var/log/caisson.log";
-  add(engine::to_toml(options));
+  add(config::to_toml(options));
 }
 
 void mark_seeds(const AddSeed& add) {
@@ -58,12 +58,12 @@ void mark_seeds(const AddSeed& add) {
 
 void status_seeds(const AddSeed& add) {
   monitoring::NodeStatus status;
-  add(engine::json_of(status));
+  add(client::json_of(status));
   status.logs.emplace_back().name = "main";
-  add(engine::json_of(status));
+  add(client::json_of(status));
   monitoring::MirrorStatus mirror;
   mirror.logs.emplace_back().sources.push_back({"a:1", true, ""});
-  add(engine::json_of(mirror));
+  add(client::json_of(mirror));
 }
 
 void hosts_seeds(const AddSeed& add) {
@@ -87,21 +87,21 @@ void direct_messages_seeds(const AddSeed& add) {
 }
 
 void greeting_seeds(const AddSeed& add) {
-  engine::ClusterUuid cluster;
+  config::ClusterUuid cluster;
   cluster.fill(0x5a);
-  add(engine::encode(engine::Settings{{"log[main].id", {"1"}}, {"logs", {"[]", false}}}));
-  engine::Greeting greeting;
-  greeting.self = engine::Identity::of_node(cluster, ReplicaId{2});
+  add(links::encode(links::Settings{{"log[main].id", {"1"}}, {"logs", {"[]", false}}}));
+  links::Greeting greeting;
+  greeting.self = links::Identity::of_node(cluster, ReplicaId{2});
   greeting.expected_node = ReplicaId{1};
-  add(engine::encode(greeting));
-  greeting.self = engine::Identity::of_client(cluster, "cli");
-  add(engine::encode(greeting));
-  engine::Welcome welcome;
-  welcome.self = engine::Identity::of_node(cluster, ReplicaId{1});
-  add(engine::encode(welcome));
+  add(links::encode(greeting));
+  greeting.self = links::Identity::of_client(cluster, "cli");
+  add(links::encode(greeting));
+  links::Welcome welcome;
+  welcome.self = links::Identity::of_node(cluster, ReplicaId{1});
+  add(links::encode(welcome));
   welcome.code = Code::denied;
   welcome.message = "not of this cluster";
-  add(engine::encode(welcome));
+  add(links::encode(welcome));
 }
 
 }  // namespace caisson::fuzz

@@ -23,7 +23,7 @@ void check_body(feed::Bytes body, Decode decode, Encode encode) {
 }
 
 void check_entries(const feed::Frame& frame) {
-  static const auto ring = engine::MemoryRing::make(kFuzzRingBytes).value();
+  static const auto ring = mirror::MemoryRing::make(kFuzzRingBytes).value();
   feed::MirrorRing store(fuzz_identity(), ring->data(), kFuzzRingBytes);
   (void)store.take({Offset{frame.prefix.first}, frame.body});
   log::EntryView entry;

@@ -10,34 +10,34 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using caisson::fuzz::require;
   const auto bytes = fuzz::as_bytes(data, size);
 
-  if (const auto settings = engine::decode_settings(bytes)) {
-    const std::string encoded = engine::encode(*settings);
-    require(engine::decode_settings(fuzz::as_bytes(encoded.data(), encoded.size())) == *settings,
+  if (const auto settings = links::decode_settings(bytes)) {
+    const std::string encoded = links::encode(*settings);
+    require(links::decode_settings(fuzz::as_bytes(encoded.data(), encoded.size())) == *settings,
             "settings that were decoded can be encoded and decoded again");
-    require(engine::compare(*settings, ReplicaId{2}, *settings).empty(),
+    require(links::compare(*settings, ReplicaId{2}, *settings).empty(),
             "equal settings do not differ");
   }
 
-  const auto greeting = engine::decode_greeting(bytes);
+  const auto greeting = links::decode_greeting(bytes);
   if (greeting) {
-    const std::string encoded = engine::encode(*greeting);
-    const auto again = engine::decode_greeting(fuzz::as_bytes(encoded.data(), encoded.size()));
-    require(again.has_value() && engine::encode(*again) == encoded,
+    const std::string encoded = links::encode(*greeting);
+    const auto again = links::decode_greeting(fuzz::as_bytes(encoded.data(), encoded.size()));
+    require(again.has_value() && links::encode(*again) == encoded,
             "a greeting that was decoded can be encoded and decoded again");
     transport::ReplicaSet peers;
     for (uint8_t id = 1; id <= 3; ++id) peers.add(ReplicaId{id});
-    const engine::Identity self = engine::Identity::of_node(greeting->self.cluster, ReplicaId{1});
-    const engine::Welcome welcome = engine::judge(*greeting, greeting->self, self, peers);
+    const links::Identity self = links::Identity::of_node(greeting->self.cluster, ReplicaId{1});
+    const links::Welcome welcome = links::judge(*greeting, greeting->self, self, peers);
     require(welcome.code == Code::ok || !welcome.message.empty(), "a refusal says why");
   } else {
     require(greeting.error().code == Code::invalid, "a refusal is typed");
   }
 
-  const auto welcome = engine::decode_welcome(bytes);
+  const auto welcome = links::decode_welcome(bytes);
   if (welcome) {
-    const std::string encoded = engine::encode(*welcome);
-    const auto again = engine::decode_welcome(fuzz::as_bytes(encoded.data(), encoded.size()));
-    require(again.has_value() && engine::encode(*again) == encoded,
+    const std::string encoded = links::encode(*welcome);
+    const auto again = links::decode_welcome(fuzz::as_bytes(encoded.data(), encoded.size()));
+    require(again.has_value() && links::encode(*again) == encoded,
             "a welcome that was decoded can be encoded and decoded again");
   } else {
     require(welcome.error().code == Code::invalid, "a refusal is typed");

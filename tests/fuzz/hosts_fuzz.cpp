@@ -10,7 +10,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace caisson;
   using caisson::fuzz::require;
-  const auto parsed = tools::parse_hosts({reinterpret_cast<const char*>(data), size}, "hosts.toml");
+  const auto parsed = bench::parse_hosts({reinterpret_cast<const char*>(data), size}, "hosts.toml");
   if (!parsed) {
     require(parsed.error().code == Code::invalid || parsed.error().code == Code::too_large,
             "a refusal is typed");
@@ -25,7 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return word.find_first_of(" \t\n'\"`$;&|<>()\\*?~") == std::string::npos;
   };
   require(harmless(parsed->directory) && parsed->directory.front() == '/', "a plain path");
-  for (const tools::BenchHost& host : parsed->hosts) {
+  for (const bench::BenchHost& host : parsed->hosts) {
     require(!host.name.empty() && !host.address.empty(), "a machine can be reached");
     require(harmless(host.device) && harmless(host.scratch_device), "plain devices");
     require(harmless(host.address), "a plain address");

@@ -11,10 +11,10 @@ namespace caisson::fuzz {
 
 struct OwnPost {
   OwnPost() {
-    constexpr engine::LinkKey kKey{1, 2, 3};
+    constexpr links::LinkKey kKey{1, 2, 3};
     box.connect(self, box);
-    direct_messages.set_key(self, engine::LinkHalf::sending, &kKey);
-    direct_messages.set_key(self, engine::LinkHalf::receiving, &kKey);
+    direct_messages.set_key(self, links::LinkHalf::sending, &kKey);
+    direct_messages.set_key(self, links::LinkHalf::receiving, &kKey);
   }
   bool send_genuine() { return direct_messages.send(self, "genuine"); }
 

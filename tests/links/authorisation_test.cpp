@@ -16,7 +16,7 @@
 namespace caisson::tests {
 namespace {
 
-using engine::Identity;
+using links::Identity;
 
 // A hand-made dialler, for what Links and ClientConnection refuse to do.
 class RawConnection {
@@ -81,7 +81,7 @@ class AuthorisationTest : public LinksTest {
   }
 
   NodeRecorder node_told_;
-  std::unique_ptr<engine::Links> node_;
+  std::unique_ptr<links::Links> node_;
 };
 
 TEST_F(AuthorisationTest, AnotherClustersNodeIsRefused) {
@@ -121,14 +121,14 @@ TEST_F(AuthorisationTest, ANodeThatIsNoPeerIsRefused) {
 }
 
 TEST_F(AuthorisationTest, AnExpiredCertificateIsRefused) {
-  const engine::Validity past{std::chrono::hours(-48), std::chrono::hours(-24)};
+  const links::Validity past{std::chrono::hours(-48), std::chrono::hours(-24)};
   expect_link_refused(tls(Identity::of_node(cluster_, two_), past), two_, "has expired",
                       Code::denied);
   EXPECT_TRUE(node_told_.wait_problem("has expired", Code::denied)) << node_told_.problems_text();
 }
 
 TEST_F(AuthorisationTest, ACertificateOfTheFutureIsRefused) {
-  const engine::Validity future{std::chrono::hours(24), std::chrono::hours(48)};
+  const links::Validity future{std::chrono::hours(24), std::chrono::hours(48)};
   expect_link_refused(tls(Identity::of_node(cluster_, two_), future), two_, "does not accept",
                       Code::denied);
   EXPECT_TRUE(node_told_.wait_problem("check both clocks", Code::denied))
@@ -146,7 +146,7 @@ TEST_F(AuthorisationTest, AClientsCertificateNeverMakesANode) {
   asio::ssl::stream<asio::ip::tcp::socket> stream(io, context);
   stream.next_layer().connect({asio::ip::make_address("127.0.0.1"), node_->port()});
   stream.handshake(asio::ssl::stream_base::client);
-  engine::Greeting greeting;
+  links::Greeting greeting;
   greeting.self = Identity::of_node(cluster_, two_);
   const std::string payload = encode(greeting);
   std::string frame(4, '\0');
@@ -156,7 +156,7 @@ TEST_F(AuthorisationTest, AClientsCertificateNeverMakesANode) {
   asio::error_code error;
   asio::read(stream, asio::dynamic_buffer(answer), error);
   ASSERT_GT(answer.size(), 4u);
-  const auto welcome = engine::decode_welcome(
+  const auto welcome = links::decode_welcome(
       std::as_bytes(std::span<const char>(answer.data() + 4, answer.size() - 4)));
   ASSERT_TRUE(welcome.has_value());
   EXPECT_EQ(welcome->code, Code::denied);

@@ -14,7 +14,7 @@ namespace {
 class Access_R52 : public LinksTest {
  protected:
   static std::string key_of(const TlsOptions& files) {
-    return test::must(engine::inspect_certificate(files.certificate_file)).key;
+    return test::must(links::inspect_certificate(files.certificate_file)).key;
   }
   static bool ends(const transport::OpenSocket& socket) {
     pollfd look{socket.fd, POLLRDHUP, 0};
@@ -36,13 +36,13 @@ class Access_R52 : public LinksTest {
     for (const auto& socket : at_b_.sockets) EXPECT_TRUE(ends(*socket));
   }
 
-  engine::LinksOptions first_ = node_options(one_), second_ = node_options(two_);
+  links::LinksOptions first_ = node_options(one_), second_ = node_options(two_);
   NodeRecorder at_a_, at_b_;
-  std::unique_ptr<engine::Links> a_, b_;
+  std::unique_ptr<links::Links> a_, b_;
 };
 
 TEST_F(Access_R52, BansMatchByNameOrKeyAndSpareOneKey) {
-  const engine::Bans bans{{"client:a", ""}, {"node:3", "new"}, {"key:lost", ""}};
+  const config::Bans bans{{"client:a", ""}, {"node:3", "new"}, {"key:lost", ""}};
   EXPECT_TRUE(is_banned(bans, {"client:a", "any"}));
   EXPECT_TRUE(is_banned(bans, {"client:a", ""}));
   EXPECT_FALSE(is_banned(bans, {"mirror:a", "any"}));
@@ -56,7 +56,7 @@ TEST_F(Access_R52, AFingerprintOutlastsARenewal) {
   const std::string key = key_of(first_.tls);
   EXPECT_THAT(key, testing::MatchesRegex("[0-9a-f]{64}"));
   EXPECT_NE(key, key_of(second_.tls));
-  ASSERT_TRUE(engine::renew_certificate(authority(cluster_), first_.tls.certificate_file));
+  ASSERT_TRUE(links::renew_certificate(authority(cluster_), first_.tls.certificate_file));
   EXPECT_EQ(key, key_of(first_.tls));
 }
 
@@ -71,9 +71,9 @@ TEST_F(Access_R52, ABannedNodeLosesAllConnectionsAndItsReplacementGetsIn) {
   auto command = client_options(a_->port());
   command.tls = second_.tls;
   command.beside_node = true;
-  EXPECT_FALSE(engine::ClientConnection::connect(command));
+  EXPECT_FALSE(links::ClientConnection::connect(command));
   command.tls = replacement.tls;
-  ASSERT_TRUE(engine::ClientConnection::connect(command));
+  ASSERT_TRUE(links::ClientConnection::connect(command));
   EXPECT_EQ(at_a_.wait_client()->channel->holder().who, "node:2");
   b_ = start(replacement, at_b_);
   connect_both(*a_, one_, *b_, two_);
@@ -91,23 +91,23 @@ TEST_F(Access_R52, WithoutTlsTheGreetedNameIsBanned) {
 TEST_F(Access_R52, ABannedClientEndsEvenWhilePausedAndOthersStay) {
   a_ = start(first_, at_a_);
   const auto options = client_options(a_->port());
-  const auto banned = test::must(engine::ClientConnection::connect(options));
-  const auto other = test::must(engine::ClientConnection::connect(client_options(a_->port())));
+  const auto banned = test::must(links::ClientConnection::connect(options));
+  const auto other = test::must(links::ClientConnection::connect(client_options(a_->port())));
   const auto session = at_a_.wait_client();
   session->channel->pause_reading(true);
   a_->set_bans({{"key:" + key_of(options.tls), ""}});
   EXPECT_TRUE(session->wait([&] { return !session->closed_because.empty(); }));
-  const auto again = engine::ClientConnection::connect(options);
+  const auto again = links::ClientConnection::connect(options);
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().code, Code::denied);
   EXPECT_EQ(at_a_.wait_client(1)->channel->send("still"), Code::ok);
   EXPECT_EQ(other->receive(kPatience).value_or(""), "still");
   a_->set_bans({});
-  EXPECT_TRUE(engine::ClientConnection::connect(options));
+  EXPECT_TRUE(links::ClientConnection::connect(options));
 }
 
 TEST_F(Access_R52, ASocketBannedSinceItsGreetingDeliversNothing) {
-  engine::BanList bans({engine::Ban{"client:a", ""}});
+  links::BanList bans({config::Ban{"client:a", ""}});
   int pair[2];
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
   const transport::OpenSocket theirs(pair[0]);
@@ -142,38 +142,38 @@ TEST_F(Access_R52, AnUnknownNodeWithANewerCatalogueIsHeardUnlessBanned) {
 }
 
 TEST_F(Access_R52, ANewerCatalogueOpensOnlyTheControlLinkOfAnotherNode) {
-  const auto self = engine::Identity::of_node(cluster_, one_);
-  engine::Greeting greeting;
-  greeting.self = engine::Identity::of_node(cluster_, two_);
+  const auto self = links::Identity::of_node(cluster_, one_);
+  links::Greeting greeting;
+  greeting.self = links::Identity::of_node(cluster_, two_);
   greeting.catalogue_version = 5;
   EXPECT_EQ(judge(greeting, greeting.self, self, {}, 4).code, Code::ok);
   EXPECT_EQ(judge(greeting, greeting.self, self, {}, 5).code, Code::denied);
   EXPECT_EQ(judge(greeting, greeting.self, greeting.self, {}, 4).code, Code::denied);
-  EXPECT_EQ(judge(greeting, greeting.self, engine::Identity::of_mirror(cluster_, "m"), {}).code,
+  EXPECT_EQ(judge(greeting, greeting.self, links::Identity::of_mirror(cluster_, "m"), {}).code,
             Code::denied);
-  greeting.socket = engine::SocketEnds{0, 0};
+  greeting.socket = links::SocketEnds{0, 0};
   EXPECT_EQ(judge(greeting, greeting.self, self, {}, 4).code, Code::denied);
 }
 
 TEST_F(Access_R52, ACatalogueShutsOutOldNodesButNoOldClientsOrMirrors) {
-  const auto answer = [&](const engine::Identity& who, uint64_t catalogue_version) {
-    return judge({1, 3, who, {}}, who, engine::Identity::of_node(cluster_, one_), just(two_),
+  const auto answer = [&](const links::Identity& who, uint64_t catalogue_version) {
+    return judge({1, 3, who, {}}, who, links::Identity::of_node(cluster_, one_), just(two_),
                  catalogue_version)
         .code;
   };
-  EXPECT_EQ(answer(engine::Identity::of_node(cluster_, two_), 0), Code::ok);
-  EXPECT_EQ(answer(engine::Identity::of_node(cluster_, two_), 1), Code::wrong_version);
-  EXPECT_EQ(answer(engine::Identity::of_client(cluster_, "c"), 1), Code::ok);
-  EXPECT_EQ(answer(engine::Identity::of_mirror(cluster_, "m"), 1), Code::ok);
+  EXPECT_EQ(answer(links::Identity::of_node(cluster_, two_), 0), Code::ok);
+  EXPECT_EQ(answer(links::Identity::of_node(cluster_, two_), 1), Code::wrong_version);
+  EXPECT_EQ(answer(links::Identity::of_client(cluster_, "c"), 1), Code::ok);
+  EXPECT_EQ(answer(links::Identity::of_mirror(cluster_, "m"), 1), Code::ok);
 }
 
 TEST_F(Access_R52, ANodeWarnsOnceOfAClientCertificateThatEndsSoon) {
   a_ = start(first_, at_a_);
   auto options = client_options(a_->port());
-  ASSERT_TRUE(engine::ClientConnection::connect(options));
+  ASSERT_TRUE(links::ClientConnection::connect(options));
   options.tls =
-      tls(engine::Identity::of_client(cluster_, "late"), {.ends_in = std::chrono::hours(60)});
-  for (int i = 0; i < 2; ++i) ASSERT_TRUE(engine::ClientConnection::connect(options));
+      tls(links::Identity::of_client(cluster_, "late"), {.ends_in = std::chrono::hours(60)});
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(links::ClientConnection::connect(options));
   EXPECT_THAT(at_a_.problems_text(), testing::HasSubstr("client late ends in 2 days"));
   EXPECT_EQ(at_a_.problem_count(), 1U);
 }

@@ -11,7 +11,7 @@
 namespace caisson::tests {
 namespace {
 
-using engine::Identity;
+using links::Identity;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -19,7 +19,7 @@ namespace fs = std::filesystem;
 
 class CertificateKeeper_R46 : public LinksTest {
  protected:
-  void open(const engine::Validity& validity = {}) {
+  void open(const links::Validity& validity = {}) {
     options_ = node_options(one_, {two_});
     options_.tls = tls(Identity::of_node(cluster_, one_), validity);
     node_ = start(options_, told_);
@@ -37,9 +37,9 @@ class CertificateKeeper_R46 : public LinksTest {
   }
 
   NodeRecorder told_;
-  engine::LinksOptions options_;
-  std::unique_ptr<engine::Links> node_;
-  std::optional<engine::CertificateKeeper> keeper_;
+  links::LinksOptions options_;
+  std::unique_ptr<links::Links> node_;
+  std::optional<links::CertificateKeeper> keeper_;
   std::vector<std::string> warnings_;
   std::vector<std::string> news_;
 };

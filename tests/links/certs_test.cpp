@@ -13,8 +13,8 @@
 namespace caisson::tests {
 namespace {
 
-using engine::Identity;
-using engine::KeyPairFiles;
+using links::Identity;
+using links::KeyPairFiles;
 
 class CertsTest : public LinksTest {
  protected:
@@ -34,20 +34,20 @@ class CertsTest : public LinksTest {
 
 TEST_F(CertsTest, AnAuthorityAndWhatItIssuesSayWhoTheyAre) {
   const KeyPairFiles ca = authority(cluster_);
-  const auto authority_info = engine::inspect_certificate(ca.certificate);
+  const auto authority_info = links::inspect_certificate(ca.certificate);
   ASSERT_TRUE(authority_info.has_value()) << authority_info.error().message;
   EXPECT_TRUE(authority_info->authority);
   EXPECT_EQ(authority_info->subject, authority_info->issuer);
-  ASSERT_TRUE(engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node"),
-                                        {std::chrono::hours(-1), std::chrono::hours(24 * 30)}));
-  const auto node = engine::inspect_certificate(files("node").certificate);
+  ASSERT_TRUE(links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node"),
+                                       {std::chrono::hours(-1), std::chrono::hours(24 * 30)}));
+  const auto node = links::inspect_certificate(files("node").certificate);
   ASSERT_TRUE(node.has_value()) << node.error().message;
   EXPECT_FALSE(node->authority);
   EXPECT_EQ(node->issuer, authority_info->subject);
   EXPECT_EQ(node->uris, std::vector<std::string>{to_uri(Identity::of_node(cluster_, two_))});
   EXPECT_EQ(node->not_after - node->not_before, std::chrono::hours(24 * 30 + 1));
-  ASSERT_TRUE(engine::issue_certificate(ca, Identity::of_client(cluster_, "ops"), files("client")));
-  const auto client = engine::inspect_certificate(files("client").certificate);
+  ASSERT_TRUE(links::issue_certificate(ca, Identity::of_client(cluster_, "ops"), files("client")));
+  const auto client = links::inspect_certificate(files("client").certificate);
   ASSERT_TRUE(client.has_value());
   EXPECT_EQ(client->uris, std::vector<std::string>{to_uri(Identity::of_client(cluster_, "ops"))});
   EXPECT_NE(client->serial, node->serial);
@@ -57,7 +57,7 @@ TEST_F(CertsTest, KeysArePrivateWhateverTheUmask) {
   const mode_t before = ::umask(0);
   const KeyPairFiles ca = authority(cluster_);
   ::umask(0777);
-  ASSERT_TRUE(engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node")));
+  ASSERT_TRUE(links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node")));
   ::umask(before);
   EXPECT_EQ(mode(ca.key), 0600u);
   EXPECT_EQ(mode(ca.certificate), 0644u);
@@ -69,7 +69,7 @@ TEST_F(CertsTest, NothingIsEverOverwritten) {
   const KeyPairFiles ca = authority(cluster_);
   const std::string certificate = text(ca.certificate);
   const std::string key = text(ca.key);
-  const auto again = engine::make_authority(cluster_, ca);
+  const auto again = links::make_authority(cluster_, ca);
   ASSERT_FALSE(again.has_value());
   EXPECT_EQ(again.error().code, Code::exists);
   EXPECT_NE(again.error().message.find(ca.certificate.string()), std::string::npos);
@@ -78,7 +78,7 @@ TEST_F(CertsTest, NothingIsEverOverwritten) {
   // One of the two is enough, and the other one is not made.
   std::ofstream(files("node").key) << "precious";
   const auto issued =
-      engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node"));
+      links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("node"));
   ASSERT_FALSE(issued.has_value());
   EXPECT_EQ(issued.error().code, Code::exists);
   EXPECT_EQ(text(files("node").key), "precious");
@@ -86,7 +86,7 @@ TEST_F(CertsTest, NothingIsEverOverwritten) {
 }
 
 TEST_F(CertsTest, AnAuthorityIssuesForItsOwnClusterOnly) {
-  const auto issued = engine::issue_certificate(
+  const auto issued = links::issue_certificate(
       authority(cluster_), Identity::of_node(other_cluster_, two_), files("node"));
   ASSERT_FALSE(issued.has_value());
   EXPECT_EQ(issued.error().code, Code::wrong_cluster) << issued.error().message;
@@ -94,10 +94,10 @@ TEST_F(CertsTest, AnAuthorityIssuesForItsOwnClusterOnly) {
 }
 
 TEST_F(CertsTest, ANodesCertificateIssuesNothing) {
-  ASSERT_TRUE(engine::issue_certificate(authority(cluster_), Identity::of_node(cluster_, two_),
-                                        files("node")));
-  const auto issued = engine::issue_certificate(files("node"), Identity::of_node(cluster_, three_),
-                                                files("forged"));
+  ASSERT_TRUE(links::issue_certificate(authority(cluster_), Identity::of_node(cluster_, two_),
+                                       files("node")));
+  const auto issued =
+      links::issue_certificate(files("node"), Identity::of_node(cluster_, three_), files("forged"));
   ASSERT_FALSE(issued.has_value());
   EXPECT_EQ(issued.error().code, Code::invalid) << issued.error().message;
 }
@@ -108,13 +108,13 @@ TEST_F(CertsTest, BadIdentitiesAndValiditiesAreInvalid) {
        {Identity::of_node(cluster_, ReplicaId{0}), Identity::of_node(cluster_, ReplicaId{64}),
         Identity::of_client(cluster_, ""), Identity::of_client(cluster_, "a/b"),
         Identity::of_client(cluster_, "x,URI:caisson://y")}) {
-    const auto issued = engine::issue_certificate(ca, identity, files("bad"));
+    const auto issued = links::issue_certificate(ca, identity, files("bad"));
     ASSERT_FALSE(issued.has_value()) << to_uri(identity);
     EXPECT_EQ(issued.error().code, Code::invalid);
   }
   const auto backwards =
-      engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("bad"),
-                                {std::chrono::hours(2), std::chrono::hours(1)});
+      links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("bad"),
+                               {std::chrono::hours(2), std::chrono::hours(1)});
   ASSERT_FALSE(backwards.has_value());
   EXPECT_EQ(backwards.error().code, Code::invalid);
 }
@@ -125,9 +125,9 @@ TEST_F(CertsTest, AClientsNameMayHave64Characters) {
   for (const size_t length : {57u, 58u, 64u}) {
     const Identity identity = Identity::of_client(cluster_, std::string(length, 'x'));
     const KeyPairFiles pair = files("client-" + std::to_string(length));
-    const auto issued = engine::issue_certificate(ca, identity, pair);
+    const auto issued = links::issue_certificate(ca, identity, pair);
     ASSERT_TRUE(issued.has_value()) << length << ": " << issued.error().message;
-    const auto info = engine::inspect_certificate(pair.certificate);
+    const auto info = links::inspect_certificate(pair.certificate);
     ASSERT_TRUE(info.has_value());
     EXPECT_EQ(info->uris, std::vector<std::string>{to_uri(identity)});
   }
@@ -136,13 +136,13 @@ TEST_F(CertsTest, AClientsNameMayHave64Characters) {
 TEST_F(CertsTest, ARenewedCertificateHasTheSameKeyAndIdentityAndANewTerm) {
   const KeyPairFiles ca = authority(cluster_);
   const Identity identity = Identity::of_node(cluster_, two_);
-  ASSERT_TRUE(engine::issue_certificate(ca, identity, files("node"),
-                                        {std::chrono::hours(-48), std::chrono::hours(-24)}));
+  ASSERT_TRUE(links::issue_certificate(ca, identity, files("node"),
+                                       {std::chrono::hours(-48), std::chrono::hours(-24)}));
   const std::string key = text(files("node").key);
-  const auto before = engine::inspect_certificate(files("node").certificate);
-  const auto renewed = engine::renew_certificate(ca, files("node").certificate);
+  const auto before = links::inspect_certificate(files("node").certificate);
+  const auto renewed = links::renew_certificate(ca, files("node").certificate);
   ASSERT_TRUE(renewed.has_value()) << renewed.error().message;
-  const auto after = engine::inspect_certificate(files("node").certificate);
+  const auto after = links::inspect_certificate(files("node").certificate);
   ASSERT_TRUE(before.has_value() && after.has_value());
   EXPECT_EQ(after->uris, before->uris);
   EXPECT_EQ(after->subject, before->subject);
@@ -154,30 +154,30 @@ TEST_F(CertsTest, ARenewedCertificateHasTheSameKeyAndIdentityAndANewTerm) {
   tls.ca_file = ca.certificate;
   tls.certificate_file = files("node").certificate;
   tls.key_file = files("node").key;
-  const auto context = engine::make_tls_context(tls);
+  const auto context = links::make_tls_context(tls);
   ASSERT_TRUE(context.has_value()) << context.error().message;
-  EXPECT_TRUE(engine::check_acceptable(tls, **context).has_value());
+  EXPECT_TRUE(links::check_acceptable(tls, **context).has_value());
 }
 
 // Nodes get the renewed authority one after the other, and each has to accept the others meanwhile.
 TEST_F(CertsTest, CertificateStaysGoodWhenItsAuthorityIsRenewed) {
   const KeyPairFiles ca = authority(cluster_);
-  ASSERT_TRUE(engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("before")));
+  ASSERT_TRUE(links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("before")));
   const std::filesystem::path old = directory_ / "old.pem";
   std::filesystem::copy_file(ca.certificate, old);
-  const auto renewed = engine::renew_authority(cluster_, ca);
+  const auto renewed = links::renew_authority(cluster_, ca);
   ASSERT_TRUE(renewed.has_value()) << renewed.error().message;
   EXPECT_NE(text(old), text(ca.certificate));
-  ASSERT_TRUE(engine::issue_certificate(ca, Identity::of_node(cluster_, two_), files("after")));
+  ASSERT_TRUE(links::issue_certificate(ca, Identity::of_node(cluster_, two_), files("after")));
   for (const char* node : {"before", "after"}) {
     for (const auto& trusted : {old, ca.certificate}) {
       TlsOptions tls;
       tls.ca_file = trusted;
       tls.certificate_file = files(node).certificate;
       tls.key_file = files(node).key;
-      const auto context = engine::make_tls_context(tls);
+      const auto context = links::make_tls_context(tls);
       ASSERT_TRUE(context.has_value()) << context.error().message;
-      const auto accepted = engine::check_acceptable(tls, **context);
+      const auto accepted = links::check_acceptable(tls, **context);
       EXPECT_TRUE(accepted.has_value()) << node << ", " << trusted << accepted.error().message;
     }
   }
@@ -186,36 +186,36 @@ TEST_F(CertsTest, CertificateStaysGoodWhenItsAuthorityIsRenewed) {
 TEST_F(CertsTest, OnlyWhatTheAuthoritySignedIsRenewedAndNothingElseIsDropped) {
   const KeyPairFiles ca = authority(cluster_);
   const Identity identity = Identity::of_node(cluster_, two_);
-  ASSERT_TRUE(engine::issue_certificate(ca, identity, files("node")));
+  ASSERT_TRUE(links::issue_certificate(ca, identity, files("node")));
   const KeyPairFiles another = authority(cluster_, "another");
-  const auto foreign = engine::renew_certificate(another, files("node").certificate);
+  const auto foreign = links::renew_certificate(another, files("node").certificate);
   ASSERT_FALSE(foreign.has_value());
   EXPECT_EQ(foreign.error().code, Code::wrong_cluster) << foreign.error().message;
-  const auto itself = engine::renew_certificate(ca, ca.certificate);
+  const auto itself = links::renew_certificate(ca, ca.certificate);
   ASSERT_FALSE(itself.has_value());
   EXPECT_EQ(itself.error().code, Code::invalid) << itself.error().message;
   // Certificate and key in one file: legal, and the key must survive.
   const std::string both = text(files("node").certificate) + text(files("node").key);
   std::ofstream(files("node").certificate) << both;
-  const auto bundle = engine::renew_certificate(ca, files("node").certificate);
+  const auto bundle = links::renew_certificate(ca, files("node").certificate);
   ASSERT_FALSE(bundle.has_value());
   EXPECT_EQ(bundle.error().code, Code::invalid) << bundle.error().message;
   EXPECT_EQ(text(files("node").certificate), both);
 }
 
 TEST_F(CertsTest, MissingAndBrokenFilesAreNamed) {
-  const auto missing = engine::inspect_certificate(directory_ / "none.pem");
+  const auto missing = links::inspect_certificate(directory_ / "none.pem");
   ASSERT_FALSE(missing.has_value());
   EXPECT_EQ(missing.error().code, Code::not_found) << missing.error().message;
   std::ofstream(directory_ / "broken.pem") << "-----BEGIN CERTIFICATE-----\nAAAA\n";
-  const auto broken = engine::inspect_certificate(directory_ / "broken.pem");
+  const auto broken = links::inspect_certificate(directory_ / "broken.pem");
   ASSERT_FALSE(broken.has_value());
   EXPECT_EQ(broken.error().code, Code::invalid) << broken.error().message;
-  const auto nowhere = engine::make_authority(
-      cluster_, {directory_ / "no" / "ca.pem", directory_ / "no" / "ca.key"});
+  const auto nowhere =
+      links::make_authority(cluster_, {directory_ / "no" / "ca.pem", directory_ / "no" / "ca.key"});
   ASSERT_FALSE(nowhere.has_value());
   EXPECT_EQ(nowhere.error().code, Code::not_found) << nowhere.error().message;
-  EXPECT_FALSE(engine::inspect_certificate(directory_ / ".").has_value());
+  EXPECT_FALSE(links::inspect_certificate(directory_ / ".").has_value());
 }
 
 }  // namespace

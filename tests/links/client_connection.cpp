@@ -13,7 +13,7 @@
 #include "core/links/link_dialer.hpp"
 #include "core/links/links.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 using Steady = std::chrono::steady_clock;
@@ -110,8 +110,8 @@ Result<void> ClientConnection::Impl::connect(const ClientConnectionOptions& opti
     if (!own) return tl::unexpected(std::move(own.error()));
     if (own->cluster != options.cluster) {
       return fail(Code::wrong_cluster, options.tls.certificate_file + ": made for cluster " +
-                                           to_hex(own->cluster) + ", not for " +
-                                           to_hex(options.cluster));
+                                           config::to_hex(own->cluster) + ", not for " +
+                                           config::to_hex(options.cluster));
     }
     const bool of_node = own->role == PeerRole::node;
     if (of_node && !options.beside_node) {
@@ -120,7 +120,7 @@ Result<void> ClientConnection::Impl::connect(const ClientConnectionOptions& opti
                       "; a client needs a client's certificate from `caisson cert make`");
     }
     dial.self = of_node ? Identity::of_command_at(*own) : *own;
-  } else if (!client_name_allowed(options.name)) {
+  } else if (!config::client_name_allowed(options.name)) {
     return fail(Code::invalid, '"' + options.name +
                                    "\" is no client name: use 1 to 64 of A-Z a-z "
                                    "0-9 - _ . @");
@@ -150,7 +150,7 @@ Result<std::unique_ptr<ClientConnection>> ClientConnection::connect(
   }
   return std::unique_ptr<ClientConnection>(new ClientConnection(std::move(impl)));
 } catch (const std::exception& error) {
-  return fail(Code::io, address_text(options.host, options.port) + ": " + error.what());
+  return fail(Code::io, config::address_text(options.host, options.port) + ": " + error.what());
 }
 
 ReplicaId ClientConnection::node() const { return impl_->node; }
@@ -195,4 +195,4 @@ void ClientConnection::wake() {
   asio::post(impl_->io, [] {});
 }
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

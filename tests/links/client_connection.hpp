@@ -10,12 +10,12 @@
 #include "caisson/options.hpp"
 #include "core/links/identity.hpp"
 
-namespace caisson::engine {
+namespace caisson::links {
 
 struct ClientConnectionOptions {
   std::string host;
   uint16_t port = 0;
-  ClusterUuid cluster{};
+  config::ClusterUuid cluster{};
   ReplicaId expected_node;   // 0: any node of the cluster
   TlsOptions tls;            // with a client's certificate, unless beside_node is set
   std::string name = "cli";  // only without TLS; otherwise the certificate names the client
@@ -64,4 +64,4 @@ class ClientConnection {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -17,8 +17,8 @@
 namespace caisson::tests {
 namespace {
 
-using engine::ClientConnection;
-using engine::Identity;
+using links::ClientConnection;
+using links::Identity;
 using std::chrono::milliseconds;
 
 class ClientTest : public LinksTest {
@@ -57,15 +57,15 @@ class ClientTest : public LinksTest {
     return node_->clients().connected == clients;
   }
 
-  Error connect_error(const engine::ClientConnectionOptions& options) {
+  Error connect_error(const links::ClientConnectionOptions& options) {
     const auto connection = ClientConnection::connect(options);
     EXPECT_FALSE(connection.has_value());
     return connection ? Error{Code::ok, {}} : connection.error();
   }
 
-  engine::LinksOptions options_;
+  links::LinksOptions options_;
   NodeRecorder told_;
-  std::unique_ptr<engine::Links> node_;
+  std::unique_ptr<links::Links> node_;
 };
 
 TEST_F(ClientTest, FramesTravelBothWaysAndTheNameIsTheCertificates) {
@@ -144,8 +144,8 @@ TEST_F(ClientTest, ASlowReaderMeetsBackPressureAndLosesNothing) {
 
 TEST_F(ClientTest, TheHandshakesOfACrowdLetOtherWorkOfTheLinksGoBetween) {
   std::string hello;
-  engine::TlsSession(*engine::make_tls_context(client_options(0).tls),
-                     engine::TlsSession::Side::dialled, hello)
+  links::TlsSession(*links::make_tls_context(client_options(0).tls),
+                    links::TlsSession::Side::dialled, hello)
       .handshake();
   asio::io_context io;
   std::vector<asio::ip::tcp::socket> crowd;
@@ -258,10 +258,10 @@ TEST_F(ClientTest, FramesBeyondTheLimitAreRefusedOnBothSides) {
   ASSERT_NE(connection, nullptr);
   const auto client = told_.wait_client();
   ASSERT_NE(client, nullptr);
-  const std::string too_large(engine::kFrameBytesMax + 1, 'x');
+  const std::string too_large(links::kFrameBytesMax + 1, 'x');
   EXPECT_EQ(connection->send(too_large), Code::too_large);
   EXPECT_EQ(client->channel->send(too_large), Code::too_large);
-  EXPECT_EQ(connection->send(std::string(engine::kFrameBytesMax, 'x')), Code::ok);
+  EXPECT_EQ(connection->send(std::string(links::kFrameBytesMax, 'x')), Code::ok);
   EXPECT_EQ(connection->flush(0, kPatience), Code::ok);
   ASSERT_TRUE(client->wait([&] { return client->frames.size() == 1; }));
 }
@@ -274,7 +274,7 @@ TEST_F(ClientTest, AnOversizeFrameOnTheWireEndsTheConnection) {
   asio::io_context io;
   asio::ip::tcp::socket socket(io);
   socket.connect({asio::ip::make_address("127.0.0.1"), plain->port()});
-  engine::Greeting greeting;
+  links::Greeting greeting;
   greeting.self = Identity::of_client(cluster_, "raw");
   const std::string payload = encode(greeting);
   std::string bytes(4, '\0');
@@ -309,7 +309,7 @@ TEST_F(ClientTest, FullNodeKeepsAReserveForBriefCommands) {
   auto brief = client_options(node_->port());
   brief.brief = true;
   std::vector<std::unique_ptr<ClientConnection>> commands;
-  for (size_t i = 0; i < engine::kReservedConnections; ++i) {
+  for (size_t i = 0; i < links::kReservedConnections; ++i) {
     auto command = ClientConnection::connect(brief);
     ASSERT_TRUE(command) << command.error().message;
     commands.push_back(std::move(*command));
@@ -355,8 +355,8 @@ TEST_F(ClientTest, SpareIsJudgedByTheAuthoritiesOfTheTimeOfItsFirstUse) {
   use(*spares[0]);
   ASSERT_TRUE(comes_to_count(1));
 
-  const engine::KeyPairFiles other{directory_ / "other.pem", directory_ / "other.key"};
-  ASSERT_TRUE(engine::make_authority(cluster_, other));
+  const links::KeyPairFiles other{directory_ / "other.pem", directory_ / "other.key"};
+  ASSERT_TRUE(links::make_authority(cluster_, other));
   const TlsOptions renewed = tls(Identity::of_node(cluster_, one_), other, other);
   for (const auto file :
        {&TlsOptions::ca_file, &TlsOptions::certificate_file, &TlsOptions::key_file})
@@ -428,7 +428,7 @@ TEST_F(ClientTest, TheErrorSaysWhichCertificateIsWrong) {
   options.tls = tls(Identity::of_node(cluster_, two_));
   EXPECT_EQ(connect_error(options).code, Code::denied) << "a node's certificate is no client's";
 
-  const engine::Validity past{std::chrono::hours(-48), std::chrono::hours(-24)};
+  const links::Validity past{std::chrono::hours(-48), std::chrono::hours(-24)};
   options.tls = tls(Identity::of_client(cluster_, "ops"), past);
   Error error = connect_error(options);
   EXPECT_EQ(error.code, Code::denied);

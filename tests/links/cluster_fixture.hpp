@@ -48,9 +48,9 @@ class ScratchDirectory {
 };
 
 // Records what a client's session is told.
-class ClientRecorder : public engine::ClientHandler {
+class ClientRecorder : public links::ClientHandler {
  public:
-  explicit ClientRecorder(std::shared_ptr<engine::ClientChannel> client)
+  explicit ClientRecorder(std::shared_ptr<links::ClientChannel> client)
       : channel(std::move(client)) {}
 
   void on_frame(std::string_view frame) override {
@@ -76,7 +76,7 @@ class ClientRecorder : public engine::ClientHandler {
     return changed.wait_for(lock, kPatience, condition);
   }
 
-  const std::shared_ptr<engine::ClientChannel> channel;
+  const std::shared_ptr<links::ClientChannel> channel;
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<std::string> frames;
@@ -86,7 +86,7 @@ class ClientRecorder : public engine::ClientHandler {
 };
 
 // Records what a node is told.
-class NodeRecorder : public engine::LinksHandler {
+class NodeRecorder : public links::LinksHandler {
  public:
   void on_frame(ReplicaId from, std::string frame) override {
     if (on_frame_now) return on_frame_now(from, std::move(frame));
@@ -99,14 +99,14 @@ class NodeRecorder : public engine::LinksHandler {
     links.emplace_back(peer, up);
     changed.notify_all();
   }
-  void on_link_key(ReplicaId peer, engine::LinkHalf half, const engine::LinkKey* key) override {
+  void on_link_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key) override {
     const std::lock_guard lock(mutex);
-    auto& known = half == engine::LinkHalf::sending ? sending_keys[peer] : receiving_keys[peer];
+    auto& known = half == links::LinkHalf::sending ? sending_keys[peer] : receiving_keys[peer];
     known = key != nullptr ? std::optional(*key) : std::nullopt;
     changed.notify_all();
   }
-  std::shared_ptr<engine::ClientHandler> on_client(
-      const std::string& name, std::shared_ptr<engine::ClientChannel> channel) override {
+  std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& name, std::shared_ptr<links::ClientChannel> channel) override {
     const std::lock_guard lock(mutex);
     if (!take_clients) return nullptr;
     auto client = std::make_shared<ClientRecorder>(std::move(channel));
@@ -114,7 +114,7 @@ class NodeRecorder : public engine::LinksHandler {
     changed.notify_all();
     return client;
   }
-  void on_socket(ReplicaId, engine::SocketEnds,
+  void on_socket(ReplicaId, links::SocketEnds,
                  std::unique_ptr<transport::OpenSocket> socket) override {
     const std::lock_guard lock(mutex);
     sockets.push_back(std::move(socket));
@@ -169,16 +169,16 @@ class NodeRecorder : public engine::LinksHandler {
 
   std::function<void(ReplicaId, std::string)> on_frame_now;  // set before the links start
   // The key of one half, once there is one.
-  std::optional<engine::LinkKey> wait_key(std::map<ReplicaId, std::optional<engine::LinkKey>>& keys,
-                                          ReplicaId peer) {
-    std::optional<engine::LinkKey> key;
+  std::optional<links::LinkKey> wait_key(std::map<ReplicaId, std::optional<links::LinkKey>>& keys,
+                                         ReplicaId peer) {
+    std::optional<links::LinkKey> key;
     (void)wait([&] { return (key = keys[peer]).has_value(); });
     return key;
   }
 
   std::mutex mutex;
-  std::map<ReplicaId, std::optional<engine::LinkKey>> sending_keys;
-  std::map<ReplicaId, std::optional<engine::LinkKey>> receiving_keys;
+  std::map<ReplicaId, std::optional<links::LinkKey>> sending_keys;
+  std::map<ReplicaId, std::optional<links::LinkKey>> receiving_keys;
   std::condition_variable changed;
   std::vector<std::pair<ReplicaId, std::string>> frames;
   std::vector<std::pair<ReplicaId, bool>> links;
@@ -190,36 +190,36 @@ class NodeRecorder : public engine::LinksHandler {
 
 class LinksTest : public ::testing::Test {
  protected:
-  static engine::ClusterUuid uuid(uint8_t seed) {
-    engine::ClusterUuid out;
+  static config::ClusterUuid uuid(uint8_t seed) {
+    config::ClusterUuid out;
     out.fill(seed);
     return out;
   }
 
-  const engine::ClusterUuid cluster_ = uuid(0xc1);
-  const engine::ClusterUuid other_cluster_ = uuid(0x0c);
+  const config::ClusterUuid cluster_ = uuid(0xc1);
+  const config::ClusterUuid other_cluster_ = uuid(0x0c);
   const ReplicaId one_{1};
   const ReplicaId two_{2};
   const ReplicaId three_{3};
   ScratchDirectory directory_;
 
-  engine::KeyPairFiles authority(const engine::ClusterUuid& cluster,
-                                 const std::string& name = "ca") {
-    const std::string base = name + engine::to_hex(cluster).substr(0, 2);
-    engine::KeyPairFiles files{directory_ / (base + ".pem"), directory_ / (base + ".key")};
+  links::KeyPairFiles authority(const config::ClusterUuid& cluster,
+                                const std::string& name = "ca") {
+    const std::string base = name + config::to_hex(cluster).substr(0, 2);
+    links::KeyPairFiles files{directory_ / (base + ".pem"), directory_ / (base + ".key")};
     if (!std::filesystem::exists(files.certificate)) {
-      const auto made = engine::make_authority(cluster, files);
+      const auto made = links::make_authority(cluster, files);
       EXPECT_TRUE(made.has_value()) << made.error().message;
     }
     return files;
   }
 
   // Files of a fresh certificate for `identity`; `ca` is what its holder trusts.
-  TlsOptions tls(const engine::Identity& identity, const engine::KeyPairFiles& issuer,
-                 const engine::KeyPairFiles& trusted, const engine::Validity& validity = {}) {
+  TlsOptions tls(const links::Identity& identity, const links::KeyPairFiles& issuer,
+                 const links::KeyPairFiles& trusted, const links::Validity& validity = {}) {
     const std::string base = "cert" + std::to_string(++certificates_);
-    const engine::KeyPairFiles files{directory_ / (base + ".pem"), directory_ / (base + ".key")};
-    const auto issued = engine::issue_certificate(issuer, identity, files, validity);
+    const links::KeyPairFiles files{directory_ / (base + ".pem"), directory_ / (base + ".key")};
+    const auto issued = links::issue_certificate(issuer, identity, files, validity);
     EXPECT_TRUE(issued.has_value()) << issued.error().message;
     TlsOptions out;
     out.ca_file = trusted.certificate.string();
@@ -227,33 +227,32 @@ class LinksTest : public ::testing::Test {
     out.key_file = files.key.string();
     return out;
   }
-  TlsOptions tls(const engine::Identity& identity, const engine::Validity& validity = {}) {
+  TlsOptions tls(const links::Identity& identity, const links::Validity& validity = {}) {
     return tls(identity, authority(identity.cluster), authority(identity.cluster), validity);
   }
 
   // Links of node `id` that listen on a free port and know these peers, at addresses given later.
-  engine::LinksOptions node_options(ReplicaId id, const std::vector<ReplicaId>& peers = {}) {
-    engine::LinksOptions options;
+  links::LinksOptions node_options(ReplicaId id, const std::vector<ReplicaId>& peers = {}) {
+    links::LinksOptions options;
     options.cluster = cluster_;
     options.self = id;
-    options.tls = tls(engine::Identity::of_node(cluster_, id));
+    options.tls = tls(links::Identity::of_node(cluster_, id));
     for (const ReplicaId peer : peers) options.peers.push_back({peer, "127.0.0.1", unused_port_});
     return options;
   }
 
-  std::unique_ptr<engine::Links> start(const engine::LinksOptions& options,
-                                       NodeRecorder& recorder) {
-    auto links = engine::Links::start(options, recorder);
+  std::unique_ptr<links::Links> start(const links::LinksOptions& options, NodeRecorder& recorder) {
+    auto links = links::Links::start(options, recorder);
     EXPECT_TRUE(links.has_value()) << links.error().message;
     return links ? std::move(*links) : nullptr;
   }
 
-  engine::ClientConnectionOptions client_options(uint16_t port, const std::string& name = "ops") {
-    engine::ClientConnectionOptions options;
+  links::ClientConnectionOptions client_options(uint16_t port, const std::string& name = "ops") {
+    links::ClientConnectionOptions options;
     options.host = "127.0.0.1";
     options.port = port;
     options.cluster = cluster_;
-    options.tls = tls(engine::Identity::of_client(cluster_, name));
+    options.tls = tls(links::Identity::of_client(cluster_, name));
     options.timeout = kPatience;
     return options;
   }
@@ -263,12 +262,12 @@ class LinksTest : public ::testing::Test {
     NodeRecorder ignored;
     auto options = node_options(one_);
     for (options.listen_port = 20'000; options.listen_port < 20'100; ++options.listen_port) {
-      if (engine::Links::start(options, ignored)) break;
+      if (links::Links::start(options, ignored)) break;
     }
     return start(options, ignored)->port();
   }
 
-  static void connect_both(engine::Links& a, ReplicaId a_id, engine::Links& b, ReplicaId b_id) {
+  static void connect_both(links::Links& a, ReplicaId a_id, links::Links& b, ReplicaId b_id) {
     a.set_peer({b_id, "127.0.0.1", b.port()});
     b.set_peer({a_id, "127.0.0.1", a.port()});
   }

@@ -20,8 +20,8 @@ namespace {
 
 class EmptySource final : public feed::Source {
  public:
-  EmptySource(const engine::ClusterUuid& cluster, uint64_t ring_bytes)
-      : ring_(test::must(engine::MemoryRing::make(ring_bytes))),
+  EmptySource(const config::ClusterUuid& cluster, uint64_t ring_bytes)
+      : ring_(test::must(mirror::MemoryRing::make(ring_bytes))),
         store_({cluster, 1}, ring_->data(), ring_bytes) {}
 
   void tell(const feed::ClusterNews& news) {
@@ -55,7 +55,7 @@ class EmptySource final : public feed::Source {
 
  private:
   const std::string name_ = "main";
-  const std::unique_ptr<engine::MemoryRing> ring_;
+  const std::unique_ptr<mirror::MemoryRing> ring_;
   feed::MirrorRing store_;
   mutable feed::Roster roster_;
   mutable std::mutex mutex_;
@@ -104,7 +104,7 @@ class ClusterNews_R52 : public LinksTest {
   }
   std::unique_ptr<Mirror> run_mirror(const std::string& name, std::vector<std::string> sources) {
     MirrorOptions options{cluster_, name, std::move(sources), {{"main", 1, kRingBytes}}};
-    options.tls = tls(engine::Identity::of_mirror(cluster_, name));
+    options.tls = tls(links::Identity::of_mirror(cluster_, name));
     options.listen_port = mirror_port_ = vacant_port();
     options.log_level = "error";
     auto mirror = test::must(Mirror::open(options));
@@ -116,7 +116,7 @@ class ClusterNews_R52 : public LinksTest {
   std::shared_ptr<EmptySource> log_ = std::make_shared<EmptySource>(cluster_, kRingBytes);
   NodeRecorder told_;
   std::list<engine::Feeder> feeders_;
-  std::list<std::unique_ptr<engine::Links>> nodes_;
+  std::list<std::unique_ptr<links::Links>> nodes_;
   uint16_t mirror_port_ = 0;  // of the last one
 };
 
@@ -140,8 +140,8 @@ TEST_F(ClusterNews_R52, AFeedSendsEachVersionAtOnceAndOnlyOnce) {
 }
 
 TEST_F(ClusterNews_R52, AMirrorKeepsTheHighestVersion) {
-  engine::Bans bans;
-  engine::KnownCluster known({"relay:1", "a:1"}, [&](const engine::Bans& told) { bans = told; });
+  config::Bans bans;
+  mirror::KnownCluster known({"relay:1", "a:1"}, [&](const config::Bans& told) { bans = told; });
   known.take({2, {{"client:x", ""}}, {"a:1", "b:1", "no address"}}, false);
   known.take({1, {}, {"c:1"}}, true);
   EXPECT_EQ(bans.size(), 1U);
@@ -154,10 +154,10 @@ TEST_F(ClusterNews_R52, BansReachTheReadersFollowersAndSourcesOfAChain) {
   const auto second = run_mirror("second", {address(mirror_port_)});
   auto options = client_options(mirror_port_);
   options.at_mirror = true;
-  const auto reader = test::must(engine::ClientConnection::connect(options));
+  const auto reader = test::must(links::ClientConnection::connect(options));
   log_->tell({1, {{"client:ops", ""}}, {node}});
   EXPECT_EQ(reader->receive(kPatience).error().code, Code::closed);
-  EXPECT_FALSE(engine::ClientConnection::connect(options));
+  EXPECT_FALSE(links::ClientConnection::connect(options));
   log_->tell({2, {{"mirror:second", ""}}, {node}});
   EXPECT_TRUE(follows(*second, ""));
   EXPECT_EQ(status(*second).sources.size(), 1U) << "its file lists no node";

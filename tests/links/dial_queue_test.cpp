@@ -3,12 +3,12 @@
 
 #include <gtest/gtest.h>
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 TEST(DialQueue_R57, ManyLogsDialFewAtATimeAndShareAFailure) {
   std::map<std::string, std::deque<Links::OnSource>> begun;
-  DialQueue queue([&](const std::string& address, Links::OnSource done) {
+  mirror::DialQueue queue([&](const std::string& address, Links::OnSource done) {
     begun[address].push_back(std::move(done));
   });
   size_t connected = 0, failed = 0;
@@ -29,4 +29,4 @@ TEST(DialQueue_R57, ManyLogsDialFewAtATimeAndShareAFailure) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::links

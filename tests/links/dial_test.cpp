@@ -33,36 +33,36 @@ class DialToAName : public LinksTest {
     fillers_.emplace_back(sockets_io_).connect(endpoint);
     return endpoint;
   }
-  Endpoint serving(const engine::LinksOptions& options) {
+  Endpoint serving(const links::LinksOptions& options) {
     return at(nodes_.emplace_back(start(options, told_))->port());
   }
   Endpoint refusing() {
     auto options = node_options(two_);
     options.cluster = other_cluster_;
-    options.tls = tls(engine::Identity::of_node(other_cluster_, two_));
+    options.tls = tls(links::Identity::of_node(other_cluster_, two_));
     return serving(options);
   }
 
-  engine::DialOptions to(engine::Endpoints endpoints) {
-    engine::DialOptions options;
+  links::DialOptions to(links::Endpoints endpoints) {
+    links::DialOptions options;
     options.host = "logs";
     options.port = 7;
-    options.self = engine::Identity::of_client(cluster_, "ops");
-    options.tls = *engine::make_tls_context(tls(options.self));
+    options.self = links::Identity::of_client(cluster_, "ops");
+    options.tls = *links::make_tls_context(tls(options.self));
     options.timeout = kPatience;
     options.find = [endpoints = std::move(endpoints)](const std::string&, uint16_t) {
-      return Result<engine::Endpoints>(endpoints);
+      return Result<links::Endpoints>(endpoints);
     };
     return options;
   }
   // Returns the node that has welcomed the dial. The io_context ends within the time that it takes.
-  Result<ReplicaId> dial(engine::DialOptions options) {
+  Result<ReplicaId> dial(links::DialOptions options) {
     const auto begun = Steady::now();
     Result<ReplicaId> outcome = fail(Code::internal, "the dial has not called back");
     {
       asio::io_context io(1);
-      engine::Dial::start(io, std::move(options), [&](const Result<engine::Dialled>& dialled) {
-        outcome = dialled.map([](const engine::Dialled& to) { return to.node; });
+      links::Dial::start(io, std::move(options), [&](const Result<links::Dialled>& dialled) {
+        outcome = dialled.map([](const links::Dialled& to) { return to.node; });
         if (dialled) dialled->stream->close();
       });
       io.run();  // returns only once every attempt has ended
@@ -78,7 +78,7 @@ class DialToAName : public LinksTest {
   asio::io_context sockets_io_;
   std::list<asio::ip::tcp::acceptor> acceptors_;
   std::list<asio::ip::tcp::socket> fillers_;
-  std::vector<std::unique_ptr<engine::Links>> nodes_;
+  std::vector<std::unique_ptr<links::Links>> nodes_;
 };
 
 TEST_F(DialToAName, LastAddressIsReachedPastEveryKindOfFailure) {
@@ -86,7 +86,7 @@ TEST_F(DialToAName, LastAddressIsReachedPastEveryKindOfFailure) {
       to({switched_off(), frozen(), at(unused_port_), refusing(), serving(node_options(one_))}));
   ASSERT_TRUE(node) << node.error().message;
   EXPECT_EQ(*node, one_);
-  EXPECT_GE(took_, 2 * engine::Dial::kNextAddressAfter);
+  EXPECT_GE(took_, 2 * links::Dial::kNextAddressAfter);
   EXPECT_LT(took_, kPatience / 4);
 }
 
@@ -108,7 +108,7 @@ TEST_F(DialToAName, DialThatAwaitsAWelcomeHangsUpWhenItsContextEnds) {
   options.tls = nullptr;
   {
     asio::io_context io(1);
-    engine::Dial::start(io, options, [](const Result<engine::Dialled>&) { ADD_FAILURE(); });
+    links::Dial::start(io, options, [](const Result<links::Dialled>&) { ADD_FAILURE(); });
     node.accept(connection);
     while (connection.available() == 0) io.run_one_for(std::chrono::milliseconds(10));
   }
@@ -123,7 +123,7 @@ TEST_F(DialToAName, LateAttemptGoesOnAndWins) {
   const std::jthread delay([&] {
     const std::lock_guard lock(told_.mutex);
     locked.set_value();
-    std::this_thread::sleep_for(3 * engine::Dial::kNextAddressAfter);
+    std::this_thread::sleep_for(3 * links::Dial::kNextAddressAfter);
   });
   locked.get_future().wait();
   EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
@@ -142,7 +142,7 @@ TEST_F(DialToAName, SilentNameServerHoldsNeitherTheDialNorItsContext) {
   options.timeout = std::chrono::milliseconds(50);
   options.find = [ended = test_ends.get_future().share()](const std::string&, uint16_t) {
     ended.wait_for(kPatience);
-    return Result<engine::Endpoints>({at(unused_port_)});
+    return Result<links::Endpoints>({at(unused_port_)});
   };
   const auto node = dial(options);
   ASSERT_FALSE(node);
@@ -155,7 +155,7 @@ TEST_F(DialToAName, SystemFindsLocalhost) {
   auto options = to({});
   options.host = "localhost";
   options.port = serving(node_options(one_)).port();
-  options.find = engine::DialOptions().find;
+  options.find = links::DialOptions().find;
   EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
 }
 
@@ -166,7 +166,7 @@ TEST_F(DialToAName, LastAddressServesWhileTheNameServerIsSilent) {
   std::promise<void> test_ends;
   options.find = [ended = test_ends.get_future().share()](const std::string&, uint16_t) {
     ended.wait();
-    return Result<engine::Endpoints>(fail(Code::not_found, "no answer"));
+    return Result<links::Endpoints>(fail(Code::not_found, "no answer"));
   };
   EXPECT_EQ(dial(options).value_or(ReplicaId{}), one_);
 }

@@ -12,8 +12,8 @@ namespace caisson::tests {
 namespace {
 
 using engine::DirectMessages;
-using engine::LinkHalf;
-using engine::LinkKey;
+using links::LinkHalf;
+using links::LinkKey;
 
 constexpr ReplicaId kOne{1}, kTwo{2}, kThree{3};
 LinkKey key_of(uint8_t fill) {

@@ -50,15 +50,15 @@ class EncryptedKeys : public LinksTest, public testing::WithParamInterface<bool>
 };
 
 TEST_P(EncryptedKeys, KeyOfANodeOrClientIsRefusedWithoutAPrompt) {
-  const TlsOptions files = tls(engine::Identity::of_node(cluster_, one_));
+  const TlsOptions files = tls(links::Identity::of_node(cluster_, one_));
   encrypt(files.key_file);
-  expect_refusal(engine::make_tls_context(files), files.key_file);
+  expect_refusal(links::make_tls_context(files), files.key_file);
 }
 
 TEST_P(EncryptedKeys, KeyOfTheAuthorityIsRefusedWithoutAPrompt) {
-  const engine::KeyPairFiles files = authority(cluster_);
+  const links::KeyPairFiles files = authority(cluster_);
   encrypt(files.key);
-  expect_refusal(engine::renew_authority(cluster_, files), files.key);
+  expect_refusal(links::renew_authority(cluster_, files), files.key);
 }
 
 INSTANTIATE_TEST_SUITE_P(Forms, EncryptedKeys, testing::Bool());

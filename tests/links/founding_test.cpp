@@ -12,7 +12,7 @@ namespace {
 
 class Founding_P17 : public LinksTest {
  protected:
-  using Beginning = engine::Beginning;
+  using Beginning = links::Beginning;
 
   void SetUp() override {
     options_.cluster = cluster_;
@@ -34,13 +34,13 @@ class Founding_P17 : public LinksTest {
   }
   Beginning ask() {
     const auto until = std::chrono::steady_clock::now() + kPatience;
-    return test::must(engine::ask_how_to_begin(
+    return test::must(links::ask_how_to_begin(
         options_, [&](ReplicaSet) { return std::chrono::steady_clock::now() < until; }));
   }
 
   EngineOptions options_;
   NodeRecorder told_;
-  std::vector<std::unique_ptr<engine::Links>> nodes_;
+  std::vector<std::unique_ptr<links::Links>> nodes_;
 };
 
 TEST_F(Founding_P17, FreshFoundersFoundWithoutTheirSpares) {
@@ -64,8 +64,8 @@ TEST_F(Founding_P17, ANodeWaitsForAnAbsentFounderAndTellsClientsThatItStarts) {
   list(two_, run(two_, true));
   list(three_, unused_port_);
   std::string refusal;
-  const auto beginning = engine::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
-    const auto client = engine::ClientConnection::connect(client_options(options_.listen_port));
+  const auto beginning = links::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
+    const auto client = links::ClientConnection::connect(client_options(options_.listen_port));
     if (!client) refusal = client.error().message;
     return awaited != just(three_);
   });
@@ -82,7 +82,7 @@ TEST_F(Founding_P17, ALoneFounderFoundsUnlessANodeWithACatalogueDialsIt) {
 
 TEST_F(Founding_P17, FreshFoundersListenForANodeThatWasAddedLater) {
   list(two_, run(two_, true));
-  const auto beginning = engine::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
+  const auto beginning = links::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
     if (awaited.empty() && nodes_.size() == 1) run(three_, false, 7);
     return true;
   });

@@ -7,7 +7,7 @@
 
 #include <deque>
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 using Push = FrameQueue::Push;
@@ -96,4 +96,4 @@ RC_GTEST_PROP(FrameQueue, CountsEveryByteAndKeepsOrder, ()) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -10,8 +10,8 @@
 namespace caisson::tests {
 namespace {
 
-using engine::FrameQueue;
-using engine::FrameStream;
+using links::FrameQueue;
+using links::FrameStream;
 
 class FrameStreams : public LinksTest {
  protected:
@@ -37,8 +37,8 @@ class FrameStreams : public LinksTest {
   };
 
   void SetUp() override {
-    begin(client_, FrameStream::Side::dialled, engine::Identity::of_client(cluster_, "ops"));
-    begin(node_, FrameStream::Side::accepted, engine::Identity::of_node(cluster_, one_));
+    begin(client_, FrameStream::Side::dialled, links::Identity::of_client(cluster_, "ops"));
+    begin(node_, FrameStream::Side::accepted, links::Identity::of_node(cluster_, one_));
   }
   void TearDown() override {
     client_->stream->close();
@@ -66,12 +66,12 @@ class FrameStreams : public LinksTest {
 
  private:
   void begin(const std::shared_ptr<End>& end, FrameStream::Side side,
-             const engine::Identity& identity) {
+             const links::Identity& identity) {
     asio::ip::tcp::acceptor acceptor(io_, {asio::ip::address_v4::loopback(), 0});
     end->wire.connect(acceptor.local_endpoint());
     end->wire.non_blocking(true);
     end->wire.set_option(asio::ip::tcp::no_delay(true));
-    const engine::TlsContext context = *engine::make_tls_context(tls(identity));
+    const links::TlsContext context = *links::make_tls_context(tls(identity));
     SSL_CTX_set_msg_callback(context->native_handle(), count_message);
     SSL_CTX_set_msg_callback_arg(context->native_handle(), end.get());
     end->stream = std::make_shared<FrameStream>(io_, acceptor.accept(), context, "peer");
@@ -79,7 +79,7 @@ class FrameStreams : public LinksTest {
     const auto open = [this, end](const Result<void>& shaken) {
       ASSERT_TRUE(shaken.has_value()) << shaken.error().message;
       ++shaken_;
-      end->stream->open(end, end->queue, engine::kFrameBytesMax);
+      end->stream->open(end, end->queue, links::kFrameBytesMax);
       end->stream->pump();
     };
     end->stream->handshake(side, open, kRecordsPerKey);
@@ -118,7 +118,7 @@ TEST_F(FrameStreams, ChangeBetweenDrivenAndNotInTheMiddleOfLargeFramesLosesNothi
   ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
   std::vector<std::string> sent;
   for (char letter = 'a'; letter < 'm'; ++letter) {  // more than the kernel buffers
-    sent.emplace_back(engine::kFrameBytesMax - 1000, letter);
+    sent.emplace_back(links::kFrameBytesMax - 1000, letter);
     client_->send(sent.back());
     node_->send(sent.back());
   }
@@ -179,7 +179,7 @@ TEST_F(FrameStreams, CloseSendsCloseNotifyWhichTheOtherEndTakesAsAHangUp) {
 
 TEST_F(FrameStreams, GentleCloseSendsCloseNotifyAfterTheLastFrame) {
   ASSERT_TRUE(run_until([&] { return shaken_ == 2; }));
-  const std::vector<std::string> sent(8, std::string(engine::kFrameBytesMax, 'x'));
+  const std::vector<std::string> sent(8, std::string(links::kFrameBytesMax, 'x'));
   for (const std::string& frame : sent) node_->send(frame);
   node_->stream->close_gently();
   ASSERT_TRUE(run_until([&] { return client_->ended.has_value(); }));

@@ -24,7 +24,7 @@ class LatencyTest : public LinksTest {
     auto a_options = node_options(one_, {two_});
     auto b_options = node_options(two_, {one_});
     a_options.tls.enabled = b_options.tls.enabled = with_tls;
-    std::unique_ptr<engine::Links> a, b;
+    std::unique_ptr<links::Links> a, b;
     std::vector<double> samples;
     Clock::time_point sent;
     std::mutex mutex;

@@ -15,8 +15,8 @@
 namespace caisson::tests {
 namespace {
 
-using engine::Identity;
-using engine::Links;
+using links::Identity;
+using links::Links;
 
 TEST_F(LinksTest, FramesArriveInOrderBothWays) {
   NodeRecorder a_told, b_told;
@@ -44,9 +44,9 @@ TEST_F(LinksTest, NoFrameIsTakenFromAPeerWhoseSettingsDiffer) {
   NodeRecorder a_told, b_told;
   auto a_options = node_options(one_, {two_}), b_options = node_options(two_, {one_});
   a_options.settings = [](ReplicaId) {
-    return engine::Settings{{"ring", {"1"}}, {"only at a", {"x"}}};
+    return links::Settings{{"ring", {"1"}}, {"only at a", {"x"}}};
   };
-  b_options.settings = [](ReplicaId) { return engine::Settings{{"ring", {"2"}}}; };
+  b_options.settings = [](ReplicaId) { return links::Settings{{"ring", {"2"}}}; };
   auto a = start(a_options, a_told);
   auto b = start(b_options, b_told);
   a->send(two_, "queued before the link");
@@ -54,7 +54,7 @@ TEST_F(LinksTest, NoFrameIsTakenFromAPeerWhoseSettingsDiffer) {
   ASSERT_TRUE(b_told.wait_problem("ring is 1 there, and 2 at replica 2", Code::invalid));
   a->send(two_, "sent over the link");
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  EXPECT_EQ(b->differences(), std::vector({engine::Difference{one_, "ring", "2", "1"}}));
+  EXPECT_EQ(b->differences(), std::vector({links::Difference{one_, "ring", "2", "1"}}));
   const std::lock_guard lock(b_told.mutex);
   EXPECT_TRUE(b_told.frames.empty());
   EXPECT_FALSE(b_told.receiving_keys[one_]) << "nor any direct message";
@@ -90,9 +90,9 @@ TEST_F(LinksTest, FramesOfEverySizeUpToTheLimitArriveWhole) {
   connect_both(*a, one_, *b, two_);
   ASSERT_TRUE(a_told.wait_link(two_, true)) << a_told.problems_text();
   const size_t sizes[] = {0,     1,     3,     4,        5, 1000, 16384,   65532,
-                          65533, 65536, 70000, 1u << 20, 0, 7,    100'000, engine::kFrameBytesMax};
+                          65533, 65536, 70000, 1u << 20, 0, 7,    100'000, links::kFrameBytesMax};
   for (const size_t n : sizes) a->send(two_, std::string(n, static_cast<char>('a' + n % 26)));
-  a->send(two_, std::string(engine::kFrameBytesMax + 1, 'x'));  // dropped, the link stays
+  a->send(two_, std::string(links::kFrameBytesMax + 1, 'x'));  // dropped, the link stays
   a->send(two_, "last");
   ASSERT_TRUE(b_told.wait_frames(std::size(sizes) + 1));
   for (size_t i = 0; i < std::size(sizes); ++i) {

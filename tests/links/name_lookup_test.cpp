@@ -7,7 +7,7 @@
 #include <array>
 #include <future>
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 // Both events arrive together. The first handler closes the other descriptor, and the lookup gets
@@ -38,4 +38,4 @@ TEST(NameLookup, EventOfAClosedDescriptorIsNoAnswer) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::links

@@ -4,7 +4,7 @@
 
 #include <gmock/gmock.h>
 
-namespace caisson::engine {
+namespace caisson::links {
 namespace {
 
 using ::testing::HasSubstr;
@@ -42,4 +42,4 @@ TEST(Refusals, ManyAddressesTakeNoMoreMemoryThanAFew) {
 }
 
 }  // namespace
-}  // namespace caisson::engine
+}  // namespace caisson::links

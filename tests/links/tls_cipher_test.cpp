@@ -18,9 +18,9 @@ class TlsCipher_R55 : public LinksTest {
   static constexpr uint64_t kRecordsPerKey = 4;
 
   void SetUp() override {
-    using engine::TlsSession;
+    using links::TlsSession;
     const auto context = [&](ReplicaId id) {
-      return *engine::make_tls_context(tls(engine::Identity::of_node(cluster_, id)));
+      return *links::make_tls_context(tls(links::Identity::of_node(cluster_, id)));
     };
     auto dialled = std::make_unique<TlsSession>(context(one_), TlsSession::Side::dialled, there_,
                                                 kRecordsPerKey);
@@ -42,8 +42,8 @@ class TlsCipher_R55 : public LinksTest {
         ++*static_cast<int*>(count);
     });
     receiving_ = accepted->native();
-    sender_ = std::make_unique<engine::TlsCipher>(std::move(dialled));
-    receiver_ = std::make_unique<engine::TlsCipher>(std::move(accepted));
+    sender_ = std::make_unique<links::TlsCipher>(std::move(dialled));
+    receiver_ = std::make_unique<links::TlsCipher>(std::move(accepted));
   }
   std::string encrypted(const std::string& plain) {
     EXPECT_TRUE(sender_->encrypt(std::as_bytes(std::span(plain)), there_));
@@ -57,7 +57,7 @@ class TlsCipher_R55 : public LinksTest {
   }
 
   std::string there_, back_;
-  std::unique_ptr<engine::TlsCipher> sender_, receiver_;
+  std::unique_ptr<links::TlsCipher> sender_, receiver_;
   const SSL* receiving_ = nullptr;
   int new_keys_ = 0;
 };
@@ -109,7 +109,7 @@ TEST_F(TlsCipher_R55, ConnectionOfTheFabricEndsWithCloseNotify) {
 
 TEST_F(TlsCipher_R55, MachineDecidesWhichSuitesAreAllowed) {
   EXPECT_STREQ(SSL_get_cipher_name(receiving_), "TLS_AES_128_GCM_SHA256");
-  const std::string file = tls(engine::Identity::of_node(cluster_, one_)).ca_file + ".cnf";
+  const std::string file = tls(links::Identity::of_node(cluster_, one_)).ca_file + ".cnf";
   std::ofstream(file) << "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = "
                          "c\n[c]\nCiphersuites = TLS_AES_256_GCM_SHA384\n";
   ASSERT_EQ(CONF_modules_load_file(file.c_str(), nullptr, 0), 1);

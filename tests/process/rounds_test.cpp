@@ -169,10 +169,10 @@ TEST(Rounds, NoLineIsLostOrThereTwiceOverDpdk) {
   replicas.stop();
   for (int id = 1; id <= 3; ++id) {
     const std::filesystem::path file = replicas.data(id).parent_path() / "node.toml";
-    EngineOptions options = engine::load_config(file).value();
+    EngineOptions options = config::load_config(file).value();
     options.fabric = FabricKind::dpdk;
     options.dpdk = dpdk_options(id, 3);
-    write_file(file, engine::to_toml(options));
+    write_file(file, config::to_toml(options));
   }
   const Outcome started = replicas({"cluster", "start"});
   ASSERT_EQ(started.exit, 0) << started.errors;

@@ -12,21 +12,20 @@
 
 namespace caisson::test {
 
-inline engine::KeyPairFiles key_files(const std::filesystem::path& keys, const std::string& name) {
+inline links::KeyPairFiles key_files(const std::filesystem::path& keys, const std::string& name) {
   return {keys / (name + ".crt"), keys / (name + ".key")};
 }
 
 // The files `name`.crt and `name`.key in the directory `keys`, signed by the authority there.
 inline TlsOptions certified(const std::filesystem::path& keys, const std::string& name,
-                            const engine::Identity& identity,
-                            const engine::Validity& validity = {}) {
-  const engine::KeyPairFiles authority = key_files(keys, "authority"), own = key_files(keys, name);
+                            const links::Identity& identity, const links::Validity& validity = {}) {
+  const links::KeyPairFiles authority = key_files(keys, "authority"), own = key_files(keys, name);
   if (!std::filesystem::exists(authority.key)) {
     std::filesystem::create_directories(keys);
-    must(engine::make_authority(identity.cluster, authority));
+    must(links::make_authority(identity.cluster, authority));
   }
   if (!std::filesystem::exists(own.key))
-    must(engine::issue_certificate(authority, identity, own, validity));
+    must(links::issue_certificate(authority, identity, own, validity));
   return {true, authority.certificate, own.certificate, own.key};
 }
 

@@ -61,7 +61,7 @@ inline void add_features(const Setup& setup, const std::filesystem::path& keys,
   node.tls = without_tls();
   if (setup.tls) {
     node.tls = certified(keys, std::to_string(node.replica.value),
-                         engine::Identity::of_node(node.cluster, node.replica));
+                         links::Identity::of_node(node.cluster, node.replica));
   }
   for (LogOptions& log : node.logs) {
     if (setup.archives) log.archive = node.directory + "/archive/" + log.name;

@@ -14,7 +14,7 @@
 #include "core/links/links.hpp"
 #include "tests/wire/hostile_bytes.hpp"
 
-namespace caisson::engine::client {
+namespace caisson::client::protocol {
 namespace {
 
 using tests::as_bytes;
@@ -424,7 +424,7 @@ TEST(ClientProtocol, RefusesOtherRepliesOutOfRange) {
 TEST(ClientProtocol, TheFullestMessagesFitIntoAFrame) {
   Append append = plain_append();
   append.payloads.assign(kBatchEntriesMax, std::string(kBatchBytesMax / kBatchEntriesMax, 'x'));
-  EXPECT_LE(encode(Request{~uint64_t{0}, append}).size(), kFrameBytesMax);
+  EXPECT_LE(encode(Request{~uint64_t{0}, append}).size(), links::kFrameBytesMax);
   AppendResult result;
   result.hint.host = std::string(255, 'x');
   for (uint64_t i = 0; i < kBatchEntriesMax; ++i) {
@@ -432,7 +432,7 @@ TEST(ClientProtocol, TheFullestMessagesFitIntoAFrame) {
                                Position{~uint64_t{0} - 9 * i - 1}, Term{~uint64_t{0}}});
   }
   const std::string bytes = encode(Reply{~uint64_t{0}, result});
-  EXPECT_LE(bytes.size(), kFrameBytesMax);
+  EXPECT_LE(bytes.size(), links::kFrameBytesMax);
   EXPECT_TRUE(decode_reply(as_bytes(bytes)).has_value());
 }
 
@@ -445,4 +445,4 @@ TEST(ClientProtocol, AThousandResultsInARowTakeAFewBytes) {
 }
 
 }  // namespace
-}  // namespace caisson::engine::client
+}  // namespace caisson::client::protocol

@@ -28,7 +28,7 @@ constexpr int kFormatWithoutArchives = 1;
 Json row_of(const std::string& log, const BackupReport& report) {
   return {{"log", log},
           {"id", report.original.log},
-          {"cluster", engine::to_hex(report.original.cluster)},
+          {"cluster", config::to_hex(report.original.cluster)},
           {"trimmed", report.trimmed.value},
           {"through", report.through.value},
           {"entries", report.entries},
@@ -51,7 +51,7 @@ Result<Json> read_list(const std::filesystem::path& backup) {
   std::set<std::string> names;
   const auto names_a_log = [&](const Json& row) {
     return row.is_object() && row.contains("log") && row["log"].is_string() &&
-           engine::log_name_allowed(row["log"].get<std::string>()) &&
+           config::log_name_allowed(row["log"].get<std::string>()) &&
            names.insert(row["log"]).second;
   };
   if (whole.is_object() && whole["format"].is_number() && whole["format"] > kBackupFormat) {

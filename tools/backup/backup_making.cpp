@@ -65,7 +65,7 @@ Result<std::vector<EngineOptions>> nodes_of(const BackupSource& source) {
   std::vector<EngineOptions> nodes;
   Error why{Code::not_found, "the cluster has no replica"};
   for (const ClusterReplica& replica : cluster->replicas) {
-    auto node = engine::load_config(cluster->configuration(replica.id));
+    auto node = config::load_config(cluster->configuration(replica.id));
     if (node && cluster->catalogue != nullptr)
       node = engine::options_under(*node, *cluster->catalogue);
     if (node) nodes.push_back(std::move(*node));
@@ -376,7 +376,7 @@ Result<std::map<std::string, std::string>> checkpoint_directories(
     const bool names_a_log =
         equals != std::string::npos && std::ranges::count(logs, value.substr(0, equals)) != 0;
     const bool misnames = !names_a_log && equals != std::string::npos &&
-                          engine::log_name_allowed(value.substr(0, equals));
+                          config::log_name_allowed(value.substr(0, equals));
     const std::string directory = names_a_log ? value.substr(equals + 1) : value;
     if (directory.empty() || misnames || (!names_a_log && logs.size() != 1)) {
       std::string known;

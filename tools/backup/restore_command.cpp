@@ -194,7 +194,7 @@ Result<void> Restorer::restore_logs(const EngineOptions& node) {
 Result<ClusterShape> shape_for(const RestoreOptions& options, const Backup& backup) {
   ClusterShape shape;
   shape.directory = options.directory;
-  shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
+  shape.persistence = config::persistence_named(options.persistence).value_or(shape.persistence);
   shape.logs.clear();
   if (options.replicas != 0) shape.replicas = options.replicas;
   for (const BackedUpLog& log : backup.logs) {
@@ -254,7 +254,7 @@ Exit run_restore(const RestoreOptions& asked, bool json) {
   const auto done =
       !options.directory.empty()
           ? restore_cluster(options, *backup, restorer)
-          : engine::load_config(options.configuration).and_then([&](const auto& node) {
+          : config::load_config(options.configuration).and_then([&](const auto& node) {
               return restorer.restore(node);
             });
   if (!done) return report(done.error(), json);

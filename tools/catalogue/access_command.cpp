@@ -46,11 +46,11 @@ Exit run_access_right(const AccessChange& options, bool json) {
 Result<std::string> holder_named(const AccessChange& options) {
   if (options.certificate.empty())
     return options.client.empty() ? "mirror:" + options.mirror : "client:" + options.client;
-  const auto info = engine::inspect_certificate(options.certificate);
+  const auto info = links::inspect_certificate(options.certificate);
   if (!info) return tl::unexpected(info.error());
   const auto identity =
-      info->uris.empty() ? std::nullopt : engine::parse_identity(info->uris.front());
-  if (!identity || identity->role == engine::PeerRole::node) {
+      info->uris.empty() ? std::nullopt : links::parse_identity(info->uris.front());
+  if (!identity || identity->role == links::PeerRole::node) {
     return fail(Code::invalid,
                 formatted("'{}' is no certificate of a client or a mirror. For that of a node, use "
                           "caisson member init --replaces, or member remove --for-good",

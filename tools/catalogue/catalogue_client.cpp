@@ -8,14 +8,14 @@
 namespace caisson::tools {
 
 Result<catalogue::Catalogue> catalogue_of(const Cluster& cluster, bool with_access) {
-  return engine::ask_catalogue(LogClient(cluster, "").log(), with_access);
+  return client::ask_catalogue(LogClient(cluster, "").log(), with_access);
 }
 
 Result<Changed> change_cluster(const Cluster& cluster, const catalogue::Request& request,
                                Clock::duration timeout) {
   LogClient client(cluster, "");
   auto changed = client.log().reach().and_then([&] {
-    return engine::change_catalogue(
+    return client::change_catalogue(
         client.log(), request,
         deadline_in(nanoseconds_of(std::max<Clock::duration>(timeout, kSearchMin))));
   });

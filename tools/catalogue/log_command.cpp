@@ -20,7 +20,7 @@ struct LogChange : CatalogueChange {
 };
 
 Exit run_log_create(const LogChange& options, bool json) {
-  if (const std::string bad = quorum_mistake(options.quorum, engine::kVotersMax); !bad.empty())
+  if (const std::string bad = quorum_mistake(options.quorum, config::kVotersMax); !bad.empty())
     return report_usage(bad, json);
   LogChange change = options;
   LogSettings& settings = change.request.settings;
@@ -43,7 +43,7 @@ Exit run_log_set(const LogChange& options, bool json) {
 Exit run_log_resize(const LogChange& options, bool json) {
   return run_change(options,
                     formatted("log {} has a ring of {}", options.request.log,
-                              engine::bytes_text(options.request.settings.ring_bytes)),
+                              config::bytes_text(options.request.settings.ring_bytes)),
                     json);
 }
 
@@ -88,7 +88,7 @@ std::string phase_text(const catalogue::Log& log) {
                            wall_clock_ns() / 1'000'000'000;
     return text + formatted(", kept for {} more hours", std::max<int64_t>(left_s, 0) / 3600);
   }
-  if (log.next_ring_bytes != 0) text += ", grows to " + engine::bytes_text(log.next_ring_bytes);
+  if (log.next_ring_bytes != 0) text += ", grows to " + config::bytes_text(log.next_ring_bytes);
   return log.awaited.empty() ? text : text + ", awaits " + catalogue::text_of(log.awaited);
 }
 
@@ -102,10 +102,10 @@ void print_listed(const catalogue::Catalogue& known) {
   row("log", "id", "ring", "quorum", "archive", "retention", "nodes", "phase");
   for (const catalogue::Log& log : known.logs) {
     const LogSettings& its = log.settings;
-    std::string kept = its.retention_bytes != 0 ? engine::bytes_text(its.retention_bytes) : "";
+    std::string kept = its.retention_bytes != 0 ? config::bytes_text(its.retention_bytes) : "";
     if (its.retention_age_ms != 0)
-      kept += (kept.empty() ? "" : ", ") + engine::duration_text(its.retention_age_ms);
-    row(log.name, log.id, engine::bytes_text(its.ring_bytes), quorum_text(its),
+      kept += (kept.empty() ? "" : ", ") + config::duration_text(its.retention_age_ms);
+    row(log.name, log.id, config::bytes_text(its.ring_bytes), quorum_text(its),
         its.archive.value_or(false) ? "yes" : "no", kept.empty() ? "none" : kept,
         its.nodes.empty() ? "all" : replicas_json(its.nodes).dump(), phase_text(log));
   }
@@ -136,9 +136,9 @@ void add_limit(CLI::App* command, const std::string& name, std::optional<uint64_
 }
 
 void add_retention(CLI::App* command, RetentionChange& retention) {
-  add_limit(command, "--retention-bytes", retention.bytes, engine::size_bytes_of,
+  add_limit(command, "--retention-bytes", retention.bytes, config::size_bytes_of,
             "a size to keep, such as 500GB, or none");
-  add_limit(command, "--retention-age", retention.age_ms, engine::duration_ms_of,
+  add_limit(command, "--retention-age", retention.age_ms, config::duration_ms_of,
             "an age with s, m (minutes), h, d, w or y, such as 7d, or none");
 }
 

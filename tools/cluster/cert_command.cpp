@@ -33,16 +33,16 @@ struct ShowOptions {
   std::string file;
 };
 
-engine::KeyPairFiles authority_files(const CertMakeOptions& options) {
+links::KeyPairFiles authority_files(const CertMakeOptions& options) {
   const fs::path directory(options.authority);
   return {directory / "authority.crt", directory / "authority.key"};
 }
 
-Json files_object(const engine::KeyPairFiles& files) {
+Json files_object(const links::KeyPairFiles& files) {
   return {{"certificate", files.certificate.string()}, {"key", files.key.string()}};
 }
 
-Exit done(const engine::KeyPairFiles& files, bool json, Json object) {
+Exit done(const links::KeyPairFiles& files, bool json, Json object) {
   if (json) {
     object.update(files_object(files));
     print_json(object);
@@ -54,17 +54,17 @@ Exit done(const engine::KeyPairFiles& files, bool json, Json object) {
 
 Exit make_new_authority(const CertMakeOptions& options, bool json) {
   const auto cluster =
-      options.cluster.empty() ? random_uuid() : engine::parse_cluster_uuid(options.cluster);
+      options.cluster.empty() ? random_uuid() : config::parse_cluster_uuid(options.cluster);
   if (!cluster) return report(cluster.error(), json);
   if (const auto made = make_directories(options.authority); !made)
     return report(made.error(), json);
-  const engine::KeyPairFiles files = authority_files(options);
-  if (const auto made = engine::make_authority(*cluster, files); !made) {
+  const links::KeyPairFiles files = authority_files(options);
+  if (const auto made = links::make_authority(*cluster, files); !made) {
     return report(made.error(), json);
   }
   if (!json && options.cluster.empty())
-    std::fprintf(stderr, "cluster.uuid = \"%s\"\n", engine::to_hex(*cluster).c_str());
-  return done(files, json, {{"ok", true}, {"cluster", engine::to_hex(*cluster)}});
+    std::fprintf(stderr, "cluster.uuid = \"%s\"\n", config::to_hex(*cluster).c_str());
+  return done(files, json, {{"ok", true}, {"cluster", config::to_hex(*cluster)}});
 }
 
 Exit run_cert_make(const CertMakeOptions& options, bool json) {
@@ -75,24 +75,24 @@ Exit run_cert_make(const CertMakeOptions& options, bool json) {
   }
   if (options.out.empty())
     return report_usage("--out is needed: a path without .crt and .key", json);
-  const engine::KeyPairFiles authority = authority_files(options);
+  const links::KeyPairFiles authority = authority_files(options);
   const auto cluster = cluster_of(authority.certificate);
   if (!cluster) return report(cluster.error(), json);
-  const engine::Identity identity =
+  const links::Identity identity =
       options.node != 0
-          ? engine::Identity::of_node(*cluster, ReplicaId{static_cast<uint8_t>(options.node)})
-      : options.mirror.empty() ? engine::Identity::of_client(*cluster, options.client)
-                               : engine::Identity::of_mirror(*cluster, options.mirror);
-  engine::Validity validity;
+          ? links::Identity::of_node(*cluster, ReplicaId{static_cast<uint8_t>(options.node)})
+      : options.mirror.empty() ? links::Identity::of_client(*cluster, options.client)
+                               : links::Identity::of_mirror(*cluster, options.mirror);
+  links::Validity validity;
   validity.ends_in = std::chrono::hours(24) * options.days;
-  const engine::KeyPairFiles files{options.out + ".crt", options.out + ".key"};
-  const auto issued = engine::issue_certificate(authority, identity, files, validity);
+  const links::KeyPairFiles files{options.out + ".crt", options.out + ".key"};
+  const auto issued = links::issue_certificate(authority, identity, files, validity);
   if (!issued) return report(issued.error(), json);
-  return done(files, json, {{"ok", true}, {"identity", engine::to_uri(identity)}});
+  return done(files, json, {{"ok", true}, {"identity", links::to_uri(identity)}});
 }
 
 Exit run_show(const ShowOptions& options, bool json) {
-  const auto info = engine::inspect_certificate(options.file);
+  const auto info = links::inspect_certificate(options.file);
   if (!info) return report(info.error(), json);
   const auto now = std::chrono::system_clock::now();
   const bool valid = now >= info->not_before && now < info->not_after;
@@ -103,8 +103,8 @@ Exit run_show(const ShowOptions& options, bool json) {
                 {"serial", info->serial},
                 {"uris", info->uris},
                 {"authority", info->authority},
-                {"not_before", engine::utc_text(info->not_before)},
-                {"not_after", engine::utc_text(info->not_after)},
+                {"not_before", links::utc_text(info->not_before)},
+                {"not_after", links::utc_text(info->not_after)},
                 {"valid_now", valid}});
     return Exit::ok;
   }
@@ -112,20 +112,20 @@ Exit run_show(const ShowOptions& options, bool json) {
               info->issuer.c_str(), info->serial.c_str());
   for (const std::string& uri : info->uris) std::printf("identity    %s\n", uri.c_str());
   std::printf("authority   %s\nvalid       %s to %s%s\n", info->authority ? "yes" : "no",
-              engine::utc_text(info->not_before).c_str(), engine::utc_text(info->not_after).c_str(),
+              links::utc_text(info->not_before).c_str(), links::utc_text(info->not_after).c_str(),
               valid ? "" : ", not now");
   return Exit::ok;
 }
 
 }  // namespace
 
-Result<engine::ClusterUuid> cluster_of(const fs::path& certificate) {
-  const auto info = engine::inspect_certificate(certificate);
+Result<config::ClusterUuid> cluster_of(const fs::path& certificate) {
+  const auto info = links::inspect_certificate(certificate);
   if (!info) return tl::unexpected(info.error());
   constexpr std::string_view kScheme = "caisson://";
   for (const std::string& uri : info->uris) {
     if (!uri.starts_with(kScheme)) continue;
-    return engine::parse_cluster_uuid(uri.substr(kScheme.size(), 32));
+    return config::parse_cluster_uuid(uri.substr(kScheme.size(), 32));
   }
   return fail(Code::invalid, "'" + certificate.string() + "' is no authority that caisson made");
 }

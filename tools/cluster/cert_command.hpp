@@ -10,7 +10,7 @@
 namespace caisson::tools {
 
 // The cluster that an authority's certificate names.
-Result<engine::ClusterUuid> cluster_of(const std::filesystem::path& certificate);
+Result<config::ClusterUuid> cluster_of(const std::filesystem::path& certificate);
 
 void add_cert_renew(Commands& commands, CLI::App& group);
 

@@ -62,9 +62,9 @@ Result<Plan> plan_of(const RenewOptions& options) {
 
 // The authority is renewed first, because certificates that it signs end with it at the latest.
 Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
-  const engine::KeyPairFiles authority{plan.authority / "authority.crt",
-                                       plan.authority / "authority.key"};
-  const auto known = engine::inspect_certificate(authority.certificate);
+  const links::KeyPairFiles authority{plan.authority / "authority.crt",
+                                      plan.authority / "authority.key"};
+  const auto known = links::inspect_certificate(authority.certificate);
   if (!known) return tl::unexpected(known.error());
   const auto cluster = cluster_of(authority.certificate);
   if (!cluster) return tl::unexpected(cluster.error());
@@ -72,9 +72,9 @@ Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
   // The certificates' term begins a moment later than the authority's.
   const auto needed = term + std::chrono::hours(1);
   if (plan.certificates.empty() || known->not_after < std::chrono::system_clock::now() + needed) {
-    engine::Validity validity = engine::kAuthorityValidity;
+    links::Validity validity = links::kAuthorityValidity;
     validity.ends_in = std::max<std::chrono::seconds>(validity.ends_in, needed);
-    const auto done = engine::renew_authority(*cluster, authority, validity);
+    const auto done = links::renew_authority(*cluster, authority, validity);
     if (!done) return tl::unexpected(done.error());
     renewed.push_back(authority.certificate);
     for (const fs::path& copy : plan.copies) {
@@ -85,10 +85,10 @@ Result<std::vector<fs::path>> renew(const Plan& plan, std::chrono::hours term) {
       renewed.push_back(copy);
     }
   }
-  engine::Validity validity;
+  links::Validity validity;
   validity.ends_in = term;
   for (const fs::path& certificate : plan.certificates) {
-    const auto done = engine::renew_certificate(authority, certificate, validity);
+    const auto done = links::renew_certificate(authority, certificate, validity);
     if (!done) return tl::unexpected(done.error());
     renewed.push_back(certificate);
   }
@@ -112,9 +112,9 @@ Exit run_renew(const RenewOptions& options, bool json) {
   if (!renewed) return report(renewed.error(), json);
   Json list = Json::array();
   for (const fs::path& file : *renewed) {
-    const auto info = engine::inspect_certificate(file);
+    const auto info = links::inspect_certificate(file);
     if (!info) return report(info.error(), json);
-    const std::string ends = engine::utc_text(info->not_after);
+    const std::string ends = links::utc_text(info->not_after);
     list.push_back({{"certificate", file.string()}, {"ends", ends}});
     if (!json) std::printf("%s  valid to %s\n", file.c_str(), ends.c_str());
   }

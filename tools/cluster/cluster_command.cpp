@@ -81,18 +81,18 @@ Result<FileLock> lock(const std::filesystem::path& directory) {
 // files.
 Result<void> check_idle(const StartOptions& options, const Cluster& cluster) {
   for (const ClusterReplica& replica : cluster.replicas) {
-    const auto node = engine::load_config(cluster.configuration(replica.id));
-    if (!node || engine::name(node->idle) == options.idle) continue;
+    const auto node = config::load_config(cluster.configuration(replica.id));
+    if (!node || config::name(node->idle) == options.idle) continue;
     return fail(Code::exists, "--idle " + options.idle + ": '" +
                                   cluster.configuration(replica.id).string() + "' says idle = \"" +
-                                  std::string(engine::name(node->idle)) +
+                                  std::string(config::name(node->idle)) +
                                   "\": change it there, or leave the option out");
   }
   return {};
 }
 
 Result<void> check_archive(const StartOptions& options, const Cluster& cluster) {
-  const auto node = engine::load_config(cluster.configuration(cluster.replicas.front().id));
+  const auto node = config::load_config(cluster.configuration(cluster.replicas.front().id));
   if (!node || node->logs.front().archive.empty() != options.archive) return {};
   return fail(Code::exists,
               "the cluster in '" + cluster.directory.string() + "' was made " +
@@ -103,7 +103,7 @@ Result<void> check_archive(const StartOptions& options, const Cluster& cluster) 
 
 Result<void> check_metrics_port(const StartOptions& options, const Cluster& cluster) {
   const auto file = cluster.configuration(cluster.replicas.front().id);
-  const auto node = engine::load_config(file);
+  const auto node = config::load_config(file);
   if (!node || node->metrics.port == options.metrics_port) return {};
   return fail(Code::exists,
               formatted("--metrics-port {}: '{}' has {}: write [metrics] with a port of its own "
@@ -141,7 +141,7 @@ Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
   if (*options.quorum_given && options.quorum != cluster.logs.front().quorum) {
     return differs("quorum " + cluster.logs.front().quorum);
   }
-  const std::string persistence(engine::name(cluster.persistence));
+  const std::string persistence(config::name(cluster.persistence));
   if (*options.persistence_given && options.persistence != persistence) {
     return differs("persistence " + persistence);
   }
@@ -157,22 +157,22 @@ Result<void> check_same(const StartOptions& options, const Cluster& cluster) {
 // The mistake in arguments that are wrong for every cluster; empty: there is none.
 std::string bad_argument(const StartOptions& options) {
   if (*options.ring_given &&
-      (!std::has_single_bit(options.ring_bytes) || options.ring_bytes < engine::kRingBytesMin ||
-       options.ring_bytes > engine::kRingBytesMax)) {
-    return "--ring-bytes: " + engine::bytes_text(options.ring_bytes) +
+      (!std::has_single_bit(options.ring_bytes) || options.ring_bytes < config::kRingBytesMin ||
+       options.ring_bytes > config::kRingBytesMax)) {
+    return "--ring-bytes: " + config::bytes_text(options.ring_bytes) +
            " is not the size of a ring: use a power of two from 1MiB to 1TiB";
   }
   if (auto bad = quorum_mistake(options.quorum, options.replicas); !bad.empty()) return bad;
   std::set<std::string> names;
   for (const std::string& name : options.logs) {
-    if (!engine::log_name_allowed(name)) {
+    if (!config::log_name_allowed(name)) {
       return "--logs: '" + name +
              "' is no log name: use 1 to 64 of a-z 0-9 - _ and begin with a letter or digit";
     }
     if (!names.insert(name).second) return "--logs: '" + name + "' is named twice";
   }
-  if (names.size() > engine::kLogsMax) {
-    return formatted("--logs: at most {} are possible", engine::kLogsMax);
+  if (names.size() > config::kLogsMax) {
+    return formatted("--logs: at most {} are possible", config::kLogsMax);
   }
   return "";
 }
@@ -186,7 +186,7 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
   shape.metrics_port = options.metrics_port;
-  shape.persistence = engine::persistence_named(options.persistence).value_or(shape.persistence);
+  shape.persistence = config::persistence_named(options.persistence).value_or(shape.persistence);
   shape.archive =
       *options.archive_given ? options.archive : shape.persistence == PersistenceMode::disk;
   shape.idle = options.idle == "busy"    ? Idle::busy
@@ -343,7 +343,7 @@ Result<Cluster> open_or_make(const StartOptions& options, Progress& progress) {
 
 // Creates empty regions in place of lost ones.
 Result<void> make_to_join(const Cluster& cluster, ReplicaId id) {
-  const auto node = engine::load_config(cluster.configuration(id));
+  const auto node = config::load_config(cluster.configuration(id));
   if (!node) return tl::unexpected(node.error());
   return Engine::create(*node, Engine::Creation::joining);
 }

@@ -30,7 +30,7 @@ struct InitOptions {
   std::vector<std::string> hosts;
   std::vector<std::string> spares;
   std::string standby;
-  uint64_t round_trip_ms = engine::kFarRoundTripUsDefault / 1000;
+  uint64_t round_trip_ms = config::kFarRoundTripUsDefault / 1000;
   std::string directory;
   uint16_t port = 7711;
   std::string data = "data";
@@ -64,7 +64,7 @@ std::string host_after(const InitOptions& options, const std::string& option) {
 // `cluster start` takes "--logs a b" for two logs. Here, scripts rely on b being a host.
 void warn_of_logs_as_hosts(const InitOptions& options) {
   const std::string host = host_after(options, "--logs");
-  if (options.logs.size() != 1 || !engine::log_name_allowed(host)) return;
+  if (options.logs.size() != 1 || !config::log_name_allowed(host)) return;
   std::fprintf(stderr,
                "warning: '%s' is taken for a host. If it is a log, remove the new files, and write "
                "commas: --logs %s,%s\n",
@@ -73,12 +73,12 @@ void warn_of_logs_as_hosts(const InitOptions& options) {
 
 // The mistake in the arguments; empty: there is none.
 std::string init_mistake(const InitOptions& options) {
-  if (options.hosts.size() > engine::kVotersMax)
+  if (options.hosts.size() > config::kVotersMax)
     return formatted("{} hosts are too many: name 1 to {}", options.hosts.size(),
-                     engine::kVotersMax);
+                     config::kVotersMax);
   const size_t near = options.hosts.size() + options.spares.size();
-  if (near + (options.standby.empty() ? 0 : 1) > engine::kPeersMax)
-    return formatted("--spares: a cluster has at most {} nodes", engine::kPeersMax);
+  if (near + (options.standby.empty() ? 0 : 1) > config::kPeersMax)
+    return formatted("--spares: a cluster has at most {} nodes", config::kPeersMax);
   if (!host_after(options, "--spares").empty())
     return "--spares: write commas between the spares, and name the voters before this option";
   for (const std::string& spare : options.spares) {
@@ -106,7 +106,7 @@ Result<Cluster> plan_of_machines(const InitOptions& options) {
   std::vector<std::string> names = options.hosts;
   names.insert(names.end(), options.spares.begin(), options.spares.end());
   if (!options.standby.empty()) names.push_back(options.standby);
-  std::vector<engine::NodeAddress> hosts;
+  std::vector<config::NodeAddress> hosts;
   for (const std::string& name : names) {
     const auto address = host_named(name, options.port);
     if (!address) return tl::unexpected(address.error());
@@ -118,8 +118,8 @@ Result<Cluster> plan_of_machines(const InitOptions& options) {
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
   shape.persistence =
-      engine::persistence_named(options.persistence).value_or(PersistenceMode::disk);
-  shape.fabric = engine::fabric_named(options.fabric).value_or(FabricKind::tcp);
+      config::persistence_named(options.persistence).value_or(PersistenceMode::disk);
+  shape.fabric = config::fabric_named(options.fabric).value_or(FabricKind::tcp);
   return plan_cluster(shape, hosts);
 }
 
@@ -132,7 +132,7 @@ EngineOptions node_of_machine(const InitOptions& options, const Cluster& cluster
   node.tls = {true, "authority.crt", "node.crt", "node.key"};
   node.server.enabled = true;  // commands also reach a replica that an application embeds
   node.dpdk.ports = options.dpdk_ports;
-  node.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
+  node.metrics = {config::plain_host(options.metrics.listen_host), options.metrics.port};
   if (!options.standby.empty()) {
     node.peers.back().site = "far";
     node.peers.back().round_trip_us = options.round_trip_ms * 1000;
@@ -154,12 +154,12 @@ fs::path node_home(const fs::path& directory, ReplicaId id) {
 
 Result<void> write_homes(const InitOptions& options, const Cluster& cluster) {
   const fs::path directory = options.directory;
-  const engine::KeyPairFiles authority{directory / "authority/authority.crt",
-                                       directory / "authority/authority.key"};
+  const links::KeyPairFiles authority{directory / "authority/authority.crt",
+                                      directory / "authority/authority.key"};
   auto made = make_directories(directory / "authority").and_then([&] {
-    return engine::make_authority(cluster.uuid, authority);
+    return links::make_authority(cluster.uuid, authority);
   });
-  std::vector<engine::NodeAddress> hosts;
+  std::vector<config::NodeAddress> hosts;
   hosts.reserve(cluster.replicas.size());
   for (const ClusterReplica& peer : cluster.replicas) hosts.push_back({peer.host, peer.port});
   Cluster clients = cluster;
@@ -170,15 +170,15 @@ Result<void> write_homes(const InitOptions& options, const Cluster& cluster) {
     if (node.metrics.port < options.metrics.port)
       return fail(Code::invalid, "--metrics-port leaves no port for each node: use a lower one");
     const fs::path home = node_home(directory, node.replica);
-    made = engine::check(node);
+    made = config::check(node);
     if (made)
       made =
-          make_home(authority, home, "node", engine::Identity::of_node(node.cluster, node.replica));
-    if (made) made = write_text(home / "node.toml", engine::to_toml(node));
+          make_home(authority, home, "node", links::Identity::of_node(node.cluster, node.replica));
+    if (made) made = write_text(home / "node.toml", config::to_toml(node));
   }
   if (made) {
     made = make_home(authority, clients.directory, "client",
-                     engine::Identity::of_client(cluster.uuid, "cli"));
+                     links::Identity::of_client(cluster.uuid, "cli"));
   }
   return made ? write_client_file(clients) : made;
 }
@@ -187,7 +187,7 @@ void print_homes(const InitOptions& options, const Cluster& cluster, bool json) 
   const fs::path directory = options.directory;
   Json nodes = Json::array();
   for (const ClusterReplica& peer : cluster.replicas) {
-    const std::string address = engine::address_text(peer.host, peer.port);
+    const std::string address = config::address_text(peer.host, peer.port);
     const std::string home = node_home(directory, peer.id).string();
     nodes.push_back({{"id", peer.id.value}, {"address", address}, {"directory", home}});
     if (json) continue;
@@ -198,9 +198,9 @@ void print_homes(const InitOptions& options, const Cluster& cluster, bool json) 
   const std::string authority = (directory / "authority").string();
   if (json) {
     return print_json({{"ok", true},
-                       {"cluster", engine::to_hex(cluster.uuid)},
-                       {"fabric", engine::name(cluster.fabric)},
-                       {"persistence", engine::name(cluster.persistence)},
+                       {"cluster", config::to_hex(cluster.uuid)},
+                       {"fabric", config::name(cluster.fabric)},
+                       {"persistence", config::name(cluster.persistence)},
                        {"nodes", nodes},
                        {"client", client},
                        {"authority", authority}});
@@ -257,7 +257,7 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
                                                    "a host at another site, with TCP and a disk");
   command
       ->add_option("--round-trip-ms", options->round_trip_ms, "the longest round trip to that site")
-      ->check(CLI::Range(engine::kFarRoundTripUsMin / 1000, uint64_t{3000}))
+      ->check(CLI::Range(config::kFarRoundTripUsMin / 1000, uint64_t{3000}))
       ->needs(standby)
       ->capture_default_str();
   command->add_option("--port", options->port, "the port of hosts that name none")
@@ -288,7 +288,7 @@ void add_cluster_init(Commands& commands, CLI::App& group) {
                    "verbs.address or dpdk.address of each host, with commas")
       ->delimiter(',')
       ->allow_extra_args(false);
-  add_metrics(command, options->metrics, engine::kVotersMax);
+  add_metrics(command, options->metrics, config::kVotersMax);
   command->add_option("--dpdk-ports", options->dpdk_ports, "dpdk.ports of all hosts")
       ->allow_extra_args(false);
 }

@@ -21,22 +21,22 @@ void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max) {
       ->capture_default_str();
 }
 
-Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port) {
+Result<config::NodeAddress> host_named(const std::string& text, uint16_t port) {
   if (text.find_first_of(",; ") != std::string::npos)
     return fail(Code::invalid,
                 formatted("'{}' is no host: give each host as an argument of its own", text));
   const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
   const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
   const auto address =
-      engine::parse_address(has_port ? text : engine::address_text(engine::plain_host(text), port));
+      config::parse_address(has_port ? text : config::address_text(config::plain_host(text), port));
   if (address) return *address;
   return fail(Code::invalid,
               formatted("'{}' is no host: write NAME, NAME:PORT or [IPV6]:PORT", text));
 }
 
-void avoid_collisions(std::span<const engine::NodeAddress> hosts, size_t index,
+void avoid_collisions(std::span<const config::NodeAddress> hosts, size_t index,
                       std::string& listen_host, MetricsOptions& metrics) {
-  const engine::NodeAddress& own = hosts[index];
+  const config::NodeAddress& own = hosts[index];
   for (size_t i = 0; i < hosts.size(); ++i) {
     const bool both_loopback = hosts[i].host.starts_with("127.") && own.host.starts_with("127.");
     if (i == index || (hosts[i].host != own.host && !both_loopback)) continue;
@@ -45,14 +45,14 @@ void avoid_collisions(std::span<const engine::NodeAddress> hosts, size_t index,
   }
 }
 
-Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,
-                       const std::string& stem, const engine::Identity& identity) {
+Result<void> make_home(const links::KeyPairFiles& authority, const std::filesystem::path& home,
+                       const std::string& stem, const links::Identity& identity) {
   return make_directories(home)
       .and_then([&] { return read_text(authority.certificate); })
       .and_then([&](const std::string& text) { return write_text(home / "authority.crt", text); })
       .and_then([&] {
-        return engine::issue_certificate(authority, identity,
-                                         {home / (stem + ".crt"), home / (stem + ".key")});
+        return links::issue_certificate(authority, identity,
+                                        {home / (stem + ".crt"), home / (stem + ".key")});
       });
 }
 

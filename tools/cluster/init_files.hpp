@@ -17,15 +17,15 @@ namespace caisson::tools {
 void add_metrics(CLI::App* command, MetricsOptions& metrics, size_t hosts_max);
 
 // From NAME, NAME:PORT or [IPV6]:PORT. invalid.
-Result<engine::NodeAddress> host_named(const std::string& text, uint16_t port);
+Result<config::NodeAddress> host_named(const std::string& text, uint16_t port);
 
 // Changes where `hosts[index]` listens, so that it collides with no other host on its machine.
-void avoid_collisions(std::span<const engine::NodeAddress> hosts, size_t index,
+void avoid_collisions(std::span<const config::NodeAddress> hosts, size_t index,
                       std::string& listen_host, MetricsOptions& metrics);
 
 // Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
-Result<void> make_home(const engine::KeyPairFiles& authority, const std::filesystem::path& home,
-                       const std::string& stem, const engine::Identity& identity);
+Result<void> make_home(const links::KeyPairFiles& authority, const std::filesystem::path& home,
+                       const std::string& stem, const links::Identity& identity);
 
 // Calls `write` if the directory is empty or missing. After a failure it is so again. exists.
 Result<void> fill_new_directory(const std::filesystem::path& directory,

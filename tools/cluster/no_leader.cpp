@@ -53,7 +53,7 @@ Electorate electorate_of(const Cluster& cluster, const std::vector<ReplicaReport
   for (const ReplicaReport& report : reports) {
     const LogStatus* const status = report.log(log);
     const uint64_t view = status != nullptr ? status->view.value : 0;
-    if (status != nullptr && status->marks.committed > engine::kCommittedAtFounding)
+    if (status != nullptr && status->marks.committed > client::kCommittedAtFounding)
       found.founding = false;
     if (view <= newest) continue;
     newest = view;
@@ -97,7 +97,7 @@ std::string why_no_leader(const Cluster& cluster, const std::vector<ReplicaRepor
                        files_command(cluster, "member recover", survivor) + " --i-accept-loss",
                        start_command(cluster, survivor)});
   } else if (electorate.founding && able < static_cast<size_t>(electorate.voters.count())) {
-    text += formatted("\n{}", engine::kFoundingRule);
+    text += formatted("\n{}", client::kFoundingRule);
   }
   return text;
 }

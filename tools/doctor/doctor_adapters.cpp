@@ -43,7 +43,7 @@ std::vector<std::string> adapters() {
   return names;
 }
 
-std::string node_text(const engine::Topology* topology, const std::string& name) {
+std::string node_text(const threads::Topology* topology, const std::string& name) {
   const int node = topology != nullptr ? topology->site_of(name).numa_node : -1;
   return node < 0 ? "" : formatted(", NUMA node {}", node);
 }
@@ -83,7 +83,7 @@ std::optional<RootPort> root_port_above(const std::string& adapter) {
   return port;
 }
 
-void examine_adapter(std::vector<Finding>& findings, const engine::Topology* topology,
+void examine_adapter(std::vector<Finding>& findings, const threads::Topology* topology,
                      const std::string& name) {
   transport::verbs::DeviceOptions options;
   options.name = name;
@@ -170,7 +170,7 @@ void examine_adapters(std::vector<Finding>& findings) {
                         "one machine needs none; for several see hw-setup.md"});
     return;
   }
-  const auto topology = engine::Topology::load();
+  const auto topology = threads::Topology::load();
   for (const std::string& name : names) {
     examine_adapter(findings, topology ? topology->get() : nullptr, name);
   }

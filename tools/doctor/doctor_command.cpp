@@ -40,7 +40,7 @@ std::filesystem::path home_of_data(std::filesystem::path directory) {
 // Judges what `node` needs of this build, and of an adapter.
 void examine_needs(std::vector<Finding>& findings, const EngineOptions& node,
                    const std::filesystem::path& directory) {
-  if (const auto parts = engine::expect_parts_for(node); !parts)
+  if (const auto parts = config::expect_parts_for(node); !parts)
     findings.push_back(
         {"this build", Finding::Level::warn, "cannot run the node", parts.error().message});
   if constexpr (kWithRdma) {

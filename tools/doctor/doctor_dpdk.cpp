@@ -120,7 +120,7 @@ void examine_shared_adapter(std::vector<Finding>& findings, const fs::path& devi
        formatted("the node changes the MTU of {} from {} to {}, and leaves it so", interface,
                  present, mtu),
        formatted("set dpdk.mtu = {}, or: ip link set {} mtu {}",
-                 std::min<int64_t>(present, engine::kMtuMax), shell_word(interface), mtu)});
+                 std::min<int64_t>(present, config::kMtuMax), shell_word(interface), mtu)});
 }
 
 void examine_pci_port(std::vector<Finding>& findings, const dpdk::Machine& machine,

@@ -108,7 +108,7 @@ void examine_topology(std::vector<Finding>& findings) {
        enough ? ""
               : "three replicas on this machine share cores: keep poller.idle = \"adaptive\"; "
                 "busy pollers would starve each other"});
-  const bool may = engine::priority_allowed();
+  const bool may = threads::priority_allowed();
   findings.push_back(
       {"real-time priority", Level::note, may ? "allowed" : "not allowed",
        may ? "poller.priority = 1 halves a failover where cores are shared"

@@ -94,7 +94,7 @@ int knock(const addrinfo& address) {
 // Returns the slow round trip; 0: none was measured.
 uint64_t examine_way_to(std::vector<Finding>& findings, const PeerOptions& peer) {
   const std::string subject = formatted("round trip to replica {}", peer.id);
-  const std::string place = engine::address_text(peer.host, peer.port);
+  const std::string place = config::address_text(peer.host, peer.port);
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* first = nullptr;

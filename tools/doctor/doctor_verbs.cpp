@@ -47,7 +47,7 @@ Finding rings_finding(const EngineOptions& node, const Pinning& pinning) {
   const std::string subject = "rings of this node";
   // The kernel counts each registration: the node's own, and one or two for each peer of its site.
   const auto peers =
-      static_cast<uint64_t>((engine::others_of(node) - engine::far_peers_of(node)).count());
+      static_cast<uint64_t>((engine::others_of(node) - config::far_peers_of(node)).count());
   const uint64_t times = 1 + peers * (node.verbs.relaxed_ordering ? 2 : 1);
   uint64_t bytes = 0;
   for (const LogOptions& log : node.logs) {
@@ -59,11 +59,11 @@ Finding rings_finding(const EngineOptions& node, const Pinning& pinning) {
             "use persistence = \"disk\", a devdax device (log.device), or a directory on tmpfs"};
   }
   if (bytes < pinning.limit_bytes)
-    return {subject, Finding::Level::ok, engine::bytes_text(bytes) + " may be pinned", ""};
+    return {subject, Finding::Level::ok, config::bytes_text(bytes) + " may be pinned", ""};
   return {subject, Finding::Level::warn,
           formatted("they take {}, and only {} may be pinned, so the node will not start (each "
                     "ring counts {} times)",
-                    engine::bytes_text(bytes), engine::bytes_text(pinning.limit_bytes), times),
+                    config::bytes_text(bytes), config::bytes_text(pinning.limit_bytes), times),
           "ulimit -l unlimited, or LimitMEMLOCK=infinity of the systemd unit"};
 }
 

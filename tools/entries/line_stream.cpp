@@ -15,7 +15,7 @@ LineStream::~LineStream() { appender_.reset(); }  // before the members that its
 Result<void> LineStream::open_stream(AppenderOptions options) {
   options.timeout_ns = nanoseconds_of(std::max(options_.timeout, kSearchMin));
   options.stop_at_refusal = true;
-  auto opened = engine::RemoteAppender::open_patiently(client_.log(), options);
+  auto opened = client::RemoteAppender::open_patiently(client_.log(), options);
   if (!opened) return tl::unexpected(opened.error());
   appender_ = std::move(*opened);
   account_.apologies = appender_->apologies();
@@ -33,7 +33,7 @@ Result<void> LineStream::open() {
       options_.client == 0 && fixed ? engine::random_client() : options_.client;
   const auto opened = open_stream({.client = account_.stream.client,
                                    .resume = options_.resume,
-                                   .compare_last = options_.resume ? engine::kComparedUsually : 0});
+                                   .compare_last = options_.resume ? client::kComparedUsually : 0});
   if (!opened && opened.error().code == Code::aged_out) {
     return fail(Code::aged_out,
                 "this stream cannot be resumed: it is new, or the log has forgotten it since. "

@@ -65,7 +65,7 @@ class LineStream {
   uint64_t front_bytes() const { return idle() ? 0 : lines_.front().bytes; }
 
   const LineAccount& account() const { return account_; }
-  engine::RemoteAppender::Facts facts() const { return appender_->facts(); }
+  client::RemoteAppender::Facts facts() const { return appender_->facts(); }
   std::string how_to_resume() const;
   // Tells the log that the user has seen the apologies, so that it drops them. If this fails, the
   // next run shows them again.
@@ -93,7 +93,7 @@ class LineStream {
 
   const LineStreamOptions options_;
   LogClient client_;
-  std::unique_ptr<engine::RemoteAppender> appender_;
+  std::unique_ptr<client::RemoteAppender> appender_;
   uint64_t next_line_ = 1;
   std::deque<Line> lines_;              // from the oldest one that is not in the log
   std::optional<std::string> waiting_;  // the payload of the last one, if the stream had no room

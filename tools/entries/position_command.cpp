@@ -140,7 +140,7 @@ Exit run_trim(const TrimOptions& options, bool json) {
   }
   if (trimmed->code != Code::ok) {
     return report({trimmed->code, formatted("trimming through {} is refused: {}", options.through,
-                                            engine::advice(trimmed->code))},
+                                            client::advice(trimmed->code))},
                   json);
   }
   if (json) {

@@ -117,7 +117,7 @@ Result<void> ReadSession::confirm_seen() {
 }
 
 Result<void> ReadSession::deliver(const TakeEntry& take, const Pause& pause) {
-  engine::LastingRequest request(client_.log(), engine::Needs::leader, [&](const auto& /*node*/) {
+  client::LastingRequest request(client_.log(), client::Needs::leader, [&](const auto& /*node*/) {
     protocol::Read read;
     read.from = next_;
     read.to = limit_.value == UINT64_MAX ? Position{} : limit_;

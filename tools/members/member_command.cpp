@@ -103,7 +103,7 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
     case Code::invalid:
       message += goal.change.remove.empty() ? "this changes nothing" : "no voter would be left";
       break;
-    default: message += engine::advice(code);
+    default: message += client::advice(code);
   }
   return {code, message};
 }
@@ -115,7 +115,7 @@ std::string progress_text(const SeenView& view, const std::string& log) {
       continue;
     text += formatted(", replica {} {}, {} behind", member.replica,
                       member.state.empty() ? "detached" : member.state,
-                      engine::bytes_text(member.behind_bytes.value_or(0)));
+                      config::bytes_text(member.behind_bytes.value_or(0)));
   }
   return text;
 }

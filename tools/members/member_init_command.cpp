@@ -41,7 +41,7 @@ struct MemberInitOptions {
 
 // An id is used again only once all have been used.
 Result<ReplicaId> id_for(const MemberInitOptions& options, const catalogue::Catalogue& known,
-                         const engine::NodeAddress& address) {
+                         const config::NodeAddress& address) {
   if (options.replaces != 0) return id_of(options.replaces);
   for (const catalogue::Node& node : known.nodes) {
     if (node.part == catalogue::Part::removed || node.host != address.host ||
@@ -74,8 +74,8 @@ Result<EngineOptions> pattern_for(const MemberInitOptions& options,
     return fail(Code::not_found,
                 formatted("'{}' has no node-N/node.toml as a pattern: name one with --like",
                           options.directory));
-  auto pattern = engine::read_config_file(file).and_then(
-      [&](const std::string& text) { return engine::parse_config(text, file.string()); });
+  auto pattern = config::read_config_file(file).and_then(
+      [&](const std::string& text) { return config::parse_config(text, file.string()); });
   if (pattern && best == 1) {
     pattern->persistence = PersistenceMode::disk;
     pattern->choose_fabric(FabricKind::tcp);
@@ -111,7 +111,7 @@ Result<EngineOptions> file_for(const MemberInitOptions& options, catalogue::Cata
   (file.fabric == FabricKind::dpdk ? file.dpdk.address : file.verbs.address) =
       options.fabric_address;
   file.verbs.device.clear();
-  std::vector<engine::NodeAddress> hosts;
+  std::vector<config::NodeAddress> hosts;
   hosts.reserve(file.peers.size());
   for (const PeerOptions& peer : file.peers) hosts.push_back({peer.host, peer.port});
   MetricsOptions moved = file.metrics;
@@ -119,7 +119,7 @@ Result<EngineOptions> file_for(const MemberInitOptions& options, catalogue::Cata
   // Other nodes of this host may have come and gone, so their number tells no free port.
   if (options.replaces == 0 && moved.port != file.metrics.port)
     file.metrics.port = static_cast<uint16_t>(file.metrics.port + node.id.value - pattern_id.value);
-  return engine::check(file).map([&] { return file; });
+  return config::check(file).map([&] { return file; });
 }
 
 // Returns the fingerprint of the key.
@@ -130,11 +130,11 @@ Result<std::string> write_draft(const MemberInitOptions& options, const EngineOp
   if (std::error_code ignored; !engine::file_exists(draft / "node.toml")) {
     fs::remove_all(draft, ignored);
     made = make_home({authority / "authority.crt", authority / "authority.key"}, draft, "node",
-                     engine::Identity::of_node(file.cluster, file.replica));
+                     links::Identity::of_node(file.cluster, file.replica));
   }
-  return made.and_then([&] { return write_text(draft / "node.toml", engine::to_toml(file)); })
-      .and_then([&] { return engine::inspect_certificate(draft / "node.crt"); })
-      .map([](const engine::CertificateInfo& info) { return info.key; });
+  return made.and_then([&] { return write_text(draft / "node.toml", config::to_toml(file)); })
+      .and_then([&] { return links::inspect_certificate(draft / "node.crt"); })
+      .map([](const links::CertificateInfo& info) { return info.key; });
 }
 
 Result<void> finish_home(const MemberInitOptions& options, ReplicaId id, uint64_t version) {
@@ -159,7 +159,7 @@ Result<void> add_to_client_file(const fs::path& file, const std::string& address
     const size_t end = text.find("\"]", text.find(kKey));
     if (text.find(quoted) != std::string::npos) return {};
     if (end == std::string::npos ||
-        !engine::parse_client_config(text.insert(end + 1, ", " + quoted), file.string(), {}))
+        !config::parse_client_config(text.insert(end + 1, ", " + quoted), file.string(), {}))
       return fail(Code::invalid,
                   formatted("add {} to the addresses in {} yourself", quoted, file.string()));
     return write_text(file, text);
@@ -214,7 +214,7 @@ Exit run_member_init(const MemberInitOptions& options, bool json) {
   catalogue::Node node;
   const auto changed = init_member(options, node);
   if (!changed) return report(changed.error(), json);
-  const std::string address = engine::address_text(node.host, node.port);
+  const std::string address = config::address_text(node.host, node.port);
   if (const auto added = add_to_client_file(options.client_file(), address); !added)
     std::fprintf(stderr, "caisson: %s\n", added.error().message.c_str());
   Json said = changed_object(*changed);

@@ -62,14 +62,14 @@ void print_view(const std::string& log, const SeenView& view) {
     std::printf("  replica %-3d %-9s %s", member.replica.value, member.part.c_str(),
                 member.state.c_str());
     if (member.behind_bytes) {
-      std::printf(", %s behind%s%s", engine::bytes_text(*member.behind_bytes).c_str(),
+      std::printf(", %s behind%s%s", config::bytes_text(*member.behind_bytes).c_str(),
                   member.suspected.value_or(false) ? ", suspected" : "",
                   member.slow.value_or(false) ? ", slow" : "");
     }
     if (member.to_go_bytes) {
       std::printf(", %s caught up, %s to go",
-                  engine::bytes_text(member.caught_up_bytes.value_or(0)).c_str(),
-                  engine::bytes_text(*member.to_go_bytes).c_str());
+                  config::bytes_text(member.caught_up_bytes.value_or(0)).c_str(),
+                  config::bytes_text(*member.to_go_bytes).c_str());
     }
     if (member.away) std::printf("; away: votes again once it is back and in step");
     if (member.lag) std::printf("; %s", lag_text(view, *member.lag).c_str());

@@ -16,7 +16,7 @@ struct ReturnOptions : ChangeOptions {
 // A lead moves if another voter that is in step has at least two fewer, or if `shunned` has it.
 Result<Json> spread_leaders(const Cluster& cluster, ReplicaId shunned, double timeout_s) {
   const auto reports = ask_cluster(cluster);
-  std::map<ReplicaId, size_t> leads{{shunned, 2 * engine::kLogsMax + 2}};
+  std::map<ReplicaId, size_t> leads{{shunned, 2 * config::kLogsMax + 2}};
   for (const ClusterLog& log : cluster.logs) ++leads[leader_of(reports, log.name)];
   Json all = Json::array();
   for (const ClusterLog& log : cluster.logs) {

@@ -41,7 +41,7 @@ HttpAnswer answer_of_mirror(const engine::MirrorImpl& mirror, std::string_view p
 }
 
 void say_started(const MirrorOptions& options, bool json) {
-  const std::string address = engine::address_text(options.listen_host, options.listen_port);
+  const std::string address = config::address_text(options.listen_host, options.listen_port);
   if (json) {
     return print_json(
         {{"ready", true}, {"mirror", options.name}, {"pid", getpid()}, {"address", address}});
@@ -52,21 +52,21 @@ void say_started(const MirrorOptions& options, bool json) {
 }
 
 Exit check_mirror(const MirrorOptions& options, bool json) {
-  const auto sound = engine::check_certificates(
-      options.tls, engine::Identity::of_mirror(options.cluster, options.name));
+  const auto sound = links::check_certificates(
+      options.tls, links::Identity::of_mirror(options.cluster, options.name));
   if (!sound) return report(sound.error(), json);
   if (json) {
-    print_json({{"ok", true}, {"configuration", engine::to_toml(options)}});
+    print_json({{"ok", true}, {"configuration", config::to_toml(options)}});
   } else {
-    print_text(engine::to_toml(options));
+    print_text(config::to_toml(options));
   }
   return Exit::ok;
 }
 
 Exit run_mirror(const MirrorRunOptions& options, bool json) {
-  engine::raise_open_files();
+  links::raise_open_files();
   const sigset_t signals = hold_back_signals();
-  const auto settings = engine::load_mirror_config(options.configuration);
+  const auto settings = config::load_mirror_config(options.configuration);
   if (!settings) return report(settings.error(), json);
   if (options.check) return check_mirror(*settings, json);
   const auto opened = engine::MirrorImpl::open(*settings);

@@ -35,7 +35,7 @@ struct MirrorInitOptions {
   MetricsOptions metrics;
 };
 
-using MirrorHosts = std::vector<engine::NodeAddress>;
+using MirrorHosts = std::vector<config::NodeAddress>;
 
 Result<MirrorHosts> mirror_hosts(const MirrorInitOptions& options, const Cluster& cluster) {
   MirrorHosts hosts;
@@ -55,10 +55,10 @@ Result<MirrorHosts> mirror_hosts(const MirrorInitOptions& options, const Cluster
 }
 
 // A mirror is named after its host, and after its port, too, unless that is the usual one.
-std::string mirror_name_of(const engine::NodeAddress& address) {
+std::string mirror_name_of(const config::NodeAddress& address) {
   const std::string port =
       address.port == MirrorInitOptions().port ? "" : formatted("-{}", address.port);
-  std::string name = address.host.substr(0, engine::kMirrorNameBytesMax - port.size());
+  std::string name = address.host.substr(0, config::kMirrorNameBytesMax - port.size());
   std::ranges::replace_if(
       name, [](char c) { return c == ':' || c == '%'; }, '-');
   return name + port;
@@ -69,13 +69,13 @@ std::vector<std::string> sources_of(size_t index, size_t fan_out, const MirrorHo
                                     std::vector<ClusterReplica> members) {
   std::vector<std::string> sources;
   for (const size_t above : feed::ancestors_of(index, fan_out))
-    sources.push_back(engine::address_text(hosts[above].host, hosts[above].port));
+    sources.push_back(config::address_text(hosts[above].host, hosts[above].port));
   const auto spares = std::stable_partition(members.begin(), members.end(),
                                             [](const ClusterReplica& one) { return !one.spare; });
   if (const ptrdiff_t voters = spares - members.begin(); voters != 0)
     std::rotate(members.begin(), members.begin() + static_cast<ptrdiff_t>(index) % voters, spares);
   for (const ClusterReplica& member : members)
-    sources.push_back(engine::address_text(member.host, member.port));
+    sources.push_back(config::address_text(member.host, member.port));
   return sources;
 }
 
@@ -95,7 +95,7 @@ Result<std::vector<MirrorOptions>> mirrors_for(const MirrorInitOptions& options,
     mirror.listen_port = hosts[i].port;
     if (!options.fabric_addresses.empty()) mirror.verbs.address = options.fabric_addresses[i];
     if (options.metrics.port != 0)
-      mirror.metrics = {engine::plain_host(options.metrics.listen_host), options.metrics.port};
+      mirror.metrics = {config::plain_host(options.metrics.listen_host), options.metrics.port};
     avoid_collisions(hosts, i, mirror.listen_host, mirror.metrics);
     for (const ClusterLog& log : cluster.logs) {
       if (!options.logs.empty() && std::ranges::count(options.logs, log.name) == 0) continue;
@@ -105,7 +105,7 @@ Result<std::vector<MirrorOptions>> mirrors_for(const MirrorInitOptions& options,
         mirror.logs.back().archive =
             std::filesystem::path(options.archive) / mirror.name / log.name;
     }
-    if (const auto found = engine::find_violation(mirror))
+    if (const auto found = config::find_violation(mirror))
       return fail(found->code, "configuration: " + found->key + ": " + found->sentence);
   }
   return mirrors;
@@ -113,14 +113,14 @@ Result<std::vector<MirrorOptions>> mirrors_for(const MirrorInitOptions& options,
 
 // `cluster start` keeps the authority in the cluster's directory, and `cluster init` beside the
 // directories of the nodes.
-Result<engine::KeyPairFiles> authority_for(const MirrorInitOptions& options,
-                                           const Cluster& cluster) {
+Result<links::KeyPairFiles> authority_for(const MirrorInitOptions& options,
+                                          const Cluster& cluster) {
   std::vector<std::filesystem::path> places{cluster.directory, cluster.directory / "../authority"};
   if (!options.authority.empty()) places = {options.authority};
   for (const std::filesystem::path& place : places) {
     std::error_code ignored;
     if (std::filesystem::exists(place / "authority.key", ignored))
-      return engine::KeyPairFiles{place / "authority.crt", place / "authority.key"};
+      return links::KeyPairFiles{place / "authority.crt", place / "authority.key"};
   }
   return fail(Code::not_found, formatted("there is no authority.key in '{}': name the directory of "
                                          "the cluster's authority with --authority",
@@ -133,23 +133,23 @@ std::filesystem::path mirror_home(const MirrorInitOptions& options, const Mirror
 
 Result<void> write_mirror_homes(const MirrorInitOptions& options, const MirrorHosts& hosts,
                                 const std::vector<MirrorOptions>& mirrors,
-                                const engine::KeyPairFiles& authority) {
+                                const links::KeyPairFiles& authority) {
   for (const MirrorOptions& mirror : mirrors) {
     const std::filesystem::path home = mirror_home(options, mirror);
     auto made =
         make_home(authority, home, "mirror",
-                  engine::Identity::of_mirror(mirror.cluster, mirror.name))
-            .and_then([&] { return write_text(home / "mirror.toml", engine::to_toml(mirror)); });
+                  links::Identity::of_mirror(mirror.cluster, mirror.name))
+            .and_then([&] { return write_text(home / "mirror.toml", config::to_toml(mirror)); });
     if (!made) return made;
   }
   // The last mirrors feed no others, so their links are free for readers.
   Cluster clients;
   clients.of_mirrors = true;
   clients.directory = std::filesystem::path(options.out) / "client";
-  for (const auto& host : std::span(hosts).last(std::min(hosts.size(), engine::kAddressesMax)))
+  for (const auto& host : std::span(hosts).last(std::min(hosts.size(), config::kAddressesMax)))
     clients.replicas.push_back({{}, host.host, host.port});
   return make_home(authority, clients.directory, "client",
-                   engine::Identity::of_client(mirrors.front().cluster, "reader"))
+                   links::Identity::of_client(mirrors.front().cluster, "reader"))
       .and_then([&] { return write_client_file(clients); });
 }
 
@@ -159,7 +159,7 @@ void print_mirror_homes(const MirrorInitOptions& options, const MirrorHosts& hos
   for (size_t i = 0; i < mirrors.size(); ++i) {
     const std::filesystem::path home = mirror_home(options, mirrors[i]);
     rows.push_back({{"name", mirrors[i].name},
-                    {"address", engine::address_text(hosts[i].host, hosts[i].port)},
+                    {"address", config::address_text(hosts[i].host, hosts[i].port)},
                     {"directory", home.string()},
                     {"sources", mirrors[i].sources}});
     if (json) continue;

@@ -83,7 +83,7 @@ void print_mirror(const std::string& address, const MirrorAnswer& answer, bool a
 
 Json mirror_object(const std::string& address, const MirrorAnswer& answer) {
   Json object{{"address", address}, {"answers", answer.has_value()}};
-  object.update(answer ? Json::parse(engine::json_of(*answer))
+  object.update(answer ? Json::parse(client::json_of(*answer))
                        : Json{{"problem", answer.error().message}});
   return object;
 }
@@ -91,7 +91,7 @@ Json mirror_object(const std::string& address, const MirrorAnswer& answer) {
 Exit run_mirror_status(const MirrorStatusOptions& options, bool json) {
   auto client = load_client_of_mirrors(options.configuration);
   if (!client) return report(client.error(), json);
-  if (const auto sound = engine::ClientContext(*client).credentials(); !sound)
+  if (const auto sound = client::ClientContext(*client).credentials(); !sound)
     return report(sound.error(), json);
   client->timeout_ns = nanoseconds_of(std::max(milliseconds_of(options.timeout_s), kSearchMin));
   const std::vector<MirrorAnswer> answers = ask_mirrors(*client);

@@ -30,7 +30,7 @@ constexpr unsigned kHttpIdleS = 90;
 
 tl::unexpected<Error> cannot_serve_http(const MetricsOptions& where, int number) {
   const std::string what =
-      "cannot serve metrics on " + engine::address_text(where.listen_host, where.port) + ": ";
+      "cannot serve metrics on " + config::address_text(where.listen_host, where.port) + ": ";
   switch (number) {
     case EADDRINUSE:
       return fail(Code::busy,

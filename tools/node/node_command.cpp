@@ -50,21 +50,21 @@ void say_ready(const EngineOptions& options, bool json) {
     logs.push_back(log.name);
     names += (names.empty() ? "" : ", ") + log.name;
   }
-  const std::string address = engine::address_text(options.listen_host, options.listen_port);
+  const std::string address = config::address_text(options.listen_host, options.listen_port);
   if (json) {
     print_json({{"ready", true},
                 {"replica", options.replica.value},
                 {"pid", getpid()},
                 {"address", address},
-                {"fabric", engine::name(options.fabric)},
-                {"persistence", engine::name(options.persistence)},
+                {"fabric", config::name(options.fabric)},
+                {"persistence", config::name(options.persistence)},
                 {"logs", logs}});
     return;
   }
   std::printf("replica %u ready on %s (process %d): fabric %s, persistence %s, logs %s\n",
               unsigned{options.replica.value}, address.c_str(), getpid(),
-              std::string(engine::name(options.fabric)).c_str(),
-              std::string(engine::name(options.persistence)).c_str(), names.c_str());
+              std::string(config::name(options.fabric)).c_str(),
+              std::string(config::name(options.persistence)).c_str(), names.c_str());
   std::fflush(stdout);
 }
 
@@ -89,13 +89,13 @@ Exit check_node(const EngineOptions& file, bool json) {
       continue;
     return report({Code::invalid, formatted("log '{}' has a ring of {}: write that as ring_bytes, "
                                             "and enlarge it by caisson log resize",
-                                            log.name, engine::bytes_text(own->ring_bytes))},
+                                            log.name, config::bytes_text(own->ring_bytes))},
                   json);
   }
-  if (const auto sound = engine::check_certificates(options); !sound) {
+  if (const auto sound = links::check_certificates(options); !sound) {
     return report(sound.error(), json);
   }
-  const std::string understood = engine::to_toml(options);
+  const std::string understood = config::to_toml(options);
   if (json) {
     print_json({{"ok", true}, {"configuration", understood}});
   } else {
@@ -137,8 +137,8 @@ Result<void> create_if_empty(const EngineOptions& options) {
   const auto say = [](const Error& why) {
     std::fprintf(stderr, "caisson: %s\n", why.message.c_str());
   };
-  return engine::ask_how_to_begin(options, go_on, say).and_then([&](engine::Beginning how) {
-    const bool founds = how == engine::Beginning::found;
+  return links::ask_how_to_begin(options, go_on, say).and_then([&](links::Beginning how) {
+    const bool founds = how == links::Beginning::found;
     std::fprintf(stderr, "caisson: %s\n",
                  founds ? "all founders are empty, so this node founds the cluster with them"
                         : "this empty node joins without a vote: admit it (caisson member add, or "
@@ -165,7 +165,7 @@ Result<void> expect_no_store(const EngineOptions& node) {
 
 void refresh(engine::EngineImpl& node, const std::string& file, uint16_t metrics_port) {
   node.refresh();
-  if (const auto now = engine::load_config(file)) {
+  if (const auto now = config::load_config(file)) {
     if (now->metrics.port != metrics_port)
       node.say(true, "the reload has not applied metrics.port: that needs a restart");
     node.steward().reload(as_node(*now));
@@ -176,9 +176,9 @@ void refresh(engine::EngineImpl& node, const std::string& file, uint16_t metrics
 }
 
 Exit run_node(const NodeOptions& options, bool json) {
-  engine::raise_open_files();
+  links::raise_open_files();
   const sigset_t signals = hold_back_signals();
-  auto engine_options = engine::load_config(options.configuration);
+  auto engine_options = config::load_config(options.configuration);
   if (!engine_options) return report(engine_options.error(), json);
   if (options.check) return check_node(*engine_options, json);
   if (engine_options->inline_poller)
@@ -193,7 +193,7 @@ Exit run_node(const NodeOptions& options, bool json) {
   const std::filesystem::path data = engine_options->directory;
   if (options.create) {
     // Checked before anything is made, because --create is refused once regions exist.
-    if (const auto sound = engine::check_certificates(*engine_options); !sound) {
+    if (const auto sound = links::check_certificates(*engine_options); !sound) {
       return report(sound.error(), json);
     }
     const auto creation = options.join ? Engine::Creation::joining : Engine::Creation::founding;

@@ -88,7 +88,7 @@ HttpAnswer NodeMonitor::ready() const {
 HttpAnswer NodeMonitor::health() const {
   const auto judged = engine_ != nullptr ? engine_->published_status().health : std::nullopt;
   if (!judged) return {kHttpUnavailable, formatted("no judgement: {}\n", why_closed_)};
-  return {.body = engine::json_of(*judged) + "\n", .content_type = "application/json"};
+  return {.body = client::json_of(*judged) + "\n", .content_type = "application/json"};
 }
 
 }  // namespace caisson::tools

@@ -9,7 +9,7 @@
 namespace caisson::tools {
 
 std::string as_field(std::string_view bytes) {
-  const bool utf8 = engine::is_utf8(bytes);
+  const bool utf8 = config::is_utf8(bytes);
   std::string text;
   for (size_t at = 0; at < bytes.size(); ++at) {
     // The control characters U+0080 to U+009F have two bytes.
@@ -52,7 +52,7 @@ void add_escaped(CLI::App* command, bool& escaped) {
 }
 
 void add_bytes_field(Json& object, const std::string& name, std::string_view bytes) {
-  if (engine::is_utf8(bytes)) {
+  if (config::is_utf8(bytes)) {
     object[name] = bytes;
   } else {
     object[name + "_base64"] = to_base64(std::as_bytes(std::span(bytes)));

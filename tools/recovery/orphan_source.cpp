@@ -14,7 +14,7 @@ namespace {
 const uint32_t kStreamsMax = replication::ReplicaOptions{}.streams_max;
 const uint32_t kStreamWindow = replication::ReplicaOptions{}.stream_window;
 
-class NodeSource final : public engine::RemoteOrphans {
+class NodeSource final : public client::RemoteOrphans {
  public:
   NodeSource(std::unique_ptr<LogClient> client, uint64_t log_id)
       : RemoteOrphans(client->log(), log_id), client_(std::move(client)) {}

@@ -12,7 +12,7 @@
 
 namespace caisson::tools {
 
-using engine::OrphanSource;
+using client::OrphanSource;
 
 Result<std::unique_ptr<OrphanSource>> orphans_of_node(const Cluster& cluster,
                                                       const std::string& log, ReplicaId replica);

@@ -89,7 +89,7 @@ class UnseenPeers {
     if (!subject) return {};
     const bool sees_near =
         !also_seen_ && transport::traits_of(subject->options.fabric).shared_memory;
-    const ReplicaSet far = engine::far_peers_of(subject->options);
+    const ReplicaSet far = config::far_peers_of(subject->options);
     std::erase_if(subject->cluster.replicas, [&](const ClusterReplica& replica) {
       return replica.id == subject->id() || (sees_near && !far.has(replica.id));
     });
@@ -349,7 +349,7 @@ void print_takeover(const std::string& log, unsigned replica,
               takeover.last.position.value, takeover.last.term.value);
   std::printf("  lost        at most the entries at positions %" PRIu64 " to %" PRIu64 ": %" PRIu64
               " entries, %s",
-              first, first + most - 1, most, engine::bytes_text(takeover.bounds.bytes).c_str());
+              first, first + most - 1, most, config::bytes_text(takeover.bounds.bytes).c_str());
   if (takeover.bounds.ms != 0) std::printf(", within %" PRIu64 " ms", takeover.bounds.ms);
   std::printf("\n  unless      it was removed from the members before, which it cannot know\n");
   if (takeover.beyond > takeover.last.position) {

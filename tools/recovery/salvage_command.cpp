@@ -362,14 +362,14 @@ Exit run_resubmit(const SalvageOptions& options, bool json) {
   if (!log) return report(log.error(), json);
   const auto source = orphans_of_node(*cluster, (*log)->name, id_of(options.replica));
   if (!source) return report(source.error(), json);
-  const engine::ResubmissionOptions how{
+  const client::ResubmissionOptions how{
       options.again, nanoseconds_of(milliseconds_of(options.timeout_s)),
       formatted(
           " ({}): discard the record, or append the others (salvage export --missing), or all "
           "of them a second time with --again",
           command_on(*cluster, "salvage list"))};
   LogClient client(*cluster, (*log)->name, {}, Stay::lasting);
-  const auto done = engine::resubmit(**source, options.record, client.log(), how);
+  const auto done = client::resubmit(**source, options.record, client.log(), how);
   if (!done) return report(done.error(), json);
   const auto position = [](Position at) {
     return at == Position{} ? Json(nullptr) : Json(at.value);

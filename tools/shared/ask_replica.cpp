@@ -6,14 +6,14 @@
 namespace caisson::tools {
 
 Result<ReplicaReport> report_of(const std::string& answer, const std::string& who) {
-  auto node = engine::decode_status(answer);
+  auto node = client::decode_status(answer);
   if (!node) return fail(node.error().code, who + ": " + node.error().message);
   ReplicaReport report;
   report.id = node->replica;
   report.state = "running";
   report.logs = std::exchange(node->logs, {});
   report.node = std::move(*node);
-  report.answer = engine::parse_answer(answer);
+  report.answer = client::parse_answer(answer);
   return report;
 }
 

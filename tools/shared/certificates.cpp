@@ -28,7 +28,7 @@ Result<std::vector<fs::path>> shown_certificates(const Cluster& cluster) {
   if (cluster.node) return std::vector<fs::path>{cluster.node->tls.certificate_file};
   for (const ClusterReplica& replica : cluster.replicas) {
     // A node's configuration file may name another certificate by now.
-    const auto node = engine::load_config(cluster.configuration(replica.id));
+    const auto node = config::load_config(cluster.configuration(replica.id));
     if (!node) return tl::unexpected(node.error());
     if (node->tls.enabled) files.emplace_back(node->tls.certificate_file);
   }
@@ -45,11 +45,11 @@ std::vector<EndingCertificate> ending_certificates(const Cluster& cluster,
     if (!text.empty()) ending.push_back({formatted("replica {}", report.id), text});
   }
   const TlsOptions own = cluster.client_tls();
-  const auto shown = engine::inspect_certificate(own.certificate_file);
-  const auto authority = engine::inspect_certificate(own.ca_file);
+  const auto shown = links::inspect_certificate(own.certificate_file);
+  const auto authority = links::inspect_certificate(own.ca_file);
   if (!own.enabled || !shown || !authority) return ending;
-  const std::string text = engine::ending_text(std::min(shown->not_after, authority->not_after),
-                                               std::chrono::system_clock::now());
+  const std::string text = links::ending_text(std::min(shown->not_after, authority->not_after),
+                                              std::chrono::system_clock::now());
   if (!text.empty()) ending.push_back({"this program", text});
   return ending;
 }
@@ -81,17 +81,17 @@ void examine_certificates(std::vector<Finding>& findings, const Cluster& cluster
   const Time now = std::chrono::system_clock::now();
   std::optional<Time> first;
   for (const fs::path& file : *files) {
-    const auto info = engine::inspect_certificate(file);
-    const std::string text = info ? engine::ending_text(info->not_after, now) : "";
+    const auto info = links::inspect_certificate(file);
+    const std::string text = info ? links::ending_text(info->not_after, now) : "";
     if (info) first = std::min(first.value_or(info->not_after), info->not_after);
     if (info && text.empty()) continue;
     findings.push_back({"certificates", Finding::Level::warn,
                         info ? file.string() + " " + text : info.error().message,
                         "renew them all, also while the nodes run: " + renewal(cluster)});
   }
-  if (first && engine::ending_text(*first, now).empty()) {
+  if (first && links::ending_text(*first, now).empty()) {
     findings.push_back(
-        {"certificates", Finding::Level::ok, "valid until " + engine::utc_text(*first), ""});
+        {"certificates", Finding::Level::ok, "valid until " + links::utc_text(*first), ""});
   }
 }
 

@@ -25,11 +25,11 @@ Result<void> take_shape(engine::RemoteLog& nodes, Cluster& cluster) {
                           "upgrade it, or use the file of a node",
                           status->replica));
   }
-  cluster.fabric = engine::fabric_named(status->fabric).value_or(cluster.fabric);
+  cluster.fabric = config::fabric_named(status->fabric).value_or(cluster.fabric);
   cluster.persistence =
-      engine::persistence_named(status->persistence).value_or(cluster.persistence);
+      config::persistence_named(status->persistence).value_or(cluster.persistence);
   if (status->catalogue) {
-    return engine::ask_catalogue(nodes).map([&](const catalogue::Catalogue& known) {
+    return client::ask_catalogue(nodes).map([&](const catalogue::Catalogue& known) {
       for (const PeerOptions& peer : engine::peers_of({}, known))
         cluster.replicas.push_back({peer.id, peer.host, peer.port, peer.spare});
       take_logs(known, cluster);
@@ -53,16 +53,16 @@ Result<Cluster> load_cluster_of_file(const std::filesystem::path& file) {
                           "the file of a node, or of a client of the nodes",
                           file.string()));
   }
-  const auto text = engine::read_config_file(file);
-  if (!text || !engine::is_client_config(*text)) return load_cluster_of_node(file);
-  const auto options = engine::parse_client_config(*text, file.string(), engine::base_of(file));
+  const auto text = config::read_config_file(file);
+  if (!text || !config::is_client_config(*text)) return load_cluster_of_node(file);
+  const auto options = config::parse_client_config(*text, file.string(), config::base_of(file));
   if (!options) return tl::unexpected(options.error());
-  engine::ClientContext context(*options);
+  client::ClientContext context(*options);
   context.stay_briefly();
   const auto credentials = context.credentials();
   if (!credentials) return tl::unexpected(credentials.error());
   Cluster cluster;
-  cluster.directory = engine::base_of(file).lexically_normal();
+  cluster.directory = config::base_of(file).lexically_normal();
   cluster.node_file = cluster.directory / file.filename();
   cluster.node.emplace().tls = options->tls;
   cluster.node->cluster = cluster.uuid = credentials->self.cluster;
@@ -75,7 +75,7 @@ Result<void> write_client_file(const Cluster& cluster) {
   std::string addresses;
   for (const ClusterReplica& replica : cluster.replicas) {
     addresses += (addresses.empty() ? "" : ", ") +
-                 nlohmann::json(engine::address_text(replica.host, replica.port)).dump();
+                 nlohmann::json(config::address_text(replica.host, replica.port)).dump();
   }
   return write_text(cluster.client_file(),
                     "# A client of this cluster. Every key is explained in "

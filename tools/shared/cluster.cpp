@@ -41,12 +41,12 @@ Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nloh
   }
   Cluster cluster;
   cluster.directory = directory;
-  const auto uuid = engine::parse_cluster_uuid(json.at("cluster").get<std::string>());
+  const auto uuid = config::parse_cluster_uuid(json.at("cluster").get<std::string>());
   if (!uuid) return tl::unexpected(uuid.error());
   cluster.uuid = *uuid;
-  cluster.persistence = engine::persistence_named(json.at("persistence").get<std::string>())
+  cluster.persistence = config::persistence_named(json.at("persistence").get<std::string>())
                             .value_or(PersistenceMode::emulated);
-  cluster.fabric = engine::fabric_named(json.value("fabric", "shm")).value_or(FabricKind::shm);
+  cluster.fabric = config::fabric_named(json.value("fabric", "shm")).value_or(FabricKind::shm);
   for (const auto& row : json.at("replicas")) {
     cluster.replicas.push_back({ReplicaId{row.at("id").get<uint8_t>()},
                                 row.at("host").get<std::string>(), row.at("port").get<uint16_t>(),
@@ -172,7 +172,7 @@ void take_logs(catalogue::Catalogue known, Cluster& cluster) {
     LogOptions sizes;
     sizes.ring_bytes = log.settings.ring_bytes;
     sizes.entry_bytes_max = log.entry_bytes_max;
-    cluster.logs.push_back({log.name, log.id, sizes.ring_bytes, engine::entry_bytes_max_of(sizes),
+    cluster.logs.push_back({log.name, log.id, sizes.ring_bytes, config::entry_bytes_max_of(sizes),
                             quorum_text(log.settings), log.settings.nodes});
   }
   cluster.catalogue = std::make_shared<catalogue::Catalogue>(std::move(known));
@@ -235,7 +235,7 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file) {
   cluster.node_file = error ? file : absolute.lexically_normal();
   cluster.directory = cluster.node_file.parent_path();
   cluster.uuid = node->cluster;
-  cluster.client_name = engine::client_beside(*node).name;
+  cluster.client_name = config::client_beside(*node).name;
   cluster.fabric = node->fabric;
   cluster.persistence = node->persistence;
   for (const PeerOptions& peer : node->peers) {
@@ -245,7 +245,7 @@ Result<Cluster> load_cluster_of_node(const std::filesystem::path& file) {
             [](const ClusterReplica& a, const ClusterReplica& b) { return a.id < b.id; });
   for (const LogOptions& log : node->logs) {
     cluster.logs.push_back(
-        {log.name, log.id, log.ring_bytes, engine::entry_bytes_max_of(log),
+        {log.name, log.id, log.ring_bytes, config::entry_bytes_max_of(log),
          quorum_text({.quorum = log.quorum, .commit_quorum = log.commit_quorum})});
   }
   take_logs(engine::read_own_record(*node).value_or(catalogue::Record{}).catalogue, cluster);

@@ -53,7 +53,7 @@ struct Cluster {
   std::optional<EngineOptions> node;
   std::string client_name = "cli";  // only without TLS
   bool of_mirrors = false;          // the replicas are mirrors, and have no ids
-  engine::ClusterUuid uuid{};
+  config::ClusterUuid uuid{};
   FabricKind fabric = FabricKind::shm;
   PersistenceMode persistence = PersistenceMode::emulated;
   std::vector<ClusterReplica> replicas;                   // ascending by id
@@ -108,7 +108,7 @@ Result<Cluster> load_cluster_of_file(const std::filesystem::path& file);
 void take_logs(catalogue::Catalogue known, Cluster& cluster);
 std::string quorum_text(const LogSettings& log);  // as ClusterLog::quorum
 Result<void> write_client_file(const Cluster& cluster);
-Result<engine::ClusterUuid> random_uuid();
+Result<config::ClusterUuid> random_uuid();
 // The first of `count` ports in a row that are free on 127.0.0.1 just now. busy: none were found.
 Result<uint16_t> free_ports_in_a_row(uint32_t count);
 // Makes directories, certificates, configurations and regions, and starts nothing. exists,

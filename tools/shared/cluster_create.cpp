@@ -180,14 +180,14 @@ Result<std::vector<uint16_t>> free_ports(size_t count, uint16_t metrics_port) {
 }
 
 Result<void> check_shape(const ClusterShape& shape) {
-  if (shape.replicas == 0 || shape.replicas > engine::kVotersMax) {
+  if (shape.replicas == 0 || shape.replicas > config::kVotersMax) {
     return fail(Code::invalid, formatted("--replicas {} is not possible: use 1 to {}",
-                                         shape.replicas, engine::kVotersMax));
+                                         shape.replicas, config::kVotersMax));
   }
-  if (shape.replicas + shape.spares > engine::kPeersMax) {
+  if (shape.replicas + shape.spares > config::kPeersMax) {
     return fail(Code::invalid,
                 formatted("--spares {} is not possible: a cluster has at most {} nodes",
-                          shape.spares, engine::kPeersMax));
+                          shape.spares, config::kPeersMax));
   }
   if (const uint32_t most = UINT16_MAX + 1 - shape.replicas - shape.spares;
       shape.metrics_port > most) {
@@ -258,25 +258,25 @@ Result<void> create_replica(const Cluster& cluster, const ClusterShape& shape, s
   const ReplicaId id = cluster.replicas[index].id;
   const fs::path home = scaffold.note(cluster.home(id));
   const EngineOptions options = node_options(cluster, shape, index);
-  if (const auto sound = engine::check(options); !sound) return sound;
+  if (const auto sound = config::check(options); !sound) return sound;
   if (const auto made = make_directories(home); !made) return made;
   if (const auto made = make_directories(cluster.data(id)); !made) return made;
-  const auto issued = engine::issue_certificate(
+  const auto issued = links::issue_certificate(
       {cluster.directory / "authority.crt", cluster.directory / "authority.key"},
-      engine::Identity::of_node(cluster.uuid, id), {home / "node.crt", home / "node.key"});
+      links::Identity::of_node(cluster.uuid, id), {home / "node.crt", home / "node.key"});
   if (!issued) return issued;
   const auto written =
-      write_text(cluster.configuration(id), engine::to_toml(written_options(cluster, options)));
+      write_text(cluster.configuration(id), config::to_toml(written_options(cluster, options)));
   if (!written) return written;
   return shape.make_regions ? shape.make_regions(options) : Engine::create(options);
 }
 
 Result<void> make_certificates(const Cluster& cluster, Scaffold& scaffold) {
   const auto path = [&](const char* file) { return scaffold.note(cluster.directory / file); };
-  const engine::KeyPairFiles authority{path("authority.crt"), path("authority.key")};
-  if (const auto made = engine::make_authority(cluster.uuid, authority); !made) return made;
-  return engine::issue_certificate(authority, engine::Identity::of_client(cluster.uuid, "cli"),
-                                   {path("client.crt"), path("client.key")});
+  const links::KeyPairFiles authority{path("authority.crt"), path("authority.key")};
+  if (const auto made = links::make_authority(cluster.uuid, authority); !made) return made;
+  return links::issue_certificate(authority, links::Identity::of_client(cluster.uuid, "cli"),
+                                  {path("client.crt"), path("client.key")});
 }
 
 Result<void> save_cluster(const Cluster& cluster) {
@@ -294,9 +294,9 @@ Result<void> save_cluster(const Cluster& cluster) {
                     {"quorum", log.quorum}});
   }
   const nlohmann::ordered_json json{{"format", 1},
-                                    {"cluster", engine::to_hex(cluster.uuid)},
-                                    {"fabric", engine::name(cluster.fabric)},
-                                    {"persistence", engine::name(cluster.persistence)},
+                                    {"cluster", config::to_hex(cluster.uuid)},
+                                    {"fabric", config::name(cluster.fabric)},
+                                    {"persistence", config::name(cluster.persistence)},
                                     {"replicas", replicas},
                                     {"logs", logs}};
   return write_text(cluster.directory / "cluster.json", json.dump(2) + "\n");
@@ -313,7 +313,7 @@ Result<Cluster> plan(const ClusterShape& shape) {
     return tl::unexpected(system_error("'" + shape.directory.string() + "'", error.value()));
   const auto ports = free_ports(shape.replicas + shape.spares, shape.metrics_port);
   if (!ports) return tl::unexpected(ports.error());
-  std::vector<engine::NodeAddress> hosts;
+  std::vector<config::NodeAddress> hosts;
   for (const uint16_t port : *ports) hosts.push_back({kHost, port});
   auto cluster = plan_cluster(shape, hosts);
   if (!cluster) return cluster;
@@ -324,8 +324,8 @@ Result<Cluster> plan(const ClusterShape& shape) {
 
 }  // namespace
 
-Result<engine::ClusterUuid> random_uuid() {
-  engine::ClusterUuid uuid{};
+Result<config::ClusterUuid> random_uuid() {
+  config::ClusterUuid uuid{};
   const auto drawn = random_bytes(std::as_writable_bytes(std::span(uuid)));
   if (!drawn) return tl::unexpected(drawn.error());
   return uuid;

@@ -14,7 +14,7 @@ std::string quorum_mistake(const std::string& quorum, size_t voters) {
 }
 
 Result<Cluster> plan_cluster(const ClusterShape& shape,
-                             std::span<const engine::NodeAddress> hosts) {
+                             std::span<const config::NodeAddress> hosts) {
   const auto uuid = random_uuid();
   if (!uuid) return tl::unexpected(uuid.error());
   Cluster cluster;
@@ -29,7 +29,7 @@ Result<Cluster> plan_cluster(const ClusterShape& shape,
     LogOptions log;
     log.ring_bytes = shape.ring_bytes;
     const auto own = shape.quorum_of.find(shape.logs[i]);
-    cluster.logs.push_back({shape.logs[i], i + 1, shape.ring_bytes, engine::entry_bytes_max_of(log),
+    cluster.logs.push_back({shape.logs[i], i + 1, shape.ring_bytes, config::entry_bytes_max_of(log),
                             own != shape.quorum_of.end() ? own->second : shape.quorum});
   }
   return cluster;

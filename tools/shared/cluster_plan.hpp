@@ -16,7 +16,7 @@ inline constexpr char kQuorumHelp[] =
 std::string quorum_mistake(const std::string& quorum, size_t voters);
 
 // A cluster with a new identity, and without a directory. The first `shape.replicas` hosts vote.
-Result<Cluster> plan_cluster(const ClusterShape& shape, std::span<const engine::NodeAddress> hosts);
+Result<Cluster> plan_cluster(const ClusterShape& shape, std::span<const config::NodeAddress> hosts);
 
 // The options of `cluster.replicas[index]`, except for its data directory and its certificate.
 // `archives`: the directory for the archives of its logs; empty: they have none.

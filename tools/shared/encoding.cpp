@@ -60,7 +60,7 @@ std::string printable(std::span<const std::byte> bytes, size_t bytes_max) {
 
 void add_payload(Json& object, std::span<const std::byte> payload) {
   const std::string_view text(reinterpret_cast<const char*>(payload.data()), payload.size());
-  if (engine::is_utf8(text)) {
+  if (config::is_utf8(text)) {
     object["payload"] = text;
   } else {
     object["payload_base64"] = to_base64(payload);

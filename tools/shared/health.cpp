@@ -64,7 +64,7 @@ bool is_settling(const health::Health& health) {
   });
 }
 
-Json health_object(const health::Health& health) { return Json::parse(engine::json_of(health)); }
+Json health_object(const health::Health& health) { return Json::parse(client::json_of(health)); }
 
 std::string verdict_text(const health::LogHealth& log) {
   if (!log.takes_appends) return log.level + ": takes no appends";

@@ -17,12 +17,12 @@ ClientOptions client_options_of(const Cluster& cluster, Clock::duration timeout,
                         .no_quorum_after_ns = no_quorum_after_ns};
   options.mirrors = cluster.of_mirrors;
   for (const ClusterReplica& replica : cluster.replicas)
-    options.addresses.push_back(engine::address_text(replica.host, replica.port));
+    options.addresses.push_back(config::address_text(replica.host, replica.port));
   return options;
 }
 
 Result<void> check_client_files(const Cluster& cluster) {
-  const auto context = engine::make_tls_context(cluster.client_tls());
+  const auto context = links::make_tls_context(cluster.client_tls());
   if (!context) return tl::unexpected(context.error());
   return {};
 }

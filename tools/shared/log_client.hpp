@@ -10,7 +10,7 @@
 
 namespace caisson::tools {
 
-namespace protocol = engine::client;
+namespace protocol = client::protocol;
 using Clock = std::chrono::steady_clock;
 
 // How long a command waits for the answer to one request.
@@ -52,7 +52,7 @@ class LogClient {
   Result<Answer> call(protocol::RequestBody request, Clock::duration timeout = kCallTimeout) {
     if (unknown_) return tl::unexpected(*unknown_);
     return log_
-        .call<Answer>(std::move(request), engine::Needs::leader,
+        .call<Answer>(std::move(request), client::Needs::leader,
                       deadline_in(nanoseconds_of(timeout)), &delivery_)
         .map_error([this](const Error& error) { return worded(error); });
   }
@@ -64,7 +64,7 @@ class LogClient {
   Error worded(const Error& error) const;
 
  private:
-  engine::ClientContext context_;
+  client::ClientContext context_;
   engine::RemoteLog log_;
   std::optional<Error> unknown_;  // `only` is no replica of the cluster
   engine::RemoteLog::Delivery delivery_;

@@ -9,24 +9,24 @@
 namespace caisson::tools {
 
 bool names_mirrors(const std::filesystem::path& file) {
-  const auto text = engine::read_config_file(file);
-  if (!text || !engine::is_client_config(*text)) return text && engine::is_mirror_config(*text);
-  const auto client = engine::parse_client_config(*text, file.string(), engine::base_of(file));
+  const auto text = config::read_config_file(file);
+  if (!text || !config::is_client_config(*text)) return text && config::is_mirror_config(*text);
+  const auto client = config::parse_client_config(*text, file.string(), config::base_of(file));
   return client && client->mirrors;
 }
 
 Result<ClientOptions> load_client_of_mirrors(const std::filesystem::path& file) {
-  const auto text = engine::read_config_file(file);
-  if (text && engine::is_client_config(*text)) {
-    auto client = engine::load_client_config(file);
+  const auto text = config::read_config_file(file);
+  if (text && config::is_client_config(*text)) {
+    auto client = config::load_client_config(file);
     if (!client || client->mirrors) return client;
     return fail(Code::invalid, formatted("'{}' names members: use the file of a mirror, or of a "
                                          "client with mirrors = true, or ask caisson status",
                                          file.string()));
   }
-  const auto mirror = engine::load_mirror_config(file);
+  const auto mirror = config::load_mirror_config(file);
   if (!mirror) return tl::unexpected(mirror.error());
-  if (mirror->listen_port != 0) return engine::client_beside(*mirror);
+  if (mirror->listen_port != 0) return config::client_beside(*mirror);
   return fail(
       Code::unsupported,
       formatted("the mirror of '{}' serves no clients: set mirror.listen_port", file.string()));
@@ -35,13 +35,13 @@ Result<ClientOptions> load_client_of_mirrors(const std::filesystem::path& file) 
 namespace {
 
 Result<monitoring::MirrorStatus> ask_first_mirror(const ClientOptions& client, bool& refused) {
-  engine::ClientContext context(client);
+  client::ClientContext context(client);
   context.stay_briefly();
   auto answer =
       engine::RemoteLog(context, {})
-          .call<protocol::StatusIs>(protocol::Status{}, engine::Needs::any_node,
+          .call<protocol::StatusIs>(protocol::Status{}, client::Needs::any_node,
                                     deadline_in(client.timeout_ns))
-          .and_then([](const auto& status) { return engine::decode_mirror_status(status.json); });
+          .and_then([](const auto& status) { return client::decode_mirror_status(status.json); });
   refused = !answer && context.has_reached_a_node();
   return answer;
 }
@@ -70,13 +70,13 @@ Result<Cluster> load_mirrors_of_file(const std::filesystem::path& file) {
   if (!status) return tl::unexpected(status.error());
   Cluster mirrors;
   mirrors.of_mirrors = true;
-  mirrors.directory = engine::base_of(file).lexically_normal();
+  mirrors.directory = config::base_of(file).lexically_normal();
   mirrors.node_file = mirrors.directory / file.filename();
   mirrors.node.emplace().tls = client->tls;
   mirrors.uuid = client->cluster;
   mirrors.client_name = client->name;
   for (const std::string& text : client->addresses) {
-    if (const auto address = engine::parse_address(text))
+    if (const auto address = config::parse_address(text))
       mirrors.replicas.push_back({{}, address->host, address->port});
   }
   for (const auto& log : status->logs) mirrors.logs.push_back({log.name, log.id, log.ring_bytes});

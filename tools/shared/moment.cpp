@@ -140,7 +140,7 @@ Result<int64_t> parse_moment(std::string_view text, int64_t now_ns) {
   } else if (span.starts_with('-')) {
     span.remove_prefix(1);
   }
-  if (const auto ms = engine::duration_ms_of(span))
+  if (const auto ms = config::duration_ms_of(span))
     return now_ns - static_cast<int64_t>(*ms) * 1'000'000;
   return fail(Code::invalid,
               formatted("'{}' is no time: write 2026-03-01, '2026-03-01 14:30', "

@@ -143,7 +143,7 @@ void add_history(CLI::App* command, std::string& file) {
 
 CLI::Option* add_timeout(CLI::App* command, double& seconds, const std::string& description) {
   const auto in_range = [](std::string& text) {
-    if (const auto ms = engine::duration_ms_of(text); ms && *ms <= 1'000'000'000)
+    if (const auto ms = config::duration_ms_of(text); ms && *ms <= 1'000'000'000)
       text = formatted("{}.{:03}", *ms / 1000, *ms % 1000);
     double number = -1;
     const char* const end = text.data() + text.size();

@@ -94,7 +94,7 @@ std::string human_ns(double ns) { return scaled(ns, 1000, {" ns", " us", " ms", 
 std::string human_count(double count) { return scaled(count, 1000, {"", " k", " M", " G"}); }
 
 Result<uint64_t> parse_bytes(std::string_view text) {
-  if (const auto bytes = engine::size_bytes_of(text)) return *bytes;
+  if (const auto bytes = config::size_bytes_of(text)) return *bytes;
   return fail(
       Code::invalid,
       "'" + std::string(text) +

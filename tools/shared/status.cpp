@@ -146,7 +146,7 @@ std::vector<ReplicaReport> ask_cluster_once(const Cluster& cluster, uint64_t tim
       const auto owner = answer ? std::nullopt : foreign_owner(cluster, replica.id);
       report.id = replica.id;
       report.serves_no_clients = no_clients;
-      report.address = engine::address_text(replica.host, replica.port);
+      report.address = config::address_text(replica.host, replica.port);
       report.process = running(cluster, replica.id);
       if (report.process && stopped(*report.process)) {
         report.state = "stopped";
@@ -400,9 +400,9 @@ Json status_object(const Cluster& cluster, const std::vector<ReplicaReport>& rep
   }
   return {{"ok", true},
           {"directory", cluster.directory.string()},
-          {"cluster", engine::to_hex(cluster.uuid)},
-          {"fabric", engine::name(cluster.fabric)},
-          {"persistence", engine::name(cluster.persistence)},
+          {"cluster", config::to_hex(cluster.uuid)},
+          {"fabric", config::name(cluster.fabric)},
+          {"persistence", config::name(cluster.persistence)},
           {"replicas", replicas},
           {"logs", logs},
           {"ending_certificates", ending},
@@ -415,7 +415,7 @@ bool waits_for_founders(const std::vector<ReplicaReport>& reports, const std::st
   const auto silent =
       std::ranges::count(reports, nullptr, [&](const auto& one) { return one.log(log); });
   return silent != 0 && silent != std::ssize(reports) &&
-         highest_committed(reports, log) <= engine::kCommittedAtFounding;
+         highest_committed(reports, log) <= client::kCommittedAtFounding;
 }
 
 // Prints what to do about a recreated region. A founder's vote belongs to its first region (P17).
@@ -454,7 +454,7 @@ void print_waiting_standby(const Cluster& cluster, const std::vector<ReplicaRepo
       std::ranges::find(peers, leader_of(reports, status.name), &monitoring::PeerStatus::id);
   if (self == peers.end() || leader == peers.end() || !self->spare || self->site == leader->site)
     return;
-  if (status.marks.committed > engine::kCommittedAtFounding ||
+  if (status.marks.committed > client::kCommittedAtFounding ||
       !goes_on_without(reports, status.name, report.id))
     return;
   const std::string admit =
@@ -481,9 +481,9 @@ void print_archive(const ReplicaReport& report, const LogStatus& status) {
 void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& reports) {
   const bool of_client = cluster.node && cluster.node->directory.empty();
   const std::string place = of_client ? "" : " in " + cluster.directory.string();
-  std::printf("cluster %s%s, fabric %s, persistence %s%s\n", engine::to_hex(cluster.uuid).c_str(),
-              place.c_str(), std::string(engine::name(cluster.fabric)).c_str(),
-              std::string(engine::name(cluster.persistence)).c_str(),
+  std::printf("cluster %s%s, fabric %s, persistence %s%s\n", config::to_hex(cluster.uuid).c_str(),
+              place.c_str(), std::string(config::name(cluster.fabric)).c_str(),
+              std::string(config::name(cluster.persistence)).c_str(),
               cluster.persistence == PersistenceMode::emulated
                   ? " (survives the death of processes, not the loss of power)"
                   : "");
@@ -500,7 +500,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
     std::printf("log %s: %s\n", log.name.c_str(),
                 leader.value == 0 ? "no leader" : (formatted("led by replica {}", leader)).c_str());
     if (leader.value == 0 && waits_for_founders(reports, log.name))
-      std::printf("  %s\n", engine::kFoundingRule);
+      std::printf("  %s\n", client::kFoundingRule);
     std::printf("  %-8s %-10s %10s %12s %12s %12s %12s  %s\n", "replica", "role", "term",
                 "committed", "delivered", "applied", "trimmed", "ring used");
     for (const ReplicaReport& report : reports) {

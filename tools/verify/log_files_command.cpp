@@ -89,7 +89,7 @@ Json report_object(const std::string& file, const LogReport& report) {
   Json object{{"ok", report.verdict == Verdict::sound},
               {"verdict", verdict_name(report.verdict)},
               {"file", file},
-              {"cluster", engine::to_hex(superblock.identity.cluster)},
+              {"cluster", config::to_hex(superblock.identity.cluster)},
               {"log", superblock.identity.log},
               {"replica", superblock.replica.value},
               {"incarnation", superblock.incarnation.value},
@@ -123,7 +123,7 @@ void print_report(const std::string& file, const LogReport& report) {
   }
   std::printf("  replica            %u of log %" PRIu64 ", cluster %s\n",
               unsigned{report.superblock.replica.value}, report.superblock.identity.log,
-              engine::to_hex(report.superblock.identity.cluster).c_str());
+              config::to_hex(report.superblock.identity.cluster).c_str());
   std::printf("  entries            %" PRIu64 " behind the trim point %" PRIu64 ", %" PRIu64
               " of them data (%s)\n",
               report.entries, report.superblock.trim.position.value, report.data_entries,
@@ -139,7 +139,7 @@ void print_report(const std::string& file, const LogReport& report) {
 Exit verify_segments(const std::string& path, bool json) {
   const auto found = examine_segments(path);
   if (!found) return report(found.error(), json);
-  const std::string cluster = engine::to_hex(found->log.cluster);
+  const std::string cluster = config::to_hex(found->log.cluster);
   if (json) {
     print_json({{"ok", found->verdict == Verdict::sound},
                 {"verdict", verdict_name(found->verdict)},

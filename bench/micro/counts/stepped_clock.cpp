@@ -31,7 +31,7 @@ thread_local uint64_t (*driver)() = nullptr;
 bool take_over_clock() {
   step_clock(0);
   readings = 1;
-  const bool taken = !engine::FastClock::instance().invariant();
+  const bool taken = !threads::FastClock::instance().invariant();
   readings = 0;
   release_clock();
   return taken;

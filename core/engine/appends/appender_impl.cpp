@@ -61,7 +61,7 @@ AppenderImpl::~AppenderImpl() {
 
 Result<std::unique_ptr<AppenderImpl>> AppenderImpl::open(LogImpl& log,
                                                          const AppenderOptions& options,
-                                                         PendingAppends& pending) {
+                                                         client::PendingAppends& pending) {
   if (options.outstanding_max == 0 || options.outstanding_max > kStreamWindow) {
     return fail(Code::invalid,
                 formatted("AppenderOptions::outstanding_max is {}; allowed are 1 to {}",

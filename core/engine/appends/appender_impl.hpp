@@ -18,7 +18,7 @@ namespace caisson::engine {
 class AppenderImpl final : public AnyAppender {
  public:
   static Result<std::unique_ptr<AppenderImpl>> open(LogImpl& log, const AppenderOptions& options,
-                                                    PendingAppends& pending);
+                                                    client::PendingAppends& pending);
   ~AppenderImpl() override;
   AppenderImpl(const AppenderImpl&) = delete;
   AppenderImpl& operator=(const AppenderImpl&) = delete;
@@ -99,7 +99,7 @@ class AppenderImpl final : public AnyAppender {
     std::atomic<bool> done{false};
     Code code = Code::again;
     replication::OpenedStream opened;
-    ParkingPlace caller;
+    threads::ParkingPlace caller;
   };
   static Code ask(LogImpl& log, LogImpl::Opening opening, replication::OpenedStream& opened);
   void took(uint64_t entries) {
@@ -132,7 +132,7 @@ class AppenderImpl final : public AnyAppender {
   LogImpl& log_;
   InlineRun& run_;  // only for an inline poller
   Poller& poller_;
-  const FastClock& clock_;
+  const threads::FastClock& clock_;
   const bool inline_;
   const bool has_agenda_ = log_.has_agenda();
   const uint64_t client_;

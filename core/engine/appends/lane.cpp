@@ -47,7 +47,7 @@ Lane::Lane(uint32_t outstanding_max, uint64_t payload_bytes_max)
   }
 }
 
-void Lane::report_to(PendingAppends& pending, const std::shared_ptr<Lane>& lane) {
+void Lane::report_to(client::PendingAppends& pending, const std::shared_ptr<Lane>& lane) {
   lane->pending_ = &pending;
   pending.watch({lane, &lane->pending_end_, &lane->oldest_});
 }

@@ -33,7 +33,7 @@ class Lane {
   Lane(uint32_t outstanding_max, uint64_t payload_bytes_max);
 
   // Lets `pending` watch an application's lane. Precondition: the lane has no entry yet.
-  static void report_to(PendingAppends& pending, const std::shared_ptr<Lane>& lane);
+  static void report_to(client::PendingAppends& pending, const std::shared_ptr<Lane>& lane);
 
   // ---- Producer ----
   // Room for `count` more entries with `ring_bytes` (see ring_bytes_of) in all?
@@ -289,7 +289,7 @@ class Lane {
   std::unique_ptr<std::byte[], AlignedDelete> ring_;
   std::unique_ptr<Slot[]> slots_;
   std::unique_ptr<LaneCompletion[]> completions_;
-  PendingAppends* pending_ = nullptr;
+  client::PendingAppends* pending_ = nullptr;
 
   // Used by the producer only.
   alignas(kCacheLineBytes) uint64_t write_at_ = 0;

@@ -32,7 +32,7 @@ class Openings {
   static constexpr uint32_t kLaneId = UINT32_MAX >> 1;
   using Attach = std::function<void(std::shared_ptr<Lane>)>;
 
-  Openings(replication::Replica& replica, WaitingRoom& waiting_room)
+  Openings(replication::Replica& replica, threads::WaitingRoom& waiting_room)
       : replica_(replica), waiting_room_(waiting_room) {
     waiting_.reserve(64);
   }
@@ -50,7 +50,7 @@ class Openings {
 
  private:
   replication::Replica& replica_;
-  WaitingRoom& waiting_room_;
+  threads::WaitingRoom& waiting_room_;
   std::vector<Opening> waiting_;
   uint32_t serial_ = 0;
 };

@@ -20,7 +20,7 @@ constexpr uint64_t kMsNs = 1'000'000;
 // Entries gather for so long before they are copied, unless there are many.
 constexpr uint64_t kGatherNs = 10 * kMsNs;
 constexpr uint64_t kRestMaxNs = 60'000 * kMsNs;
-constexpr uint64_t kManyBytes = 256 * kKiB;
+constexpr uint64_t kManyBytes = 256 * config::kKiB;
 constexpr uint64_t kReportEveryNs = 50 * kMsNs;
 constexpr uint64_t kArchiveHangsAfterNs = 3'000 * kMsNs;
 constexpr uint64_t kSayTrimEveryNs = 600'000 * kMsNs;
@@ -75,7 +75,7 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
            self->hooks_.say(true, formatted("log {}: {}", self->log_.name, text));
          },
          [self] { self->ring(); }},
-        FastClock::instance().now_ns());
+        threads::FastClock::instance().now_ns());
   });
   if (!opened) {
     return fail(opened.error().code,
@@ -160,14 +160,14 @@ void Archivist::take_frames(const log::LogState& state) {
   lock.unlock();
   for (const auto& [from, frame] : arrived) {
     if (const auto piece = archive::decode_piece(frame))
-      archive_->take(from, *piece, state, FastClock::instance().now_ns());
+      archive_->take(from, *piece, state, threads::FastClock::instance().now_ns());
   }
 }
 
 uint64_t Archivist::turn() {
   if (state_.load() == nullptr) return Crew::kUntilRung;
   const log::LogState& state = *state_.load();
-  const FastClock& clock = FastClock::instance();
+  const threads::FastClock& clock = threads::FastClock::instance();
   resting_.store(false);
   turn_began_ns_.store(clock.now_ns());
   take_frames(state);
@@ -243,7 +243,7 @@ void Archivist::describe(monitoring::LogStatus& status) const {
       status.archive->missing_entries += ring - known;
     const uint64_t began_ns = turn_began_ns_.load();
     if (began_ns != 0 && !stop_.load() &&
-        FastClock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)
+        threads::FastClock::instance().now_ns() >= began_ns + kArchiveHangsAfterNs)
       status.archive->fault =
           "its archive takes no entries: the disk of " + log_.archive + " hangs; look after it";
   }

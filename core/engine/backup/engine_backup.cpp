@@ -40,7 +40,7 @@ constexpr uint64_t kCopyBytes = uint64_t{1} << 20;
 constexpr uint64_t kSalvageBytes = 64 << 10;  // a region has to have some
 constexpr Position kWholeLog{UINT64_MAX};     // as commit mark: every valid entry counts
 
-ClusterUuid inverted(ClusterUuid uuid) {
+config::ClusterUuid inverted(config::ClusterUuid uuid) {
   for (uint8_t& byte : uuid) byte = static_cast<uint8_t>(~byte);
   return uuid;
 }
@@ -237,7 +237,7 @@ Draft BackupDraft::copy_archive_end(const EngineOptions& options, const LogOptio
   if (!end) return tl::unexpected(end.error());
   const log::Superblock& superblock = end->superblock;
   pmem::CreateOptions create;
-  create.geometry = {log.ring_bytes, segment_bytes_of(log), kSalvageBytes};
+  create.geometry = {log.ring_bytes, config::segment_bytes_of(log), kSalvageBytes};
   auto made = pmem::FileRegion::create(file, create);
   if (!made) return tl::unexpected(made.error());
   pmem::Region& region = **made;

@@ -203,14 +203,14 @@ Result<void> expect_nothing(const EngineOptions& options, const LogOptions& log)
 // An eighth of the ring stays free for new entries, and for the checkpoint that a trim needs
 // (docs/internals/protocol.md).
 uint64_t ring_bytes_for(const BackupReport& backup) {
-  uint64_t ring_bytes = kRingBytesMin;
+  uint64_t ring_bytes = config::kRingBytesMin;
   while (backup.bytes + ring_bytes / 8 > ring_bytes) ring_bytes *= 2;
   return ring_bytes;
 }
 
 Result<void> expect_restorable(const EngineOptions& options, const LogOptions& named,
                                const BackupReport& report, const std::string& file) {
-  if (const auto checked = check(options); !checked) return checked;
+  if (const auto checked = config::check(options); !checked) return checked;
   const auto log = std::find_if(options.logs.begin(), options.logs.end(),
                                 [&](const LogOptions& each) { return each.name == named.name; });
   if (log == options.logs.end()) {
@@ -229,17 +229,17 @@ Result<void> expect_restorable(const EngineOptions& options, const LogOptions& n
   }
   if (log->ring_bytes < ring_bytes_for(report)) {
     return fail(Code::too_large, "log '" + log->name + "': a ring of " +
-                                     bytes_text(log->ring_bytes) + " is too small for " +
-                                     bytes_text(report.bytes) +
+                                     config::bytes_text(log->ring_bytes) + " is too small for " +
+                                     config::bytes_text(report.bytes) +
                                      " of entries, and room to go on: choose a larger one, of " +
-                                     bytes_text(ring_bytes_for(report)) + " or more");
+                                     config::bytes_text(ring_bytes_for(report)) + " or more");
   }
   return expect_nothing(options, *log);
 }
 
 Result<BackupReport> restore_log(const EngineOptions& wanted, const LogOptions& named,
                                  const std::string& file, Term promised) {
-  if (const auto checked = check(wanted); !checked) return tl::unexpected(checked.error());
+  if (const auto checked = config::check(wanted); !checked) return tl::unexpected(checked.error());
   const EngineOptions options = completed(wanted);
   const auto backup = open_backup(file);
   if (!backup) return tl::unexpected(backup.error());

@@ -78,7 +78,7 @@ Result<void> CatalogueApplier::open(const LogFiles& files, const catalogue::Log&
         retired_ns_ = monotonic_ns();
       }
       engine_.say(false, formatted("log {}: opened, with a ring of {}", log.name,
-                                   bytes_text(own.ring_bytes)));
+                                   config::bytes_text(own.ring_bytes)));
     });
   });
 }

@@ -122,7 +122,7 @@ Result<void> LogFiles::sweep(const std::vector<std::string>& open) const {
            !catalogue_.is_deleted(id);
   };
   for (const std::string& name : names_below(file_.directory + "/logs")) {
-    if (!log_name_allowed(name) || std::ranges::count(open, name) != 0) continue;
+    if (!config::log_name_allowed(name) || std::ranges::count(open, name) != 0) continue;
     const auto superblock = superblock_at(region_path(file_.directory, name));
     if (!superblock || superblock->identity.cluster != file_.cluster) continue;
     const uint64_t id = superblock->identity.log;
@@ -192,7 +192,7 @@ Result<LogOptions> LogFiles::provide(const catalogue::Log& log, HeadStart* head_
   if (ring_bytes > own.ring_bytes) {
     return fail(Code::too_large, formatted("the node that went on alone had missed an enlargement, "
                                            "so repeat it: caisson log resize {} --ring-bytes {}MiB",
-                                           log.name, ring_bytes / kMiB));
+                                           log.name, ring_bytes / config::kMiB));
   }
   if (ring_bytes != 0) {  // the opening reports all other faults
     if (const auto grown = enlarge(file_, own, head_start); !grown)

@@ -67,7 +67,7 @@ Result<catalogue::Record> read_record(const std::string& directory) {
 Result<catalogue::Record> read_own_record(const EngineOptions& file) {
   auto record = read_record(file.directory);
   if (!record) return record;
-  if (record->catalogue.version != 0 && record->catalogue.cluster != to_hex(file.cluster)) {
+  if (record->catalogue.version != 0 && record->catalogue.cluster != config::to_hex(file.cluster)) {
     return fail(Code::wrong_cluster,
                 record_path(file.directory) +
                     " is of another cluster: correct node.directory, or cluster.uuid");
@@ -126,7 +126,7 @@ std::vector<PeerOptions> peers_of(const EngineOptions& file,
     const auto own = std::ranges::find(file.peers, node.id, &PeerOptions::id);
     if (own == file.peers.end()) continue;
     peers.back().directory = own->directory;
-    if (std::ranges::count(node.former, address_text(own->host, own->port)) != 0) continue;
+    if (std::ranges::count(node.former, config::address_text(own->host, own->port)) != 0) continue;
     peers.back().host = own->host;
     peers.back().port = own->port;
     if (own->site == node.site) peers.back().round_trip_us = own->round_trip_us;
@@ -173,7 +173,7 @@ Result<EngineOptions> options_in_force(const EngineOptions& file) {
 }
 
 Result<EngineOptions> load_node(const std::filesystem::path& file) {
-  return load_config(file).and_then(options_in_force);
+  return config::load_config(file).and_then(options_in_force);
 }
 
 }  // namespace caisson::engine

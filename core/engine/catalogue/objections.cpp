@@ -16,7 +16,7 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr uint64_t kBesideARegionBytes = 4 * kMiB;
+constexpr uint64_t kBesideARegionBytes = 4 * config::kMiB;
 constexpr uint64_t kFilesBesideALog = 32;
 
 // The rules about founders do not apply, because the logs have views.
@@ -25,7 +25,7 @@ Result<void> expect_valid(EngineOptions options, LogOptions log) {
   log.quorum = Quorums::majority;
   log.commit_quorum = 0;
   options.logs = {std::move(log)};
-  const auto found = find_violation(options);
+  const auto found = config::find_violation(options);
   if (!found) return {};
   return fail(found->code, found->key.substr(found->key.find('.') + 1) + ": " + found->sentence);
 }
@@ -33,12 +33,13 @@ Result<void> expect_valid(EngineOptions options, LogOptions log) {
 Result<void> expect_room(EngineOptions options, const LogTable& logs, const LogOptions& log) {
   std::error_code unknown;
   const uint64_t free_bytes = std::filesystem::space(options.directory, unknown).available;
-  const uint64_t needed_bytes = log.ring_bytes + salvage_bytes_of(log) + kBesideARegionBytes;
+  const uint64_t needed_bytes =
+      log.ring_bytes + config::salvage_bytes_of(log) + kBesideARegionBytes;
   if (log.device.empty() && free_bytes < needed_bytes) {
     return fail(Code::no_space, formatted("log '{}' needs {} in {}, and {} MiB are free: choose a "
                                           "smaller ring, or free some space",
-                                          log.name, bytes_text(needed_bytes), options.directory,
-                                          free_bytes / kMiB));
+                                          log.name, config::bytes_text(needed_bytes),
+                                          options.directory, free_bytes / config::kMiB));
   }
   options.logs = {log};
   uint64_t rings_bytes = log.ring_bytes;
@@ -51,11 +52,11 @@ Result<void> expect_room(EngineOptions options, const LogTable& logs, const LogO
         Code::no_space,
         formatted(
             "its rings would need {} of memory, and its machine has {} MiB: choose a smaller ring",
-            bytes_text(rings_bytes), memory_bytes / kMiB));
+            config::bytes_text(rings_bytes), memory_bytes / config::kMiB));
   }
-  if (open_files().left < kFilesBesideALog)
+  if (links::open_files().left < kFilesBesideALog)
     return fail(Code::too_large,
-                formatted("it can open too few further files: {}", kOpenFilesCure));
+                formatted("it can open too few further files: {}", links::kOpenFilesCure));
   return expect_rings_to_fit(options);
 }
 

@@ -155,7 +155,7 @@ std::optional<monitoring::CatalogueStatus> Steward::status() const {
   return status;
 }
 
-catalogue::Answer Steward::ask(const catalogue::Request& request, const Holder& caller,
+catalogue::Answer Steward::ask(const catalogue::Request& request, const config::Holder& caller,
                                bool may_change) {
   catalogue::Answer answer;
   const bool describes = request.kind == catalogue::Request::Kind::describe;
@@ -237,7 +237,7 @@ void Steward::reload(const EngineOptions& given) {
   }
   const Shared now = catalogue();
   for (const std::string& key :
-       changed_keys(options_under(taken, *now), options_under(given, *now)))
+       config::changed_keys(options_under(taken, *now), options_under(given, *now)))
     engine_.say(true, formatted("the reload has not applied {}: that needs a restart", key));
   warn_of_overruled(given);
   {
@@ -255,9 +255,9 @@ void Steward::reload(const EngineOptions& given) {
 void Steward::send(ReplicaSet to, const catalogue::Message& message) {
   if (to.empty()) return;
   const std::string frame = catalogue::encode(message);
-  Links& links = engine_.links();
+  links::Links& links = engine_.links();
   for_each(to, [&](ReplicaId id) {
-    if (links.up(id) && links.version(id) >= kLinkVersionCatalogue) links.send(id, frame);
+    if (links.up(id) && links.version(id) >= links::kLinkVersionCatalogue) links.send(id, frame);
   });
 }
 
@@ -312,7 +312,8 @@ void Steward::put_in_force(catalogue::Catalogue next) {
   if (!first) return;
   warn_of_overruled(*file());
   // The files no longer have to agree.
-  for (const Difference& each : engine_.links().differences()) engine_.links().hang_up(each.peer);
+  for (const links::Difference& each : engine_.links().differences())
+    engine_.links().hang_up(each.peer);
 }
 
 uint64_t Steward::turn() {
@@ -332,9 +333,10 @@ uint64_t Steward::turn() {
   for (const PeerOptions& peer : engine_.peers()) {
     const uint32_t version = engine_.links().version(peer.id);
     if (engine_.links().up(peer.id)) around.linked.add(peer.id);
-    if (version != 0 && version < kLinkVersionCatalogue) around.older.add(peer.id);
+    if (version != 0 && version < links::kLinkVersionCatalogue) around.older.add(peer.id);
   }
-  for (const Difference& each : engine_.links().differences()) around.differing.add(each.peer);
+  for (const links::Difference& each : engine_.links().differences())
+    around.differing.add(each.peer);
   // Also before poll(), which confirms the version to the others.
   const auto follow = [this] {
     if (clerk_.agreement().catalogue().version > catalogue()->version)

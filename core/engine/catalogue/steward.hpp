@@ -36,7 +36,8 @@ class Steward final : private catalogue::Host {
   std::optional<monitoring::CatalogueStatus> status() const;
 
   // Does not wait. The client repeats its request while the answer is not_yet, or busy.
-  catalogue::Answer ask(const catalogue::Request& request, const Holder& caller, bool may_change);
+  catalogue::Answer ask(const catalogue::Request& request, const config::Holder& caller,
+                        bool may_change);
   void on_frame(ReplicaId from, std::string frame);
   void on_link();
   // Takes the settings that can change while the node runs, and logs the others.
@@ -76,7 +77,7 @@ class Steward final : private catalogue::Host {
   Shared in_force_;
   Shared saved_;  // files change only for this one; null: none
   std::vector<std::pair<ReplicaId, std::string>> frames_;
-  std::map<uint64_t, std::pair<catalogue::Request, Holder>> requests_;
+  std::map<uint64_t, std::pair<catalogue::Request, config::Holder>> requests_;
   std::map<uint64_t, catalogue::Answer> answers_;
   catalogue::Progress progress_;
   ReplicaSet running_;

@@ -31,10 +31,11 @@ class DpdkCarriers final : public Carriers {
 };
 
 // The place of the node's first port.
-Result<AdapterSite> dpdk_site(const EngineOptions& options, const Topology& topology) {
+Result<threads::AdapterSite> dpdk_site(const EngineOptions& options,
+                                       const threads::Topology& topology) {
   const std::string& port = options.dpdk.ports.front();
   const std::string device = transport::dpdk::Machine{}.device_of(port);
-  return AdapterSite{transport::dpdk::port_name(port), topology.node_of_device(device)};
+  return threads::AdapterSite{transport::dpdk::port_name(port), topology.node_of_device(device)};
 }
 
 Result<std::unique_ptr<Fabric>> open_dpdk(const FabricSetup& setup) {

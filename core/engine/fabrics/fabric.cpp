@@ -28,7 +28,8 @@ bool Upkeep::release() {
   return true;
 }
 
-Result<AdapterSite> Fabric::site(const EngineOptions& options, const Topology& topology) {
+Result<threads::AdapterSite> Fabric::site(const EngineOptions& options,
+                                          const threads::Topology& topology) {
   return type_of(options.fabric).site(options, topology);
 }
 
@@ -38,7 +39,7 @@ std::string Fabric::stuck_reason(FabricKind kind, Code code) {
 
 Result<std::unique_ptr<Fabric>> Fabric::open(const FabricSetup& setup) {
   const FabricType& type = type_of(setup.options.fabric);
-  const bool mixed = &type != &kTcpFabric && !far_peers_of(setup.options).empty();
+  const bool mixed = &type != &kTcpFabric && !config::far_peers_of(setup.options).empty();
   auto fabric = mixed ? open_mixed_fabric(setup, type) : type.open(setup);
   if (!fabric || (*fabric)->traits().shared_memory) return fabric;
   // The empty heartbeat file shows that this node has run, so that it is not created a second time

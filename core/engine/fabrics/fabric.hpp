@@ -67,20 +67,21 @@ struct RegionAccess {
 struct FabricSetup {
   const EngineOptions& options;
   const NodeLock& lock;  // of the node's directory
-  const AdapterSite& site;
-  const Placement& placement;
+  const threads::AdapterSite& site;
+  const threads::Placement& placement;
   std::function<std::vector<std::string>()> log_names;
   std::function<bool(ReplicaId)> link_up;
   std::function<void(const Error&)> tell;
   // Any thread may call these: see Links::dial_socket(), and Poller::hint().
-  std::function<void(ReplicaId, SocketEnds)> dial;
+  std::function<void(ReplicaId, links::SocketEnds)> dial;
   std::function<void(uint32_t poller)> wake;
 };
 
 class Fabric {
  public:
   // The place of the adapter that a node would use. It starts nothing.
-  static Result<AdapterSite> site(const EngineOptions& options, const Topology& topology);
+  static Result<threads::AdapterSite> site(const EngineOptions& options,
+                                           const threads::Topology& topology);
   static Result<std::unique_ptr<Fabric>> open(const FabricSetup& setup);
   // Why a replica cannot revoke the write access of others, and the remedy. `code`: of the
   // revocation.
@@ -119,7 +120,7 @@ class Fabric {
   // The heartbeats of `peer` have stopped, so the connections to it may be half open.
   virtual void hang_up(uint32_t /*poller*/, ReplicaId /*peer*/) {}
   // [any thread]
-  virtual void take_socket(ReplicaId /*peer*/, SocketEnds /*ends*/,
+  virtual void take_socket(ReplicaId /*peer*/, links::SocketEnds /*ends*/,
                            std::unique_ptr<transport::OpenSocket> /*socket*/) {}
 
   // ---- The same, only with the trait `sockets` ----
@@ -176,7 +177,7 @@ class Fabric {
 
 // One row of the table of fabrics.
 struct FabricType {
-  Result<AdapterSite> (*site)(const EngineOptions&, const Topology&);
+  Result<threads::AdapterSite> (*site)(const EngineOptions&, const threads::Topology&);
   Result<std::unique_ptr<Fabric>> (*open)(const FabricSetup&);
   std::string (*stuck_reason)(Code);
 };

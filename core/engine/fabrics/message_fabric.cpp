@@ -28,7 +28,7 @@ class PollerPlatform final : public message::SystemPlatform {
   void pause() override { idle_ == Idle::busy ? _mm_pause() : SystemPlatform::pause(); }
 
  private:
-  const FastClock& clock_ = FastClock::instance();
+  const threads::FastClock& clock_ = threads::FastClock::instance();
   const Idle idle_;
 };
 

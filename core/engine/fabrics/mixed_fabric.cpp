@@ -33,9 +33,9 @@ class MixedFabric final : public Fabric {
  public:
   explicit MixedFabric(const FabricSetup& with)
       : Fabric(with),
-        far_peers_(far_peers_of(with.options)),
-        near_options_(near_part_of(with.options)),
-        far_options_(far_part_of(with.options)),
+        far_peers_(config::far_peers_of(with.options)),
+        near_options_(config::near_part_of(with.options)),
+        far_options_(config::far_part_of(with.options)),
         looks_(with.placement.seats.size()) {}
 
   Result<void> start(const FabricType& near) {
@@ -92,7 +92,7 @@ class MixedFabric final : public Fabric {
     return far_->reaches_machine(poller, peer);
   }
   void hang_up(uint32_t poller, ReplicaId peer) override { far_->hang_up(poller, peer); }
-  void take_socket(ReplicaId peer, SocketEnds ends,
+  void take_socket(ReplicaId peer, links::SocketEnds ends,
                    std::unique_ptr<transport::OpenSocket> socket) override {
     if (far_peers_.load().has(peer)) far_->take_socket(peer, ends, std::move(socket));
   }
@@ -134,7 +134,7 @@ class MixedFabric final : public Fabric {
     far_->close();
   }
 
-  const FastClock& clock_ = FastClock::instance();
+  const threads::FastClock& clock_ = threads::FastClock::instance();
   std::atomic<ReplicaSet> far_peers_;
   const EngineOptions near_options_;
   const EngineOptions far_options_;

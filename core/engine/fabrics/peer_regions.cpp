@@ -88,7 +88,7 @@ Result<std::string> trace_of(const EngineOptions& options, const LogOptions& log
 std::map<ReplicaId, std::string> peer_paths(const EngineOptions& options, const LogOptions& log) {
   std::map<ReplicaId, std::string> paths;
   if (!transport::traits_of(options.fabric).shared_memory) return paths;
-  for (const PeerOptions& peer : near_part_of(options).peers) {
+  for (const PeerOptions& peer : config::near_part_of(options).peers) {
     if (peer.id != options.replica) paths[peer.id] = region_path(peer.directory, log.name);
   }
   return paths;

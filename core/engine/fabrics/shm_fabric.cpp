@@ -124,8 +124,9 @@ Result<std::unique_ptr<Fabric>> open_shm(const FabricSetup& setup) {
   return std::make_unique<ShmFabric>(setup, std::move(*heartbeats), std::move(*postbox));
 }
 
-Result<AdapterSite> no_adapter(const EngineOptions& /*options*/, const Topology& /*topology*/) {
-  return AdapterSite{};
+Result<threads::AdapterSite> no_adapter(const EngineOptions& /*options*/,
+                                        const threads::Topology& /*topology*/) {
+  return threads::AdapterSite{};
 }
 
 }  // namespace

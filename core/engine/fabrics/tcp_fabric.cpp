@@ -18,14 +18,14 @@ namespace {
 
 using transport::tcp::TcpCarrier;
 
-constexpr uint32_t kBeatsEnd = kSocketEndMax;
+constexpr uint32_t kBeatsEnd = links::kSocketEndMax;
 constexpr uint64_t kBeatsInASilence = 6;
 
 transport::message::MessageOptions tcp_options_of(const EngineOptions& node) {
   transport::message::MessageOptions options{node.replica, others_of(node),
                                              node.round_trip_us * 1000};
-  for_each(far_peers_of(node), [&](ReplicaId peer) {
-    options.far_round_trip_ns[peer.value] = round_trip_us_to(node, peer) * 1000;
+  for_each(config::far_peers_of(node), [&](ReplicaId peer) {
+    options.far_round_trip_ns[peer.value] = config::round_trip_us_to(node, peer) * 1000;
   });
   return options;
 }
@@ -36,7 +36,7 @@ class TcpSeat final : public transport::message::SystemPlatform {
   TcpSeat(const FabricSetup& setup, uint32_t end)
       : carrier_(setup.options.replica, end,
                  [dial = setup.dial, end](transport::message::Destination to) {
-                   if (to.address <= kSocketEndMax)
+                   if (to.address <= links::kSocketEndMax)
                      dial(to.node, {end, static_cast<uint32_t>(to.address)});
                  }),
         dispatcher_(end == kBeatsEnd ? carrier_ : fault_hooks().carrier(carrier_), *this) {}
@@ -61,7 +61,7 @@ class TcpSeat final : public transport::message::SystemPlatform {
  private:
   static constexpr uint64_t kAnswerStepNs = 200'000;
 
-  const FastClock& clock_ = FastClock::instance();
+  const threads::FastClock& clock_ = threads::FastClock::instance();
   TcpCarrier carrier_;
   transport::message::Dispatcher dispatcher_;
   std::vector<TcpCarrier*> awaited_{&carrier_};
@@ -146,7 +146,7 @@ class TcpFabric final : public Fabric {
     seats_[poller]->carrier().hang_up(peer);
     if (poller == 0) beats_.carrier().hang_up(peer);
   }
-  void take_socket(ReplicaId peer, SocketEnds ends,
+  void take_socket(ReplicaId peer, links::SocketEnds ends,
                    std::unique_ptr<transport::OpenSocket> socket) override {
     const bool of_beats = ends.here == kBeatsEnd;
     if (!of_beats && ends.here >= seats_.size()) return;  // meant for an earlier process
@@ -170,8 +170,9 @@ class TcpFabric final : public Fabric {
   std::vector<std::unique_ptr<TcpSeat>> seats_;  // one for each poller
 };
 
-Result<AdapterSite> tcp_site(const EngineOptions& /*options*/, const Topology& /*topology*/) {
-  return AdapterSite{};
+Result<threads::AdapterSite> tcp_site(const EngineOptions& /*options*/,
+                                      const threads::Topology& /*topology*/) {
+  return threads::AdapterSite{};
 }
 
 Result<std::unique_ptr<Fabric>> open_tcp(const FabricSetup& setup) {

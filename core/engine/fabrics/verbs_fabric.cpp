@@ -140,7 +140,8 @@ Result<RegionAccess> VerbsFabric::open_endpoint(pmem::MappableRegion& region,
   return RegionAccess{std::move(*endpoint), std::move(upkeep)};
 }
 
-Result<AdapterSite> verbs_site(const EngineOptions& options, const Topology& topology) {
+Result<threads::AdapterSite> verbs_site(const EngineOptions& options,
+                                        const threads::Topology& topology) {
   const auto device = transport::verbs::Device::open(device_options(options.verbs));
   if (!device) return tl::unexpected(device.error());
   return topology.site_of((*device)->name());

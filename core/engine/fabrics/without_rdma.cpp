@@ -7,13 +7,14 @@
 
 namespace caisson::engine {
 
-const FabricType kVerbsFabric{[](const EngineOptions&, const Topology&) -> Result<AdapterSite> {
-                                return tl::unexpected(lacks_rdma());
-                              },
-                              [](const FabricSetup&) -> Result<std::unique_ptr<Fabric>> {
-                                return tl::unexpected(lacks_rdma());
-                              },
-                              [](Code) { return lacks_rdma().message; }};
+const FabricType kVerbsFabric{
+    [](const EngineOptions&, const threads::Topology&) -> Result<threads::AdapterSite> {
+      return tl::unexpected(lacks_rdma());
+    },
+    [](const FabricSetup&) -> Result<std::unique_ptr<Fabric>> {
+      return tl::unexpected(lacks_rdma());
+    },
+    [](Code) { return lacks_rdma().message; }};
 
 Result<std::shared_ptr<transport::verbs::Device>> FeedAdapter::device() {
   return tl::unexpected(lacks_rdma());

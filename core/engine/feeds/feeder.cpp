@@ -41,7 +41,8 @@ Result<void> Feeder::start() try {
   const std::lock_guard lock(mutex_);
   if (thread_.joinable() || stop_) return {};
   if (bell_ < 0) bell_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (bell_ < 0) return fail(Code::io, formatted("no mirror can be fed: {}", kOpenFilesCure));
+  if (bell_ < 0)
+    return fail(Code::io, formatted("no mirror can be fed: {}", links::kOpenFilesCure));
   thread_ = own_thread("caisson-feed", [this] { run(); });
   return {};
 } catch (const std::system_error& error) {
@@ -75,7 +76,7 @@ void Feeder::stop() {
 
 void Feeder::admit(uint64_t now_ns) {
   if (!any_arrived_.exchange(false)) return;
-  const uint64_t most = std::min(kFeedsMax, open_files().limit / 4);
+  const uint64_t most = std::min(kFeedsMax, links::open_files().limit / 4);
   const auto refuse = [most](uint64_t) -> Result<std::shared_ptr<const feed::Source>> {
     return fail(Code::again, formatted("it has {} connections of mirrors, and takes no more: let "
                                        "some copy from other mirrors",

@@ -91,7 +91,7 @@ std::shared_ptr<const feed::ClusterNews> ReplicaFeeds::cluster_news() {
   feed::ClusterNews news{known->version, known->bans(), {}};
   for (const catalogue::Node& node : known->nodes) {
     if (node.part != catalogue::Part::removed)
-      news.addresses.push_back(address_text(node.host, node.port));
+      news.addresses.push_back(config::address_text(node.host, node.port));
   }
   return news_ = std::make_shared<feed::ClusterNews>(std::move(news));
 }

@@ -70,8 +70,8 @@ Result<void> create_to_join(const EngineOptions& options) {
 }  // namespace
 
 Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) {
-  if (const auto checked = check(wanted); !checked) return checked;
-  if (auto parts = expect_parts_for(wanted); !parts) return parts;
+  if (const auto checked = config::check(wanted); !checked) return checked;
+  if (auto parts = config::expect_parts_for(wanted); !parts) return parts;
   const auto record = read_own_record(wanted);
   if (!record && file_exists(record_path(wanted.directory))) return tl::unexpected(record.error());
   const catalogue::Catalogue known = record ? record->catalogue : catalogue::Catalogue{};
@@ -101,10 +101,11 @@ Result<void> EngineImpl::create(const EngineOptions& wanted, Creation creation) 
   const std::string mark = creation_mark_path(options.directory);
   if (const auto marked = make_mark(mark); !marked) return marked;
   // The ring's pages belong on the NUMA node where its poller will run.
-  const auto topology = Topology::load();
+  const auto topology = threads::Topology::load();
   int node = -1;
   if (topology) {
-    const AdapterSite adapter = Fabric::site(options, **topology).value_or(AdapterSite{});
+    const threads::AdapterSite adapter =
+        Fabric::site(options, **topology).value_or(threads::AdapterSite{});
     const auto placement = (*topology)->place(options, adapter);
     if (placement && placement->numa_nodes > 1) node = placement->seats.front().numa_node;
     if (node >= 0) (*topology)->prefer_node(node);

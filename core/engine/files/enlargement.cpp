@@ -142,7 +142,7 @@ class Enlarger {
     if (!old) return tl::unexpected(old.error());
     if (old->ring_bytes > larger_.ring_bytes) {
       return fail(Code::invalid, formatted("log '{}' has a ring of {}, and a ring cannot shrink",
-                                           larger_.name, bytes_text(old->ring_bytes)));
+                                           larger_.name, config::bytes_text(old->ring_bytes)));
     }
     const uint64_t wanted = std::max(larger_.salvage_bytes, old->salvage_bytes);
     const uint64_t needed = old->salvage_bytes + salvage_shift(old->salvage_bytes, wanted);

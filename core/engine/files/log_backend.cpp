@@ -144,9 +144,9 @@ ReplicaSet others_of(const EngineOptions& options) {
 
 EngineOptions completed(EngineOptions options) {
   for (LogOptions& log : options.logs) {
-    log.segment_bytes = segment_bytes_of(log);
-    log.salvage_bytes = salvage_bytes_of(log);
-    log.entry_bytes_max = entry_bytes_max_of(log);
+    log.segment_bytes = config::segment_bytes_of(log);
+    log.salvage_bytes = config::salvage_bytes_of(log);
+    log.entry_bytes_max = config::entry_bytes_max_of(log);
   }
   std::sort(options.peers.begin(), options.peers.end(),
             [](const PeerOptions& a, const PeerOptions& b) { return a.id < b.id; });

@@ -54,10 +54,11 @@ Result<void> expect_rings_to_fit(const EngineOptions& options, const std::string
   for (const LogOptions& log : options.logs) rings_bytes += log.ring_bytes;
   const MemoryLimit limit = memory_limit(root);
   if (rings_bytes < limit.bytes) return {};
-  return fail(Code::no_space,
-              formatted("the rings of this node need {} of memory, and its control group allows {} "
-                        "({}): give its container or its unit more memory than the rings need",
-                        bytes_text(rings_bytes), bytes_text(limit.bytes), limit.file));
+  return fail(
+      Code::no_space,
+      formatted("the rings of this node need {} of memory, and its control group allows {} "
+                "({}): give its container or its unit more memory than the rings need",
+                config::bytes_text(rings_bytes), config::bytes_text(limit.bytes), limit.file));
 }
 
 }  // namespace caisson::engine

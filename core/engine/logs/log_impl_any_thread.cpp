@@ -52,7 +52,7 @@ Leadership LogImpl::leadership(Term led, const replication::ReplicaStatus& now) 
 }
 
 std::string LogImpl::why_refused(Code code) const {
-  return engine::why_refused(name(), code, entry_bytes_max(), published().without_names);
+  return client::why_refused(name(), code, entry_bytes_max(), published().without_names);
 }
 
 Marks LogImpl::marks() const { return completed(replica_status().marks); }
@@ -183,7 +183,7 @@ std::string LogImpl::standby_text() const {
     return formatted(
         "standby {} lacks {} entries ({}{}), and may not be farther behind; find out what delays "
         "it, or remove it: caisson member remove",
-        lag.replica, lag.entries, bytes_text(lag.bytes),
+        lag.replica, lag.entries, config::bytes_text(lag.bytes),
         lag.ms == UINT64_MAX ? "" : formatted(", {} ms", lag.ms));
   }
   return "a standby is as far behind as it may be; see caisson member list";

@@ -9,7 +9,7 @@ namespace caisson::engine {
 
 template <class Done>
 Code LogImpl::await(Done&& done, uint64_t deadline_ns, Wait wait) const {
-  Waiter waiter(poller_.waiting_room(), deadline_ns);
+  threads::Waiter waiter(poller_.waiting_room(), deadline_ns);
   for (uint64_t worked_ns = 0;;) {
     if (done()) return Code::ok;
     if (closed()) return done() ? Code::ok : Code::closed;
@@ -17,7 +17,7 @@ Code LogImpl::await(Done&& done, uint64_t deadline_ns, Wait wait) const {
     if (poller_.runs_inline()) {
       const bool worked = poller_.turn() != 0;
       if (worked || worked_ns == 0) worked_ns = poller_.now_ns();
-      if (!worked && !poller_.spins_for_peers(poller_.now_ns() - worked_ns)) give_way();
+      if (!worked && !poller_.spins_for_peers(poller_.now_ns() - worked_ns)) threads::give_way();
       if (poller_.now_ns() >= deadline_ns) return done() ? Code::ok : Code::timed_out;
     } else {
       expect_entries();

@@ -85,7 +85,7 @@ monitoring::ViewStatus view_status(const Members& view, const Followers& followe
   if (view.standbys.empty()) return status;
   const StandbyBounds& bounds = view.standby_bounds;
   status.standby_bounds = {bounds.bytes, unless(0, bounds.entries), unless(0, bounds.ms)};
-  status.standby_policy = name(policy);
+  status.standby_policy = config::name(policy);
   return status;
 }
 
@@ -220,6 +220,6 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   return status;
 }
 
-std::string LogImpl::status_json() const { return json_of(*status()); }
+std::string LogImpl::status_json() const { return client::json_of(*status()); }
 
 }  // namespace caisson::engine

@@ -17,7 +17,8 @@ namespace caisson::engine {
 
 // All that belongs to one log.
 struct HostedLog {
-  HostedLog(const LogOptions& options, Poller& poller, LogParts parts, ClientContext& forwarding)
+  HostedLog(const LogOptions& options, Poller& poller, LogParts parts,
+            client::ClientContext& forwarding)
       : log(options, poller, std::move(parts)),
         at_leader(forwarding, options.name),
         local(log, at_leader) {

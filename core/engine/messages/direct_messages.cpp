@@ -33,7 +33,7 @@ std::array<uint8_t, kNonceBytes> nonce_of(uint64_t counter) {
 // AES-256-GCM under one key, in one direction. run() touches no global state of OpenSSL.
 class AeadContext {
  public:
-  AeadContext(const LinkKey& key, bool encrypts)
+  AeadContext(const links::LinkKey& key, bool encrypts)
       : context_(EVP_CIPHER_CTX_new()), encrypts_(encrypts) {
     const transport::OpenSslUse use;
     ready_ = use && context_ != nullptr &&
@@ -77,9 +77,9 @@ DirectMessages::DirectMessages(transport::Postbox& box)
     : box_(box), taken_(box.message_bytes_max()) {}
 DirectMessages::~DirectMessages() = default;
 
-void DirectMessages::set_key(ReplicaId peer, LinkHalf half, const LinkKey* key) {
+void DirectMessages::set_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key) {
   if (peer.value > kReplicaIdMax) return;
-  const bool sends = half == LinkHalf::sending;
+  const bool sends = half == links::LinkHalf::sending;
   auto aead = key != nullptr ? std::make_unique<AeadContext>(*key, sends) : nullptr;
   Half& own = sends ? sending_[peer.value] : receiving_[peer.value];
   const std::lock_guard lock(own.mutex);

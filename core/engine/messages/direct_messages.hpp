@@ -34,7 +34,7 @@ class DirectMessages {
 
   // ---- [any thread] ----
   // Sets the key of one half of the link to `peer`; null: that half is gone.
-  void set_key(ReplicaId peer, LinkHalf half, const LinkKey* key);
+  void set_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key);
   // False: the frame was not taken, and has to go by the link. Never waits.
   [[nodiscard]] bool send(ReplicaId to, std::string_view frame);
   uint64_t sent() const { return sent_.load(std::memory_order_relaxed); }

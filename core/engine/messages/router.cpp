@@ -63,9 +63,9 @@ Router::Router(const EngineOptions& options, Fabric& fabric,
                                         send_by_link(to, std::move(frame));
                                     },
                                     [this](ReplicaId to) {
-                                      const Links* const running = links();
+                                      const links::Links* const running = links();
                                       return running != nullptr &&
-                                             running->version(to) >= kLinkVersionBatches;
+                                             running->version(to) >= links::kLinkVersionBatches;
                                     }});
   }
   pollers.front()->add(*node_exchange_);
@@ -74,7 +74,7 @@ Router::Router(const EngineOptions& options, Fabric& fabric,
 }
 
 void Router::send_by_link(ReplicaId to, std::string frame) const {
-  if (Links* const running = links()) running->send(to, std::move(frame));
+  if (links::Links* const running = links()) running->send(to, std::move(frame));
 }
 
 std::unique_ptr<control::Outbox> Router::outbox_for(uint64_t log, Poller& poller) const {
@@ -209,7 +209,7 @@ void Router::take_introduction(ReplicaId from, const std::string& frame) {
       });
 }
 
-void Router::on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) {
+void Router::on_link_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key) {
   direct_messages_.set_key(peer, half, key);
 }
 
@@ -219,8 +219,8 @@ void Router::on_link(ReplicaId peer, bool up) {
   steward_.on_link();
 }
 
-std::shared_ptr<ClientHandler> Router::on_client(const std::string& name,
-                                                 std::shared_ptr<ClientChannel> channel) {
+std::shared_ptr<links::ClientHandler> Router::on_client(
+    const std::string& name, std::shared_ptr<links::ClientChannel> channel) {
   const std::lock_guard lock(acceptor_mutex_);
   return acceptor_ == nullptr ? nullptr : acceptor_->on_client(name, std::move(channel));
 }

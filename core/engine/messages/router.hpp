@@ -27,12 +27,12 @@ class ClientAcceptor {
  public:
   virtual ~ClientAcceptor() = default;
   // Called on the thread of the links. Null: the client is refused.
-  virtual std::shared_ptr<ClientHandler> on_client(const std::string& name,
-                                                   std::shared_ptr<ClientChannel> channel) = 0;
+  virtual std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& name, std::shared_ptr<links::ClientChannel> channel) = 0;
   virtual void on_change() {}  // see EngineImpl::tell_clients(). Any thread but a poller's
 };
 
-class Router final : public LinksHandler, private DirectMessageHandler {
+class Router final : public links::LinksHandler, private DirectMessageHandler {
  public:
   // The pollers do not run yet. All arguments stay until pollers and links have stopped.
   Router(const EngineOptions& options, Fabric& fabric,
@@ -40,8 +40,8 @@ class Router final : public LinksHandler, private DirectMessageHandler {
          StateCourier& courier, HealthKeeper& health, Steward& steward, Housekeeper& housekeeper);
 
   // Without links, the messages that would go by them are dropped.
-  void send_by(Links* links) { links_.store(links, std::memory_order_release); }
-  Links* links() const { return links_.load(std::memory_order_acquire); }
+  void send_by(links::Links* links) { links_.store(links, std::memory_order_release); }
+  links::Links* links() const { return links_.load(std::memory_order_acquire); }
   void send_by_link(ReplicaId to, std::string frame) const;
   const DirectMessages& direct_messages() const { return direct_messages_; }
 
@@ -58,13 +58,13 @@ class Router final : public LinksHandler, private DirectMessageHandler {
  private:
   void on_frame(ReplicaId from, std::string frame) override;
   void on_link(ReplicaId peer, bool up) override;
-  void on_link_key(ReplicaId peer, LinkHalf half, const LinkKey* key) override;
-  void on_socket(ReplicaId peer, SocketEnds ends,
+  void on_link_key(ReplicaId peer, links::LinkHalf half, const links::LinkKey* key) override;
+  void on_socket(ReplicaId peer, links::SocketEnds ends,
                  std::unique_ptr<transport::OpenSocket> socket) override {
     fabric_.take_socket(peer, ends, std::move(socket));
   }
-  std::shared_ptr<ClientHandler> on_client(const std::string& name,
-                                           std::shared_ptr<ClientChannel> channel) override;
+  std::shared_ptr<links::ClientHandler> on_client(
+      const std::string& name, std::shared_ptr<links::ClientChannel> channel) override;
   void on_problem(const Error& error) override { housekeeper_.problem(error); }
   void on_direct_message(ReplicaId from, const std::string& frame, Poller& here,
                          uint64_t now_ns) override;
@@ -88,7 +88,7 @@ class Router final : public LinksHandler, private DirectMessageHandler {
   HealthKeeper& health_;
   Steward& steward_;
   Housekeeper& housekeeper_;
-  std::atomic<Links*> links_{nullptr};
+  std::atomic<links::Links*> links_{nullptr};
   DirectMessages direct_messages_;
   const std::unique_ptr<EndpointExchange> node_exchange_;  // of the heartbeats
   std::atomic<uint32_t> introductions_waiting_{0};

@@ -13,7 +13,7 @@ namespace caisson::engine {
 
 namespace {
 
-static_assert(Agenda::kPlaces >= kLogsMax);
+static_assert(Agenda::kPlaces >= config::kLogsMax);
 
 constexpr uint64_t kPatrolEveryNs = 25'000'000;  // at most; it wakes no poller
 constexpr uint64_t kPatrolRoundNs = 1'000'000'000;

@@ -72,7 +72,7 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
       bell_(needs_bell(fabric, options) && needs_own_thread()
                 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)
                 : -1),
-      clock_(FastClock::instance()),
+      clock_(threads::FastClock::instance()),
       heartbeats_(std::move(heartbeats)),
       detector_(options.detection, *heartbeats_, options.peers),
       detection_interval_ns_(detection_interval_ns(options.detection)),
@@ -118,7 +118,8 @@ Result<void> Poller::start() {
   }
   has_thread_ = true;
   if (options_.priority != 0) {
-    if (const int error = set_priority(thread_.native_handle(), options_.priority); error != 0) {
+    if (const int error = threads::set_priority(thread_.native_handle(), options_.priority);
+        error != 0) {
       stop();
       return fail(Code::denied,
                   formatted("poller {} cannot have the real-time priority {}: {}; raise the limit "

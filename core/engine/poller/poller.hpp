@@ -23,6 +23,7 @@
 #include "core/engine/reports/engine_events.hpp"
 #include "core/threads/clock.hpp"
 #include "core/threads/mailbox.hpp"
+#include "core/threads/scheduling.hpp"
 #include "core/threads/turn_loan.hpp"
 #include "core/threads/waiting.hpp"
 #include "transport/fabric.hpp"
@@ -55,7 +56,6 @@ class BeatGate final : public transport::Heartbeats {
 };
 inline constexpr uint32_t kPollersMax = 63;
 class Poller;
-class RealTimeShare;
 
 struct PollerOptions {
   uint32_t index = 0;
@@ -115,10 +115,10 @@ class Poller {
   const MessageBatcher& outgoing() const { return outgoing_; }
   const PollerOptions& options() const { return options_; }
   bool runs_inline() const { return options_.runs_inline; }
-  Mailbox& mailbox() { return mailbox_; }
-  WaitingRoom& waiting_room() { return waiting_room_; }
+  threads::Mailbox& mailbox() { return mailbox_; }
+  threads::WaitingRoom& waiting_room() { return waiting_room_; }
   EventRing& events() { return events_; }  // one consumer: the housekeeper
-  const FastClock& clock() const { return clock_; }
+  const threads::FastClock& clock() const { return clock_; }
   int running_on() const { return running_on_.load(std::memory_order_relaxed); }
   uint64_t turns() const { return turns_.load(std::memory_order_relaxed); }
   uint64_t naps() const { return naps_.load(std::memory_order_relaxed); }
@@ -201,7 +201,7 @@ class Poller {
         })) {
       return false;
     }
-    Waiter waiter(waiting_room_, kNever);
+    threads::Waiter waiter(waiting_room_, kNever);
     while (!done.load(std::memory_order_acquire)) waiter.step();
     return true;
   }
@@ -246,7 +246,7 @@ class Poller {
   class Idler;
   // A poller with a bell does not make other processors fence their stores when it sleeps.
   void fence_for_bell() const {
-    if (sockets_ || bell_ >= 0) full_fence();
+    if (sockets_ || bell_ >= 0) threads::full_fence();
   }
   void run();
   void run_borrowed(LogImpl& log, bool settled) noexcept;
@@ -265,7 +265,7 @@ class Poller {
   void join_crew();
   uint64_t take_turns();  // returns the pause after them
   uint64_t pause_ns();
-  void run_with_sockets(RealTimeShare& share);
+  void run_with_sockets(threads::RealTimeShare& share);
   void await_news(uint64_t ns);
 
   PollerOptions options_;  // only the poller may use `peers` and `far`, which change
@@ -274,7 +274,7 @@ class Poller {
   const bool thrifty_;
   const bool sockets_;
   const int bell_;  // an eventfd that ends a wait for the fabric's news; else -1
-  const FastClock& clock_;
+  const threads::FastClock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;
   const uint64_t detection_interval_ns_;
@@ -298,9 +298,9 @@ class Poller {
   std::atomic<uint64_t> lends_until_ns_{0};
   std::atomic<bool> may_lend_{thrifty_};
   std::atomic<uint64_t> unheard_in_turn_{0};  // turned_ns_, when a borrower last waited in vain
-  TurnLoan loan_;
-  Mailbox mailbox_;
-  WaitingRoom waiting_room_;
+  threads::TurnLoan loan_;
+  threads::Mailbox mailbox_;
+  threads::WaitingRoom waiting_room_;
   MessageBatcher outgoing_;
   EventRing events_;
   // Written by the application's thread if inline, else by the thread that calls stop().

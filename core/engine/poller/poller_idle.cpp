@@ -47,7 +47,7 @@ ReplicaId watched_by(ReplicaId self, ReplicaSet live) {
 
 class Poller::Idler {
  public:
-  Idler(Poller& poller, RealTimeShare& share) : poller_(poller), share_(share) {}
+  Idler(Poller& poller, threads::RealTimeShare& share) : poller_(poller), share_(share) {}
   // Makes the pause after a turn.
   void after(uint32_t work, uint64_t now_ns);
 
@@ -61,13 +61,13 @@ class Poller::Idler {
   void note(bool worked, uint64_t now_ns);
   bool stand_by(uint64_t now_ns);
   bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
-  IdleState state(uint64_t now_ns);
+  threads::IdleState state(uint64_t now_ns);
   // True from the announcement of a sleep until news ends it.
   bool undisturbed() const {
     return announced_ && own_.sleep_announced() && postbox_.sleep_announced(options_.index);
   }
   bool announce(WokenBy woken_by);
-  bool sleep(const Pause& pause);
+  bool sleep(const threads::Pause& pause);
   bool sleep_once(uint64_t ns, ReplicaId watched);
   void end_sleep();
   void note_depth(bool deep);
@@ -76,16 +76,16 @@ class Poller::Idler {
   void reclaim_turn();
 
   Poller& poller_;
-  RealTimeShare& share_;
+  threads::RealTimeShare& share_;
   const PollerOptions& options_ = poller_.options_;
-  ParkingPlace& own_ = poller_.mailbox_.parking_place();
+  threads::ParkingPlace& own_ = poller_.mailbox_.parking_place();
   transport::Postbox& postbox_ = poller_.fabric_.postbox();
-  IdleRules rules_{.idle = options_.idle,
-                   .spin_ns = options_.spin_ns,
-                   .pinned = options_.core >= 0,
-                   .alone = options_.alone,
-                   .suspect_after_ns = options_.detection.suspect_after_ns,
-                   .events = poller_.fabric_.traits().events};
+  threads::IdleRules rules_{.idle = options_.idle,
+                            .spin_ns = options_.spin_ns,
+                            .pinned = options_.core >= 0,
+                            .alone = options_.alone,
+                            .suspect_after_ns = options_.detection.suspect_after_ns,
+                            .events = poller_.fabric_.traits().events};
   std::optional<Announcement> announced_;
   uint64_t worked_ns_ = 0;
   bool lent_ = false;
@@ -104,16 +104,16 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
   // A thread that asks for the turn would do the same work without moving each entry between two
   // cores. It serves only its own log.
   if (work != 0 && !(lent_ && poller_.logs_.size() == 1 && poller_.leads())) return;
-  const Pause pause = pause_for(rules_, state(now_ns));
+  const threads::Pause pause = threads::pause_for(rules_, state(now_ns));
   switch (pause.kind) {
-    case Pause::Kind::spin:
+    case threads::Pause::Kind::spin:
       if (rules_.idle != Idle::busy) _mm_pause();
       return;
-    case Pause::Kind::yield: return give_way();
-    case Pause::Kind::wait:
+    case threads::Pause::Kind::yield: return threads::give_way();
+    case threads::Pause::Kind::wait:
       end_sleep();
       return lend_turn_during([&] { poller_.mailbox_.sleep(pause.ns); });
-    case Pause::Kind::sleep:
+    case threads::Pause::Kind::sleep:
       // The next turn finds work that came before the announcement, and for which no peer would
       // wake this poller. If the kernel cannot do one of the steps, peers are still woken.
       const bool announced = undisturbed() && announced_->woken_by == pause.woken_by;
@@ -125,14 +125,15 @@ void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
 void Poller::Idler::note(bool worked, uint64_t now_ns) {
   const bool demand = poller_.thrifty_ && poller_.loan_.take_demand();
   const bool lends = demand && now_ns >= lend_from_ns_;
-  if (lends) poller_.lends_until_ns_.store(now_ns + kSleepAfterNs, std::memory_order_relaxed);
+  if (lends)
+    poller_.lends_until_ns_.store(now_ns + threads::kSleepAfterNs, std::memory_order_relaxed);
   if (poller_.thrifty_) {
     const bool alerted = std::exchange(poller_.alerted_, false);
     const bool watched = poller_.awaited_.load(std::memory_order_relaxed) &&
                          poller_.awaited_.exchange(false, std::memory_order_relaxed);
     const bool woken = announced_ && announced_->woken_by == WokenBy::urgent_news && !undisturbed();
     const bool appends = worked && now_ns >= poller_.lends_until_ns_ && poller_.leads();
-    if (alerted || watched || woken || appends) awaited_until_ns_ = now_ns + kSleepAfterNs;
+    if (alerted || watched || woken || appends) awaited_until_ns_ = now_ns + threads::kSleepAfterNs;
   }
   if (!worked && !demand) return;
   worked_ns_ = now_ns;
@@ -148,12 +149,12 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
                         poller_.logs_.front()->has_one_appender() && now_ns >= lend_from_ns_;
   if (poller_.may_lend_.load(std::memory_order_relaxed) != may_lend)
     poller_.may_lend_.store(may_lend, std::memory_order_relaxed);
-  TurnLoan& loan = poller_.loan_;
+  threads::TurnLoan& loan = poller_.loan_;
   if (!may_lend || !loan.take_demand()) return false;
   end_sleep();
-  poller_.lends_until_ns_.store(now_ns + kSleepAfterNs, std::memory_order_relaxed);
+  poller_.lends_until_ns_.store(now_ns + threads::kSleepAfterNs, std::memory_order_relaxed);
   // These lie beside data that the borrower writes, so they are read only once.
-  const FastClock& clock = poller_.clock_;
+  const threads::FastClock& clock = poller_.clock_;
   const DirectMessages* const messages = poller_.direct_messages_;
   const uint64_t until_ns = now_ns + std::min({kStandByMaxNs, rules_.suspect_after_ns / 8,
                                                options_.detection.link_hint_ns / 8});
@@ -165,7 +166,7 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
     now_ns = clock.now_ns();
     if (now_ns < look_ns) continue;
     if (now_ns >= until_ns || !(loan.borrowed() || loan.take_demand())) break;
-    give_way();  // other programs may share this core
+    threads::give_way();  // other programs may share this core
     look_ns = clock.now_ns() + kStandByLookNs;
   }
   reclaim_turn();
@@ -173,16 +174,17 @@ bool Poller::Idler::stand_by(uint64_t now_ns) {
   return true;
 }
 
-IdleState Poller::Idler::state(uint64_t now_ns) {
-  IdleState state;
+threads::IdleState Poller::Idler::state(uint64_t now_ns) {
+  threads::IdleState state;
   state.idle_ns = now_ns - worked_ns_;
-  if (state.idle_ns >= kSleepAfterNs) {
-    state.calm = may_sleep(rules_) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
+  if (state.idle_ns >= threads::kSleepAfterNs) {
+    state.calm = threads::may_sleep(rules_) && std::ranges::all_of(poller_.logs_, &LogImpl::calm);
     // No peer can wake this poller to hear a heartbeat.
     if (rules_.events && poller_.detector_.hint_pending()) state.calm = false;
   } else if (!awaited(now_ns)) {
     for (LogImpl* const log : poller_.logs_) {
-      if (!log->can_pause(now_ns, kUnawaitedSleepNs)) awaited_until_ns_ = now_ns + kSleepAfterNs;
+      if (!log->can_pause(now_ns, threads::kUnawaitedSleepNs))
+        awaited_until_ns_ = now_ns + threads::kSleepAfterNs;
     }
   }
   state.asleep_ns = undisturbed() ? now_ns - announced_->at_ns : 0;
@@ -207,7 +209,7 @@ bool Poller::Idler::announce(WokenBy woken_by) {
 }
 
 // False: this kernel cannot do that.
-bool Poller::Idler::sleep(const Pause& pause) {
+bool Poller::Idler::sleep(const threads::Pause& pause) {
   if (poller_.unannounced_writes_) poller_.wake_followers();
   if (pause.woken_by == WokenBy::any_news) {
     poller_.waiting_room_.fall_silent();
@@ -225,7 +227,7 @@ bool Poller::Idler::sleep(const Pause& pause) {
     if (!sleep_once(pause.heartbeat_ns, follows ? watched : ReplicaId{})) return false;
     if (!undisturbed() || poller_.detect(poller_.look_at_clock())) return true;
   } while (poller_.now_ns_ < turn_at_ns);
-  const auto turns_left_out = static_cast<uint32_t>(pause.ns / kSleepMaxNs);
+  const auto turns_left_out = static_cast<uint32_t>(pause.ns / threads::kSleepMaxNs);
   for (LogImpl* const log : poller_.logs_) {
     if (undisturbed()) log->replica().scrub(turns_left_out, poller_.now_ns_);
   }
@@ -295,7 +297,7 @@ void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
 
 // One step of a borrower's wait. `until_ns` is 0 at first.
 bool Poller::may_lend_soon(uint64_t& until_ns) {
-  const ParkingPlace& place = mailbox_.parking_place();
+  const threads::ParkingPlace& place = mailbox_.parking_place();
   if (thrifty_ ? !place.sleep_announced() : !place.empty()) return false;
   // A poller that has lost its core, perhaps to this very thread, is awaited only once.
   if (!thrifty_ && until_ns == 0 && unheard_in_turn_.load() == turned_ns_.load()) return false;
@@ -307,9 +309,9 @@ bool Poller::may_lend_soon(uint64_t& until_ns) {
 }
 
 void Poller::run() {
-  end_waits_on_time();
-  if (options_.priority == 0) prefer_short_turns();
-  RealTimeShare share(options_.priority, throttling());
+  threads::end_waits_on_time();
+  if (options_.priority == 0) threads::prefer_short_turns();
+  threads::RealTimeShare share(options_.priority, threads::throttling());
   if (sockets_) run_with_sockets(share);
   Idler idler(*this, share);
   uint64_t turns = 0;

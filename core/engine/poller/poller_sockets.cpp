@@ -35,7 +35,7 @@ void Poller::join_crew() {
 
 // The sleep is announced before each turn, so that no news falls between the two.
 uint64_t Poller::take_turns() {
-  ParkingPlace& place = mailbox_.parking_place();
+  threads::ParkingPlace& place = mailbox_.parking_place();
   running_on_.store(sched_getcpu(), std::memory_order_relaxed);
   for (int turns = 0; turns < kTurnsInARowMax; ++turns) {
     place.announce_sleep(transport::WokenBy::any_news);
@@ -62,19 +62,19 @@ uint64_t Poller::pause_ns() {
       {due_ns - std::min(due_ns, look_at_clock()), most_ns, fabric_.pause_ns(options_.index)});
 }
 
-void Poller::run_with_sockets(RealTimeShare& share) {
+void Poller::run_with_sockets(threads::RealTimeShare& share) {
   while (!stop_.load()) {
     uint64_t ns = take_turns();
     share.keep(now_ns_);
     const bool spins =
         options_.idle == Idle::busy || ((options_.core >= 0 || options_.idle == Idle::yield) &&
                                         now_ns_ - worked_ns_ < options_.spin_ns);
-    if (!spins && options_.idle == Idle::yield) give_way();
+    if (!spins && options_.idle == Idle::yield) threads::give_way();
     if (spins || options_.idle == Idle::yield || stop_.load()) {
       ns = 0;
       mailbox_.parking_place().end_sleep();
     }
-    if (ns > kSleepMaxNs) share.pause();
+    if (ns > threads::kSleepMaxNs) share.pause();
     await_news(ns);
   }
 }

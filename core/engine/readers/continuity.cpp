@@ -39,7 +39,7 @@ Code Continuity::examine(ReadableLog& log) {
 Code Continuity::ask_for_the_end(ReadableLog& log) {
   if (lost_ == nullptr) lost_ = std::make_shared<std::atomic<bool>>();
   if (lost_->load()) return verdict_ = Code::set_back;
-  const uint64_t now_ns = FastClock::instance().now_ns();
+  const uint64_t now_ns = threads::FastClock::instance().now_ns();
   if (now_ns < ask_ns_) return Code::not_yet;
   ask_ns_ = now_ns + kEndQuestionNs;
   log.ask_for_end(kEndQuestionNs, [lost = lost_, seen = seen_.position](Position end) {

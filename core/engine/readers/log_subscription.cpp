@@ -21,7 +21,7 @@ LogSubscription::~LogSubscription() {
 Result<void> LogSubscription::expect_continuity() {
   if (continuity_.check(readable_) != Code::set_back) return {};
   return fail(Code::set_back,
-              "log '" + readable_.options().name + "': " + why_set_back(options_.seen));
+              "log '" + readable_.options().name + "': " + client::why_set_back(options_.seen));
 }
 
 // True for entries of the application, and for views if the subscription asks for them.

@@ -26,7 +26,7 @@ class LogSubscription : public AnySubscription {
 
   // Comes before each entry.
   Code may_go_on() {
-    if (leased_ && !hold_->renew(FastClock::instance().deadline_ns(options_.hold_ttl_ns)))
+    if (leased_ && !hold_->renew(threads::FastClock::instance().deadline_ns(options_.hold_ttl_ns)))
       return Code::trimmed;
     return continuity_.check(readable_);
   }

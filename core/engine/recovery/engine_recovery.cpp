@@ -43,7 +43,7 @@ bool surely_gone(const EngineOptions& options, const PeerOptions& peer, const fs
   const fs::path data = fs::path(peer.directory).lexically_normal();
   if (at == data.parent_path()) {
     // `caisson cluster start` puts the node's configuration beside its data.
-    const auto node = load_config((at / "node.toml").string());
+    const auto node = config::load_config((at / "node.toml").string());
     return node && node->cluster == options.cluster && node->replica == peer.id;
   }
   if (at != data) return at.string().starts_with(data.string() + '/') && holds_anything(at);
@@ -78,14 +78,14 @@ Result<ReplicaSet> still_there(const EngineOptions& options, const LogOptions& l
                                : unseen.reason.message);
     flags += formatted(" --lost {}", unseen.id);
   }
-  for_each((far_peers_of(options) & view.electors()) - lost, [&](ReplicaId id) {
+  for_each((config::far_peers_of(options) & view.electors()) - lost, [&](ReplicaId id) {
     unsure.add(id);
     reasons += formatted("; replica {} is at another site, so its region cannot be seen", id);
     flags += formatted(" --lost {}", id);
   });
   const ReplicaSet self = just(options.replica);
   if (view.suffices(there | self) || !view.suffices(there | unsure | self)) return there;
-  const char* const cure = (unsure - far_peers_of(options)).empty()
+  const char* const cure = (unsure - config::far_peers_of(options)).empty()
                                ? ". Start it, or mend the network"
                                : ". Mount it, or give this user the right to read it";
   return fail(Code::denied, "a quorum may still exist" + reasons + cure +
@@ -110,7 +110,7 @@ struct Stopped {
 };
 
 Result<Stopped> open_stopped(const EngineOptions& wanted, const LogOptions& named) {
-  if (const auto checked = check(wanted); !checked) return tl::unexpected(checked.error());
+  if (const auto checked = config::check(wanted); !checked) return tl::unexpected(checked.error());
   Stopped stopped;
   stopped.options = completed(wanted);
   const EngineOptions& options = stopped.options;
@@ -219,7 +219,7 @@ Result<replication::Takeover> promote_stopped(const EngineOptions& wanted, const
   auto stopped = open_stopped(wanted, named);
   if (!stopped) return tl::unexpected(stopped.error());
   const auto& [options, log, where, lock, backend, view] = *stopped;
-  for (const PeerOptions& peer : near_part_of(options).peers) {
+  for (const PeerOptions& peer : config::near_part_of(options).peers) {
     if (peer.id == options.replica || !view.electors().has(peer.id)) continue;
     const auto taken = NodeLock::taken(peer.directory);
     if (!taken) {

@@ -40,7 +40,7 @@ class ConditionJournal {
   };
   LogCondition last_;
   std::atomic<uint64_t> latest_{0};
-  std::array<Published<Slot>, kSlots> slots_;
+  std::array<threads::Published<Slot>, kSlots> slots_;
 };
 
 }  // namespace caisson::engine

@@ -20,16 +20,16 @@ HealthKeeper::HealthKeeper(std::function<monitoring::NodeStatus()> status, const
                            Housekeeper& housekeeper)
     : status_(std::move(status)), steward_(steward), housekeeper_(housekeeper) {}
 
-void HealthKeeper::start(Links& links) {
+void HealthKeeper::start(links::Links& links) {
   for (auto& heard_ms : heard_ms_) heard_ms.store(monotonic_ms());
   links_.store(&links);
   links.later(0, [this] { tick(); });
 }
 
 bool HealthKeeper::is_mute(ReplicaId peer) const {
-  const Links* const links = links_.load();
+  const links::Links* const links = links_.load();
   const uint32_t version = links != nullptr ? links->version(peer) : 0;
-  return version != 0 && version < kLinkVersionReports;
+  return version != 0 && version < links::kLinkVersionReports;
 }
 
 void HealthKeeper::describe(monitoring::NodeStatus& status) const {
@@ -62,7 +62,7 @@ void HealthKeeper::on_link_up(ReplicaId peer) {
 
 // A report that waited for its link would be out of date.
 void HealthKeeper::send(const std::string& frame, ReplicaId to) {
-  Links& links = *links_.load();
+  links::Links& links = *links_.load();
   if (links.up(to) && !is_mute(to)) links.send(to, frame);
 }
 

@@ -33,7 +33,7 @@ class HealthKeeper {
                Housekeeper& housekeeper);
 
   // ---- [any thread] ----
-  void start(Links& links);
+  void start(links::Links& links);
   void report_now();
   // Adds the judgement, and when each peer was last heard.
   void describe(monitoring::NodeStatus& status) const;
@@ -54,7 +54,7 @@ class HealthKeeper {
   const std::function<monitoring::NodeStatus()> status_;
   const Steward& steward_;
   Housekeeper& housekeeper_;
-  std::atomic<Links*> links_{nullptr};
+  std::atomic<links::Links*> links_{nullptr};
   std::array<std::atomic<uint64_t>, kReplicaIdMax + 1> heard_ms_{};
 
   // For the thread of the links only.

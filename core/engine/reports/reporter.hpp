@@ -81,8 +81,8 @@ class Reporter {
 
   // Written by the poller, read by all.
   alignas(kCacheLineBytes) std::atomic<uint64_t> leading_{0};
-  Published<replication::ReplicaStatus> status_;
-  Published<Followers> followers_;
+  threads::Published<replication::ReplicaStatus> status_;
+  threads::Published<Followers> followers_;
   ConditionJournal conditions_;
 };
 

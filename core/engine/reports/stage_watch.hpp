@@ -23,7 +23,7 @@ class StageWatch {
   // A hundred samples in a second give a 99th percentile within a minute.
   static constexpr uint64_t kPauseNs = 10'000'000;
 
-  StageWatch(const replication::Replica& replica, const FastClock& clock)
+  StageWatch(const replication::Replica& replica, const threads::FastClock& clock)
       : replica_(replica), clock_(clock) {}
 
   const StageTimes& times() const { return times_; }  // [any thread]
@@ -54,7 +54,7 @@ class StageWatch {
   uint64_t due_ns_ = 0;
   State state_ = State::paused;
   const replication::Replica& replica_;
-  const FastClock& clock_;
+  const threads::FastClock& clock_;
   Term term_;
   Sample sample_;     // while armed, `last` is the tail
   Sample unapplied_;  // committed; an application that is behind does not delay other samples

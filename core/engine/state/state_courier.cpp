@@ -221,13 +221,13 @@ void StateCourier::on_frame(ReplicaId from, std::string frame) {
     const std::lock_guard lock(mutex_);
     arrivals.swap(arrived_);
   }
-  serve(std::move(arrivals), FastClock::instance().now_ns());
+  serve(std::move(arrivals), threads::FastClock::instance().now_ns());
 }
 
 void StateCourier::run() {
   std::unique_lock lock(mutex_);
-  for (uint64_t due_ns = FastClock::instance().deadline_ns(kLookEveryNs); !stop_;) {
-    const uint64_t now_ns = FastClock::instance().now_ns();
+  for (uint64_t due_ns = threads::FastClock::instance().deadline_ns(kLookEveryNs); !stop_;) {
+    const uint64_t now_ns = threads::FastClock::instance().now_ns();
     if (arrived_.empty() && due_ns > now_ns) {
       wake_.wait_for(lock, std::chrono::nanoseconds(due_ns - now_ns));
       if (stop_) return;
@@ -235,7 +235,7 @@ void StateCourier::run() {
     std::deque<Arrival> arrivals;
     arrivals.swap(arrived_);
     lock.unlock();
-    due_ns = serve(std::move(arrivals), FastClock::instance().now_ns());
+    due_ns = serve(std::move(arrivals), threads::FastClock::instance().now_ns());
     lock.lock();
   }
 }

@@ -14,7 +14,7 @@ namespace caisson::simtest {
 
 namespace {
 
-using tools::html_escaped;
+using bench::html_escaped;
 
 constexpr const char* kWatched = "/core/";
 
@@ -36,24 +36,24 @@ std::string folder_of(const std::string& path) {
 }
 
 std::string fault_bars(const Totals& t) {
-  std::vector<tools::Bar> rows;
+  std::vector<bench::Bar> rows;
   for (size_t i = 0; i < t.by_class.size(); ++i) {
     const auto count = static_cast<double>(t.by_class[i]);
     rows.push_back({std::string(name(static_cast<Fault>(i))), count, tools::human_count(count)});
   }
-  return tools::html_bars(rows);
+  return bench::html_bars(rows);
 }
 
 std::string coverage_bars(const Coverage& coverage) {
   if (coverage.rows.empty()) return "<p class='note'>Not measured in this run.</p>";
-  std::vector<tools::Bar> rows;
+  std::vector<bench::Bar> rows;
   for (const Coverage::Row& row : coverage.rows) {
     rows.push_back({row.folder + ", lines", percent(row.lines_run, row.lines),
                     of(row.lines_run, row.lines), true});
     rows.push_back({row.folder + ", branches", percent(row.branches_run, row.branches),
                     of(row.branches_run, row.branches), false});
   }
-  return tools::html_bars(rows, 100);
+  return bench::html_bars(rows, 100);
 }
 
 std::string failure_table(const Summary& s) {
@@ -140,7 +140,7 @@ std::string to_html(const Summary& s, const Coverage& coverage) {
                 static_cast<double>(t.faults) / seeds, static_cast<double>(t.virtual_ns) / 3.6e12,
                 static_cast<double>(t.recovery_ns_max) / 1e6, build().c_str());
   std::ostringstream html;
-  html << tools::html_head("caisson: a campaign of the simulator") << "<p>" << facts.data()
+  html << bench::html_head("caisson: a campaign of the simulator") << "<p>" << facts.data()
        << "</p><h2>Failures</h2>" << failure_table(s) << "<h2>Faults that struck</h2>"
        << fault_bars(t) << "<h2>What happened besides</h2>" << totals_table(t)
        << "<h2>How much of the engine its tests run</h2>" << coverage_bars(coverage)
