@@ -15,6 +15,7 @@
 #include "core/engine/feeds/replica_feeds.hpp"
 #include "core/engine/files/memory_limit.hpp"
 #include "core/engine/node_settings.hpp"
+#include "core/engine/poller/beat_gate.hpp"
 #include "core/engine/reports/health_keeper.hpp"
 #include "core/links/open_files.hpp"
 #include "pmem/lost_memory.hpp"

@@ -14,7 +14,7 @@
 
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
-#include "core/threads/scheduling.hpp"
+#include "core/engine/poller/idler.hpp"
 
 namespace caisson::engine {
 
@@ -30,6 +30,16 @@ constexpr uint64_t kDetectionIntervalMaxNs = 50'000;
 constexpr uint64_t kExpectNs = 300'000;
 
 constexpr uint64_t kIntroductionIntervalNs = 2'000'000;
+
+constexpr int kBorrowedTurnsMax = 16;  // in a row
+// A borrower waits so long for a poller that only takes a look between two sleeps.
+constexpr uint64_t kLookBetweenSleepsNs = 20'000;
+
+constexpr uint64_t kTurnsPerReport = 4096;
+
+// Flushes begin, and other tasks run, after so many turns in a row at the latest.
+constexpr int kTurnsInARowMax = 4;
+constexpr uint64_t kHousekeeperRestsAfterNs = 1'000'000'000;
 
 uint64_t detection_interval_ns(const control::FailureDetectorOptions& options) {
   return std::min(
@@ -48,19 +58,6 @@ bool needs_bell(const Fabric& fabric, const PollerOptions& options) {
 }
 
 }  // namespace
-
-void BeatGate::beat() {
-  const uint64_t arrived = arrived_.load(std::memory_order_acquire) | bit_;
-  if (index_ != 0) {
-    if (arrived != arrived_.load(std::memory_order_relaxed)) {
-      arrived_.fetch_or(bit_, std::memory_order_release);
-    }
-    return;
-  }
-  if (arrived != all_) return;
-  arrived_.store(0, std::memory_order_release);
-  node_.beat();
-}
 
 Poller::Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
                std::unique_ptr<transport::Heartbeats> heartbeats)
@@ -331,6 +328,119 @@ void Poller::stop() {
   if (task_) task_->stop();
   closed_ = true;
   close_logs();
+}
+
+// Mail and heartbeats stay with the poller's own thread, whose end is the node's death notice.
+void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
+  unannounced_writes_ = true;
+  borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
+  if (settled && !turn_due()) return log.note_held();
+  turned_ns_.store(now_ns_, std::memory_order_relaxed);
+  for (int turn = 1; log.turn(now_ns_) >= Intake::kDrainedPerTurn && turn < kBorrowedTurnsMax;
+       ++turn)
+    look_at_clock();
+  // A sleeping poller is woken next, and then spares the borrower these system calls.
+  if (!mailbox_.parking_place().holds(transport::WokenBy::any_news)) wake_followers();
+}
+
+// One step of a borrower's wait. `until_ns` is 0 at first.
+bool Poller::may_lend_soon(uint64_t& until_ns) {
+  const threads::ParkingPlace& place = mailbox_.parking_place();
+  if (thrifty_ ? !place.sleep_announced() : !place.empty()) return false;
+  // A poller that has lost its core, perhaps to this very thread, is awaited only once.
+  if (!thrifty_ && until_ns == 0 && unheard_in_turn_.load() == turned_ns_.load()) return false;
+  const uint64_t now_ns = clock_.now_ns();
+  if (until_ns == 0) until_ns = now_ns + kLookBetweenSleepsNs;
+  if (now_ns >= until_ns) unheard_in_turn_.store(turned_ns_.load());
+  _mm_pause();
+  return now_ns < until_ns;
+}
+
+void Poller::run() {
+  threads::end_waits_on_time();
+  if (options_.priority == 0) threads::prefer_short_turns();
+  threads::RealTimeShare share(options_.priority, threads::throttling());
+  if (sockets_) run_with_sockets(share);
+  Idler idler(*this, share);
+  uint64_t turns = 0;
+  while (!stop_.load(std::memory_order_relaxed)) {
+    const uint32_t work = turn();
+    if (turns++ % kTurnsPerReport == 0) {
+      turns_.store(turns, std::memory_order_relaxed);
+      running_on_.store(sched_getcpu(), std::memory_order_relaxed);
+    }
+    share.keep(now_ns_);
+    idler.after(work, now_ns_);
+  }
+  close_logs();
+}
+
+// A poller with sockets gets all its news through the kernel, and sleeps until there is some, or
+// until a deadline. It is a task of the node's crew, unless it needs a thread of its own.
+bool Poller::needs_own_thread() const {
+  return !sockets_ || options_.core >= 0 || options_.priority != 0 ||
+         options_.idle != Idle::adaptive;
+}
+
+void Poller::join_crew() {
+  task_.emplace(crew_, Crew::Kind::poller, [this](SocketEvents events) {
+    if (!started_.load(std::memory_order_acquire)) return Crew::kUntilRung;
+    fabric_.note(options_.index, events);
+    return take_turns();
+  });
+  fabric_.join(options_.index, *task_);
+  mailbox_.parking_place().ring_instead([this] { task_->ring(); });
+}
+
+// The sleep is announced before each turn, so that no news falls between the two.
+uint64_t Poller::take_turns() {
+  threads::ParkingPlace& place = mailbox_.parking_place();
+  running_on_.store(sched_getcpu(), std::memory_order_relaxed);
+  for (int turns = 0; turns < kTurnsInARowMax; ++turns) {
+    place.announce_sleep(transport::WokenBy::any_news);
+    if (turn() != 0 || std::exchange(alerted_, false)) worked_ns_ = now_ns_;
+    turns_.store(this->turns() + 1, std::memory_order_relaxed);
+    const bool rests = now_ns_ - worked_ns_ >= kHousekeeperRestsAfterNs;
+    if (events_.producer_sleeps.load() != rests && events_.producer_sleeps.exchange(rests))
+      events_.wake_consumer();
+    if (const uint64_t ns = pause_ns(); ns != 0 && place.begin_sleep()) {
+      naps_.store(naps() + 1, std::memory_order_relaxed);
+      detect_at_ns_ = 0;
+      return ns;
+    }
+  }
+  return 0;
+}
+
+uint64_t Poller::pause_ns() {
+  const uint64_t due_ns = std::min(agenda_.due_ns(), detector_.due_ns());
+  if (due_ns <= now_ns_) return 0;
+  // The heartbeat of a node waits for a turn of each poller (BeatGate).
+  const uint64_t most_ns = options_.detection.suspect_after_ns / (options_.alone ? 5 : 20);
+  return std::min(
+      {due_ns - std::min(due_ns, look_at_clock()), most_ns, fabric_.pause_ns(options_.index)});
+}
+
+void Poller::run_with_sockets(threads::RealTimeShare& share) {
+  while (!stop_.load()) {
+    uint64_t ns = take_turns();
+    share.keep(now_ns_);
+    const bool spins =
+        options_.idle == Idle::busy || ((options_.core >= 0 || options_.idle == Idle::yield) &&
+                                        now_ns_ - worked_ns_ < options_.spin_ns);
+    if (!spins && options_.idle == Idle::yield) threads::give_way();
+    if (spins || options_.idle == Idle::yield || stop_.load()) {
+      ns = 0;
+      mailbox_.parking_place().end_sleep();
+    }
+    if (ns > threads::kSleepMaxNs) share.pause();
+    await_news(ns);
+  }
+}
+
+void Poller::await_news(uint64_t ns) {
+  eventfd_t rings = 0;
+  if (fabric_.await_news(options_.index, bell_, ns)) (void)eventfd_read(bell_, &rings);
 }
 
 }  // namespace caisson::engine

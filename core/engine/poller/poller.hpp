@@ -30,30 +30,6 @@
 
 namespace caisson::engine {
 
-// A node counts as alive only while all its pollers run. The first poller advances the heartbeat
-// once every other one has taken a turn since the last beat (R27).
-class BeatGate final : public transport::Heartbeats {
- public:
-  BeatGate(transport::Heartbeats& node, std::atomic<uint64_t>& arrived, uint32_t index,
-           uint32_t count)
-      : node_(node),
-        arrived_(arrived),
-        index_(index),
-        bit_(uint64_t{1} << index),
-        all_((uint64_t{1} << count) - 1) {}
-  void beat() override;
-  transport::Beat read(ReplicaId peer) const override { return node_.read(peer); }
-  std::optional<transport::WakeWord> death_notice(ReplicaId peer) const override {
-    return node_.death_notice(peer);
-  }
-
- private:
-  transport::Heartbeats& node_;
-  std::atomic<uint64_t>& arrived_;
-  const uint32_t index_;
-  const uint64_t bit_;
-  const uint64_t all_;
-};
 inline constexpr uint32_t kPollersMax = 63;
 class Poller;
 
@@ -154,7 +130,7 @@ class Poller {
     mailbox_.parking_place().wake_sleeper();
   }
 
-  // True if the poller shares its core, and takes no more of it than it must: see poller_idle.cpp.
+  // True if the poller shares its core, and takes no more of it than it must: see idler.hpp.
   bool thrifty() const { return thrifty_; }
   // For a thread that appends: runs `first`, and then turns of `log`, on that thread, if the poller
   // lends its turn. False: the caller has to wake the poller instead.
@@ -260,7 +236,6 @@ class Poller {
   void hang_up_on_silent(uint64_t now_ns);
   void wake_peers(transport::Postbox::News news);
   void wake_followers();
-  // poller_sockets.cpp
   bool needs_own_thread() const;
   void join_crew();
   uint64_t take_turns();  // returns the pause after them

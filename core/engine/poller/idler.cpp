@@ -1,18 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The thread of a poller. It takes turns, and makes the pauses that the idle policy asks for.
-//
-// A thread that waits for its appends runs the turn itself, unless the poller has to keep it. On a
-// shared core, each wake-up costs other threads many times as much as an append. The poller is then
-// thrifty: it sleeps meanwhile, and looks often only while a thread or a peer waits for it. On a
-// core of its own it stands by, and takes over as soon as the borrower stays away.
-#include <sched.h>
+#include "core/engine/poller/idler.hpp"
 
 #include <algorithm>
 #include <bit>
-
-#include "core/engine/poller/poller.hpp"
-#include "core/threads/idle_policy.hpp"
-#include "core/threads/scheduling.hpp"
 
 namespace caisson::engine {
 
@@ -26,16 +16,11 @@ constexpr uint64_t kHousekeeperAfterNs = 5'000'000;
 // A poller sends no heartbeat while it waits for a borrower that has lost its core. If that takes a
 // tenth of a suspicious silence, the poller does not lend its turn for this long.
 constexpr uint64_t kNoLoansNs = 1'000'000'000;
-constexpr int kBorrowedTurnsMax = 16;  // in a row
-// A borrower waits so long for a poller that only takes a look between two sleeps.
-constexpr uint64_t kLookBetweenSleepsNs = 20'000;
 
 // A poller that stands by looks so often for the borrower, to which each look costs a cache miss.
 constexpr uint64_t kStandByLookNs = 4'000;
 // It takes a turn of its own after this time, which moves the log's state between two cores.
 constexpr uint64_t kStandByMaxNs = 250'000;
-
-constexpr uint64_t kTurnsPerReport = 4096;
 
 }  // namespace
 
@@ -44,55 +29,6 @@ ReplicaId watched_by(ReplicaId self, ReplicaSet live) {
   const uint64_t lower = live.bits & ((uint64_t{1} << self.value) - 1);
   return ReplicaId{static_cast<uint8_t>(std::bit_width(lower != 0 ? lower : live.bits) - 1)};
 }
-
-class Poller::Idler {
- public:
-  Idler(Poller& poller, threads::RealTimeShare& share) : poller_(poller), share_(share) {}
-  // Makes the pause after a turn.
-  void after(uint32_t work, uint64_t now_ns);
-
- private:
-  struct Announcement {
-    transport::WakeWord word;  // peers wake this poller by it
-    WokenBy woken_by;
-    uint64_t at_ns;
-  };
-
-  void note(bool worked, uint64_t now_ns);
-  bool stand_by(uint64_t now_ns);
-  bool awaited(uint64_t now_ns) const { return !poller_.thrifty_ || now_ns < awaited_until_ns_; }
-  threads::IdleState state(uint64_t now_ns);
-  // True from the announcement of a sleep until news ends it.
-  bool undisturbed() const {
-    return announced_ && own_.sleep_announced() && postbox_.sleep_announced(options_.index);
-  }
-  bool announce(WokenBy woken_by);
-  bool sleep(const threads::Pause& pause);
-  bool sleep_once(uint64_t ns, ReplicaId watched);
-  void end_sleep();
-  void note_depth(bool deep);
-  template <class Block>
-  void lend_turn_during(Block block);
-  void reclaim_turn();
-
-  Poller& poller_;
-  threads::RealTimeShare& share_;
-  const PollerOptions& options_ = poller_.options_;
-  threads::ParkingPlace& own_ = poller_.mailbox_.parking_place();
-  transport::Postbox& postbox_ = poller_.fabric_.postbox();
-  threads::IdleRules rules_{.idle = options_.idle,
-                            .spin_ns = options_.spin_ns,
-                            .pinned = options_.core >= 0,
-                            .alone = options_.alone,
-                            .suspect_after_ns = options_.detection.suspect_after_ns,
-                            .events = poller_.fabric_.traits().events};
-  std::optional<Announcement> announced_;
-  uint64_t worked_ns_ = 0;
-  bool lent_ = false;
-  uint64_t awaited_until_ns_ = 0;
-  uint64_t lend_from_ns_ = 0;  // no loans before this time
-  uint64_t housekeeper_at_ns_ = kNever;
-};
 
 void Poller::Idler::after(uint32_t work, uint64_t now_ns) {
   if (now_ns >= housekeeper_at_ns_) [[unlikely]] {
@@ -280,51 +216,6 @@ void Poller::Idler::reclaim_turn() {
   poller_.loan_.reclaim();
   if (poller_.look_at_clock() > woken_ns + options_.detection.suspect_after_ns / 10)
     lend_from_ns_ = poller_.now_ns_ + kNoLoansNs;
-}
-
-// Mail and heartbeats stay with the poller's own thread, whose end is the node's death notice.
-void Poller::run_borrowed(LogImpl& log, bool settled) noexcept {
-  unannounced_writes_ = true;
-  borrowed_turns_.store(borrowed_turns() + 1, std::memory_order_relaxed);
-  if (settled && !turn_due()) return log.note_held();
-  turned_ns_.store(now_ns_, std::memory_order_relaxed);
-  for (int turn = 1; log.turn(now_ns_) >= Intake::kDrainedPerTurn && turn < kBorrowedTurnsMax;
-       ++turn)
-    look_at_clock();
-  // A sleeping poller is woken next, and then spares the borrower these system calls.
-  if (!mailbox_.parking_place().holds(WokenBy::any_news)) wake_followers();
-}
-
-// One step of a borrower's wait. `until_ns` is 0 at first.
-bool Poller::may_lend_soon(uint64_t& until_ns) {
-  const threads::ParkingPlace& place = mailbox_.parking_place();
-  if (thrifty_ ? !place.sleep_announced() : !place.empty()) return false;
-  // A poller that has lost its core, perhaps to this very thread, is awaited only once.
-  if (!thrifty_ && until_ns == 0 && unheard_in_turn_.load() == turned_ns_.load()) return false;
-  const uint64_t now_ns = clock_.now_ns();
-  if (until_ns == 0) until_ns = now_ns + kLookBetweenSleepsNs;
-  if (now_ns >= until_ns) unheard_in_turn_.store(turned_ns_.load());
-  _mm_pause();
-  return now_ns < until_ns;
-}
-
-void Poller::run() {
-  threads::end_waits_on_time();
-  if (options_.priority == 0) threads::prefer_short_turns();
-  threads::RealTimeShare share(options_.priority, threads::throttling());
-  if (sockets_) run_with_sockets(share);
-  Idler idler(*this, share);
-  uint64_t turns = 0;
-  while (!stop_.load(std::memory_order_relaxed)) {
-    const uint32_t work = turn();
-    if (turns++ % kTurnsPerReport == 0) {
-      turns_.store(turns, std::memory_order_relaxed);
-      running_on_.store(sched_getcpu(), std::memory_order_relaxed);
-    }
-    share.keep(now_ns_);
-    idler.after(work, now_ns_);
-  }
-  close_logs();
 }
 
 }  // namespace caisson::engine
