@@ -2,14 +2,11 @@
 // Three replicas of a RocksDB below one directory, joined by shared memory or TCP on loopback.
 #pragma once
 
-#include <arpa/inet.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <array>
 #include <cstdint>
 #include <string>
 
+#include "bench/harness/free_ports.hpp"
 #include "caisson/recipes/rocksdb.hpp"
 
 namespace caisson::bench {
@@ -17,27 +14,7 @@ namespace caisson::bench {
 struct LocalCluster {
   static constexpr int kReplicas = 3;
 
-  // Finds ports that are free just now.
-  Result<void> choose_ports() {
-    std::array<int, kReplicas> sockets{};
-    bool bound = true;
-    for (size_t i = 0; i < ports.size(); ++i) {
-      sockets[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-      sockaddr_in address{};
-      address.sin_family = AF_INET;
-      address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-      socklen_t address_bytes = sizeof address;
-      auto* const any = reinterpret_cast<sockaddr*>(&address);
-      bound = bound && sockets[i] >= 0 && bind(sockets[i], any, address_bytes) == 0 &&
-              getsockname(sockets[i], any, &address_bytes) == 0;
-      ports[i] = ntohs(address.sin_port);
-    }
-    for (const int descriptor : sockets) {
-      if (descriptor >= 0) close(descriptor);
-    }
-    if (!bound) return fail(Code::io, "no port of 127.0.0.1 can be bound. Bring loopback up");
-    return {};
-  }
+  Result<void> choose_ports() { return choose_free_ports(ports); }
 
   std::string region_directory(int id) const {
     return directory + "/replica-" + std::to_string(id);

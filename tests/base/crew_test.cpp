@@ -9,15 +9,12 @@
 #include <filesystem>
 #include <future>
 
+#include "tests/support/waiting.hpp"
+
 namespace caisson {
 namespace {
 
 using namespace std::chrono_literals;
-
-bool comes_true(const std::function<bool()>& holds) {
-  for (int look = 0; look < 15'000 && !holds(); ++look) std::this_thread::sleep_for(1ms);
-  return holds();
-}
 
 ptrdiff_t threads_now() {
   return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
@@ -45,11 +42,11 @@ TEST(Crew_R73, HungFlushesStopNoPollerAndTheirThreadsLeaveAgain) {
                         return Crew::kUntilRung;
                       })
         .ring();
-    EXPECT_TRUE(comes_true([&] { return begun == i; }));
-    EXPECT_TRUE(comes_true([&, before = beats.load()] { return beats > before + 1; }));
+    EXPECT_TRUE(test::eventually([&] { return begun == i; }));
+    EXPECT_TRUE(test::eventually([&, before = beats.load()] { return beats > before + 1; }));
   }
   disk.set_value();
-  EXPECT_TRUE(comes_true([&] { return threads_now() == few; }));
+  EXPECT_TRUE(test::eventually([&] { return threads_now() == few; }));
 }
 
 TEST(Crew_R73, TaskRunsOnOneThreadAtATimeAndMissesNoRing) {
@@ -67,7 +64,7 @@ TEST(Crew_R73, TaskRunsOnOneThreadAtATimeAndMissesNoRing) {
     for (int i = 0; i < 300; ++i) {
       const int own = ++rung;
       task.ring();
-      ASSERT_TRUE(comes_true([&] { return seen >= own; }));
+      ASSERT_TRUE(test::eventually([&] { return seen >= own; }));
     }
   };
   const std::jthread one(ring_often), two(ring_often), three(ring_often);
@@ -86,10 +83,10 @@ TEST(Crew_R73, SocketRingsItsTaskWithInputAndWithItsEnd) {
   });
   ASSERT_TRUE(task.watch(ends[0]));
   ASSERT_EQ(write(ends[1], "x", 1), 1);
-  EXPECT_TRUE(comes_true([&] { return input == SocketEvents::bit_of(ends[0]); }));
+  EXPECT_TRUE(test::eventually([&] { return input == SocketEvents::bit_of(ends[0]); }));
   EXPECT_EQ(ended, 0U);
   close(ends[1]);
-  EXPECT_TRUE(comes_true([&] { return ended == input; }));
+  EXPECT_TRUE(test::eventually([&] { return ended == input; }));
   close(ends[0]);
 }
 

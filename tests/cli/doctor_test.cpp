@@ -20,7 +20,6 @@ namespace caisson::test {
 namespace {
 
 namespace fs = std::filesystem;
-using pmem::testing::ScratchDirectory;
 using testing::HasSubstr;
 using tools::ddio_finding;
 using tools::Finding;
@@ -99,8 +98,8 @@ class DevdaxFinding : public ::testing::Test {
   // A device as the kernel describes it, part of what `above` names.
   Finding of(const std::string& above, const std::string& align) {
     namespace fs = std::filesystem;
-    const fs::path device = fs::path(directory.path()) / "devices" / above / "dax0.0";
-    const fs::path link = fs::path(directory.path()) / "bus/dax/devices/dax0.0";
+    const fs::path device = directory.path() / "devices" / above / "dax0.0";
+    const fs::path link = directory.path() / "bus/dax/devices/dax0.0";
     fs::create_directories(device);
     fs::create_directories(link.parent_path());
     fs::remove(link);
@@ -109,7 +108,7 @@ class DevdaxFinding : public ::testing::Test {
     std::ofstream(device / "align") << align << '\n';
     return tools::devdax_finding(directory.path(), "dax0.0", true);
   }
-  const ScratchDirectory directory;
+  const Scratch directory;
 };
 
 TEST_F(DevdaxFinding, MemoryThatLosesItsContentAndLargeUnitsAreWarnedOf) {

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "core/config/size.hpp"
+#include "tests/support/scratch.hpp"
 
 namespace caisson::config {
 namespace {
@@ -248,13 +249,12 @@ TEST(Config, PathsForAShellAreRefusedUnlessTheyAreThere) {
     expect_refused({{"\"/data/2\"", '"' + std::string(path) + '"'}}, 5,
                    "replaced by shells, not here");
   }
-  std::string base = (std::filesystem::temp_directory_path() / "caisson-XXXXXX").string();
-  ASSERT_NE(mkdtemp(base.data()), nullptr);
+  const test::Scratch scratch;
+  const std::string base = scratch.path();
   std::filesystem::create_directories(base + "/~/data");
   const std::string text =
       file_with({{"\"/data/2\"", "\"~/data\""}, {"\"/data/2\"", "\"~/data\""}});
   const auto there = parse_config(text, "test.toml", base);
-  std::filesystem::remove_all(base);
   ASSERT_TRUE(there.has_value()) << there.error().message;
   EXPECT_EQ(there->directory, base + "/~/data");
 }

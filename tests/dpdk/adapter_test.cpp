@@ -40,7 +40,8 @@ class DpdkAdapter_R54 : public ::testing::Test {
     message::Carrier& carrier = device.carrier(poller);
     const auto frame = new_frame(carrier.frame_bytes_max());
     return mock::receive_chained(name_, packet_for(carrier, frame), piece_bytes) &&
-           soon([&] { return receives(device.carrier(0), frame) || receives(carrier, frame); });
+           test::eventually(
+               [&] { return receives(device.carrier(0), frame) || receives(carrier, frame); });
   }
   // Breaks the port under two busy pollers, and keeps it broken until that is reported.
   void reset_under_pollers(PortGroup& device) {
@@ -83,7 +84,7 @@ TEST_F(DpdkAdapter_R54, WatchdogOfADriverRunsAndItsResetIsDone) {
   ASSERT_TRUE(mock::probe(name_));
   mock::break_next_port_by_timer();
   const auto device = opened(options_);
-  EXPECT_TRUE(soon([&] { return habits_.resets == 1; }));
+  EXPECT_TRUE(test::eventually([&] { return habits_.resets == 1; }));
   EXPECT_TRUE(reports(*device, ""));
   EXPECT_TRUE(reaches(*device, 0));
 }

@@ -21,7 +21,7 @@ void send_frame(message::Carrier& from, message::Carrier& to, message::Bytes fra
 bool exchange_frames(PortGroup& one, PortGroup& other) {
   const auto frame = new_frame(one.carrier(0).frame_bytes_max());
   bool there = false, back = false;
-  return soon([&] {
+  return test::eventually([&] {
     send_frame(one.carrier(0), other.carrier(0), frame);
     send_frame(other.carrier(0), one.carrier(0), frame);
     there |= receives(other.carrier(0), frame);
@@ -98,7 +98,7 @@ TEST_F(DpdkInterface_R54, HostWithTheSameAddressIsNamedForAsLongAsItHasIt) {
   send_frame(rival->carrier(0), peer->carrier(0), new_frame(100));  // it asks for the peer once
   EXPECT_TRUE(reports(*own, "02:00:00:ab:cd:06 claim this node's dpdk.address, 10.78.0.5", listen));
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-  ASSERT_TRUE(soon([&] {
+  ASSERT_TRUE(test::eventually([&] {
     listen();
     return std::chrono::steady_clock::now() > end;
   }));

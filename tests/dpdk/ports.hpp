@@ -4,24 +4,14 @@
 
 #include <gmock/gmock.h>
 
-#include <chrono>
-#include <functional>
 #include <stdexcept>
 
 #include "tests/support/dpdk_ports.hpp"
+#include "tests/support/waiting.hpp"
 
 namespace caisson::transport::dpdk {
 
 using ::testing::HasSubstr;
-
-inline bool soon(const std::function<bool()>& done) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-  while (!done()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    usleep(500);
-  }
-  return true;
-}
 
 inline std::unique_ptr<PortGroup> opened(const DeviceOptions& options) {
   auto device = open_device(options);
@@ -38,7 +28,7 @@ inline Error refusal_of(const DeviceOptions& options) {
 inline ::testing::AssertionResult reports(
     PortGroup& device, const std::string& words, const std::function<void()>& work = [] {}) {
   std::string trouble;
-  const bool found = soon([&] {
+  const bool found = test::eventually([&] {
     work();
     trouble = device.ports()[0].trouble;
     return words.empty() ? trouble.empty() : trouble.find(words) != std::string::npos;

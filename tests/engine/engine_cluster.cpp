@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/engine/engine_cluster.hpp"
 
+#include "bench/harness/free_ports.hpp"
 #include "tests/support/sanitized.hpp"
 
 namespace caisson::engine_test {
@@ -19,20 +20,8 @@ bool has_disks(const Shape& shape) { return shape.on_disks && all_turn(shape) &&
 }  // namespace
 
 std::vector<uint16_t> free_ports(size_t count) {
-  std::vector<int> sockets;
-  std::vector<uint16_t> ports;
-  for (size_t i = 0; i < count; ++i) {
-    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t length = sizeof address;
-    EXPECT_EQ(bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
-    EXPECT_EQ(getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length), 0);
-    sockets.push_back(fd);
-    ports.push_back(ntohs(address.sin_port));
-  }
-  for (const int fd : sockets) close(fd);
+  std::vector<uint16_t> ports(count);
+  EXPECT_TRUE(bench::choose_free_ports(ports));
   return ports;
 }
 

@@ -63,7 +63,7 @@ class FarPeer_R56 : public testing::Test {
     ASSERT_NE(led.appender, nullptr);
   }
 
-  pmem::testing::ScratchDirectory disk{"/var/tmp"};
+  test::Scratch disk{true};
   Led led{far_shape()};
   std::vector<std::string> texts;
 };

@@ -5,10 +5,11 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <string>
+
+#include "tests/support/scratch.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -17,13 +18,6 @@ namespace fs = std::filesystem;
 
 class MemoryMarks : public ::testing::Test {
  protected:
-  void SetUp() override {
-    std::string name = (fs::temp_directory_path() / "caisson-mark-XXXXXX").string();
-    ASSERT_NE(mkdtemp(name.data()), nullptr);
-    directory_ = name;
-  }
-  void TearDown() override { fs::remove_all(directory_); }
-
   std::string path() const { return mark_path(directory_ + "/data", "main"); }
   MemoryMark mark(uint8_t region_file = 1, Persistence persistence = Persistence::adr) const {
     return {path(), kLog, {region_file}, persistence};
@@ -31,7 +25,8 @@ class MemoryMarks : public ::testing::Test {
 
   static constexpr LogIdentity kLog{{0xca}, 1};
   static constexpr log::Remembered kMemory{7, Incarnation{3}, Term{257}, Position{40}};
-  std::string directory_;
+  const test::Scratch scratch_{true};
+  const std::string directory_ = scratch_.path();
 };
 
 TEST_F(MemoryMarks, LieBesideTheDataDirectory) {

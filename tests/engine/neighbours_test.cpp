@@ -10,6 +10,7 @@
 #include <fstream>
 
 #include "core/engine/files/engine_directory.hpp"
+#include "tests/support/scratch.hpp"
 
 namespace caisson::engine {
 namespace {
@@ -21,9 +22,6 @@ using ::testing::IsEmpty;
 class NeighboursTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    std::string name = "/dev/shm/caisson-neighbours-XXXXXX";
-    ASSERT_NE(mkdtemp(name.data()), nullptr);
-    directory_ = name;
     options_.replica = ReplicaId{1};
     options_.peers = {{ReplicaId{1}, "", 0, directory_ + "/1", false},
                       {ReplicaId{2}, "", 0, directory_ + "/2", false}};
@@ -34,7 +32,6 @@ class NeighboursTest : public ::testing::Test {
     }
     beat_ = {1, false, true};
   }
-  void TearDown() override { std::filesystem::remove_all(directory_); }
 
   void look(int times) {
     if (neighbours_ == nullptr) {
@@ -47,7 +44,8 @@ class NeighboursTest : public ::testing::Test {
     for (int i = 0; i < times; ++i) neighbours_->look(now_ += std::chrono::seconds(1));
   }
 
-  std::string directory_;
+  const test::Scratch scratch_;
+  const std::string directory_ = scratch_.path();
   EngineOptions options_;
   std::unique_ptr<Neighbours> neighbours_;
   Neighbours::Clock::time_point now_ = Neighbours::Clock::now();

@@ -8,7 +8,6 @@
 #include <array>
 #include <chrono>
 #include <csignal>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include "core/engine/files/engine_directory.hpp"
+#include "tests/support/scratch.hpp"
 #include "tests/support/small_disk.hpp"
 
 namespace caisson::engine {
@@ -25,17 +25,11 @@ using std::chrono::milliseconds;
 
 class NodeLocks : public ::testing::Test {
  protected:
-  void SetUp() override {
-    std::string name = (std::filesystem::temp_directory_path() / "caisson-lock-XXXXXX").string();
-    ASSERT_NE(mkdtemp(name.data()), nullptr);
-    directory_ = name;
-  }
   void TearDown() override {
     for (const pid_t child : children_) {
       kill(child, SIGKILL);
       waitpid(child, nullptr, 0);
     }
-    std::filesystem::remove_all(directory_);
   }
 
   // Another process, which takes the lock, does `what`, is then known to have done so, and lives on
@@ -74,7 +68,8 @@ class NodeLocks : public ::testing::Test {
         << refused.error().message;
   }
 
-  std::string directory_;
+  const test::Scratch scratch_{true};
+  const std::string directory_ = scratch_.path();
   std::vector<pid_t> children_;
 };
 

@@ -212,7 +212,7 @@ TEST_F(CertsTest, MissingAndBrokenFilesAreNamed) {
   ASSERT_FALSE(broken.has_value());
   EXPECT_EQ(broken.error().code, Code::invalid) << broken.error().message;
   const auto nowhere =
-      links::make_authority(cluster_, {directory_ / "no" / "ca.pem", directory_ / "no" / "ca.key"});
+      links::make_authority(cluster_, {directory_ / "no/ca.pem", directory_ / "no/ca.key"});
   ASSERT_FALSE(nowhere.has_value());
   EXPECT_EQ(nowhere.error().code, Code::not_found) << nowhere.error().message;
   EXPECT_FALSE(links::inspect_certificate(directory_ / ".").has_value());

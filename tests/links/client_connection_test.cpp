@@ -450,7 +450,7 @@ TEST_F(ClientTest, TheErrorSaysWhichCertificateIsWrong) {
   EXPECT_EQ(connect_error(options).code, Code::denied);
 
   options = client_options(port);
-  options.tls.certificate_file = (directory_ / "none.pem").string();
+  options.tls.certificate_file = directory_ / "none.pem";
   EXPECT_EQ(connect_error(options).code, Code::not_found);
 
   options = client_options(port);

@@ -22,30 +22,11 @@
 #include "core/links/links.hpp"
 #include "tests/links/client_connection.hpp"
 #include "tests/support/patience.hpp"
+#include "tests/support/scratch.hpp"
 
 namespace caisson::tests {
 
 inline const std::chrono::seconds kPatience = test::patient(std::chrono::seconds(20));
-
-// A directory that goes away with the test.
-class ScratchDirectory {
- public:
-  ScratchDirectory() {
-    std::string pattern = (std::filesystem::temp_directory_path() / "caisson-XXXXXX").string();
-    path_ = ::mkdtemp(pattern.data()) != nullptr ? pattern : std::string();
-    EXPECT_FALSE(path_.empty()) << "no scratch directory can be made";
-  }
-  ~ScratchDirectory() {
-    std::error_code ignored;
-    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
-  }
-  ScratchDirectory(const ScratchDirectory&) = delete;
-  ScratchDirectory& operator=(const ScratchDirectory&) = delete;
-  std::filesystem::path operator/(const std::string& name) const { return path_ / name; }
-
- private:
-  std::filesystem::path path_;
-};
 
 // Records what a client's session is told.
 class ClientRecorder : public links::ClientHandler {
@@ -201,7 +182,7 @@ class LinksTest : public ::testing::Test {
   const ReplicaId one_{1};
   const ReplicaId two_{2};
   const ReplicaId three_{3};
-  ScratchDirectory directory_;
+  test::Scratch directory_;
 
   links::KeyPairFiles authority(const config::ClusterUuid& cluster,
                                 const std::string& name = "ca") {

@@ -14,6 +14,7 @@
 #include "core/mirror/memory_ring.hpp"
 #include "tests/links/cluster_fixture.hpp"
 #include "tests/support/must.hpp"
+#include "tests/support/waiting.hpp"
 
 namespace caisson::tests {
 namespace {
@@ -66,20 +67,12 @@ class ClusterNews_R52 : public LinksTest {
  protected:
   static constexpr uint64_t kRingBytes = 1 << 20;
   static std::string address(uint16_t port) { return "127.0.0.1:" + std::to_string(port); }
-  static bool until(const std::function<bool()>& holds) {
-    const auto end = std::chrono::steady_clock::now() + kPatience;
-    while (!holds()) {
-      if (std::chrono::steady_clock::now() > end) return false;
-      std::this_thread::sleep_for(std::chrono::milliseconds(5));
-    }
-    return true;
-  }
   static monitoring::MirroredLogStatus status(const Mirror& mirror) {
     return test::must(mirror.status()).logs.at(0);
   }
   // An empty `source` stands for none.
   static bool follows(const Mirror& mirror, const std::string& source) {
-    return until([&] {
+    return test::eventually([&] {
       for (const auto& each : status(mirror).sources) {
         if (each.followed) return each.address == source;
       }
@@ -108,7 +101,7 @@ class ClusterNews_R52 : public LinksTest {
     options.listen_port = mirror_port_ = vacant_port();
     options.log_level = "error";
     auto mirror = test::must(Mirror::open(options));
-    EXPECT_TRUE(until([&] { return status(*mirror).state == "following"; }));
+    EXPECT_TRUE(test::eventually([&] { return status(*mirror).state == "following"; }));
     return mirror;
   }
 
@@ -170,7 +163,7 @@ TEST_F(ClusterNews_R52, AMirrorOutlivesAllNodesOfItsFile) {
   for (const ReplicaId id : {two_, three_}) {
     const std::string next = run_node(id);
     log_->tell({id.value, {}, {next}});
-    ASSERT_TRUE(until([&] { return status(*mirror).sources.back().address == next; }));
+    ASSERT_TRUE(test::eventually([&] { return status(*mirror).sources.back().address == next; }));
     end_oldest_node();
     EXPECT_TRUE(follows(*mirror, next));
     EXPECT_EQ(status(*mirror).sources.size(), 2U);

@@ -285,7 +285,7 @@ TEST_F(LinksTest, MissingAndForeignCertificateFilesAreNamed) {
   NodeRecorder told;
   auto options = node_options(one_);
   const TlsOptions good = options.tls;
-  options.tls.key_file = (directory_ / "none.key").string();
+  options.tls.key_file = directory_ / "none.key";
   auto links = Links::start(options, told);
   ASSERT_FALSE(links.has_value());
   EXPECT_EQ(links.error().code, Code::not_found);

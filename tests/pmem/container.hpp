@@ -70,7 +70,7 @@ pid_t spawn_in_container(const std::string& boot_file, BootId boot, Body body,
 
 // This process may make containers: the namespaces, and the mounts in them.
 inline bool may_make_containers() {
-  const ScratchDirectory directory;
+  const Scratch directory;
   const pid_t child = spawn_in_container(directory / "boot_id", BootId::own, [] { return 0; });
   return child > 0 && exit_status(child) == 0;
 }

@@ -94,7 +94,7 @@ TEST_F(DeviceRegion, IsNeverOverwrittenAndErasedOnlyWhereItMayBe) {
 TEST(DeviceRegions, FileThatIsNoDeviceIsRefused) {
   EXPECT_EQ(FileRegion::expect_blank("/dev/dax99.9").error().code, Code::not_found);
   EXPECT_EQ(FileRegion::expect_blank("/dev/null").error().code, Code::invalid);
-  const testing::ScratchDirectory directory;
+  const test::Scratch directory;
   const std::string file = directory / "file";
   ::close(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   EXPECT_EQ(FileRegion::erase(file, kMayGo).error().code, Code::invalid);
@@ -113,7 +113,7 @@ void make_newer(std::byte* slot) {
 
 // A file stands for the device.
 TEST(DeviceRegions, RegionThatCannotBeJudgedIsNotErased) {
-  const testing::ScratchDirectory directory;
+  const test::Scratch directory;
   for (const char* const fault : {"none", "damaged", "newer superblock", "newer identity"}) {
     SCOPED_TRACE(fault);
     const std::string path = directory / fault;

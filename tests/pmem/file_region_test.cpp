@@ -23,11 +23,11 @@
 namespace caisson::pmem {
 namespace {
 
+using test::Scratch;
 using testing::bytes_of;
 using testing::exit_status;
 using ::testing::HasSubstr;
 using testing::kEmulated;
-using testing::ScratchDirectory;
 using testing::small_region;
 using testing::spawn;
 
@@ -44,7 +44,7 @@ void overwrite(const std::string& path, uint64_t at, const void* source, size_t 
 }
 
 TEST(FileRegion, KeepsRingSuperblockAndSalvageOverReopening) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   const std::string superblock = "promised term 7";
   {
@@ -69,7 +69,7 @@ TEST(FileRegion, KeepsRingSuperblockAndSalvageOverReopening) {
 }
 
 TEST(FileRegion, RingIsMappedTwiceSoThatTheWrapIsContiguous) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = FileRegion::create(directory / "log", small_region());
   ASSERT_TRUE(region);
   const uint64_t ring = (*region)->geometry().ring_bytes;
@@ -84,7 +84,7 @@ TEST(FileRegion, RingIsMappedTwiceSoThatTheWrapIsContiguous) {
 }
 
 TEST(FileRegion, CreationNeverOverwrites) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   { ASSERT_TRUE(FileRegion::create(path, small_region())); }
   const auto again = FileRegion::create(path, small_region());
@@ -95,7 +95,7 @@ TEST(FileRegion, CreationNeverOverwrites) {
 }
 
 TEST(FileRegion, FailedCreationLeavesNothing) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto options = small_region();
   options.persistence = PersistenceChoice::real;
   ASSERT_FALSE(FileRegion::create(directory / "log", options));
@@ -103,7 +103,7 @@ TEST(FileRegion, FailedCreationLeavesNothing) {
 }
 
 TEST(FileRegion, BadGeometryIsRefused) {
-  ScratchDirectory directory;
+  Scratch directory;
   for (const Geometry bad : {Geometry{}, Geometry{1000000, 65536, 0}, Geometry{65536, 131072, 0},
                              Geometry{65536, 4096, 0}, Geometry{65536, 65536, 100}}) {
     CreateOptions options;
@@ -116,7 +116,7 @@ TEST(FileRegion, BadGeometryIsRefused) {
 }
 
 TEST(FileRegion, RealPersistenceIsRefusedWhereItIsNotTrue) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto options = small_region();
   options.persistence = PersistenceChoice::real;
   const auto region = FileRegion::create(directory / "log", options);
@@ -126,7 +126,7 @@ TEST(FileRegion, RealPersistenceIsRefusedWhereItIsNotTrue) {
 }
 
 TEST(FileRegion, RealPersistenceIsRefusedEvenIfLibpmem2IsToldToBelieveIt) {
-  ScratchDirectory directory;
+  Scratch directory;
   ::setenv("PMEM2_FORCE_GRANULARITY", "CACHE_LINE", 1);
   auto options = small_region();
   options.persistence = PersistenceChoice::real;
@@ -137,7 +137,7 @@ TEST(FileRegion, RealPersistenceIsRefusedEvenIfLibpmem2IsToldToBelieveIt) {
 }
 
 TEST(FileRegion, MissingFileIsAmnesia) {
-  ScratchDirectory directory;
+  Scratch directory;
   const auto region = FileRegion::open(directory / "log", kEmulated);
   ASSERT_FALSE(region);
   EXPECT_EQ(region.error().code, Code::amnesia);
@@ -146,7 +146,7 @@ TEST(FileRegion, MissingFileIsAmnesia) {
 
 TEST(FileRegion, LossOfBothSlotsIsAmnesiaOfEitherIsNot) {
   for (const uint64_t at : {kSuperblockAt, kIdentityAt, kManifestAt}) {
-    ScratchDirectory directory;
+    Scratch directory;
     const std::string path = directory / "log";
     uint64_t slot_bytes = kSuperblockSlotBytes;
     {
@@ -171,7 +171,7 @@ TEST(FileRegion, LossOfBothSlotsIsAmnesiaOfEitherIsNot) {
 }
 
 TEST(FileRegion, NewerFormatIsRefusedByName) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   SlotHeader header{};
   RegionIdentity identity{};
@@ -192,7 +192,7 @@ TEST(FileRegion, NewerFormatIsRefusedByName) {
 }
 
 TEST(FileRegion, ShortenedFileIsDamaged) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   { ASSERT_TRUE(FileRegion::create(path, small_region())); }
   std::filesystem::resize_file(path, 512 * 1024);
@@ -203,7 +203,7 @@ TEST(FileRegion, ShortenedFileIsDamaged) {
 }
 
 TEST(FileRegion, SecondOwnerIsRefusedAndToldWhoTheFirstIs) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   int ready[2];
   ASSERT_EQ(::pipe(ready), 0);
@@ -231,7 +231,7 @@ TEST(FileRegion, SecondOwnerIsRefusedAndToldWhoTheFirstIs) {
 }
 
 TEST(FileRegion, ReadOnlyKeepsOwnersOutAndChangesNothing) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   { ASSERT_TRUE(FileRegion::create(path, small_region())); }
   std::ifstream before_file(path, std::ios::binary);
@@ -252,7 +252,7 @@ TEST(FileRegion, ReadOnlyKeepsOwnersOutAndChangesNothing) {
 }
 
 TEST(FileRegion, MissingRightsAreNamed) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   { ASSERT_TRUE(FileRegion::create(path, small_region())); }
   ASSERT_EQ(::chmod(path.c_str(), 0600), 0);
@@ -270,7 +270,7 @@ TEST(FileRegion, MissingRightsAreNamed) {
 }
 
 TEST(FileRegion, MissingDirectoryIsNamed) {
-  ScratchDirectory directory;
+  Scratch directory;
   const auto region = FileRegion::create(directory / "no/such/log", small_region());
   ASSERT_FALSE(region);
   EXPECT_EQ(region.error().code, Code::not_found);
@@ -278,7 +278,7 @@ TEST(FileRegion, MissingDirectoryIsNamed) {
 }
 
 TEST(FileRegion, FullFileSystemIsFoundAtCreation) {
-  ScratchDirectory directory;
+  Scratch directory;
   if (::mount("caisson-test", directory.path().c_str(), "tmpfs", 0, "size=512k") != 0) {
     GTEST_SKIP() << "needs the right to mount a small tmpfs";
   }
@@ -291,7 +291,7 @@ TEST(FileRegion, FullFileSystemIsFoundAtCreation) {
 }
 
 TEST(FileRegion, FileSizeLimitIsAnErrorNotASignal) {
-  ScratchDirectory directory;
+  Scratch directory;
   const pid_t child = spawn([&] {
     const rlimit limit{128 * 1024, 128 * 1024};
     if (::setrlimit(RLIMIT_FSIZE, &limit) != 0) return 10;
@@ -302,7 +302,7 @@ TEST(FileRegion, FileSizeLimitIsAnErrorNotASignal) {
 }
 
 TEST(FileRegion, ControlCellsSurviveTheOwnerButNotTheBoot) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   {
     auto region = FileRegion::create(path, small_region());

@@ -16,7 +16,7 @@ namespace {
 using test::must;
 
 TEST(FrontScrubber_R71, SuperblockAndOrphansAreWrittenAgain) {
-  const testing::ScratchDirectory directory("/var/tmp");
+  const test::Scratch directory(true);
   const std::string path = directory / "region";
   const auto superblock = testing::bytes_of("promises"), orphan = testing::bytes_of("orphan");
   constexpr uint64_t kOrphanAt = 600'000;  // after blank pieces

@@ -15,9 +15,9 @@
 namespace caisson::pmem {
 namespace {
 
+using test::Scratch;
 using ::testing::HasSubstr;
 using testing::kEmulated;
-using testing::ScratchDirectory;
 using testing::small_region;
 
 class Holes : public ::testing::Test {
@@ -37,7 +37,7 @@ class Holes : public ::testing::Test {
     ASSERT_LT(info.st_blocks * 512, info.st_size) << "no holes";
   }
 
-  ScratchDirectory scratch_;
+  Scratch scratch_;
   const test::SmallDisk disk_{scratch_ / "disk", "3m"};
   const std::string copy_ = disk_.path() / "region";
 };

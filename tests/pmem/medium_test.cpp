@@ -13,7 +13,7 @@ namespace caisson::pmem {
 namespace {
 
 using std::filesystem::path;
-using testing::ScratchDirectory;
+using test::Scratch;
 
 class MediumTest : public ::testing::Test {
  protected:
@@ -43,7 +43,7 @@ class MediumTest : public ::testing::Test {
   }
 
   const path nfit = "devices/LNXSYSTM:00/ACPI0012:00/ndbus0";
-  ScratchDirectory directory;
+  Scratch directory;
 };
 
 TEST_F(MediumTest, DevdaxOnAnNvdimmKeepsStores) {
@@ -143,7 +143,7 @@ OpenOptions counting(uint64_t unsafe, UnsafeShutdown what = UnsafeShutdown::refu
 }
 
 TEST(UnsafeShutdowns, ARegionThatMayHaveLostFlushedLinesIsRefused) {
-  const ScratchDirectory directory;
+  const Scratch directory;
   const std::string file = directory / "log";
   { ASSERT_TRUE(FileRegion::create(file, testing::small_region())); }
   ASSERT_TRUE(FileRegion::open(file, counting(4))) << "nothing was noted before";

@@ -20,10 +20,10 @@
 namespace caisson::pmem {
 namespace {
 
+using test::Scratch;
 using testing::exit_status;
 using ::testing::HasSubstr;
 using testing::kEmulated;
-using testing::ScratchDirectory;
 using testing::small_region;
 using testing::spawn;
 
@@ -42,7 +42,7 @@ class PoisonGuard : public ::testing::Test {
     ASSERT_EQ(::truncate(path_.c_str(), static_cast<off_t>(bytes)), 0);
   }
 
-  ScratchDirectory directory_;
+  Scratch directory_;
   const std::string path_ = directory_ / "log";
   std::unique_ptr<FileRegion> region_;
 };
@@ -145,7 +145,7 @@ TEST_F(PoisonGuard, ThreadsMayMeetThePageTogether) {
 
 TEST(PoisonGuardLargePages, OnePageOfALargeOneIsReplacedAndTheRestIsKept) {
   constexpr uint64_t kLargeRing = uint64_t{16} << 20;
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   const auto region = FileRegion::create(path, small_region(kLargeRing));
   ASSERT_TRUE(region) << region.error().message;
@@ -180,7 +180,7 @@ TEST_F(PoisonGuard, AFaultElsewhereStillEndsTheProcess) {
 }
 
 TEST(PoisonGuardHandler, FaultElsewhereGoesToTheEarlierHandler) {
-  ScratchDirectory directory;
+  Scratch directory;
   const pid_t child = spawn([&] {
     struct sigaction action {};
     action.sa_handler = [](int) { ::_exit(7); };
@@ -200,7 +200,7 @@ TEST(PoisonGuardHandler, FaultElsewhereGoesToTheEarlierHandler) {
 }
 
 TEST(PoisonGuardHandler, ARangeThatIsReleasedIsGuardedNoMore) {
-  ScratchDirectory directory;
+  Scratch directory;
   PoisonMark mark;
   GuardedRange range;
   std::byte* const at = unguarded(directory / "file");

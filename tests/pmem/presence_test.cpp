@@ -63,7 +63,7 @@ class Presence : public ::testing::Test {
     ASSERT_EQ(region_->rehome(segments, writer, writer), Code::ok);
   }
 
-  ScratchDirectory directory_;
+  Scratch directory_;
   std::unique_ptr<FileRegion> region_;
   Told* told_ =
       new (::mmap(nullptr, sizeof(Told), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0))

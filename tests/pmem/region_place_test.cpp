@@ -15,23 +15,23 @@
 namespace caisson::pmem {
 namespace {
 
+using test::Scratch;
 using testing::exit_status;
 using ::testing::HasSubstr;
-using testing::ScratchDirectory;
 using testing::spawn;
 
 // From here on this process makes links as on exFAT: it is told that it may not.
 bool forbid_links() { return test::forbid_call(SYS_link) && test::forbid_call(SYS_linkat); }
 
 TEST(RegionPlace, OrdinaryDirectoryHoldsRegionsAndIsLeftAsItWas) {
-  ScratchDirectory directory;
+  Scratch directory;
   const auto found = expect_place_for_regions(directory.path());
   EXPECT_TRUE(found) << found.error().message;
   EXPECT_TRUE(std::filesystem::is_empty(directory.path()));
 }
 
 TEST(RegionPlace, FileSystemWithoutLinksIsNamed) {
-  ScratchDirectory directory;
+  Scratch directory;
   EXPECT_EQ(exit_status(spawn([&] {
               if (!forbid_links()) return 1;
               const auto found = expect_place_for_regions(directory.path());
@@ -43,7 +43,7 @@ TEST(RegionPlace, FileSystemWithoutLinksIsNamed) {
 }
 
 TEST(RegionPlace, HugetlbfsIsNamed) {
-  ScratchDirectory directory;
+  Scratch directory;
   if (::mount("none", directory.path().c_str(), "hugetlbfs", 0, nullptr) != 0) {
     GTEST_SKIP() << "needs the right to mount hugetlbfs";
   }
@@ -57,7 +57,7 @@ TEST(RegionPlace, HugetlbfsIsNamed) {
 
 TEST(RegionPlace_R68, VolatileOverlayIsRefusedAndAnyOtherIsNamed) {
   for (const std::string option : {"", ",volatile"}) {
-    const ScratchDirectory directory;
+    const Scratch directory;
     for (const char* const part : {"lower", "upper", "work", "all"})
       std::filesystem::create_directory(directory / part);
     const std::string all = directory / "all";

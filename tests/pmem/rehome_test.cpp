@@ -21,9 +21,9 @@
 namespace caisson::pmem {
 namespace {
 
+using test::Scratch;
 using testing::exit_status;
 using testing::kEmulated;
-using testing::ScratchDirectory;
 using testing::small_region;
 using testing::spawn;
 
@@ -82,7 +82,7 @@ bool changes_within(const FileRegion& region, uint32_t segment, std::chrono::mil
 }
 
 TEST(Rehome, RevokedWriterStoresIntoAnOrphanedSegment) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   region->store_ring(Offset{0}, "left", 4);
   EXPECT_EQ(region->persist_ring(Offset{0}, 4), Code::ok);
@@ -101,7 +101,7 @@ TEST(Rehome, RevokedWriterStoresIntoAnOrphanedSegment) {
 }
 
 TEST(Rehome, TheOrphanIsReusedOnlyWhenItsWriterIsDead) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   Zombie zombie(region->path(), 2);
   const uint32_t orphan = region->manifest().slot_of_segment[2];
@@ -119,7 +119,7 @@ TEST(Rehome, TheOrphanIsReusedOnlyWhenItsWriterIsDead) {
 }
 
 TEST(Rehome, ADrainedWriterGivesItsOrphansBackAnUndrainedOneDoesNot) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   const ProcessIdentity writer = this_process();
   const uint32_t segments[] = {1};
@@ -133,7 +133,7 @@ TEST(Rehome, ADrainedWriterGivesItsOrphansBackAnUndrainedOneDoesNot) {
 }
 
 TEST(Rehome, AnUnknownWriterIsNeverTakenForDead) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   const uint32_t segments[] = {1};
   ASSERT_EQ(region->rehome(segments, {}), Code::ok);
@@ -142,7 +142,7 @@ TEST(Rehome, AnUnknownWriterIsNeverTakenForDead) {
 }
 
 TEST(Rehome, SurvivesReopening) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   std::vector<uint32_t> map;
   {
@@ -163,7 +163,7 @@ TEST(Rehome, SurvivesReopening) {
 }
 
 TEST(Rehome, GrowsTheFileWhenSparesRunOut) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto options = small_region();
   options.spare_slots = 0;
   auto region = *FileRegion::create(directory / "log", options);
@@ -176,7 +176,7 @@ TEST(Rehome, GrowsTheFileWhenSparesRunOut) {
 }
 
 TEST(Rehome, WithoutSpaceNothingMoves) {
-  ScratchDirectory directory;
+  Scratch directory;
   const std::string path = directory / "log";
   { ASSERT_TRUE(FileRegion::create(path, small_region())); }
   const pid_t child = spawn([&] {
@@ -193,7 +193,7 @@ TEST(Rehome, WithoutSpaceNothingMoves) {
 }
 
 TEST(Rehome, APeerFollowsOnlyWhenItRefreshes) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   auto peer = *PeerMapping::open(region->path(), Persistence::emulated);
   ASSERT_EQ(peer->warm(), Code::ok);
@@ -213,7 +213,7 @@ TEST(Rehome, APeerFollowsOnlyWhenItRefreshes) {
 }
 
 TEST(Rehome, AReaderOfTheOwningProcessNeverMeetsAHole) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   std::memset(region->ring_data(), 1, region->geometry().ring_bytes);
   std::atomic<bool> stop{false};
@@ -239,7 +239,7 @@ TEST(Rehome, AReaderOfTheOwningProcessNeverMeetsAHole) {
 }
 
 TEST(Rehome, AForkedChildHasNoRingToStoreInto) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   const pid_t child = spawn([&] {
     ::signal(SIGSEGV, SIG_DFL);  // a sanitizer would exit instead
@@ -252,7 +252,7 @@ TEST(Rehome, AForkedChildHasNoRingToStoreInto) {
 }
 
 TEST(Rehome, AMappingAbandonedToScratchReachesNothing) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto region = *FileRegion::create(directory / "log", small_region());
   RingMapping lent;
   ASSERT_EQ(region->map_again(lent), Code::ok);
@@ -314,7 +314,7 @@ double floor_us(const std::string& path) {
 // Not a benchmark, but a bound that a quick failover rests on (P5). It is a ratio, because a kernel
 // needs 0.1 ms on one processor and 1 ms on another to take a large page apart.
 TEST(Rehome, OfThreeSegmentsCostsLittleMoreThanCopyingAndRemappingThem) {
-  ScratchDirectory directory;
+  Scratch directory;
   const double floor = floor_us(directory / "floor");
   CreateOptions options;
   options.geometry = {64 << 20, kPart, 0};

@@ -1,44 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A directory for region files that goes away with the test.
+// Small regions and child processes, for tests of regions.
 #pragma once
 
-#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "pmem/file_region.hpp"
+#include "tests/support/scratch.hpp"
 
 namespace caisson::pmem::testing {
 
-class ScratchDirectory {
- public:
-  explicit ScratchDirectory(const char* parent = "/dev/shm") {
-    std::string pattern = std::string(parent) + "/caisson-test-XXXXXX";
-    if (::mkdtemp(pattern.data()) == nullptr) ::abort();
-    path_ = pattern;
-  }
-  ~ScratchDirectory() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-  ScratchDirectory(const ScratchDirectory&) = delete;
-  ScratchDirectory& operator=(const ScratchDirectory&) = delete;
+using test::Scratch;
 
-  std::string operator/(const char* name) const { return path_ + "/" + name; }
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
-
-// Runs `body` in a child process; its return value is the exit status.
+// Runs `body` in a child process; its return value is the exit status. An exception ends the
+// child, which would otherwise go on with the tests of its parent.
 template <class Body>
-pid_t spawn(Body body) {
+pid_t spawn(Body body) noexcept {
   const pid_t child = ::fork();
   if (child == 0) ::_exit(body());
   return child;

@@ -78,8 +78,8 @@ struct RocksBackup : testing::Test {
     options.rocksdb.write_buffer_size = 256 << 10;
     must("caisson cluster start --dir first --ring-bytes 1MiB && caisson cluster stop --dir first");
   }
-  std::string at(const std::string& name) const { return scratch.path + "/" + name; }
-  Ran run(const std::string& line) const { return shell(scratch.path, line); }
+  std::string at(const std::string& name) const { return scratch / name; }
+  Ran run(const std::string& line) const { return shell(scratch.path(), line); }
   std::string must(const std::string& line) const {
     const Ran ran = run(line);
     EXPECT_EQ(ran.exit, 0) << line << "\n" << ran.output;
@@ -89,7 +89,7 @@ struct RocksBackup : testing::Test {
     return std::stoi(must("ldb --db=" + database + " scan >keys && wc -l <keys"));
   }
 
-  Scratch scratch;
+  test::Scratch scratch{disks_wanted()};
   RocksOpenOptions options;
 };
 

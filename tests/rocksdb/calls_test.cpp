@@ -72,7 +72,7 @@ TEST_F(RocksCalls, DropThatFailsHalfWayKeepsTheLaterFamilies) {
 
 TEST_F(RocksCalls, NewFamilyWithPathsOfItsOwnIsRefused) {
   rocksdb::ColumnFamilyOptions outside;
-  outside.cf_paths.emplace_back(scratch.path + "/outside", UINT64_MAX);
+  outside.cf_paths.emplace_back(scratch / "outside", UINT64_MAX);
   Family* family = nullptr;
   std::vector<Family*> families;
   const std::string why = "Invalid argument: with RocksDB's option cf_paths";
@@ -95,7 +95,7 @@ TEST_F(RocksCalls, ReadersOfTheWalSeeEachWriteAtOnce) {
   ASSERT_DONE(db().GetUpdatesSince(1, &updates));
   std::unique_ptr<rocksdb::DB> secondary;
   ASSERT_DONE(bench::open_into(secondary, [&](auto out) {
-    return rocksdb::DB::OpenAsSecondary({}, db().GetName(), scratch.path + "/secondary", out);
+    return rocksdb::DB::OpenAsSecondary({}, db().GetName(), scratch / "secondary", out);
   }));
   std::string expected = "a=1 ";
   for (const std::string key : {"b", "c"}) {

@@ -108,8 +108,8 @@ struct RocksCluster : testing::Test {
     return opened ? fill(3).ToString() : opened.error().message;
   }
 
-  Scratch scratch;
-  WantedCluster cluster{scratch.path, 1 << 20};
+  test::Scratch scratch{disks_wanted()};
+  WantedCluster cluster{scratch.path(), 1 << 20};
   std::map<int, std::unique_ptr<RocksReplica>> replicas;
   RocksOpenOptions options;
   int leader = 0;

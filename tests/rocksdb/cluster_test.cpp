@@ -124,7 +124,7 @@ TEST_F(RocksCluster, IngestedFilesBlobsAndNewFamiliesReachTheNextLeader) {
   options.rocksdb.enable_blob_files = true;
   options.rocksdb.WAL_ttl_seconds = 1000;  // moves old logs into a folder
   ASSERT_OK(open());
-  const std::string external = scratch.path + "/external.sst";
+  const std::string external = scratch / "external.sst";
   rocksdb::SstFileWriter table({}, options.rocksdb);
   ASSERT_DONE(table.Open(external));
   ASSERT_DONE(table.Put("ingested", "1"));
@@ -154,7 +154,7 @@ TEST_F(RocksCluster, CopyByRocksDbOpensWithoutCaissonAndHasTheUnflushedWrites) {
   ASSERT_DONE(db().Put({}, "key", "unflushed"));
   rocksdb::Checkpoint* copier = nullptr;
   ASSERT_DONE(rocksdb::Checkpoint::Create(&db(), &copier));
-  const std::string path = scratch.path + "/copy";
+  const std::string path = scratch / "copy";
   ASSERT_DONE(std::unique_ptr<rocksdb::Checkpoint>(copier)->CreateCheckpoint(path, UINT64_MAX));
   std::unique_ptr<rocksdb::DB> copy;
   ASSERT_DONE(bench::open_into(copy, [&](auto out) { return rocksdb::DB::Open({}, path, out); }));
@@ -172,7 +172,7 @@ TEST_F(RocksCluster, DatabaseThatCannotBeOpenedNamesTheCause) {
   database.reset();
   options.rocksdb.error_if_exists = true;
   EXPECT_TRUE(is(refusal(leader), Code::invalid, "error_if_exists"));
-  options.rocksdb.wal_dir = scratch.path;
+  options.rocksdb.wal_dir = scratch.path();
   EXPECT_TRUE(is(refusal(leader), Code::invalid, "option wal_dir"));
   options = {};
   replicas[leader]->engine().close();
@@ -200,14 +200,14 @@ TEST_F(RocksCluster, ReplicaThatCannotBeOpenedNamesTheCause) {
   const auto refusal = [&](const recipes::RocksReplicaOptions& with) {
     return error_of(RocksReplica::open(engine, with));
   };
-  EXPECT_TRUE(is(refusal({scratch.path, "other"}), Code::not_found, "no log 'other'"));
+  EXPECT_TRUE(is(refusal({scratch.path(), "other"}), Code::not_found, "no log 'other'"));
   EXPECT_TRUE(is(refusal({""}), Code::invalid, "Name a directory"));
   engine.logs[0].retention_age_ms = 60'000;
-  EXPECT_TRUE(is(refusal({scratch.path}), Code::invalid, "retention"));
+  EXPECT_TRUE(is(refusal({scratch.path()}), Code::invalid, "retention"));
   engine.logs[0].entry_bytes_max = 256;
-  EXPECT_TRUE(is(refusal({scratch.path}), Code::invalid, "entry_bytes_max"));
+  EXPECT_TRUE(is(refusal({scratch.path()}), Code::invalid, "entry_bytes_max"));
   engine.inline_poller = true;
-  EXPECT_TRUE(is(refusal({scratch.path}), Code::unsupported, "inline_poller"));
+  EXPECT_TRUE(is(refusal({scratch.path()}), Code::unsupported, "inline_poller"));
 }
 
 }  // namespace

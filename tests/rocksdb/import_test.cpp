@@ -21,7 +21,7 @@ struct RocksImport : RocksCluster {
     ASSERT_TRUE(move_lead(follower()));
     options.rocksdb.create_if_missing = true;
     options.rocksdb.compression = rocksdb::kNoCompression;
-    options.import_from = scratch.path + "/plain";
+    options.import_from = scratch / "plain";
     ASSERT_DONE(bench::open_into(plain, [&](auto out) {
       return rocksdb::DB::Open(options.rocksdb, options.import_from, out);
     }));
@@ -36,7 +36,7 @@ struct RocksImport : RocksCluster {
   // Replaces the ordinary database by an empty one, or opens that again.
   void open_another(const rocksdb::Options& with) {
     plain.reset();
-    options.import_from = scratch.path + "/another";
+    options.import_from = scratch / "another";
     ASSERT_DONE(bench::open_into(
         plain, [&](auto out) { return rocksdb::DB::Open(with, options.import_from, out); }));
   }
@@ -82,7 +82,7 @@ TEST_F(RocksImport, WalElsewhereIsRefusedAlsoBesideAnOldWalAndTheCureWorks) {
   namespace fs = std::filesystem;
   rocksdb::Options moved = options.rocksdb;
   ASSERT_NO_FATAL_FAILURE(open_another(moved));
-  moved.wal_dir = scratch.path + "/wal";
+  moved.wal_dir = scratch / "wal";
   ASSERT_NO_FATAL_FAILURE(open_another(moved));
   ASSERT_DONE(plain->Put({}, "key", "elsewhere"));
   plain.reset();
@@ -112,7 +112,7 @@ TEST_F(RocksImport, DamagedBlobFileIsRefused) {
 }
 
 TEST_F(RocksImport, TransactionOfTwoPhasesInTheWalIsImported) {
-  options.import_from = scratch.path + "/another";
+  options.import_from = scratch / "another";
   {
     rocksdb::TransactionDB* opened = nullptr;
     ASSERT_DONE(rocksdb::TransactionDB::Open(options.rocksdb, {}, options.import_from, &opened));

@@ -17,7 +17,7 @@ constexpr uint64_t kWritesPerRound = 5000;
 
 struct RocksKills : testing::Test {
   void SetUp() override {
-    board = map_board(scratch.path);
+    board = map_board(scratch.path());
     ASSERT_NE(board, nullptr);
     ASSERT_OK(cluster.choose_ports());
     board->ports = cluster.ports;
@@ -33,7 +33,7 @@ struct RocksKills : testing::Test {
   }
 
   void start(int id) {
-    std::string words[] = {"/proc/self/exe", kReplicaArgument, scratch.path, std::to_string(id)};
+    std::string words[] = {"/proc/self/exe", kReplicaArgument, scratch.path(), std::to_string(id)};
     char* argv[] = {words[0].data(), words[1].data(), words[2].data(), words[3].data(), nullptr};
     pid_t process = 0;
     ASSERT_EQ(posix_spawn(&process, argv[0], nullptr, nullptr, argv, environ), 0);
@@ -60,8 +60,8 @@ struct RocksKills : testing::Test {
     return given != nullptr ? std::stoi(given) : 2;
   }
 
-  Scratch scratch;
-  WantedCluster cluster{scratch.path, kWritingRingBytes};
+  test::Scratch scratch{disks_wanted()};
+  WantedCluster cluster{scratch.path(), kWritingRingBytes};
   Board* board = nullptr;
   std::map<int, pid_t> processes;
 };

@@ -96,7 +96,7 @@ TEST_F(RocksManager, FlushOfAnotherDatabaseWithTheSameListenersDeletesNothing) {
   same.listeners = db().GetDBOptions().listeners;
   std::unique_ptr<rocksdb::DB> other;
   ASSERT_DONE(bench::open_into(
-      other, [&](auto out) { return rocksdb::DB::Open(same, scratch.path + "/other", out); }));
+      other, [&](auto out) { return rocksdb::DB::Open(same, scratch / "other", out); }));
   for (int i = 0; i < 20; ++i) {
     ASSERT_DONE(other->Put({}, "key", "other"));
     ASSERT_DONE(other->Flush({}));

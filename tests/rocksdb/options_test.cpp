@@ -177,14 +177,14 @@ class CompactsElsewhere final : public rocksdb::CompactionService {
       const rocksdb::CompactionServiceJobInfo& job, std::string* result) override {
     rocksdb::CompactionServiceOptionsOverride with;
     with.table_factory = rocksdb::Options().table_factory;
-    const std::string folder = scratch_.path + "/" + std::to_string(jobs_++);
+    const std::string folder = scratch_ / std::to_string(jobs_++);
     return rocksdb::DB::OpenAndCompact(job.db_name, folder, input_, result, with).ok()
                ? rocksdb::CompactionServiceJobStatus::kSuccess
                : rocksdb::CompactionServiceJobStatus::kFailure;
   }
 
  private:
-  Scratch scratch_;
+  test::Scratch scratch_{disks_wanted()};
   std::string input_;
   int jobs_ = 0;
 };
@@ -261,7 +261,7 @@ struct RocksOptions : RocksDatabaseTest {};
 
 TEST_F(RocksOptions, CallsAnswerAsOnRocksDbAloneAndTheNextLeaderHasTheResult) {
   int tours = 0;
-  const auto new_folder = [&] { return scratch.path + "/tour-" + std::to_string(++tours); };
+  const auto new_folder = [&] { return scratch / "tour-" + std::to_string(++tours); };
   for (const std::string variant : kVariants) {
     SCOPED_TRACE(variant);
     options.rocksdb = options_of(variant);

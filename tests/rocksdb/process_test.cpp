@@ -107,9 +107,10 @@ std::unique_ptr<RocksDatabase> global_database;
 // The death test runs this function again in a new process, which finds the variable set.
 void expect_a_clean_exit(bool destroys_the_database) {
   constexpr const char* kVariable = "CAISSON_TEST_EXIT_DIRECTORY";
-  std::optional<Scratch> scratch;
+  std::optional<test::Scratch> scratch;
   const char* const inherited = getenv(kVariable);
-  const std::string directory = inherited != nullptr ? inherited : scratch.emplace().path;
+  const std::string directory =
+      inherited != nullptr ? inherited : scratch.emplace(disks_wanted()).path().string();
   setenv(kVariable, directory.c_str(), 1);
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(exit_while_open(directory, destroys_the_database), testing::ExitedWithCode(0), "");

@@ -46,7 +46,7 @@ struct RocksStore : testing::Test {
     ASSERT_OK(store->save({log.term, log.last}));
   }
   Result<std::shared_ptr<CheckpointStore>> open(const std::string& name, uint64_t log_id = 1) {
-    return CheckpointStore::open(scratch.path + "/" + name, {{}, log_id});
+    return CheckpointStore::open(scratch / name, {{}, log_id});
   }
   // "name=content " for each file that RocksDB would find.
   static std::string checked_out(CheckpointStore& from) {
@@ -61,7 +61,7 @@ struct RocksStore : testing::Test {
   }
   static constexpr const char* kSaved = "1.sst=table 2.log=abc 3.log= ";
 
-  Scratch scratch;
+  test::Scratch scratch{disks_wanted()};
   Entries log;
   std::shared_ptr<CheckpointStore> store;
 };
@@ -71,7 +71,7 @@ TEST_F(RocksStore, CrashBeforeTheNextCheckpointLeavesTheLastOneWhole) {
   ASSERT_OK(store->apply(log.append(12, 3, std::string(100'000, 'x'))));
   ASSERT_OK(store->apply(log.create("4.sst")));
   // The next checkpoint fails at its last step.
-  std::filesystem::create_directory(scratch.path + "/a/checkpoint.new");
+  std::filesystem::create_directory(scratch / "a/checkpoint.new");
   EXPECT_TRUE(is(error_of(store->save({log.term, log.last})), Code::io, "checkpoint.new"));
   store.reset();
   const auto again = open("a");
@@ -116,7 +116,7 @@ TEST_F(RocksStore, TransferDeliversItsCheckpointWhileTheSourceGoesOn) {
 
 TEST_F(RocksStore, DamagedFileIsNeitherOpenedNorSentNorCopied) {
   for (const char* const id : {"11", "12"}) {
-    const std::string path = scratch.path + "/a/files/" + id;
+    const std::string path = scratch / "a/files/" + id;
     store.reset();
     flip_bit(path);
     store = open("a").value();
@@ -128,7 +128,7 @@ TEST_F(RocksStore, DamagedFileIsNeitherOpenedNorSentNorCopied) {
       EXPECT_TRUE(is(error_of(source.begin_reading({}, 0)), Code::damaged, path));
     }
     EXPECT_TRUE(is(error_of(open("a").value()->check_out()), Code::damaged, path));
-    recipes::CheckpointCopy copy(scratch.path + "/a", scratch.path + "/copy");
+    recipes::CheckpointCopy copy(scratch / "a", scratch / "copy");
     EXPECT_TRUE(is(error_of(copy.catch_up()), Code::damaged, path));
     flip_bit(path);
   }
@@ -146,12 +146,12 @@ TEST_F(RocksStore, ListingOfVersionOneIsMigratedWithACrashAtEveryStep) {
   ASSERT_EQ(old[8], 1);
   int call = 0;
   for (bool killed = true; killed; ++call) {
-    write_file(scratch.path + "/a/checkpoint", old);
+    write_file(scratch / "a/checkpoint", old);
     killed = killed_at(call, [&] { (void)open("a"); });
     const auto again = open("a");
     ASSERT_OK(again) << call;
     ASSERT_EQ(checked_out(**again), kSaved) << call;
-    ASSERT_EQ(recipes::read_listing(scratch.path + "/a").value().files, saved.files);
+    ASSERT_EQ(recipes::read_listing(scratch / "a").value().files, saved.files);
   }
   EXPECT_GT(call, 20);
 }
@@ -159,18 +159,17 @@ TEST_F(RocksStore, ListingOfVersionOneIsMigratedWithACrashAtEveryStep) {
 TEST_F(RocksStore, RestoredCheckpointMovesIntoTheDirectoryWithACrashAtEveryStep) {
   store.reset();
   EngineOptions node;
-  node.directory = scratch.path + "/node";
+  node.directory = scratch / "node";
   const std::string restored =
       recipes::restored_directory(recipes::CheckpointKind::rocksdb, node, "main");
   const auto take = [&] {
-    return recipes::take_restored(recipes::CheckpointKind::rocksdb, node, "main",
-                                  scratch.path + "/b");
+    return recipes::take_restored(recipes::CheckpointKind::rocksdb, node, "main", scratch / "b");
   };
   int call = 0;
   for (bool killed = true; killed; ++call) {
-    std::filesystem::remove_all(scratch.path + "/b");
+    std::filesystem::remove_all(scratch / "b");
     std::filesystem::create_directories(restored);
-    std::filesystem::copy(scratch.path + "/a", restored, std::filesystem::copy_options::recursive);
+    std::filesystem::copy(scratch / "a", restored, std::filesystem::copy_options::recursive);
     killed = killed_at(call, [&] { (void)take(); });
     ASSERT_OK(take()) << call;
     ASSERT_EQ(checked_out(*open("b").value()), kSaved) << call;
@@ -184,9 +183,9 @@ TEST_F(RocksStore, UnusableDirectoryIsRefusedWithItsReason) {
   store.reset();
   EXPECT_TRUE(is(error_of(open("a", 2)), Code::wrong_cluster, "another cluster or log"));
   EXPECT_TRUE(is(error_of(open("a/files")), Code::exists, "Name an empty directory"));
-  write_file(scratch.path + "/a/files/12", "ab");
+  write_file(scratch / "a/files/12", "ab");
   EXPECT_TRUE(is(error_of(open("a")), Code::damaged, "lacks 2.log"));
-  write_file(scratch.path + "/a/checkpoint", "");
+  write_file(scratch / "a/checkpoint", "");
   EXPECT_TRUE(is(error_of(open("a")), Code::damaged, "a/checkpoint is no checkpoint"));
 }
 

@@ -15,30 +15,17 @@
 
 #include "recipes/rocksdb/catalog.hpp"
 #include "tests/support/patience.hpp"
+#include "tests/support/scratch.hpp"
 #include "tests/support/setup.hpp"
+#include "tests/support/waiting.hpp"
 
 namespace caisson::rocks_test {
 
 inline const uint64_t kPatienceNs = test::patient(uint64_t{30'000'000'000});
 
-// False: the patience ran out.
-inline bool eventually(const std::function<bool()>& holds) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::nanoseconds(kPatienceNs);
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() >= end) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
-}
+using test::eventually;
 
 inline bool disks_wanted() { return test::wanted_setup().disks; }
-
-struct Scratch {
-  Scratch() { EXPECT_NE(mkdtemp(path.data()), nullptr); }
-  ~Scratch() { std::filesystem::remove_all(path); }
-  std::string path =
-      std::string(disks_wanted() ? "/var/tmp" : "/dev/shm") + "/caisson-rocksdb-test-XXXXXX";
-};
 
 inline std::string read_file(const std::string& path) {
   std::ifstream in(path, std::ios::binary);

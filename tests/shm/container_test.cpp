@@ -56,7 +56,7 @@ class Containers : public ::testing::TestWithParam<BootId> {
 
   // A leader that appends once to b under the grant that it is told, then a second time, and says
   // what that came to.
-  static int lead(const ScratchDirectory& directory, Board& board) {
+  static int lead(const Scratch& directory, Board& board) {
     BasicReplica<GateProbe> writer(directory, kA, GateProbe{&board.gate}, true);
     while (board.generation == 0) ::usleep(50);
     Grant grant;
@@ -95,7 +95,7 @@ class Containers : public ::testing::TestWithParam<BootId> {
     exit_status(std::exchange(child_, 0));
   }
 
-  ScratchDirectory directory_;
+  Scratch directory_;
   std::optional<Shared<Board>> board_;
   pid_t child_ = 0;
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tests/pmem/scratch.hpp"
+#include "tests/support/waiting.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/shm/shm_endpoint.hpp"
 
@@ -19,8 +20,9 @@ namespace caisson::transport::shm::testing {
 
 using pmem::testing::bytes_of;
 using pmem::testing::exit_status;
-using pmem::testing::ScratchDirectory;
 using pmem::testing::spawn;
+using test::Scratch;
+using test::wait_until;
 using transport::testing::filled;
 using transport::testing::kA;
 using transport::testing::kB;
@@ -30,12 +32,11 @@ using transport::testing::set_of;
 inline constexpr uint64_t kSegment = pmem::kSegmentBytesMin;
 inline constexpr uint64_t kRing = 32 * kSegment;
 
-inline std::string region_path(const ScratchDirectory& directory, ReplicaId id) {
+inline std::string region_path(const Scratch& directory, ReplicaId id) {
   return directory / ("replica-" + std::to_string(id.value)).c_str();
 }
 
-inline ShmOptions options_for(const ScratchDirectory& directory, ReplicaId self,
-                              bool names_thread = false) {
+inline ShmOptions options_for(const Scratch& directory, ReplicaId self, bool names_thread = false) {
   ShmOptions options;
   options.self = self;
   options.names_thread = names_thread;
@@ -43,7 +44,7 @@ inline ShmOptions options_for(const ScratchDirectory& directory, ReplicaId self,
   return options;
 }
 
-inline void create_regions(const ScratchDirectory& directory) {
+inline void create_regions(const Scratch& directory) {
   for (const ReplicaId id : {kA, kB, kC}) {
     ASSERT_TRUE(
         pmem::FileRegion::create(region_path(directory, id), pmem::testing::small_region(kRing)));
@@ -53,7 +54,7 @@ inline void create_regions(const ScratchDirectory& directory) {
 // One replica: its region and its endpoint, opened together.
 template <class Probe = NoProbe>
 struct BasicReplica {
-  BasicReplica(const ScratchDirectory& directory, ReplicaId self, Probe probe = {},
+  BasicReplica(const Scratch& directory, ReplicaId self, Probe probe = {},
                bool names_thread = false)
       : region(*pmem::FileRegion::open(region_path(directory, self),
                                        pmem::PersistenceChoice::emulated)),
@@ -85,9 +86,5 @@ class Shared {
  private:
   T* value_;
 };
-
-inline void wait_until(const std::function<bool()>& condition) {
-  while (!condition()) ::usleep(50);
-}
 
 }  // namespace caisson::transport::shm::testing

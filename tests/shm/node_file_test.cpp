@@ -71,7 +71,7 @@ class NodePages : public ::testing::Test {
     return opened ? std::move(*opened) : nullptr;
   }
 
-  const ScratchDirectory directory_;
+  const Scratch directory_;
 };
 
 class NodeFiles : public NodePages, public ::testing::WithParamInterface<Harm> {};

@@ -39,7 +39,7 @@ class ShmPoison : public ::testing::Test {
     return out;
   }
 
-  ScratchDirectory directory_;
+  Scratch directory_;
   std::unique_ptr<Replica> a_, b_, c_;
 };
 

@@ -77,7 +77,7 @@ std::array<uint64_t, kEntry / 8> entry_at(uint64_t at, uint64_t generation) {
 }
 
 // A leader that appends to B as fast as it can, under one grant after the other.
-int write_for_ever(const ScratchDirectory& directory, WriterBoard& board) {
+int write_for_ever(const Scratch& directory, WriterBoard& board) {
   BasicReplica<StoppingProbe> writer(directory, kA, StoppingProbe{&board.plan});
   const ReplicaSet target = set_of({kB});
   for (uint64_t taken = 0; !board.over;) {
@@ -113,7 +113,7 @@ uint64_t held_through(const std::vector<uint8_t>& ring, uint64_t from, uint64_t 
 }
 
 TEST(Revocation, EverythingCountedIsInTheSealedRingAndNothingEntersItLater) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t child = spawn([&] { return write_for_ever(directory, *board); });
@@ -159,7 +159,7 @@ class StoppedWriter : public ::testing::TestWithParam<ProbePoint> {};
 
 // S2: the leader stops between two steps of an append, another takes over, the first goes on.
 TEST_P(StoppedWriter, ChangesNothingWhenItGoesOn) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t child = spawn([&] { return write_for_ever(directory, *board); });
@@ -226,7 +226,7 @@ INSTANTIATE_TEST_SUITE_P(EveryPoint, StoppedWriter,
 // H9: the owner is killed, not asked; its ring is written on; its next process answers nothing
 // before the old grants are ended.
 TEST(Revocation, AKilledOwnersRingIsSealedByItsNextProcess) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t owner = spawn([&] {
@@ -259,7 +259,7 @@ TEST(Revocation, AKilledOwnersRingIsSealedByItsNextProcess) {
 
 // Its writers rely on fences that the next process may not have the kernel execute.
 TEST(Revocation, AnOwnerThatMayNotUseMembarrierAnyMoreEndsTheGrantOfOneThatCould) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t owner = spawn([&] {
@@ -293,7 +293,7 @@ TEST(Revocation, AnOwnerThatMayNotUseMembarrierAnyMoreEndsTheGrantOfOneThatCould
 }
 
 TEST(Revocation, ADeadWriterSparesTheCopy) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t writer = spawn([&] { return write_for_ever(directory, *board); });
@@ -326,7 +326,7 @@ struct WritingThread {
 
 // True: b's revocation, after the thread has ended or while it writes, moved segments.
 bool revocation_moves(const WritingThread& how) {
-  ScratchDirectory directory;
+  Scratch directory;
   create_regions(directory);
   Shared<WriterBoard> board;
   const pid_t writer = spawn([&] {

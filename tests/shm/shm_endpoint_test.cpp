@@ -40,7 +40,7 @@ class ShmEndpointTest : public ::testing::Test {
     return out;
   }
 
-  ScratchDirectory directory_;
+  Scratch directory_;
   std::unique_ptr<Replica> a_, b_, c_;
   const ReplicaSet both_ = set_of({kB, kC});
 };
@@ -210,7 +210,7 @@ TEST_F(ShmEndpointTest, PeerWhoseFileIsCutShortAsksForMaintenanceOnlyOnce) {
 }
 
 TEST(ShmEndpointStart, SlotsComeBackFromAWriterThatStartedBeforeItsTarget) {
-  const ScratchDirectory directory;
+  const Scratch directory;
   create_regions(directory);
   Replica writer(directory, kA);
   ASSERT_TRUE(writer.endpoint.warm(kB));

@@ -18,7 +18,7 @@ namespace {
 using namespace testing;  // NOLINT
 using Clock = std::chrono::steady_clock;
 
-HeartbeatOptions node(const ScratchDirectory& directory, int self) {
+HeartbeatOptions node(const Scratch& directory, int self) {
   HeartbeatOptions options;
   for (int id = 1; id <= 2; ++id) {
     const std::string path = directory / ("beat-" + std::to_string(id)).c_str();
@@ -28,7 +28,7 @@ HeartbeatOptions node(const ScratchDirectory& directory, int self) {
 }
 
 // A node that beats until it is killed; with ballast, as a busy poller does.
-pid_t beating_node(const ScratchDirectory& directory, size_t ballast_bytes = 0) {
+pid_t beating_node(const Scratch& directory, size_t ballast_bytes = 0) {
   return spawn([&] {
     if (ballast_bytes > 0) {
       void* ballast = ::mmap(nullptr, ballast_bytes, PROT_READ | PROT_WRITE,
@@ -51,7 +51,7 @@ void stop(pid_t child) {
 }
 
 TEST(ShmHeartbeats, APeersBeatIsSeenWithoutItsHelp) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine) << mine.error().message;
   EXPECT_FALSE((*mine)->read(kB).known) << "not there yet";
@@ -66,7 +66,7 @@ TEST(ShmHeartbeats, APeersBeatIsSeenWithoutItsHelp) {
 }
 
 TEST(ShmHeartbeats, TheKernelTellsOfAKilledNodeLongBeforeItsMemoryIsTornDown) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine);
   std::vector<double> seen_us;
@@ -97,7 +97,7 @@ TEST(ShmHeartbeats, TheKernelTellsOfAKilledNodeLongBeforeItsMemoryIsTornDown) {
 }
 
 TEST(ShmHeartbeats, AStoppedNodeIsNotDeadButStuck) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine);
   const pid_t peer = beating_node(directory);
@@ -114,7 +114,7 @@ TEST(ShmHeartbeats, AStoppedNodeIsNotDeadButStuck) {
 
 // Its directory was removed, and it comes back empty: whoever looked at the old file sees it.
 TEST(ShmHeartbeats, ANodeThatWasMadeAnewIsSeen) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine);
   const pid_t first = beating_node(directory);
@@ -133,7 +133,7 @@ TEST(ShmHeartbeats, ANodeThatWasMadeAnewIsSeen) {
 }
 
 TEST(ShmHeartbeats, TheDeathOfThePollersThreadIsTheDeathOfTheNode) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   auto theirs = ShmHeartbeats::open(node(directory, 2));
   ASSERT_TRUE(mine && theirs);
@@ -148,7 +148,7 @@ TEST(ShmHeartbeats, TheDeathOfThePollersThreadIsTheDeathOfTheNode) {
 }
 
 TEST(ShmHeartbeats, ANodeThatLeavesIsDeadAtOnceAndAliveWhenItReturns) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine);
   for (int round = 0; round < 3; ++round) {
@@ -164,7 +164,7 @@ TEST(ShmHeartbeats, ANodeThatLeavesIsDeadAtOnceAndAliveWhenItReturns) {
 }
 
 TEST(ShmHeartbeats, OneProcessBeatsForANode) {
-  ScratchDirectory directory;
+  Scratch directory;
   const pid_t peer = beating_node(directory);
   auto mine = ShmHeartbeats::open(node(directory, 1));
   ASSERT_TRUE(mine);

@@ -14,7 +14,7 @@ namespace {
 
 using namespace testing;  // NOLINT
 
-PostboxOptions node(const ScratchDirectory& directory, ReplicaId self) {
+PostboxOptions node(const Scratch& directory, ReplicaId self) {
   PostboxOptions options;
   options.self = self;
   for (const ReplicaId id : {kA, kB, kC}) {
@@ -24,7 +24,7 @@ PostboxOptions node(const ScratchDirectory& directory, ReplicaId self) {
   return options;
 }
 
-std::unique_ptr<ShmPostbox> open(const ScratchDirectory& directory, ReplicaId self) {
+std::unique_ptr<ShmPostbox> open(const Scratch& directory, ReplicaId self) {
   auto box = ShmPostbox::open(node(directory, self));
   EXPECT_TRUE(box) << box.error().message;
   return box ? std::move(*box) : nullptr;
@@ -38,7 +38,7 @@ std::string taken(ShmPostbox& box, ReplicaId& from) {
 }
 
 TEST(ShmPostbox, PostedMessageIsTakenOnceAndItsSenderIsKnown) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto a = open(directory, kA);
   auto b = open(directory, kB);
   EXPECT_EQ(a->post(kB, bytes_of("early")), Code::not_found) << "b was not there when a looked";
@@ -54,7 +54,7 @@ TEST(ShmPostbox, PostedMessageIsTakenOnceAndItsSenderIsKnown) {
 }
 
 TEST(ShmPostbox, ABoxThatWasMadeAnewIsFound) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto a = open(directory, kA);
   auto b = open(directory, kB);
   (void)a->connect();
@@ -70,7 +70,7 @@ TEST(ShmPostbox, ABoxThatWasMadeAnewIsFound) {
 }
 
 TEST(ShmPostbox, ASlotHoldsOneMessageAndEachSenderHasItsOwn) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto c = open(directory, kC);
   auto a = open(directory, kA);
   auto b = open(directory, kB);
@@ -86,7 +86,7 @@ TEST(ShmPostbox, ASlotHoldsOneMessageAndEachSenderHasItsOwn) {
 }
 
 TEST(ShmPostbox, MessageThatIsEmptyOrTooLargeIsRefused) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto b = open(directory, kB);
   auto a = open(directory, kA);
   const std::string largest(a->message_bytes_max(), 'x');
@@ -99,7 +99,7 @@ TEST(ShmPostbox, MessageThatIsEmptyOrTooLargeIsRefused) {
 }
 
 TEST(ShmPostbox, MessageForAnEarlierProcessIsDropped) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto b = open(directory, kB);
   auto a = open(directory, kA);
   ASSERT_EQ(a->post(kB, bytes_of("to the first")), Code::ok);
@@ -112,7 +112,7 @@ TEST(ShmPostbox, MessageForAnEarlierProcessIsDropped) {
 }
 
 TEST(ShmPostbox, ASecondProcessOfTheNodeIsRefused) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto a = open(directory, kA);
   const auto again = ShmPostbox::open(node(directory, kA));
   ASSERT_FALSE(again);
@@ -121,7 +121,7 @@ TEST(ShmPostbox, ASecondProcessOfTheNodeIsRefused) {
 
 // A length that its sender wrote is not believed.
 TEST(ShmPostbox, HostileLengthsAreDropped) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto b = open(directory, kB);
   auto a = open(directory, kA);
   const auto file =
@@ -143,7 +143,7 @@ TEST(ShmPostbox, HostileLengthsAreDropped) {
 }
 
 TEST(ShmPostbox, NoMessageIsTornOrLostBetweenTwoThatKeepPosting) {
-  ScratchDirectory directory;
+  Scratch directory;
   auto c = open(directory, kC);
   auto a = open(directory, kA);
   auto b = open(directory, kB);

@@ -45,7 +45,7 @@ struct Pair {
     };
     return {self, path(self), {{peer, path(peer)}}};
   }
-  ScratchDirectory directory;
+  Scratch directory;
   Result<std::unique_ptr<ShmPostbox>> sleeper = ShmPostbox::open(node(kA, kB));
   Result<std::unique_ptr<ShmPostbox>> waker = ShmPostbox::open(node(kB, kA));
 };
@@ -133,7 +133,7 @@ TEST(Sleep, DozeOutlastsNewEntriesAndEndsWithOtherNews) {
 }
 
 TEST(Sleep, ThePeersDeathEndsIt) {
-  ScratchDirectory directory;
+  Scratch directory;
   const auto path = [&](int id) { return directory / ("beat-" + std::to_string(id)).c_str(); };
   auto mine = ShmHeartbeats::open({path(1), {{kB, path(2)}}});
   ASSERT_TRUE(mine) << mine.error().message;

@@ -64,7 +64,7 @@ class MadeUpMachine : public transport::dpdk::Machine {
   }
 
  private:
-  const pmem::testing::ScratchDirectory scratch_;
+  const test::Scratch scratch_;
 };
 
 }  // namespace caisson::test

@@ -130,18 +130,6 @@ uint64_t now_ms() {
                                    .count());
 }
 
-Scratch::Scratch(bool on_disk) {
-  const bool in_memory = !on_disk && access("/dev/shm", W_OK) == 0;
-  std::string name = std::string(in_memory ? "/dev/shm" : "/var/tmp") + "/caisson-test-XXXXXX";
-  EXPECT_NE(mkdtemp(name.data()), nullptr);
-  path_ = name;
-}
-
-Scratch::~Scratch() {
-  std::error_code error;
-  std::filesystem::remove_all(path_, error);
-}
-
 Replicas::Replicas(const Arguments& more)
     : scratch_(std::ranges::count(more, "disk") != 0), directory_(scratch_.path() / "cluster") {
   Arguments start{"cluster", "start"};

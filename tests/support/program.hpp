@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "tests/support/patience.hpp"
+#include "tests/support/scratch.hpp"
+#include "tests/support/waiting.hpp"
 
 namespace caisson::test {
 
@@ -63,24 +65,8 @@ Outcome simulate(Arguments arguments);
 
 std::string read_file(const std::filesystem::path& path);
 void write_file(const std::filesystem::path& path, const std::string& text);
-// True once `condition` holds; false after the time given, which patient() scales.
-template <class Condition>
-bool eventually(Condition condition, uint64_t timeout_ms = 20'000);
 void pause_ms(uint64_t ms);
 uint64_t now_ms();
-
-// A directory in memory or on a disk, removed at the end.
-class Scratch {
- public:
-  explicit Scratch(bool on_disk = false);
-  ~Scratch();
-  Scratch(const Scratch&) = delete;
-  Scratch& operator=(const Scratch&) = delete;
-  const std::filesystem::path& path() const { return path_; }
-
- private:
-  std::filesystem::path path_;
-};
 
 // Three replicas, one log, small rings. Stopped at the end.
 class Replicas {
@@ -116,15 +102,5 @@ class Replicas {
 
 // `lines` lines of various lengths, empty ones among them, none equal to another but those.
 std::string some_lines(uint64_t lines, uint32_t seed = 1);
-
-template <class Condition>
-bool eventually(Condition condition, uint64_t timeout_ms) {
-  const uint64_t until = now_ms() + patient(timeout_ms);
-  while (!condition()) {
-    if (now_ms() >= until) return false;
-    pause_ms(10);
-  }
-  return true;
-}
 
 }  // namespace caisson::test

@@ -94,7 +94,7 @@ class DpdkBench final : public FabricBench, private message::SystemPlatform {
     }
   }
 
-  pmem::testing::ScratchDirectory directory_;
+  test::Scratch directory_;
   std::array<std::unique_ptr<Node>, 3> nodes_;
 };
 

@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "tests/support/dpdk_ports.hpp"
+#include "tests/support/waiting.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/dpdk/packet_format.hpp"
 #include "transport/ipv4.hpp"
@@ -16,15 +17,6 @@ namespace caisson::transport::dpdk {
 namespace {
 
 using ::testing::HasSubstr;
-
-bool soon(const std::function<bool()>& done) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-  while (!done()) {
-    if (std::chrono::steady_clock::now() > end) return false;
-    usleep(200);
-  }
-  return true;
-}
 
 void send_frame(message::Carrier& from, uint64_t address, message::Bytes frame) {
   if (std::byte* const out = from.reserve({ReplicaId{9}, address}, frame.size()))
@@ -56,7 +48,7 @@ TEST_F(DpdkDevice_R54, FullFrameReachesOnlyThePollerThatItNames) {
   for (uint32_t to = 0; to < kPollers; ++to) {
     const auto frame = testing::filled(from.frame_bytes_max(), to);
     uint32_t receivers = 0;
-    EXPECT_TRUE(soon([&] {
+    EXPECT_TRUE(test::eventually([&] {
       EXPECT_FALSE(receives(from, frame));
       send_frame(from, (*other)->carrier(to).address(), frame);
       for (uint32_t i = 0; i < kPollers; ++i)
@@ -87,7 +79,7 @@ TEST_F(DpdkDevice_R54, KernelExchangesPacketsWithAPortThroughAGateway) {
   ASSERT_EQ(bind(fd, as_any, sizeof address), 0);
   const auto frame = testing::filled(carrier.frame_bytes_max(), 1);
   std::vector<std::byte> echo(frame.size());
-  EXPECT_TRUE(soon([&] {
+  EXPECT_TRUE(test::eventually([&] {
     send_frame(carrier, uint64_t{far} << 16 | 7000, frame);
     socklen_t length = sizeof address;
     if (recvfrom(fd, echo.data(), echo.size(), 0, as_any, &length) > 0)

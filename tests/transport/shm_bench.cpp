@@ -49,7 +49,7 @@ class ShmBench final : public FabricBench {
     }
   }
 
-  shm::testing::ScratchDirectory directory_;
+  test::Scratch directory_;
   std::array<std::unique_ptr<Replica>, 3> replicas_;
 };
 

@@ -22,7 +22,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
  public:
   // The replicas of `site` reach each other by shared memory.
   explicit TcpBench(bool on_disks, ReplicaSet site = {})
-      : on_disks_(on_disks), site_(site), directory_(on_disks ? "/var/tmp" : "/dev/shm") {
+      : on_disks_(on_disks), site_(site), directory_(on_disks) {
     for (const ReplicaId id : {kA, kB, kC})
       must(pmem::FileRegion::create(path(id), pmem::testing::small_region(kRingBytes)));
     for (const ReplicaId id : {kA, kB, kC}) open(id);
@@ -124,7 +124,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
 
   const bool on_disks_;
   const ReplicaSet site_;
-  pmem::testing::ScratchDirectory directory_;
+  test::Scratch directory_;
   std::vector<std::pair<ReplicaId, ReplicaId>> dials_;
   std::vector<pollfd> polled_;
   std::array<std::unique_ptr<Node>, 3> nodes_;

@@ -49,7 +49,7 @@ std::vector<std::string> devices() {
 class VerbsBench final : public AdapterBench {
  public:
   VerbsBench(Making making, bool connects_once)
-      : directory_(making == Making::by_disk ? "/var/tmp" : "/dev/shm"),
+      : directory_(making == Making::by_disk),
         making_(making),
         connects_once_(connects_once),
         device_(open_device(connects_once)) {
@@ -164,7 +164,7 @@ class VerbsBench final : public AdapterBench {
     EXPECT_TRUE(acquainted()) << "the endpoints do not get to know each other";
   }
 
-  pmem::testing::ScratchDirectory directory_;
+  test::Scratch directory_;
   const Making making_;
   const bool connects_once_;
   std::shared_ptr<verbs::Device> device_;

@@ -2,16 +2,13 @@
 // Three inline nodes of one process on the mock adapter, by the released interface alone.
 #pragma once
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <array>
 #include <filesystem>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
+#include "bench/harness/free_ports.hpp"
 #include "caisson/caisson.hpp"
 
 namespace caisson::bench {
@@ -32,17 +29,7 @@ inline void must(Code code) {
 
 inline Ports free_ports() {
   Ports ports{};
-  std::vector<int> sockets;
-  for (uint16_t& port : ports) {
-    const int fd = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
-    socklen_t bytes = sizeof address;
-    auto* const general = reinterpret_cast<sockaddr*>(&address);
-    if (::bind(fd, general, bytes) != 0 || ::getsockname(fd, general, &bytes) != 0)
-      throw std::runtime_error("no port on loopback");
-    port = ntohs(address.sin_port);
-  }
-  for (const int fd : sockets) ::close(fd);
+  must(choose_free_ports(ports));
   return ports;
 }
 
