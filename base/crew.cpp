@@ -67,13 +67,13 @@ void Crew::Task::ring() {
   const bool was_idle = state_ == State::idle;
   crew_.enqueue(*this);
   if (!was_idle || t_soon_free == &crew_ || !crew_.wants_bell()) return;
-  const int bell = crew_.bell_;
+  const int bell = crew_.bell_.fd();
   lock.unlock();
   (void)eventfd_write(bell, 1);
 }
 
 bool Crew::Task::watch(int socket) const {
-  return watch_edges(crew_.epoll_, socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP,
+  return watch_edges(crew_.epoll_.fd(), socket, EPOLLIN | EPOLLOUT | EPOLLRDHUP,
                      uint64_t{number_} << 32 | static_cast<uint32_t>(socket));
 }
 
@@ -143,7 +143,7 @@ void Crew::run(Task& task, Lock& lock) {
   const bool rings = more && recruit();
   if (blocks && !rings && sleepers_ != 0) arm_timer();
   lock.unlock();
-  if (rings) (void)eventfd_write(bell_, 1);
+  if (rings) (void)eventfd_write(bell_.fd(), 1);
   t_soon_free = task.kind_ <= Kind::flush ? this : nullptr;
   const uint64_t pause_ns = task.run_(events);
   t_soon_free = nullptr;
@@ -175,7 +175,7 @@ void Crew::arm_timer() {
   if (due_ns >= std::min(armed_ns_, kept_ns_)) return;
   armed_ns_ = due_ns;
   const itimerspec at{{}, timespec_of(due_ns)};
-  (void)timerfd_settime(timer_, TFD_TIMER_ABSTIME, &at, nullptr);
+  (void)timerfd_settime(timer_.fd(), TFD_TIMER_ABSTIME, &at, nullptr);
 }
 
 void Crew::await_news(bool waits, Lock& lock) {
@@ -189,8 +189,9 @@ void Crew::await_news(bool waits, Lock& lock) {
   constexpr int kEventsMax = 64;
   std::array<epoll_event, kEventsMax> events;
   const long count =
-      keeps_time ? syscall(SYS_epoll_pwait2, epoll_, events.data(), kEventsMax, &limit, nullptr, 0)
-                 : epoll_wait(epoll_, events.data(), kEventsMax, waits ? -1 : 0);
+      keeps_time
+          ? syscall(SYS_epoll_pwait2, epoll_.fd(), events.data(), kEventsMax, &limit, nullptr, 0)
+          : epoll_wait(epoll_.fd(), events.data(), kEventsMax, waits ? -1 : 0);
   const bool refused = count < 0 && errno != EINTR;
   lock.lock();
   sleepers_ -= waits ? 1 : 0;
@@ -231,7 +232,7 @@ void Crew::work() {
       await_news(true, lock);
     }
   }
-  (void)eventfd_write(bell_, 1);  // for the next sleeper
+  (void)eventfd_write(bell_.fd(), 1);  // for the next sleeper
 }
 
 bool Crew::add_thread() try {
@@ -263,7 +264,7 @@ void Crew::hand_out() {
   if (std::ranges::all_of(queues_, &std::list<Task*>::empty) && sleepers_ != 0) return;
   // All free threads may be pollers that wait.
   if (free_ <= running_[kPollers].size()) (void)add_thread();
-  if (wants_bell()) (void)eventfd_write(bell_, 1);
+  if (wants_bell()) (void)eventfd_write(bell_.fd(), 1);
 }
 
 bool Crew::is_spare() {
@@ -282,28 +283,23 @@ void Crew::leave(Lock& lock) {
   std::thread earlier = std::exchange(left_, std::move(*own));
   threads_.erase(own);
   lock.unlock();
-  (void)eventfd_write(bell_, 1);  // another thread keeps the time, or leaves, too
+  (void)eventfd_write(bell_.fd(), 1);  // another thread keeps the time, or leaves, too
   if (earlier.joinable()) earlier.join();
 }
 
 Crew::Crew(std::function<void()> prepare)
     : prepare_(std::move(prepare)), free_max_(std::max(allowed_cores(), kThreadsMin)) {}
 
-Crew::~Crew() {
-  stop();
-  for (const int fd : {epoll_, bell_, timer_}) {
-    if (fd >= 0) ::close(fd);
-  }
-}
+Crew::~Crew() { stop(); }
 
 Result<void> Crew::start() {
   const std::lock_guard lock(mutex_);
   if (stopping_ || threads_.size() >= kThreadsMin) return {};
-  if (epoll_ < 0) epoll_ = epoll_create1(EPOLL_CLOEXEC);
-  if (bell_ < 0) bell_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (timer_ < 0) timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-  if (!watch_edges(epoll_, bell_, EPOLLIN, kOwnDescriptor) ||
-      !watch_edges(epoll_, timer_, EPOLLIN, kOwnDescriptor))
+  if (!epoll_) epoll_ = Descriptor(epoll_create1(EPOLL_CLOEXEC));
+  if (!bell_) bell_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!timer_) timer_ = Descriptor(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC));
+  if (!watch_edges(epoll_.fd(), bell_.fd(), EPOLLIN, kOwnDescriptor) ||
+      !watch_edges(epoll_.fd(), timer_.fd(), EPOLLIN, kOwnDescriptor))
     return fail(Code::io, "a thread gets no descriptor: raise the limit on open files (ulimit -n)");
   while (threads_.size() < kThreadsMin) {
     if (!add_thread())
@@ -316,7 +312,7 @@ void Crew::stop() {
   Lock lock(mutex_);
   if (std::exchange(stopping_, true)) return;
   lock.unlock();
-  if (bell_ >= 0) (void)eventfd_write(bell_, 1);
+  if (bell_) (void)eventfd_write(bell_.fd(), 1);
   for (std::thread& thread : threads_) thread.join();
   if (left_.joinable()) left_.join();
 }

@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson {
@@ -106,7 +107,7 @@ class Crew {
 
   const std::function<void()> prepare_;
   const size_t free_max_;
-  int epoll_ = -1, bell_ = -1, timer_ = -1;
+  Descriptor epoll_, bell_, timer_;
 
   std::mutex mutex_;  // guards the rest
   std::condition_variable run_ended_;

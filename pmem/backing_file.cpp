@@ -132,14 +132,13 @@ Result<void> sync_directory(const std::string& directory) {
 }
 
 BackingFile::~BackingFile() {
-  if (fd_ >= 0) ::close(fd_);
   if (!temporary_.empty()) ::unlink(temporary_.c_str());
 }
 
 BackingFile::BackingFile(BackingFile&& other) noexcept { *this = std::move(other); }
 
 BackingFile& BackingFile::operator=(BackingFile&& other) noexcept {
-  std::swap(fd_, other.fd_);
+  std::swap(descriptor_, other.descriptor_);
   std::swap(path_, other.path_);
   std::swap(temporary_, other.temporary_);
   std::swap(bytes_, other.bytes_);
@@ -163,24 +162,25 @@ Result<BackingFile> BackingFile::create(const std::string& path, uint64_t bytes)
     }
     return device;
   }
-  file.fd_ = ::open(directory_of(path).c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, kRights);
-  if (file.fd_ < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) {
+  file.descriptor_ = Descriptor(directory_of(path), O_TMPFILE | O_RDWR, kRights);
+  if (!file.descriptor_ && (errno == EOPNOTSUPP || errno == EISDIR)) {
     file.temporary_ = formatted("{}.creating.{}", path, ::getpid());
-    file.fd_ = ::open(file.temporary_.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, kRights);
-    if (file.fd_ < 0) file.temporary_.clear();
+    file.descriptor_ = Descriptor(file.temporary_, O_CREAT | O_EXCL | O_RDWR, kRights);
+    if (!file.descriptor_) file.temporary_.clear();
   }
-  if (file.fd_ < 0) return tl::unexpected(os_error("cannot create a region at", path, errno));
+  if (!file.descriptor_) return tl::unexpected(os_error("cannot create a region at", path, errno));
   if (auto locked = file.lock(Access::owner); !locked) return tl::unexpected(locked.error());
-  if (auto got = allocate(file.fd_, path, 0, bytes); !got) return tl::unexpected(got.error());
+  if (auto got = allocate(file.descriptor_.fd(), path, 0, bytes); !got)
+    return tl::unexpected(got.error());
   file.bytes_ = bytes;
   return file;
 }
 
 Result<void> BackingFile::publish() {
   if (device_) return {};
-  if (::fsync(fd_) != 0) return tl::unexpected(os_error("cannot sync", path_, errno));
+  if (::fsync(descriptor_.fd()) != 0) return tl::unexpected(os_error("cannot sync", path_, errno));
   // A link, unlike a rename, never replaces what is there.
-  const std::string self = formatted("/proc/self/fd/{}", fd_);
+  const std::string self = formatted("/proc/self/fd/{}", descriptor_.fd());
   if (::linkat(AT_FDCWD, self.c_str(), AT_FDCWD, path_.c_str(), AT_SYMLINK_FOLLOW) != 0) {
     return tl::unexpected(os_error("cannot create", path_, errno));
   }
@@ -194,25 +194,25 @@ Result<BackingFile> BackingFile::open(const std::string& path, Access access) {
   file.path_ = path;
   const bool reads = access == Access::read_only || access == Access::onlooker;
   const int mode = reads ? O_RDONLY : O_RDWR;
-  file.fd_ = ::open(path.c_str(), mode | O_CLOEXEC);
-  if (file.fd_ < 0 && errno == ENOENT) {
+  file.descriptor_ = Descriptor(path, mode);
+  if (!file.descriptor_ && errno == ENOENT) {
     return fail(Code::amnesia,
                 "region " + path +
                     " is missing: put this same file back, or correct the path; without it " +
                     kLostMemoryCure);
   }
-  if (file.fd_ < 0 && mode == O_RDONLY && (errno == EACCES || errno == EPERM)) {
+  if (!file.descriptor_ && mode == O_RDONLY && (errno == EACCES || errno == EPERM)) {
     return fail(Code::denied, "cannot open region " + path + ": " + std::strerror(errno) +
                                   ": give this user the right to read it");
   }
-  if (file.fd_ < 0) return tl::unexpected(os_error("cannot open region", path, errno));
+  if (!file.descriptor_) return tl::unexpected(os_error("cannot open region", path, errno));
   if (auto sized = file.refresh_size(); !sized) return tl::unexpected(sized.error());
   if (auto locked = file.lock(access); !locked) return tl::unexpected(locked.error());
   if (access == Access::owner && !file.device_) {
-    if (auto alone = expect_one_name(file.fd_, path); !alone) {
+    if (auto alone = expect_one_name(file.descriptor_.fd(), path); !alone) {
       return tl::unexpected(alone.error());
     }
-    if (auto filled = fill_holes(file.fd_, path, file.bytes_); !filled) {
+    if (auto filled = fill_holes(file.descriptor_.fd(), path, file.bytes_); !filled) {
       return tl::unexpected(filled.error());
     }
   }
@@ -222,7 +222,7 @@ Result<BackingFile> BackingFile::open(const std::string& path, Access access) {
 Result<void> BackingFile::lock(Access access) {
   if (access == Access::peer || access == Access::onlooker) return {};
   const int kind = access == Access::owner ? LOCK_EX : LOCK_SH;
-  if (::flock(fd_, kind | LOCK_NB) == 0) return {};
+  if (::flock(descriptor_.fd(), kind | LOCK_NB) == 0) return {};
   if (errno != EWOULDBLOCK) return tl::unexpected(os_error("cannot lock region", path_, errno));
   const ProcessIdentity owner = recorded_owner(*this);
   // The owner record may not name the holder of the lock, because a reader writes no record, and an
@@ -236,7 +236,8 @@ Result<void> BackingFile::lock(Access access) {
 
 Result<void> BackingFile::refresh_size() {
   struct stat info {};
-  if (::fstat(fd_, &info) != 0) return tl::unexpected(os_error("cannot examine", path_, errno));
+  if (::fstat(descriptor_.fd(), &info) != 0)
+    return tl::unexpected(os_error("cannot examine", path_, errno));
   device_ = S_ISCHR(info.st_mode);
   if (device_) {
     auto bytes = devdax_bytes("/sys/dev/" + device_number("char", info.st_rdev), path_);
@@ -257,12 +258,13 @@ Result<void> BackingFile::grow(uint64_t bytes) {
     return fail(Code::no_space, path_ + " cannot grow: it is a device; use a larger one");
   }
   struct stat info {};
-  if (::fstat(fd_, &info) != 0) return tl::unexpected(os_error("cannot examine", path_, errno));
+  if (::fstat(descriptor_.fd(), &info) != 0)
+    return tl::unexpected(os_error("cannot examine", path_, errno));
   if (static_cast<uint64_t>(info.st_size) < bytes_) {
     return fail(Code::damaged, path_ + " has been cut short while it was in use");
   }
-  if (auto got = allocate(fd_, path_, bytes_, bytes); !got) {
-    (void)!::ftruncate(fd_, static_cast<off_t>(bytes_));
+  if (auto got = allocate(descriptor_.fd(), path_, bytes_, bytes); !got) {
+    (void)!::ftruncate(descriptor_.fd(), static_cast<off_t>(bytes_));
     return got;
   }
   bytes_ = bytes;
@@ -271,7 +273,7 @@ Result<void> BackingFile::grow(uint64_t bytes) {
 
 Medium BackingFile::medium() const {
   struct stat info {};
-  if (::fstat(fd_, &info) != 0) return {};
+  if (::fstat(descriptor_.fd(), &info) != 0) return {};
   return medium_of("/sys", "dev/" + (device_ ? device_number("char", info.st_rdev)
                                              : device_number("block", info.st_dev)));
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
 #include "pmem/ab_slots.hpp"
 #include "pmem/medium.hpp"
@@ -47,7 +48,7 @@ class BackingFile {
   // replica has then lost its region (P17).
   static Result<BackingFile> open(const std::string& path, Access access);
 
-  int fd() const { return fd_; }
+  int fd() const { return descriptor_.fd(); }
   const std::string& path() const { return path_; }
   bool device() const { return device_; }
   uint64_t bytes() const { return bytes_; }
@@ -63,7 +64,7 @@ class BackingFile {
  private:
   Result<void> lock(Access access);
 
-  int fd_ = -1;
+  Descriptor descriptor_;
   std::string path_;
   std::string temporary_;  // name until publish(), if the file system has no unnamed files
   uint64_t bytes_ = 0;

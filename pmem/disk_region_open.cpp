@@ -66,16 +66,12 @@ Result<std::unique_ptr<DiskRegion>> DiskRegion::open(std::unique_ptr<Disk> disk,
   return fail(Code::no_space, "region " + name + " does not fit into memory: give the node more");
 }
 
-RingImage::~RingImage() {
-  if (memory.fd >= 0) ::close(memory.fd);
-}
-
 Result<std::unique_ptr<RingImage>> RingImage::reserve(uint64_t ring_bytes,
                                                       const std::string& name) {
   auto image = std::make_unique<RingImage>();
   SlotFile& file = image->memory;
-  file = {::memfd_create("caisson-ring", MFD_CLOEXEC), 0, ring_bytes, PROT_READ | PROT_WRITE,
-          MAP_SHARED};
+  image->descriptor = Descriptor(::memfd_create("caisson-ring", MFD_CLOEXEC));
+  file = {image->descriptor.fd(), 0, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED};
   const auto machine_bytes =
       static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
   errno = ENOMEM;

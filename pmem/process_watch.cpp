@@ -8,24 +8,20 @@
 namespace caisson::pmem {
 
 void ProcessWatch::watch(const ProcessIdentity& process) {
-  if (!process.known() || (pidfd_ >= 0 && process == process_)) return;
+  if (!process.known() || (pidfd_ && process == process_)) return;
   stop();
   if (process.pid_namespace != this_process().pid_namespace) return;
-  pidfd_ = static_cast<int>(::syscall(SYS_pidfd_open, static_cast<pid_t>(process.pid), 0));
+  pidfd_ =
+      Descriptor(static_cast<int>(::syscall(SYS_pidfd_open, static_cast<pid_t>(process.pid), 0)));
   // If the process is still alive after the descriptor was taken, the descriptor is of this
   // process, and not of a later one with the same number.
-  if (pidfd_ >= 0 && proven_dead(process)) stop();
+  if (pidfd_ && proven_dead(process)) stop();
   process_ = process;
 }
 
-void ProcessWatch::stop() {
-  if (pidfd_ >= 0) ::close(pidfd_);
-  pidfd_ = -1;
-}
-
 bool ProcessWatch::dead(const ProcessIdentity& process) const {
-  if (pidfd_ < 0 || process != process_) return false;
-  pollfd readable{pidfd_, POLLIN, 0};
+  if (!pidfd_ || process != process_) return false;
+  pollfd readable{pidfd_.fd(), POLLIN, 0};
   return ::poll(&readable, 1, 0) == 1 && (readable.revents & POLLIN) != 0;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/files.hpp"
 #include "pmem/ring_mapping.hpp"
 
 namespace caisson::pmem {
@@ -13,11 +14,8 @@ namespace caisson::pmem {
 struct RingImage {
   // All pages are there, and blank. `name` is for errors. no_space.
   static Result<std::unique_ptr<RingImage>> reserve(uint64_t ring_bytes, const std::string& name);
-  RingImage() = default;
-  ~RingImage();
-  RingImage(const RingImage&) = delete;
-  RingImage& operator=(const RingImage&) = delete;
 
+  Descriptor descriptor;
   SlotFile memory;  // the ring is its only slot
   RingMapping ring;
   // Not empty: the file with this superblock has the same ring, and uses only so much of its

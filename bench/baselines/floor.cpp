@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <random>
 
+#include "base/files.hpp"
 #include "bench/baselines/floor_stores.hpp"
 #include "bench/harness/ticks.hpp"
 #include "tools/shared/files.hpp"
@@ -20,21 +21,20 @@ namespace {
 // Maps a file of ring_bytes as a replica's ring is mapped, and deletes the file's name at once.
 Result<void> map_ring(const std::filesystem::path& path, uint64_t ring_bytes,
                       pmem::RingMapping& ring) {
-  const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  const Descriptor opened(path, O_RDWR | O_CREAT | O_EXCL, 0600);
   const auto failed = [&](const char* what) -> Result<void> {
     return tl::unexpected(
         tools::system_error(std::string(what) + " '" + path.string() + "'", errno));
   };
-  if (fd < 0) return failed("cannot make");
+  if (!opened) return failed("cannot make");
   unlink(path.c_str());
-  errno = posix_fallocate(fd, 0, static_cast<off_t>(ring_bytes));
+  errno = posix_fallocate(opened.fd(), 0, static_cast<off_t>(ring_bytes));
   auto made = errno != 0 ? failed("no room for") : Result<void>{};
-  const pmem::SlotFile file{fd, 0, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED};
+  const pmem::SlotFile file{opened.fd(), 0, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED};
   const uint32_t only = 0;
   if (made && ring.map(file, {&only, 1}, pmem::RingMapping::Pages::gathered) != Code::ok) {
     made = failed("cannot map");
   }
-  close(fd);
   return made;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/chance.hpp"
 #include "base/clock.hpp"
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "core/links/links.hpp"
 
@@ -85,9 +86,8 @@ constexpr uint64_t kNewSpareEveryNs = 20'000'000;
 // Spares leave the upper half of the descriptors to the application. A new descriptor has the
 // lowest free number, and to count the open ones would take long.
 bool has_descriptors_to_spare(int open_descriptor) {
-  const int lowest = ::fcntl(open_descriptor, F_DUPFD_CLOEXEC, 0);
+  const int lowest = Descriptor(::fcntl(open_descriptor, F_DUPFD_CLOEXEC, 0)).fd();
   if (lowest < 0) return false;
-  ::close(lowest);
   rlimit limit{};
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
          static_cast<rlim_t>(lowest) < limit.rlim_cur / 2;

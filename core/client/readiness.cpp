@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstring>
@@ -27,30 +26,24 @@ bool add_to_set(int epoll, int descriptor) {
 
 Result<std::unique_ptr<Readiness>> Readiness::make() {
   std::unique_ptr<Readiness> made(new Readiness);
-  made->epoll_ = ::epoll_create1(EPOLL_CLOEXEC);
-  if (made->epoll_ >= 0) made->timer_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-  if (add_to_set(made->epoll_, made->timer_)) return made;
+  made->epoll_ = Descriptor(::epoll_create1(EPOLL_CLOEXEC));
+  if (made->epoll_) made->timer_ = Descriptor(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC));
+  if (add_to_set(made->epoll_.fd(), made->timer_.fd())) return made;
   return fail(Code::io, std::string("cannot make a descriptor: ") + std::strerror(errno) + ": " +
                             links::kOpenFilesCure);
 }
 
-Readiness::~Readiness() {
-  unwatch();
-  if (timer_ >= 0) ::close(timer_);
-  if (epoll_ >= 0) ::close(epoll_);
-}
-
 void Readiness::unwatch() {
-  if (socket_ < 0) return;
-  ::epoll_ctl(epoll_, EPOLL_CTL_DEL, socket_, nullptr);
-  ::close(std::exchange(socket_, -1));
+  if (!socket_) return;
+  ::epoll_ctl(epoll_.fd(), EPOLL_CTL_DEL, socket_.fd(), nullptr);
+  socket_ = Descriptor();
 }
 
 void Readiness::watch(uint64_t connection, int socket) {
   if (std::exchange(connection_, connection) == connection) return;
   unwatch();
-  if (connection != 0) socket_ = ::fcntl(socket, F_DUPFD_CLOEXEC, 0);
-  blind_ = connection != 0 && !add_to_set(epoll_, socket_);
+  if (connection != 0) socket_ = Descriptor(::fcntl(socket, F_DUPFD_CLOEXEC, 0));
+  blind_ = connection != 0 && !add_to_set(epoll_.fd(), socket_.fd());
 }
 
 void Readiness::wake_at(uint64_t at_ns) {
@@ -62,7 +55,7 @@ void Readiness::wake_at(uint64_t at_ns) {
   const uint64_t ns = at_ns == UINT64_MAX ? 0 : std::max<uint64_t>(at_ns, 1);  // 0 stops the timer
   const itimerspec when{
       {}, {static_cast<time_t>(ns / 1'000'000'000), static_cast<long>(ns % 1'000'000'000)}};
-  ::timerfd_settime(timer_, TFD_TIMER_ABSTIME, &when, nullptr);
+  ::timerfd_settime(timer_.fd(), TFD_TIMER_ABSTIME, &when, nullptr);
 }
 
 }  // namespace caisson::client

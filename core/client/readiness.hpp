@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::client {
@@ -13,11 +14,11 @@ namespace caisson::client {
 class Readiness {
  public:
   static Result<std::unique_ptr<Readiness>> make();
-  ~Readiness();
+  ~Readiness() { unwatch(); }
   Readiness(const Readiness&) = delete;
   Readiness& operator=(const Readiness&) = delete;
 
-  int descriptor() const { return epoll_; }
+  int descriptor() const { return epoll_.fd(); }
   // `connection` tells sockets apart, because the kernel uses their numbers again. 0: none.
   void watch(uint64_t connection, int socket);
   // The descriptor is readable from this time on, or earlier. 0: now · UINT64_MAX: never.
@@ -27,11 +28,11 @@ class Readiness {
   Readiness() = default;
   void unwatch();
 
-  int epoll_ = -1;
-  int timer_ = -1;
+  Descriptor epoll_;
+  Descriptor timer_;
   // A duplicate. A socket that is closed first cannot be taken out of the set, and stays in it as
   // long as the child of a fork has it.
-  int socket_ = -1;
+  Descriptor socket_;
   uint64_t connection_ = 0;
   bool blind_ = false;  // the kernel has refused to watch the socket, so the timer stands in
   uint64_t armed_ns_ = UINT64_MAX;

@@ -15,6 +15,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/files.hpp"
 #include "core/links/fingerprint.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/pass_phrase.hpp"
@@ -38,11 +39,7 @@ void free_context(asio::ssl::context* context) {
 }
 
 Result<void> expect_readable(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd >= 0) {
-    ::close(fd);
-    return {};
-  }
+  if (Descriptor(path, O_RDONLY)) return {};
   const int error = errno;
   const std::string what = path + ": " + std::strerror(error);
   if (error == ENOENT) return fail(Code::not_found, what + "; make it with `caisson cert make`");

@@ -11,6 +11,7 @@
 #include <optional>
 #include <system_error>
 
+#include "base/files.hpp"
 #include "base/own_thread.hpp"
 #include "core/config/address.hpp"
 #include "core/links/link_tls.hpp"
@@ -22,24 +23,17 @@ namespace {
 
 // The thread of a lookup touches nothing else, because the io_context may end before it.
 struct LookupAnswer {
-  LookupAnswer() = default;
-  ~LookupAnswer() {
-    if (event >= 0) ::close(event);
-  }
-  LookupAnswer(const LookupAnswer&) = delete;
-  LookupAnswer& operator=(const LookupAnswer&) = delete;
-
   void give(Result<Endpoints> result) {
     const std::lock_guard lock(mutex);
     found = std::move(result);
-    (void)::eventfd_write(event, 1);  // it fails only if the counter overflows
+    (void)::eventfd_write(event.fd(), 1);  // it fails only if the counter overflows
   }
   std::optional<Result<Endpoints>> take() {
     const std::lock_guard lock(mutex);
     return std::move(found);
   }
 
-  const int event = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  const Descriptor event{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::mutex mutex;
   std::optional<Result<Endpoints>> found;  // guarded by mutex
 };
@@ -100,7 +94,7 @@ Endpoints last_addresses(const std::string& host, uint16_t port) {
 Result<void> NameLookup::start(FindAddresses find, const std::string& host, uint16_t port,
                                Done done) {
   const auto answer = std::make_shared<LookupAnswer>();
-  const int watched = answer->event >= 0 ? ::fcntl(answer->event, F_DUPFD_CLOEXEC, 0) : -1;
+  const int watched = answer->event ? ::fcntl(answer->event.fd(), F_DUPFD_CLOEXEC, 0) : -1;
   if (watched < 0) return lookup_failed(host, last_socket_error().message());
   asio::error_code error;
   finished_.assign(watched, error);

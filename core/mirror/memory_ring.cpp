@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <system_error>
 
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 
@@ -16,8 +17,8 @@ namespace caisson::mirror {
 
 Result<std::unique_ptr<MemoryRing>> MemoryRing::make(uint64_t ring_bytes) {
   auto ring = std::make_unique<MemoryRing>();
-  const pmem::SlotFile memory{::memfd_create("caisson-mirror", MFD_CLOEXEC), 0, ring_bytes,
-                              PROT_READ | PROT_WRITE, MAP_SHARED};
+  const Descriptor file(::memfd_create("caisson-mirror", MFD_CLOEXEC));
+  const pmem::SlotFile memory{file.fd(), 0, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED};
   const auto machine_bytes =
       static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::getpagesize());
   if (memory.fd >= 0) errno = ENOMEM;
@@ -26,7 +27,6 @@ Result<std::unique_ptr<MemoryRing>> MemoryRing::make(uint64_t ring_bytes) {
                     ring->mapping_.map(memory, std::array{uint32_t{0}},
                                        pmem::RingMapping::Pages::touched) == Code::ok;
   const int error = errno;
-  if (memory.fd >= 0) ::close(memory.fd);
   if (made) return ring;
   return fail(Code::no_space,
               formatted("its ring of {} has to fit into memory ({}): lower ring_bytes",

@@ -10,15 +10,15 @@
 #include "base/errors.hpp"
 #include "base/files.hpp"
 #include "base/text.hpp"
+#include "tests/support/scratch.hpp"
 
 namespace caisson {
 namespace {
 
 class Files : public testing::Test {
  protected:
-  Files() { std::filesystem::create_directory(directory_); }
-  ~Files() override { std::filesystem::remove_all(directory_); }
-  const std::string directory_ = formatted("{}caisson-base-{}", testing::TempDir(), ::getpid());
+  const test::Scratch scratch_{true};
+  const std::string directory_ = scratch_.path();
   const std::string path_ = directory_ + "/file";
 };
 
@@ -39,6 +39,20 @@ TEST_F(Files, FailedReplacementKeepsWhatWasThereAndLeavesNothing) {
   EXPECT_EQ(replace_content(path_, "text"), EISDIR);
   EXPECT_TRUE(std::filesystem::is_directory(path_));
   EXPECT_FALSE(std::filesystem::exists(path_ + ".new"));
+}
+
+TEST_F(Files, AssignedDescriptorClosesWhatItHeld) {
+  Descriptor kept(path_, O_RDWR | O_CREAT);
+  const int first = kept.fd();
+  int second = -1;
+  {
+    Descriptor given(path_, O_RDONLY);
+    second = given.fd();
+    kept = std::move(given);
+  }
+  EXPECT_EQ(kept.fd(), second);
+  EXPECT_EQ(::fcntl(first, F_GETFD), -1);
+  EXPECT_EQ(::fcntl(second, F_GETFD), FD_CLOEXEC);
 }
 
 TEST_F(Files, FileWithoutASizeIsRead) {

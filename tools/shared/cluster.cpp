@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "base/files.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/config/client_config.hpp"
@@ -214,10 +215,8 @@ namespace {
 std::optional<ProcessId> owner_of(const std::filesystem::path& data) {
   if (data.empty()) return std::nullopt;
   const std::filesystem::path path = data / "lock";
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return std::nullopt;
-  const bool held = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-  close(fd);
+  const Descriptor file(path, O_RDONLY);
+  const bool held = file && flock(file.fd(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
   const auto text = held ? read_text(path) : Result<std::string>(std::string());
   if (!text) return std::nullopt;
   const int pid = std::atoi(text->c_str());

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "base/chance.hpp"
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "core/engine/backup/engine_rescue.hpp"
@@ -136,24 +137,19 @@ class Scaffold {
 // Holds a port by listening on it, so that two replicas are never given the same one.
 class HeldPort {
  public:
-  explicit HeldPort(uint16_t port) : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  explicit HeldPort(uint16_t port) : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(port);
     inet_pton(AF_INET, kHost, &address.sin_addr);
-    held_ = fd_ >= 0 && bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
-            listen(fd_, 1) == 0;
-  }
-  HeldPort(HeldPort&& other) noexcept : fd_(other.fd_), held_(other.held_) { other.fd_ = -1; }
-  HeldPort(const HeldPort&) = delete;
-  HeldPort& operator=(const HeldPort&) = delete;
-  ~HeldPort() {
-    if (fd_ >= 0) close(fd_);
+    held_ = socket_ &&
+            bind(socket_.fd(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
+            listen(socket_.fd(), 1) == 0;
   }
   bool held() const { return held_; }
 
  private:
-  int fd_;
+  Descriptor socket_;
   bool held_ = false;
 };
 

@@ -115,13 +115,12 @@ Result<void> make_directories(const std::filesystem::path& path) {
 }
 
 Result<FileLock> FileLock::take(const std::filesystem::path& path) {
-  const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (fd < 0) {
+  Descriptor file(path, O_RDWR | O_CREAT);
+  if (!file) {
     return tl::unexpected(file_error(path, "cannot be locked", Right::write, errno));
   }
-  if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
+  if (flock(file.fd(), LOCK_EX | LOCK_NB) != 0) {
     const int error_number = errno;
-    close(fd);
     if (error_number == EWOULDBLOCK) {
       return fail(Code::busy, "another command works on '" + path.parent_path().string() +
                                   "'; wait until it has ended");
@@ -130,13 +129,8 @@ Result<FileLock> FileLock::take(const std::filesystem::path& path) {
   }
   // The previous owner of the lock may have removed this file together with its other files. A lock
   // on a removed file excludes no other command.
-  if (leads_to(path.string(), fd)) return FileLock(fd);
-  close(fd);
+  if (leads_to(path.string(), file.fd())) return FileLock(std::move(file));
   return take(path);
-}
-
-FileLock::~FileLock() {
-  if (fd_ >= 0) close(fd_);
 }
 
 }  // namespace caisson::tools

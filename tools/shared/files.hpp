@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <string>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::tools {
@@ -31,14 +32,10 @@ Result<void> make_directories(const std::filesystem::path& path);
 class FileLock {
  public:
   static Result<FileLock> take(const std::filesystem::path& path);
-  FileLock(FileLock&& other) noexcept : fd_(other.fd_) { other.fd_ = -1; }
-  FileLock(const FileLock&) = delete;
-  FileLock& operator=(const FileLock&) = delete;
-  ~FileLock();
 
  private:
-  explicit FileLock(int fd) : fd_(fd) {}
-  int fd_;
+  explicit FileLock(Descriptor file) : file_(std::move(file)) {}
+  Descriptor file_;
 };
 
 }  // namespace caisson::tools

@@ -60,19 +60,16 @@ struct HistoryFile::Line {
   uint64_t count = 0;
 };
 
-HistoryFile::HistoryFile(std::string path, int fd)
-    : path_(std::move(path)), reader_(new_reader()), fd_(fd) {}
+HistoryFile::HistoryFile(std::string path, Descriptor file)
+    : path_(std::move(path)), reader_(new_reader()), file_(std::move(file)) {}
 
-HistoryFile::~HistoryFile() {
-  (void)flush();
-  ::close(fd_);
-}
+HistoryFile::~HistoryFile() { (void)flush(); }
 
 Result<std::unique_ptr<HistoryFile>> HistoryFile::open(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  if (fd < 0)
+  Descriptor file(path, O_WRONLY | O_CREAT | O_APPEND);
+  if (!file)
     return tl::unexpected(system_error("the history '" + path + "' cannot be written", errno));
-  return std::unique_ptr<HistoryFile>(new HistoryFile(path, fd));
+  return std::unique_ptr<HistoryFile>(new HistoryFile(path, std::move(file)));
 }
 
 // ---- Appends ------------------------------------------------------------------------------------
@@ -187,7 +184,7 @@ void HistoryFile::write(const Line& line) {
 Result<void> HistoryFile::flush() {
   std::string_view left = buffer_;
   while (!left.empty() && error_ == 0) {
-    const ssize_t n = ::write(fd_, left.data(), left.size());
+    const ssize_t n = ::write(file_.fd(), left.data(), left.size());
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) error_ = errno;
     if (n > 0) left.remove_prefix(static_cast<size_t>(n));

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/files.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::tools {
@@ -46,7 +47,7 @@ class HistoryFile {
   Result<void> flush();
 
  private:
-  HistoryFile(std::string path, int fd);
+  HistoryFile(std::string path, Descriptor file);
   struct Line;
   void append(const Asked& append, Line line);
   void of_client(uint64_t client, uint32_t incarnation, Line line);
@@ -54,7 +55,7 @@ class HistoryFile {
 
   const std::string path_;
   const std::string reader_;
-  int fd_;
+  Descriptor file_;
   int error_ = 0;
   std::string buffer_;
 };

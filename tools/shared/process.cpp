@@ -21,6 +21,7 @@
 #include <thread>
 
 #include "base/clock.hpp"
+#include "base/files.hpp"
 #include "base/text.hpp"
 #include "tools/shared/files.hpp"
 #include "tools/shared/kept_file.hpp"
@@ -183,11 +184,11 @@ sigset_t hold_back_signals() {
 
 bool await_end(const sigset_t& signals, bool with_parent, const std::function<void()>& on_hangup) {
   const pid_t parent = getppid();
-  const int fd = signalfd(-1, &signals, SFD_CLOEXEC);
+  const Descriptor arrivals(signalfd(-1, &signals, SFD_CLOEXEC));
   sigset_t pending;
   for (;;) {
-    // Without a descriptor (fd is -1), signals are noticed once a second.
-    pollfd waiting{fd, POLLIN, 0};
+    // Without a descriptor, signals are noticed once a second.
+    pollfd waiting{arrivals.fd(), POLLIN, 0};
     (void)::poll(&waiting, 1, kParentLookMs);
     sigpending(&pending);
     if (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1) break;
@@ -202,7 +203,6 @@ bool await_end(const sigset_t& signals, bool with_parent, const std::function<vo
     }
     if (with_parent && getppid() != parent) break;
   }
-  if (fd >= 0) close(fd);
   return sigismember(&pending, SIGTERM) == 1;
 }
 
@@ -228,16 +228,15 @@ char process_state(const ProcessId& process) {
 
 Result<void> send_signal(const ProcessId& process, int signal, uint64_t* sent_ns) {
   const std::string who = formatted("process {}", process.pid);
-  const int fd = static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0));
+  const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0)));
   // Checked after the open: from here on the descriptor can mean only this process.
-  const bool same = fd >= 0 && stat_of(process).has_value();
+  const bool same = handle && stat_of(process).has_value();
   if (sent_ns != nullptr) {
     *sent_ns = monotonic_ns();
   }
   const int sent =
-      same ? static_cast<int>(syscall(SYS_pidfd_send_signal, fd, signal, nullptr, 0)) : -1;
+      same ? static_cast<int>(syscall(SYS_pidfd_send_signal, handle.fd(), signal, nullptr, 0)) : -1;
   const int error_number = errno;
-  if (fd >= 0) close(fd);
   if (!same) return fail(Code::not_found, who + " has ended");
   if (sent != 0)
     return tl::unexpected(system_error(who + " cannot be sent a signal", error_number));
@@ -245,16 +244,15 @@ Result<void> send_signal(const ProcessId& process, int signal, uint64_t* sent_ns
 }
 
 bool wait_gone(const ProcessId& process, uint64_t timeout_ms) {
-  const int fd = static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0));
-  const bool same = fd >= 0 && stat_of(process).has_value();
+  const Descriptor handle(static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0)));
+  const bool same = handle && stat_of(process).has_value();
   bool gone = !same;
   if (same) {
     // The descriptor is readable once every thread has ended, and all locks and mappings are
     // released.
-    pollfd waiting{fd, POLLIN, 0};
+    pollfd waiting{handle.fd(), POLLIN, 0};
     gone = ::poll(&waiting, 1, static_cast<int>(timeout_ms)) > 0;
   }
-  if (fd >= 0) close(fd);
   if (gone) waitpid(process.pid, nullptr, WNOHANG);
   return gone;
 }

@@ -4,6 +4,7 @@
 
 #include <cerrno>
 
+#include "base/files.hpp"
 #include "pmem/ab_slots.hpp"
 #include "pmem/file_region.hpp"
 #include "pmem/region_format.hpp"
@@ -60,13 +61,13 @@ Result<std::unique_ptr<const pmem::Region>> open_offline(const std::filesystem::
 }
 
 Result<std::array<SlotReport, 2>> examine_slots(const std::filesystem::path& file) {
-  const int fd = open(file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return tl::unexpected(system_error("'" + file.string() + "' cannot be read", errno));
+  const Descriptor opened(file, O_RDONLY);
+  if (!opened) return tl::unexpected(system_error("'" + file.string() + "' cannot be read", errno));
   std::array<SlotReport, 2> reports;
   std::vector<std::byte> bytes(pmem::kSuperblockSlotBytes);
   for (size_t i = 0; i < reports.size(); ++i) {
     const auto at = static_cast<off_t>(pmem::kSuperblockAt + i * pmem::kSuperblockSlotBytes);
-    const ssize_t n = pread(fd, bytes.data(), bytes.size(), at);
+    const ssize_t n = pread(opened.fd(), bytes.data(), bytes.size(), at);
     if (n != static_cast<ssize_t>(bytes.size())) {
       reports[i].what = "the file ends before it";
       continue;
@@ -79,7 +80,6 @@ Result<std::array<SlotReport, 2>> examine_slots(const std::filesystem::path& fil
       reports[i].what = slot.error().message;
     }
   }
-  close(fd);
   return reports;
 }
 

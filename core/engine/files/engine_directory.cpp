@@ -122,13 +122,11 @@ std::string post_path(const std::string& directory) { return directory + "/post"
 std::string creation_mark_path(const std::string& directory) { return directory + "/creating"; }
 
 Result<void> make_mark(const std::string& path) {
-  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-  if (fd < 0) {
+  if (!Descriptor(path, O_WRONLY | O_CREAT)) {
     return os_failure(
         "cannot create " + path, errno,
         errno == ENOSPC ? "; free some space there" : "; check the directory's owner and rights");
   }
-  ::close(fd);
   return pmem::sync_directory(std::filesystem::path(path).parent_path().string());
 }
 
@@ -214,11 +212,10 @@ Result<NodeLock> NodeLock::take(const std::string& directory, std::chrono::milli
 
 Result<bool> NodeLock::taken(const std::string& directory) {
   const std::string path = directory + "/lock";
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0 && errno == ENOENT) return false;
-  if (fd < 0) return os_failure("cannot open " + path, errno, "; give this user the right to read");
-  const int error = flock(fd, LOCK_SH | LOCK_NB) == 0 ? 0 : errno;
-  ::close(fd);
+  const Descriptor file(path, O_RDONLY);
+  if (!file && errno == ENOENT) return false;
+  if (!file) return os_failure("cannot open " + path, errno, "; give this user the right to read");
+  const int error = flock(file.fd(), LOCK_SH | LOCK_NB) == 0 ? 0 : errno;
   if (error != 0 && error != EWOULDBLOCK) return os_failure("cannot lock " + path, error, "");
   return error != 0;
 }

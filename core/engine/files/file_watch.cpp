@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
-#include <unistd.h>
 
 #include <array>
 
@@ -12,29 +11,23 @@ namespace caisson::engine {
 
 FileWatch::FileWatch() : changes_(::inotify_init1(IN_CLOEXEC)), wakes_(::eventfd(0, EFD_CLOEXEC)) {}
 
-FileWatch::~FileWatch() {
-  for (const int fd : {changes_, wakes_}) {
-    if (fd >= 0) ::close(fd);
-  }
-}
-
 std::unique_ptr<FileWatch> FileWatch::open(const std::vector<std::string>& paths) {
   // A file that is deleted while it is open only has its attributes changed.
   constexpr uint32_t kChanges =
       IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MODIFY | IN_MOVE | IN_MOVE_SELF;
   std::unique_ptr<FileWatch> watch(new FileWatch());
-  if (watch->changes_ < 0 || watch->wakes_ < 0) return nullptr;
+  if (!watch->changes_ || !watch->wakes_) return nullptr;
   for (const std::string& path : paths) {
-    if (::inotify_add_watch(watch->changes_, path.c_str(), kChanges) < 0) return nullptr;
+    if (::inotify_add_watch(watch->changes_.fd(), path.c_str(), kChanges) < 0) return nullptr;
   }
   return watch;
 }
 
 bool FileWatch::sleep(std::chrono::milliseconds most) const {
-  std::array<pollfd, 2> fds{{{changes_, POLLIN, 0}, {wakes_, POLLIN, 0}}};
+  std::array<pollfd, 2> fds{{{changes_.fd(), POLLIN, 0}, {wakes_.fd(), POLLIN, 0}}};
   return ::poll(fds.data(), fds.size(), static_cast<int>(most.count())) != 0;
 }
 
-void FileWatch::wake() const { (void)::eventfd_write(wakes_, 1); }
+void FileWatch::wake() const { (void)::eventfd_write(wakes_.fd(), 1); }
 
 }  // namespace caisson::engine

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "base/files.hpp"
+
 namespace caisson::engine {
 
 class FileWatch {
@@ -15,9 +17,6 @@ class FileWatch {
   // Watches each path, and the files in it if it is a directory. Null: a path is missing or cannot
   // be read, or the kernel allows no more watches.
   static std::unique_ptr<FileWatch> open(const std::vector<std::string>& paths);
-  ~FileWatch();
-  FileWatch(const FileWatch&) = delete;
-  FileWatch& operator=(const FileWatch&) = delete;
 
   // Sleeps for `most` at most. True: there was a change or a wake() since open().
   bool sleep(std::chrono::milliseconds most) const;
@@ -26,8 +25,8 @@ class FileWatch {
  private:
   FileWatch();
 
-  const int changes_;
-  const int wakes_;
+  const Descriptor changes_;
+  const Descriptor wakes_;
 };
 
 }  // namespace caisson::engine

@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <sched.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstring>
@@ -81,16 +80,13 @@ Poller::Poller(const PollerOptions& options, Fabric& fabric, Crew& crew,
   if (!needs_bell(fabric, options)) return;
   if (sockets_) waiting_room_.promise_calls();
   if (needs_own_thread()) {
-    mailbox_.parking_place().ring_instead([bell = bell_] { (void)eventfd_write(bell, 1); });
+    mailbox_.parking_place().ring_instead([bell = bell_.fd()] { (void)eventfd_write(bell, 1); });
   } else {
     join_crew();
   }
 }
 
-Poller::~Poller() {
-  stop();
-  if (bell_ >= 0) ::close(bell_);
-}
+Poller::~Poller() { stop(); }
 
 Result<void> Poller::start() {
   note_alive(clock_.now_ns());
@@ -105,7 +101,7 @@ Result<void> Poller::start() {
       task_->ring();
     });
   }
-  if (needs_bell(fabric_, options_) && bell_ < 0)
+  if (needs_bell(fabric_, options_) && !bell_)
     return fail(Code::io, "a poller gets no descriptor: raise the limit on open files (ulimit -n)");
   try {
     thread_ = own_thread(formatted("caisson-poll-{}", options_.index), [this] { run(); });
@@ -440,7 +436,7 @@ void Poller::run_with_sockets(threads::RealTimeShare& share) {
 
 void Poller::await_news(uint64_t ns) {
   eventfd_t rings = 0;
-  if (fabric_.await_news(options_.index, bell_, ns)) (void)eventfd_read(bell_, &rings);
+  if (fabric_.await_news(options_.index, bell_.fd(), ns)) (void)eventfd_read(bell_.fd(), &rings);
 }
 
 }  // namespace caisson::engine

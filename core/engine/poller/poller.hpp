@@ -12,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/files.hpp"
 #include "caisson/options.hpp"
 #include "core/control/failure_detector.hpp"
 #include "core/engine/fabrics/fabric.hpp"
@@ -222,7 +223,7 @@ class Poller {
   class Idler;
   // A poller with a bell does not make other processors fence their stores when it sleeps.
   void fence_for_bell() const {
-    if (sockets_ || bell_ >= 0) threads::full_fence();
+    if (sockets_ || bell_) threads::full_fence();
   }
   void run();
   void run_borrowed(LogImpl& log, bool settled) noexcept;
@@ -248,7 +249,7 @@ class Poller {
   const bool lender_;  // it lends its turn, at least at times
   const bool thrifty_;
   const bool sockets_;
-  const int bell_;  // an eventfd that ends a wait for the fabric's news; else -1
+  const Descriptor bell_;  // an eventfd that ends a wait for the fabric's news, or none
   const threads::FastClock& clock_;
   std::unique_ptr<transport::Heartbeats> heartbeats_;
   control::FailureDetector detector_;
