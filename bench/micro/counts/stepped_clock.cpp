@@ -12,6 +12,12 @@
 #include "core/threads/clock.hpp"
 #endif
 
+// The releases up to 0.1.2 have FastClock in the namespace engine.
+namespace caisson::engine {}
+namespace caisson::threads {
+using namespace engine;  // NOLINT(google-build-using-namespace)
+}
+
 namespace caisson::bench {
 
 namespace {
