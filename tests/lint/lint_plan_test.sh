@@ -52,5 +52,16 @@ echo '#include "inner.hpp"' >>new-04.cpp
 sed -i '3s/$/ changed/' new-05.cpp
 diff <(printf '%s\t\n' new-0{4,5}.cpp) <(plan)
 
+# Nor is a new namespace, with the line breaks that follow from it. Another name, qualifier, text or order is one.
+for name in new-{06..10}.cpp; do printf '%s\n' 'namespace a::b {' 'f(b::Name, x::y, "t t");' '}  // namespace a::b' >>"$name"; done
+commit
+CAISSON_BASE=$(git rev-parse HEAD)
+sed -i -e 's/a::b/a::c/' -e 's/f(b::Name, /b::f(Name,\n     /' new-{06..10}.cpp
+sed -i 's/Name/Other/' new-07.cpp
+sed -i 's/x::y/z::y/' new-08.cpp
+sed -i 's/t t/tt/' new-09.cpp
+sed -i -e '2{h;d}' -e '6G' new-10.cpp
+diff <(printf '%s\t\n' new-{07..10}.cpp) <(plan)
+
 said=$(CAISSON_BASE=0123456789abcdef plan 2>&1) && exit 1
 [[ $said == *'lacks the base 0123456789abcdef'* ]]
