@@ -82,7 +82,7 @@ struct SealReply {
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
   bool reads_names = true;       // as in a Seal
   bool archives = false;         // the sender has an archive (R53)
-  std::optional<log::RetentionLimits> retention{};  // nothing: a node before 0.1.3
+  std::optional<log::RetentionLimits> retention{};  // nothing: a node up to 0.1.2
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in

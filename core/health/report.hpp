@@ -53,7 +53,7 @@ struct LogReport {
   ReplicaSet diverged{};  // also while they do not run
   std::string holder_cure{};
 
-  std::string retention{};  // from each node; empty: one before 0.1.3
+  std::string retention{};  // from each node; empty: one up to 0.1.2
   bool operator==(const LogReport&) const = default;
 };
 

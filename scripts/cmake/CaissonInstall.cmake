@@ -96,7 +96,8 @@ endfunction()
 install(DIRECTORY include/caisson DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 configure_package_config_file(scripts/cmake/CaissonConfig.cmake.in CaissonConfig.cmake
   INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(CaissonConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# A program that asks for 0.1 builds with every later release.
+write_basic_package_version_file(CaissonConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/CaissonConfig.cmake
   ${PROJECT_BINARY_DIR}/CaissonConfigVersion.cmake DESTINATION ${package_dir})
 caisson_install(CaissonClientCTargets TARGETS caisson_client_c PKG_CONFIG caisson-client-c)
