@@ -20,11 +20,11 @@ check() {
     case $path in
       transport/* | pmem/* | tests/simulator/fabric/* | tests/simulator/memory/*)
         without_comments "$path" |
-          grep -nE '\b(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)' |
+          grep -nE '\b(log|replication|control|engine|config|threads|links|client|server|mirror)::|namespace caisson::(log|replication|control|engine|config|threads|links|client|server|mirror)' |
           sed "s|^|$path:|; s|$|: regions and fabrics know no log|" ;;
     esac
   done < <(files_with '\.(cpp|hpp|h|cc|c)$' 'ibv_|rdma[_/]|IBV_|RDMA_|infiniband|rte_|RTE_'
-    files_with '^(transport|pmem|tests/simulator/(fabric|memory))/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine)::|namespace caisson::(log|replication|control|engine)')
+    files_with '^(transport|pmem|tests/simulator/(fabric|memory))/.*\.(cpp|hpp|h|cc|c)$' '(log|replication|control|engine|config|threads|links|client|server|mirror)::|namespace caisson::(log|replication|control|engine|config|threads|links|client|server|mirror)')
   while IFS= read -r path; do
     [[ $path == core/config/* ]] || echo "$path: ask for the traits of the fabric, not for its kind"
   done < <(files_with '^(core|recipes)/.*\.(cpp|hpp)$' 'FabricKind::')
