@@ -103,7 +103,7 @@ class Listener final : public BenchListener {
   std::thread thread_;
 };
 
-// NOLINTNEXTLINE(clang-analyzer-optin.cplusplus.VirtualCall): in the destructor of asio's stream
+// NOLINTBEGIN(clang-analyzer-optin.cplusplus.VirtualCall): in the destructor of asio's stream
 class DialledLine final : public BenchLine {
  public:
   DialledLine(std::string who, std::string secret)
@@ -163,6 +163,8 @@ Result<nlohmann::json> ask(const std::string& host, uint16_t port, nlohmann::jso
   if (!answer) answer.error().message.insert(0, host + ": ");
   return answer;
 }
+
+// NOLINTEND(clang-analyzer-optin.cplusplus.VirtualCall)
 
 Result<std::unique_ptr<BenchListener>> BenchListener::start(uint16_t port, std::string secret,
                                                             Answer answer) {
