@@ -144,9 +144,10 @@ TEST_F(ClientTest, ASlowReaderMeetsBackPressureAndLosesNothing) {
 
 TEST_F(ClientTest, TheHandshakesOfACrowdLetOtherWorkOfTheLinksGoBetween) {
   std::string hello;
-  links::TlsSession(*links::make_tls_context(client_options(0).tls),
-                    links::TlsSession::Side::dialled, hello)
-      .handshake();
+  ASSERT_EQ(links::TlsSession(*links::make_tls_context(client_options(0).tls),
+                              links::TlsSession::Side::dialled, hello)
+                .handshake(),
+            asio::error::would_block);
   asio::io_context io;
   std::vector<asio::ip::tcp::socket> crowd;
   std::promise<void> arrived, answered;

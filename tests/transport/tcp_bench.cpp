@@ -81,7 +81,7 @@ class TcpBench final : public FabricBench, private message::SystemPlatform {
       each->dispatcher.serve();
     }
   }
-  std::string path(ReplicaId id) const { return directory_ / std::to_string(id.value).c_str(); }
+  std::string path(ReplicaId id) const { return directory_ / std::to_string(id.value); }
   std::unique_ptr<Node>& node(ReplicaId id) { return nodes_[id.value - 1u]; }
   void open(ReplicaId id) {
     const auto dial = [this, id](message::Destination to) { dials_.emplace_back(id, to.node); };

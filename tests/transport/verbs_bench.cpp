@@ -111,7 +111,7 @@ class VerbsBench final : public AdapterBench {
   }
   std::string path(ReplicaId id) const {
     if (making_ == Making::by_flush) return devices().at(id.value - 1u);
-    return directory_ / ("replica-" + std::to_string(id.value)).c_str();
+    return directory_ / ("replica-" + std::to_string(id.value));
   }
   Replica& replica(ReplicaId id) { return replicas_[id.value - 1u]; }
   void open(ReplicaId id) {
