@@ -201,7 +201,7 @@ void add_bench_cluster(tools::Commands& commands, CLI::App& group) {
       "them. The first machine leads. Each point is measured in turns with a bare loop of writes "
       "to\n"
       "the same followers. ib_write_bw and ib_write_lat (perftest) run between the same machines.\n"
-      "docs/reference/benchmarks.md explains the file.\n",
+      "docs/operate/measuring.md explains the file.\n",
       options, run_bench_cluster);
   add_hosts_choice(command, options->choice,
                    "also measure so many logs at once, led by the machines in turn (1)");

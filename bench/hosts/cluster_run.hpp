@@ -35,7 +35,7 @@ struct ClusterRunOptions {
   std::filesystem::path out;  // raw samples, output of the hosts, configurations, result.json
 };
 
-// The measurements, as they are written to result.json and drawn. docs/reference/benchmarks.md
+// The measurements, as they are written to result.json and drawn. docs/operate/measuring.md
 // lists the members.
 using ClusterRunResult = nlohmann::ordered_json;
 

@@ -152,7 +152,7 @@ std::string replaced(std::string word, const std::string& what, const std::strin
 
 Result<HostsFile> parse_hosts(std::string_view text, std::string_view source) {
   HostsFile hosts;
-  const auto read = config::read_toml(text, source, {}, "docs/reference/benchmarks.md",
+  const auto read = config::read_toml(text, source, {}, "docs/operate/measuring.md",
                                       [&](Table& root) { read_hosts(root, hosts); });
   if (!read) return tl::unexpected(read.error());
   return hosts;

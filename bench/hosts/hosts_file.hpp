@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The machines of a cluster benchmark, and the way to run a command on them
-// (docs/reference/benchmarks.md).
+// (docs/operate/measuring.md).
 #pragma once
 
 #include <chrono>

@@ -130,7 +130,7 @@ void add_bench_qualify(tools::Commands& commands, CLI::App& group) {
       "  salloc -N3 caisson bench qualify --json\n\n"
       "Each machine writes to each other one. Then whole nodes are killed and paused.\n"
       "It ends with a verdict and with settings for the nodes; exit code 24: not qualified.\n"
-      "It proves nothing about a loss of power. docs/reference/benchmarks.md explains the "
+      "It proves nothing about a loss of power. docs/operate/measuring.md explains the "
       "checks.\n",
       options, run_bench_qualify);
   add_hosts_choice(command, options->choice, "how many logs have to fail over (1)");

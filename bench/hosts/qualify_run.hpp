@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `caisson bench qualify`: do the adapters of these hosts behave as caisson needs, and with which
-// settings? docs/reference/benchmarks.md lists the members of the result.
+// settings? docs/operate/measuring.md lists the members of the result.
 #pragma once
 
 #include <nlohmann/json.hpp>

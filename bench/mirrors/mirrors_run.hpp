@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `caisson bench mirrors`: the rate, the delay and the cost of mirrors
-// (docs/reference/benchmarks.md).
+// (bench/README.md).
 #pragma once
 
 #include <filesystem>
