@@ -63,14 +63,16 @@ archive_in_debian_13() {
 }
 
 # The benchmarks only have to run here, and so are brief.
-python_benchmark() (
+python_benchmarks() (
   local work
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   scripts/build release
   bench/peers/setup "$work"
   python/build --tree "$work"
-  PATH=$PWD/build/bin:$PATH PYTHONPATH=$work LD_LIBRARY_PATH=$PWD/build/lib bench/python --rounds 1 --redis "$work/redis-server"
+  export PATH=$PWD/build/bin:$PATH PYTHONPATH=$work LD_LIBRARY_PATH=$PWD/build/lib
+  bench/python --rounds 1 --redis "$work/redis-server"
+  bench/changes --dir /var/tmp --only create,grow,resize
 )
 
 step tests 'every test, in a release build' 'scripts/test --quiet'
@@ -122,4 +124,4 @@ step bench-dpdk 'the benchmark over DPDK' 'scripts/bench-dpdk --seconds 1'
 step bench-peers 'the comparison with other logs' \
   'bench/peers/run --seconds 0.3 --rounds 1; bench/peers/run --seconds 1 --rounds 1 --disk /var/tmp'
 step bench-micro 'the hot functions, and the counts of an append' 'scripts/setup --counts; bench/micro/compare; bench/micro/compare --counts'
-step bench-python 'the Python package beside Redis' python_benchmark
+step bench-python 'the Python package beside Redis, and changes under load' python_benchmarks

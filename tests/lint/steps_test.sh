@@ -14,7 +14,8 @@ check() {
   reached=scripts/check-all
   while [[ $reached != "$before" ]]; do
     before=$reached
-    mapfile -t runners < <(echo "$reached" && files '^scripts/(checks|replicas)/|^tests/.*_test\.(sh|cpp)$' | grep -v '^tests/lint/')
+    # A linter names scripts, but runs none.
+    mapfile -t runners < <(echo "$reached" && files '^scripts/(checks|replicas)/|^tests/.*_test\.(sh|cpp)$' | grep -vE '/lint(/|_test)')
     reached=$({ echo "$reached" && named_in "${runners[@]}"; } | sort -u)
   done
   mapfile -t pages < <(files '\.md$')
@@ -31,6 +32,7 @@ tree() {
   sample scripts/outer <<<$'#!/bin/bash\nscripts/inner'
   sample scripts/comment <<<$'#!/bin/bash\n# scripts/inner'
   sample scripts/inner <<<'#!/bin/bash'
+  sample tests/python/lint_test.sh <<<'flake8 scripts/inner'
 }
 
 clean
