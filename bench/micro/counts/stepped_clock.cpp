@@ -6,21 +6,23 @@
 
 #include <ctime>
 
+#include "caisson/caisson.hpp"
+
 #if __has_include("core/engine/engine_clock.hpp")  // release 0.1.0
 #include "core/engine/engine_clock.hpp"
 #else
 #include "core/threads/clock.hpp"
 #endif
 
-// The releases up to 0.1.2 have FastClock in the namespace engine.
-namespace caisson::engine {}
-namespace caisson::threads {
-using namespace engine;  // NOLINT(google-build-using-namespace)
-}
-
 namespace caisson::bench {
 
 namespace {
+
+#if defined(CAISSON_VERSION_NUMBER) && CAISSON_VERSION_NUMBER >= 200
+using EngineClock = threads::FastClock;
+#else
+using EngineClock = engine::Clock;
+#endif
 
 constexpr uint64_t kSecondNs = 1'000'000'000;
 constexpr uint64_t kReadingsPerJump = 64;
@@ -37,7 +39,7 @@ thread_local uint64_t (*driver)() = nullptr;
 bool take_over_clock() {
   step_clock(0);
   readings = 1;
-  const bool taken = !threads::FastClock::instance().invariant();
+  const bool taken = !EngineClock::instance().invariant();
   readings = 0;
   release_clock();
   return taken;
