@@ -75,6 +75,14 @@ python_benchmarks() (
   bench/changes --dir /var/tmp --only create,grow,resize
 )
 
+# With the first release, the counts only have to build and run.
+micro_benchmarks() {
+  scripts/setup --counts
+  bench/micro/compare
+  bench/micro/compare --counts
+  bench/micro/compare --counts --slower 9999 460d687
+}
+
 step tests 'every test, in a release build' 'scripts/test --quiet'
 step init-setup 'the suites on TCP, TLS, disks and archives' 'scripts/test --quiet --setup init'
 step quickstart 'the main job on this machine' 'scripts/build release caisson_cli; scripts/quickstart'
@@ -123,5 +131,5 @@ step bench-rdma 'the benchmark of three virtual machines' scripts/guest/bench
 step bench-dpdk 'the benchmark over DPDK' 'scripts/bench-dpdk --seconds 1'
 step bench-peers 'the comparison with other logs' \
   'bench/peers/run --seconds 0.3 --rounds 1; bench/peers/run --seconds 1 --rounds 1 --disk /var/tmp'
-step bench-micro 'the hot functions, and the counts of an append' 'scripts/setup --counts; bench/micro/compare; bench/micro/compare --counts'
+step bench-micro 'the hot functions, and the counts of an append' micro_benchmarks
 step bench-python 'the Python package beside Redis, and changes under load' python_benchmarks
