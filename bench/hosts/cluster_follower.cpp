@@ -86,9 +86,10 @@ class HostFollower {
 
 #endif
 
-  const HostOptions& host_;
-  const EngineOptions& options_;
-  const int core_;  // of the poller
+  // A build without RDMA uses none of these.
+  [[maybe_unused]] const HostOptions& host_;
+  [[maybe_unused]] const EngineOptions& options_;
+  [[maybe_unused]] const int core_;  // of the poller
 #ifndef CAISSON_WITHOUT_RDMA
   BareFollower bare_;
 #endif
