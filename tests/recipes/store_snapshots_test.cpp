@@ -120,7 +120,11 @@ TEST_P(StoreSnapshots, SaveWithoutRoomIsNamedAndStopsNothing) {
   ASSERT_FALSE(cluster.until([&] { return store(full).log().marks().applied > kept; }, kSecondNs));
   fill(full % 3 + 1, 2 * kRingBytes);
   const Position trimmed = store(full % 3 + 1).log().marks().trimmed;
-  await("state", [&] { return store(full).status().snapshot >= trimmed; });
+  // A replica whose ring fills just before the end lacks nothing that was trimmed, and so waits.
+  await("state", [&] {
+    fill(full % 3 + 1, kRingBytes / 16);
+    return store(full).status().snapshot >= trimmed;
+  });
   EXPECT_TRUE(store(full).status().error) << "a fetched snapshot mends no save";
   machine(full).save_throws = false;
   expect_whole();
