@@ -9,7 +9,7 @@ file(GLOB benchmarks CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cp
 set_source_files_properties(harness/allocations.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(timed archive/history_run baselines/floor baselines/floor_stores baselines/frame_loop baselines/tcp_floor
   costs/features_run costs/reads_run costs/scan_run harness/allocations harness/append_load harness/samples
-  hosts/cluster_leader recipes/recipes_run store/commands)
+  hosts/cluster_leader recipes/recipes_run store/submits)
 list(TRANSFORM timed APPEND .cpp)
 set(model mirrors/mirror_model.cpp mirrors/model_member.cpp)
 list(REMOVE_ITEM benchmarks main.cpp ${timed} ${model})
