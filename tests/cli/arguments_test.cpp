@@ -95,49 +95,39 @@ TEST(Arguments, WithJsonARefusalIsAnObjectOnStandardOutput) {
   EXPECT_THAT(absent.json()["error"]["message"].get<std::string>(), HasSubstr("cluster start"));
 }
 
-TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
-  const std::vector<Arguments> commands = {{"node"},
-                                           {"append"},
-                                           {"read"},
-                                           {"tail"},
-                                           {"trim"},
-                                           {"status"},
-                                           {"doctor"},
-                                           {"version"},
-                                           {"cluster", "start"},
-                                           {"cluster", "stop"},
-                                           {"cluster", "status"},
-                                           {"cluster", "kill"},
-                                           {"log", "verify"},
-                                           {"log", "dump"},
-                                           {"bench", "append"},
-                                           {"bench", "failover"},
-                                           {"bench", "scan"},
-                                           {"bench", "features"},
-                                           {"bench", "member"},
-                                           {"bench", "transfer"},
-                                           {"bench", "recipes"},
-                                           {"bench", "store"},
-                                           {"transactions", "list"},
-                                           {"map", "get"},
-                                           {"map", "put"},
-                                           {"map", "erase"},
-                                           {"map", "list"},
-                                           {"map", "watch"},
-                                           {"lock"},
-                                           {"backup", "make"},
-                                           {"backup", "verify"},
-                                           {"restore"},
-                                           {"rocksdb", "export"},
-                                           {"cert", "make"},
-                                           {"cert", "show"}};
-  for (Arguments command : commands) {
-    command.push_back("--help");
-    const Outcome outcome = run(command);
-    EXPECT_EQ(outcome.exit, 0) << command[0];
-    EXPECT_THAT(outcome.output, HasSubstr("--json")) << command[0];
-    EXPECT_THAT(outcome.output, HasSubstr("Examples:\n  caisson ")) << command[0];
+std::vector<std::string> subcommands_in(const std::string& help) {
+  std::vector<std::string> names;
+  const size_t heading = help.find("\nSubcommands:\n");
+  if (heading == std::string::npos) return names;
+  std::istringstream lines(help.substr(heading + 1));
+  std::string line;
+  std::getline(lines, line);
+  while (std::getline(lines, line) && line.starts_with("  ")) {
+    if (line.size() > 2 && line[2] != ' ')
+      names.push_back(line.substr(2, line.find_first_of(", ", 2) - 2));
   }
+  return names;
+}
+
+TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
+  std::vector<Arguments> commands = {{}};
+  for (size_t next = 0; next < commands.size(); ++next) {
+    Arguments command = commands[next];
+    SCOPED_TRACE(testing::PrintToString(command));
+    command.emplace_back("--help");
+    const Outcome outcome = run(command);
+    EXPECT_EQ(outcome.exit, 0);
+    const std::vector<std::string> names = subcommands_in(outcome.output);
+    for (const std::string& name : names) {
+      command.back() = name;
+      commands.push_back(command);
+    }
+    if (!names.empty()) continue;
+    EXPECT_THAT(outcome.output, HasSubstr("--json"));
+    EXPECT_THAT(outcome.output, HasSubstr("Examples:\n  caisson "));
+  }
+  EXPECT_THAT(commands, testing::IsSupersetOf<Arguments>(
+                            {{"node"}, {"member", "may-stop"}, {"bench", "store"}}));
 }
 
 TEST(Arguments, UnknownDurabilityIsRefusedNamingThoseThereAre) {
