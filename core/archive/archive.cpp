@@ -16,7 +16,14 @@ std::string cure_of(const Error& fault) {
   if (fault.message.find("Too many open files") != std::string::npos)
     return "raise the limit on open files (ulimit -n, or LimitNOFILE= of the systemd unit)";
   if (fault.code != Code::no_space) return "repair or replace that disk";
-  return "free some space there, trim the log, or set retention_bytes or retention_age";
+  return "free some space there, trim the log, or set a lower retention_bytes or retention_age";
+}
+
+std::string text_of(const Error& fault, const Folder& folder) {
+  return formatted(
+      "{}; {}",
+      fault.code == Code::no_space ? "the disk of " + folder.path() + " is full" : fault.message,
+      cure_of(fault));
 }
 
 }  // namespace
@@ -61,8 +68,6 @@ Archive::Turn Archive::keep(const log::LogState& log, uint64_t now_ns) {
   const auto copied = keeper_.poll(log, now_ns);
   if (!copied) {
     fault_ = copied.error();
-    if (fault_->code == Code::no_space)
-      fault_->message = "the disk of " + catalog_.folder().path() + " is full";
     retry_at_ns_ = now_ns + options_.retry_ns;
     return {0, retry_at_ns_};
   }
@@ -98,7 +103,8 @@ Archive::Turn Archive::poll(const log::LogState& log, Dropped dropped, uint64_t 
     turn.due_ns = std::min(turn.due_ns, mender_.poll(dropped.through, now_ns));
     if (!to_self_.empty()) turn.due_ns = now_ns;
     awaited_ = (catalog_.take_missed() || awaited_) && missing_entries() != 0;
-    catalog_.set_hopeless(!mender_.trouble().empty());
+    const SegmentMender::Obstacle* const obstacle = mender_.obstacle();
+    catalog_.set_hopeless(obstacle != nullptr && !obstacle->of_own_disk);
   }
   move_hold(log);
   const log::PlacedMark latest = log.time_marks().committed();
@@ -140,14 +146,20 @@ monitoring::ArchiveStatus Archive::status(uint64_t ring_bytes) const {
   status.fetched_bytes = mender_.fetched_bytes();
   status.findings = shelf_.findings();
   status.scrub_rounds = scrubber_.rounds();
+  const SegmentMender::Obstacle* const obstacle =
+      status.missing_entries != 0 ? mender_.obstacle() : nullptr;
   if (fault_) {
+    status.fault = "its archive takes no entries: " + text_of(*fault_, folder);
+  } else if (obstacle != nullptr && obstacle->of_own_disk) {
     status.fault =
-        formatted("its archive takes no entries: {}; {}", fault_->message, cure_of(*fault_));
-  } else if (status.missing_entries != 0 && !mender_.trouble().empty()) {
+        "its archive cannot store the entries that it fetches: " + text_of(obstacle->error, folder);
+  } else if (obstacle != nullptr) {
     status.fault = formatted(
         "its archive lacks entries: {}; start a replica that has them. Or save the sound ones "
-        "(caisson log dump), and give up all through that segment: caisson trim --through {}",
-        mender_.trouble(), shelf_.gaps(dropped_.through).front().last.position);
+        "(caisson log dump), and give up all through that segment: "
+        "caisson trim --log {} --through {}",
+        obstacle->error.message, options_.name,
+        shelf_.gaps(dropped_.through).front().last.position);
   }
   if (room.free_bytes <
       std::min(std::max(room.capacity_bytes / 20, 4 * ring_bytes), room.capacity_bytes / 4)) {

@@ -21,6 +21,7 @@ struct ArchiveOptions {
   uint64_t retry_ns = 250'000'000;        // after an error of the disk
   uint64_t look_ns = 5'000'000'000;       // for missing files
   uint64_t seed = 0;
+  std::string name{};  // of the log, for advice
 };
 
 struct Hooks {

@@ -12,14 +12,6 @@ namespace {
 
 // While entries keep coming, a flush waits for so many times `flush_after_ns`.
 constexpr uint64_t kBusyFlushFactor = 10;
-// The archive leaves this room to the other files of a node, or a fiftieth of a smaller disk.
-constexpr uint64_t kReserveBytes = uint64_t{64} << 20;
-
-Result<void> expect_room(const Folder& folder, uint64_t bytes) {
-  const Room room = folder.room();
-  if (room.free_bytes >= std::min(kReserveBytes, room.capacity_bytes / 50) + bytes) return {};
-  return fail(Code::no_space, "no room is left");
-}
 
 }  // namespace
 
@@ -88,7 +80,7 @@ Result<uint64_t> Keeper::copy(const log::LogState& log, uint64_t now_ns) {
   const Offset end = log.committed_end();
   if (end <= from.end) return 0;
   const uint64_t bytes = std::min({end - from.end, kStretchBytesMax, log.ring().bytes()});
-  if (auto room = expect_room(shelf_.folder(), bytes); !room) return tl::unexpected(room.error());
+  if (auto room = shelf_.expect_room(bytes); !room) return tl::unexpected(room.error());
   // The writer verifies the copy, so the ring may be corrupt without harm to the archive.
   buffer_.resize(bytes);
   if (!log::copy_committed(log, from.end, buffer_)) return 0;

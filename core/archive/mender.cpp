@@ -46,7 +46,8 @@ void SegmentMender::next_source(uint64_t now_ns) {
   if (untried.empty()) {
     const Position lacking =
         job_->writer != nullptr ? job_->writer->last().position + 1 : job_->gap.last.position;
-    return give_up(formatted("no replica that answers has entry {}", lacking), now_ns);
+    return give_up({{Code::damaged, formatted("no replica that answers has entry {}", lacking)}},
+                   now_ns);
   }
   // The first source says where the copy begins, and a peer may lack just those entries.
   const ReplicaSet own = untried & just(options_.self);
@@ -57,10 +58,10 @@ void SegmentMender::next_source(uint64_t now_ns) {
   ask(now_ns);
 }
 
-void SegmentMender::give_up(std::string why, uint64_t now_ns) {
+void SegmentMender::give_up(Obstacle why, uint64_t now_ns) {
   discard_copy();
   job_.reset();
-  if (failed_ == 0) trouble_ = std::move(why);
+  if (failed_ == 0) obstacle_ = std::move(why);
   ++failed_;
   due_ns_ = now_ns;
 }
@@ -77,6 +78,8 @@ void SegmentMender::discard_copy() {
 Result<bool> SegmentMender::store(const Piece& piece) {
   Job& job = *job_;
   const log::Cursor& goal = job.gap.last;
+  if (auto room = shelf_.expect_room(piece.bytes.size()); !room)
+    return tl::unexpected(room.error());
   if (job.writer == nullptr) {
     if (piece.before.position >= goal.position || piece.before.end >= goal.end) return false;
     auto made = SegmentWriter::create(shelf_.folder(), shelf_.log(), piece.before, std::nullopt,
@@ -101,7 +104,7 @@ Result<bool> SegmentMender::store(const Piece& piece) {
 void SegmentMender::take(ReplicaId from, const Piece& piece, uint64_t now_ns) {
   if (!job_ || !job_->asked || from != job_->source || piece.nonce != nonce_) return;
   const auto fits = piece.kind == Piece::Kind::give ? store(piece) : false;
-  if (!fits) return give_up(fits.error().message, now_ns);
+  if (!fits) return give_up({.error = fits.error(), .of_own_disk = true}, now_ns);
   if (!*fits) return next_source(now_ns);
   job_->asked = false;
   due_ns_ = now_ns + piece.bytes.size() * 1'000'000'000 / options_.bytes_per_s;
@@ -115,7 +118,7 @@ void SegmentMender::take(ReplicaId from, const Piece& piece, uint64_t now_ns) {
   }
   const auto put = writer.finish().and_then(
       [&](Segment segment) { return shelf_.put_fetched(std::move(segment)); });
-  if (!put) return give_up(put.error().message, now_ns);
+  if (!put) return give_up({.error = put.error(), .of_own_disk = true}, now_ns);
   job_.reset();
   if (failed_ == 0) failed_rounds_ = 0;
 }

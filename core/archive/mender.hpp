@@ -29,8 +29,14 @@ class SegmentMender {
   void take(ReplicaId from, const Piece& piece, uint64_t now_ns);
   void set_peers(ReplicaSet peers) { options_.peers = peers; }  // from the next segment on
 
-  // Why the latest gap stays. Empty: there is none, or it is being filled.
-  std::string trouble() const { return failed_rounds_ >= kRoundsOfPatience ? trouble_ : ""; }
+  struct Obstacle {
+    Error error;
+    bool of_own_disk = false;  // else no replica has given the entries
+  };
+  // Why the latest gap stays. Null: there is none, or it is being filled.
+  const Obstacle* obstacle() const {
+    return failed_rounds_ >= kRoundsOfPatience ? &obstacle_ : nullptr;
+  }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
 
  private:
@@ -49,7 +55,7 @@ class SegmentMender {
 
   void ask(uint64_t now_ns);
   void next_source(uint64_t now_ns);
-  void give_up(std::string why, uint64_t now_ns);
+  void give_up(Obstacle why, uint64_t now_ns);
   void discard_copy();
   Result<bool> store(const Piece& piece);
 
@@ -61,7 +67,7 @@ class SegmentMender {
   size_t failed_ = 0;  // so many of the latest gaps could not be filled in this round
   uint64_t failed_rounds_ = 0;
   uint64_t due_ns_ = 0;
-  std::string trouble_;
+  Obstacle obstacle_;
   uint64_t fetched_bytes_ = 0;
 };
 

@@ -13,6 +13,8 @@ namespace {
 
 constexpr char kOfAnotherHistory[] = "it has entries that the log has lost in a recovery";
 constexpr size_t kSizesPerLook = 1024;
+// The archive leaves this room to the other files of a node, or a fiftieth of a smaller disk.
+constexpr uint64_t kReserveBytes = uint64_t{64} << 20;
 
 }  // namespace
 
@@ -23,6 +25,12 @@ Shelf::Shelf(Catalog& catalog, Inventory inventory, Say say)
       left_(std::move(inventory)),
       all_(std::move(left_.segments)),
       serials_(all_.size()) {}
+
+Result<void> Shelf::expect_room(uint64_t bytes) const {
+  const Room room = folder().room();
+  if (room.free_bytes >= std::min(kReserveBytes, room.capacity_bytes / 50) + bytes) return {};
+  return fail(Code::no_space, "no room is left");
+}
 
 std::vector<Gap> Shelf::gaps(Position floor) const {
   std::vector<Gap> above = gaps_;

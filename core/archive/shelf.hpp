@@ -21,6 +21,9 @@ class Shelf {
   uint64_t bytes() const;
   uint64_t findings() const { return findings_; }  // segments that were damaged or missing
 
+  // no_space: so many more bytes would take the room that the node's other files need.
+  Result<void> expect_room(uint64_t bytes) const;
+
   // Removes rubbish, and finishes all unfinished segments. The ring has the entries after
   // `ring_trimmed`, so only those may be cut off. Precondition: no segment has a writer.
   Result<void> tidy(Position ring_trimmed);

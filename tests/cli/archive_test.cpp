@@ -228,6 +228,18 @@ TEST(EnabledArchive_R53, AppendThatWaitsForAFullRingGoesOnAfterTheAdvisedCure) {
     EXPECT_TRUE(replicas.read(id, {"--linearizable", "leader"}) == lines) << id;
 }
 
+TEST(LostArchives_R53, OneCureCoversAllLogs) {
+  const Replicas replicas({"--ring-bytes", "1MiB", "--archive", "--logs", "one,two"});
+  replicas.stop();
+  const fs::path home = replicas.directory() / "replica-2";
+  fs::remove_all(home / "archive");
+  const Outcome refused = run({"node", "--config", (home / "node.toml").string()});
+  const size_t cure = refused.errors.rfind(": rm ");
+  ASSERT_NE(cure, std::string::npos) << refused.errors;
+  ASSERT_EQ(run_other({"/bin/sh", "-c", refused.errors.substr(cure + 2)}).exit, 0);
+  EXPECT_EQ(replicas({"cluster", "start"}).exit, 0);
+}
+
 TEST(FullArchive_R53, AppendNamesTheDiskAndGoesOnOnceItHasRoom) {
   const Replicas replicas({"--ring-bytes", "1MiB", "--archive"});
   replicas.stop();

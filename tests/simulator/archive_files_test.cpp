@@ -62,7 +62,8 @@ struct NodeByHand {
                                     .cuts = {.bytes = 20'000},
                                     .retention = {},
                                     .mending = {self, just(peer_id())},
-                                    .scrub_bytes_per_s = scrub_bytes_per_s};
+                                    .scrub_bytes_per_s = scrub_bytes_per_s,
+                                    .name = "orders"};
     const auto send = [this](ReplicaId /*to*/, std::string frame) {
       sent.push_back(std::move(frame));
       return peer != nullptr;
@@ -157,8 +158,30 @@ TEST(ArchiveFiles_R53, EntriesOfAPeerWithAnotherHistoryAreRefused) {
   EXPECT_EQ(node.archive->status(0).missing_entries, 70U);
   EXPECT_THAT(node.archive->status(0).fault,
               testing::HasSubstr("no replica that answers has entry 70"));
+  EXPECT_THAT(node.archive->status(0).fault,
+              testing::EndsWith("caisson trim --log orders --through 70"));
   EXPECT_THAT(node.disk->names().value(),
               testing::Not(testing::Contains(testing::EndsWith(".aside"))));
+}
+
+TEST(ArchiveFiles_R53, FullDiskOfAFetchingReplicaIsNotTakenForALossOfEntries) {
+  NodeByHand whole{.self = ReplicaId{2}};
+  whole.log->append_through(100, kLost);
+  whole.start();
+  NodeByHand node{.peer = &whole};
+  node.log->append_through(100, kLost);
+  node.log->trim(99);
+  node.disk->capacity_bytes = whole.archive->status(0).bytes / 2;
+  node.start();
+  const monitoring::ArchiveStatus full = node.archive->status(0);
+  EXPECT_THAT(full.fault, testing::HasSubstr("cannot store the entries that it fetches"));
+  EXPECT_THAT(full.fault, testing::HasSubstr("is full; free some space"));
+  EXPECT_GE(full.free_bytes, node.disk->capacity_bytes / 50) << "the reserve is for other files";
+  EXPECT_EQ(node.archive->catalog().lack(), Code::not_yet);
+  node.disk->capacity_bytes = UINT64_MAX;
+  node.run();
+  EXPECT_EQ(node.archive->status(0).fault, "");
+  EXPECT_EQ(node.term_at(1), kLost);
 }
 
 TEST(ArchiveFiles_R53, ReaderStopsAtAGapAndReadsTheEntriesOnBothSides) {

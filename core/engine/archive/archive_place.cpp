@@ -26,6 +26,11 @@ archive::Segments segments_in_archive(const LogOptions& log) {
       .segments;
 }
 
+bool archive_is_missing(const EngineOptions& options, const LogOptions& log) {
+  return !log.archive.empty() && file_exists(archive_note_path(options, log)) &&
+         !may_exist(log.archive + "/lock") && segments_in_archive(log).empty();
+}
+
 }  // namespace
 
 Result<void> expect_archive_to_last(const EngineOptions& options, const LogOptions& log) {
@@ -34,16 +39,18 @@ Result<void> expect_archive_to_last(const EngineOptions& options, const LogOptio
 }
 
 Result<void> expect_archive_in_place(const EngineOptions& options, const LogOptions& log) {
-  const std::string note = archive_note_path(options, log);
-  if (log.archive.empty() || !file_exists(note) || may_exist(log.archive + "/lock") ||
-      !segments_in_archive(log).empty())
-    return {};
+  if (!archive_is_missing(options, log)) return {};
+  std::string notes = shell_word(archive_note_path(options, log));
+  for (const LogOptions& other : options.logs) {
+    if (other.name != log.name && archive_is_missing(options, other))
+      notes += " " + shell_word(archive_note_path(options, other));
+  }
   return fail(
       Code::not_found,
       formatted(
           "the archive of log '{}' is missing in {}: mount its disk, or correct the key archive. "
           "If it is lost for good, let the replica fetch a new one from its peers: rm {}",
-          log.name, log.archive, shell_word(note)));
+          log.name, log.archive, notes));
 }
 
 // A full disk must not keep the replica from starting. The next start tries again.

@@ -56,6 +56,7 @@ Result<std::unique_ptr<Archivist>> Archivist::open(const EngineOptions& options,
   wanted.retention = {log.retention_bytes, log.retention_age_ms * kMsNs, of_mirror};
   if (log.archive.empty() && !wanted.retention.any()) return nullptr;
   wanted.log = {options.cluster, log.id};
+  wanted.name = log.name;
   wanted.cuts = cuts_of(log);
   wanted.mending = {options.replica, others_of(options), log.catch_up_bytes_per_s};
   wanted.mending.answer_within_ns += 10 * options.round_trip_us * 1000;
