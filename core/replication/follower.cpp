@@ -309,11 +309,13 @@ Code Follower::rebase(const control::Rebase& request) {
                                ? base.position
                                : std::min(base.position, std::max(c_.applied, c_.installed));
   if (applied < state_needed_for(request)) return Code::not_yet;
-  // Entries that the leader has trimmed are committed, so they may go here, too. Uncommitted
-  // entries go to the salvage area.
+  // Entries that the leader has trimmed are committed, so they may go here, too. That includes all
+  // entries before the base in its own term (P14). Any others go to the salvage area.
+  const log::Cursor tail = c_.state.tail();
+  const bool in_the_log = tail.term == base.term && tail.position <= base.position;
   uint64_t aside = c_.durable.superblock().salvage_bytes;
   if (const auto keep = c_.state.cursor_at(c_.state.committed()); keep.has_value()) {
-    const auto kept = put_aside(*keep, request.term);
+    const auto kept = put_aside(in_the_log ? tail : *keep, request.term);
     if (!kept.has_value()) return kept.error().code;
     aside = *kept;
   }

@@ -135,6 +135,42 @@ TEST(Archive_R53, VoterThatWasAwayAndDamagedSegmentsGetTheirEntriesFromPeers) {
   over_seeds(1, kArchiveSeeds, damage_and_absence);
 }
 
+// Replica 3 dies with an entry that it does not know to be committed, and returns once the rings
+// are trimmed beyond it. If it has led, no other replica has that entry. Returns its orphans.
+size_t orphans_after_a_new_base(uint8_t leader) {
+  WorldOptions options = quiet_world(1);
+  options.demotes_absent = true;
+  ArchivedWorld archived(options, {});
+  World& world = archived.world();
+  Script script(world);
+  EXPECT_TRUE(script.make_leader(leader) && script.append_acknowledged(leader));
+  world.run_for(2 * kMs);
+  if (leader == 3) script.hold_all(3, script.tail(3));
+  const Offset before = script.tail(3);
+  script.append(leader);
+  EXPECT_TRUE(world.run_until([&] { return script.tail(3) > before; }, 2 * kMs));
+  EXPECT_LT(world.machine(3).replica->log().committed_end(), script.tail(3));
+  if (leader == 3) world.run_for(300 * kUs);
+  const Position last = script.tail_position(3);
+  world.kill(3, Death::process);
+  add_writers(world);
+  EXPECT_TRUE(await_laps(archived, 3));
+  world.heal();
+  const replication::Replica& back = *world.machine(3).replica;
+  EXPECT_TRUE(world.run_until([&] { return back.log().trimmed() > last; }, 40 * kMs));
+  const size_t records = back.orphans().records().size();
+  expect_sound(conclude_archived(archived), 1);
+  return records;
+}
+
+TEST(Archive_R53, NewBaseMakesNoOrphansOfEntriesThatTheLogHas) {
+  EXPECT_EQ(orphans_after_a_new_base(1), 0U);
+}
+
+TEST(Archive_R53, NewBaseKeepsTheOrphansOfAnEarlierTerm) {
+  EXPECT_EQ(orphans_after_a_new_base(3), 1U);
+}
+
 Outcome new_member(uint64_t seed) {
   WorldOptions options = quiet_world(seed);
   options.spares = 1;
