@@ -179,9 +179,10 @@ Result<void> Room::trim(bool from_anywhere) {
     return of_log(
         log_,
         {Code::held, formatted("it has entries that no recipe has written, and a recipe does not "
-                               "trim those. Give their writer another log, save them (caisson read "
-                               "--to {}), and drop them (caisson trim --through {})",
-                               stray, stray)});
+                               "trim those. Give their writer another log, save them "
+                               "(caisson read --log {} --to {}), and drop them "
+                               "(caisson trim --log {} --through {})",
+                               log_.name(), stray, log_.name(), stray)});
   }
   TrimHolder holder;
   Code code = Code::ok;

@@ -56,6 +56,8 @@ void fields(Of<CertificateStatus> /*type*/, Visit&& field) {
   field("warning", &S::warning, kIfSet, "one of them ends within 30 days");
   field("left_s", &S::left_s, kIfSet,
         "the seconds until the first of them ends; negative afterwards");
+  field("unusable", &S::unusable, kIfSet,
+        "why the present files cannot be used. The old ones stay in force, but a restart fails");
 }
 
 template <class Visit>

@@ -160,10 +160,10 @@ class EngineImpl {
   std::unique_ptr<ReplicaFeeds> feeds_;
   std::unique_ptr<StateCourier> courier_;
   std::unique_ptr<ClientAcceptor> server_;
+  std::unique_ptr<links::CertificateKeeper> certificates_;
 
   // For the housekeeper only.
   std::string said_of_marks_;
-  std::unique_ptr<links::CertificateKeeper> certificates_;
   std::chrono::steady_clock::time_point look_again_{};
 
   mutable std::mutex peers_mutex_;

@@ -30,7 +30,6 @@ monitoring::PollerStatus poller_status(const Poller& poller, const threads::Poll
 
 void describe_links(const links::Links& links, monitoring::NodeStatus& status) {
   status.clients = links.clients();
-  status.certificates = links::certificate_status(links);
   for (const links::Difference& each : links.differences()) {
     status.problems.push_back(links::describe(each, status.replica));
     status.differences.push_back({each.peer, each.key, each.ours, each.theirs});
@@ -106,7 +105,10 @@ monitoring::NodeStatus EngineImpl::status_with(std::vector<monitoring::LogStatus
     if (!closed()) describe_way(*links_, *fabric_, first_poller(), status.peers.back());
   }
   status.problems = fabric_->problems();
-  if (!closed()) describe_links(*links_, status);
+  if (!closed()) {
+    describe_links(*links_, status);
+    status.certificates = certificates_->status(*links_);
+  }
   const DirectMessages& direct = router_->direct_messages();
   status.express = {direct.sent(), direct.received(), direct.refused()};
   // Scripts rely on the first log, which an enlargement has moved to the end of the table.

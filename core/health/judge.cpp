@@ -184,8 +184,8 @@ class LogJudge {
         return false;
       add(kFoundedTwice, report.replica,
           "votes in a view that the leader does not know, so the log seems to be founded twice",
-          "if that lasts, save the new entries (caisson read), stop all nodes, move the data of " +
-              replicas_text(log_.members) +
+          "if that lasts, save the new entries (caisson read --log " + log_.name +
+              "), stop all nodes, move the data of " + replicas_text(log_.members) +
               " away, and let this one go on alone (caisson member recover)");
       return true;
     });
@@ -204,7 +204,8 @@ class LogJudge {
     for_each(log_.diverged, [&](ReplicaId id) {
       add(kDiverged, id,
           "is the only one with some acknowledged entries, and the log goes on without them",
-          "save them (caisson read --replica) before it comes back empty");
+          formatted("save them (caisson read --log {} --replica {}) before it comes back empty",
+                    log_.name, id));
     });
     for_each(log_.slow, [&](ReplicaId id) {
       add(kSlow, id, "is slow, as the leader sees it",
@@ -276,8 +277,10 @@ class LogJudge {
     if (of_leader_ && has_obstacle) return false;
     const auto copies = static_cast<uint32_t>((taking & log_.voters).count());
     std::string why;
+    std::string cure = "mend the troubles of the members. If they have none, look at their disks";
     if (evidence_.unanswered.contains(log_.leader)) {
       why = "clients do not reach it";
+      cure = "check the way from here to its node, and whether that node hangs";
     } else if (!taking.has(log_.leader)) {
       why = "it cannot send every entry";
     } else if (copies < log_.commit_quorum) {
@@ -287,8 +290,7 @@ class LogJudge {
     } else {
       return true;
     }
-    add(kNoCommit, {}, formatted("replica {} leads, but {}", log_.leader, why),
-        "mend the troubles of the members. If they have none, look at their disks");
+    add(kNoCommit, {}, formatted("replica {} leads, but {}", log_.leader, why), std::move(cure));
     return false;
   }
 

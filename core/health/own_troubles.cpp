@@ -27,6 +27,7 @@ class Troubles {
   void add_text(const Cause& cause, const std::string& log, const std::string& text) {
     if (!text.empty()) add(cause, log, ": " + text);
   }
+  ReplicaId replica() const { return replica_; }
   std::vector<Trouble> take() { return std::move(all_); }
 
  private:
@@ -48,7 +49,7 @@ void add_withdrawal(const monitoring::LogStatus& log, Troubles& troubles) {
     return troubles.add(
         kDeleted, log.name,
         " has a region whose file was deleted while it is in use, so its entries end with its "
-        "process (a login manager deletes files in /dev/shm, see caisson doctor)",
+        "process (in /dev/shm, a login manager may do that: see caisson doctor)",
         pmem::kLostMemoryCure);
   }
   if (log.poison.poisoned) {
@@ -104,8 +105,9 @@ void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
                  formatted(" is the only one with the acknowledged entries {} to {}, and the log "
                            "goes on without them",
                            log.contradiction->from, log.contradiction->through),
-                 "save them (caisson read --replica) before it comes back empty (caisson node "
-                 "--create --join, caisson member replace)");
+                 formatted("save them (caisson read --log {} --replica {}) before it comes back "
+                           "empty (caisson node --create --join, caisson member replace)",
+                           log.name, troubles.replica()));
   }
   if (log.orphans.full) {
     troubles.add(kSalvageFull, log.name, " follows no leader, because its salvage area is full",
@@ -135,6 +137,11 @@ void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
 }
 
 void add_certificates(const monitoring::CertificateStatus& certificates, Troubles& troubles) {
+  if (!certificates.unusable.empty()) {
+    return troubles.add(kCertificate, "",
+                        " would not start again with the certificate files that it has now",
+                        certificates.unusable);
+  }
   const int64_t left_s = certificates.left_s.value_or(INT64_MAX);
   if (left_s > kCertificateAheadS) return;
   // These dates sort as texts.

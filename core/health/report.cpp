@@ -41,7 +41,8 @@ void add_holder(const monitoring::LogStatus& log, LogReport& report) {
       log.trim_holder->free_through > log.ring_trimmed.value_or(log.marks.trimmed)) {
     report.holder = "it has not been trimmed";
     report.holder_cure = log.ring_trimmed ? "give every voter an archive"
-                                          : "trim the log (caisson trim), or give it an archive";
+                                          : "trim the log (caisson trim --log " + log.name +
+                                                "), or give it an archive";
     return;
   }
   const monitoring::HolderStatus& holder = *log.trim_holder;

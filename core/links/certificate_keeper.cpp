@@ -51,12 +51,18 @@ CertificateKeeper::Seen CertificateKeeper::see() const {
   return seen;
 }
 
-std::optional<monitoring::CertificateStatus> certificate_status(const Links& links) {
+std::optional<monitoring::CertificateStatus> CertificateKeeper::status(const Links& links) const {
   const auto ends = links.certificate_ends();
   if (!ends) return std::nullopt;
   const auto now = std::chrono::system_clock::now();
+  const std::lock_guard lock(mutex_);
   return {{utc_text(ends->own), utc_text(ends->authority), ending_text(ends->first(), now),
-           std::chrono::floor<std::chrono::seconds>(ends->first() - now).count()}};
+           std::chrono::floor<std::chrono::seconds>(ends->first() - now).count(), unusable_}};
+}
+
+void CertificateKeeper::note_unusable(std::string why) {
+  const std::lock_guard lock(mutex_);
+  unusable_ = std::move(why);
 }
 
 void CertificateKeeper::look(Links& links, Time now) {
@@ -67,11 +73,12 @@ void CertificateKeeper::look(Links& links, Time now) {
 
 void CertificateKeeper::take_new(Links& links) {
   const Seen seen = see();
-  if (seen == read_) return;
+  if (seen == read_ && refused_ == read_) return;
   const bool settled = seen == std::exchange(last_, seen);
   const auto taken = links.reload_certificates();
   if (taken) {
-    read_ = seen;
+    read_ = refused_ = seen;
+    note_unusable("");
     warned_day_ = INT64_MAX;
     const auto ends = links.certificate_ends();
     return say_(false, "new certificate files are in force" +
@@ -79,6 +86,7 @@ void CertificateKeeper::take_new(Links& links) {
   }
   if (!settled || seen == refused_) return;
   refused_ = seen;
+  note_unusable(taken.error().message);
   say_(true, "the certificate files have changed and cannot be used, the old ones stay in force: " +
                  taken.error().message);
 }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <mutex>
 #include <string>
 
 #include "caisson/options.hpp"
@@ -21,9 +22,7 @@ inline constexpr std::chrono::hours kCertificateWarningAhead{24 * 30};
 std::string ending_text(std::chrono::system_clock::time_point end,
                         std::chrono::system_clock::time_point now);
 
-std::optional<monitoring::CertificateStatus> certificate_status(const Links& links);
-
-// For one thread.
+// For one thread, except for status().
 class CertificateKeeper {
  public:
   using Say = std::function<void(bool warning, const std::string& text)>;
@@ -34,12 +33,15 @@ class CertificateKeeper {
   // are the same at two looks, because certificate and key are replaced one after the other.
   void look(Links& links, std::chrono::system_clock::time_point now);
 
+  std::optional<monitoring::CertificateStatus> status(const Links& links) const;
+
  private:
   // Attributes that change when a file changes. For a file that cannot be examined: the error.
   using Marks = std::array<int64_t, 6>;
   using Seen = std::array<Marks, 3>;
   Seen see() const;
   void take_new(Links& links);
+  void note_unusable(std::string why);
   void warn_of_end(const CertificateEnds& ends, std::chrono::system_clock::time_point now);
 
   const TlsOptions files_;
@@ -48,6 +50,8 @@ class CertificateKeeper {
   Seen last_;                       // at the last look
   Seen refused_;                    // the files that were last reported as unusable
   int64_t warned_day_ = INT64_MAX;  // days left when the last warning was given
+  mutable std::mutex mutex_;
+  std::string unusable_;  // guarded by mutex_
 };
 
 }  // namespace caisson::links

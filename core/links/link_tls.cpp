@@ -239,8 +239,9 @@ Result<TlsContext> make_tls_context(const TlsOptions& options) {
     return fail(Code::invalid, options.certificate_file + ": holds no PEM certificate");
   if (!key && encrypted) return refuse_encrypted_key(options.key_file);
   if (!key) {
-    return fail(Code::invalid,
-                options.key_file + ": is not the PEM key of " + options.certificate_file);
+    return fail(Code::invalid, options.key_file + ": is not the PEM key of " +
+                                   options.certificate_file +
+                                   ": install the certificate and the key that were made together");
   }
   // OpenSSL stores what it finds out about a certificate in the certificate itself. This call makes
   // it do so now, while only one thread uses the certificates.

@@ -159,7 +159,7 @@ monitoring::MirrorStatus MirrorImpl::status() const {
   monitoring::MirrorStatus status{std::string(version()), config::to_hex(options_.cluster),
                                   options_.name,          options_.listen_port,
                                   std::nullopt,           {}};
-  if (turned_ns_ != 0) status.certificates = links::certificate_status(*links_);
+  if (turned_ns_ != 0) status.certificates = certificates_->status(*links_);
   for (const auto& log : logs_) status.logs.push_back(log->status());
   // A status has to fit into one reply.
   size_t room = 2 * feed::kMirrorsListedMax;

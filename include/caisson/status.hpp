@@ -248,6 +248,7 @@ struct CertificateStatus {
   std::string authority_ends;
   std::string warning;
   std::optional<int64_t> left_s{};
+  std::string unusable{};
 };
 
 // A setting that has to be equal, and differs.

@@ -41,6 +41,21 @@ TEST(Certificates_R46, OneCommandRenewsAllOfThemWhileTheNodesRun) {
   EXPECT_EQ(replicas({"read"}).output, "one\ntwo\n");
 }
 
+TEST(Certificates_R46, FilesThatWouldStopTheNextStartMakeTheHealthAmber) {
+  const Replicas replicas;
+  const std::filesystem::path own = replicas.directory() / "replica-2/node.crt";
+  const std::string sound = read_file(own);
+  const auto says = [&](const std::string& text) {
+    kill(replicas.status()["replicas"][1]["pid"].get<int>(), SIGHUP);
+    return replicas({"status"}).output.find(text) != std::string::npos;
+  };
+  write_file(own, read_file(replicas.directory() / "replica-3/node.crt"));
+  EXPECT_TRUE(eventually([&] { return says("[certificate] replica 2 would not start again"); }));
+  EXPECT_TRUE(says("install the certificate and the key that were made together"));
+  write_file(own, sound);
+  EXPECT_TRUE(eventually([&] { return says("health: green"); }));
+}
+
 TEST(Certificates_R46, OfNodesMadeByHandAreRenewedByTheirAuthority) {
   const Scratch scratch;
   const std::string ca = (scratch.path() / "ca").string();

@@ -80,6 +80,7 @@ TEST_F(CertificateKeeper_R46, FilesOfNoUseAreReportedOnceAndTheOldOnesStayInForc
   for (int i = 0; i < 4; ++i) look();
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("the old ones stay in force")));
   EXPECT_EQ(node_->certificate_ends()->own, ends->own);
+  EXPECT_THAT(keeper_->status(*node_)->unusable, HasSubstr(options_.tls.certificate_file));
   NodeRecorder other_told;
   auto other = start(node_options(two_, {one_}), other_told);
   connect_both(*node_, one_, *other, two_);
@@ -88,6 +89,7 @@ TEST_F(CertificateKeeper_R46, FilesOfNoUseAreReportedOnceAndTheOldOnesStayInForc
   exchange(tls(Identity::of_node(cluster_, one_)));
   look();
   EXPECT_EQ(news_.size(), 1u) << "a good one is taken after all";
+  EXPECT_EQ(keeper_->status(*node_)->unusable, "");
 }
 
 TEST_F(CertificateKeeper_R46, TheEndIsAnnounced30DaysAheadOnceADay) {

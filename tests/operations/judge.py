@@ -92,8 +92,8 @@ def expect_log(record: Record, promise: Promise) -> None:
 def expect_map(world: World, promise: Promise) -> None:
     key = f"key-{next(world.names)}"
     put = world.ask("map", "put", "--log", "map", key, key * 300, timeout_s=PAUSE_S)
-    while cure := re.search(r"\(caisson (trim --through \d+)\)", put.errors):
-        expect(world.tell(*cure[1].split(), "--log", "map"), Promise.SLIP, f"{cure[1]} fails")
+    while cure := re.search(r"\(caisson (trim [^)]+)\)", put.errors):
+        expect(world.tell(*cure[1].split()), Promise.SLIP, f"{cure[1]} fails")
         put = world.ask("map", "put", "--log", "map", key, key * 300, timeout_s=PAUSE_S)
     expect(put, promise, f"the map takes no write ({put})")
     world.keys[key] = int(put.output)
