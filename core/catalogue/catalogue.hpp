@@ -53,6 +53,9 @@ struct Log {
   bool operator==(const Log&) const = default;
 };
 
+// NAME.ID. No log has such a name, and no later log has that id.
+std::string unique_name(const Log& log);
+
 struct IdRange {
   uint64_t first = 0;
   uint64_t last = 0;

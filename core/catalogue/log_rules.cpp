@@ -197,11 +197,14 @@ Result<void> remove(Catalogue& catalogue, Log& log, bool for_good, const Presenc
   return {};
 }
 
-// The log that a request is about. Of several removed ones, that which was removed last.
+// The log that a request is about. Of several removed ones, that which was removed last, unless the
+// request says NAME.ID.
 Log* subject_of(Catalogue& catalogue, const Request& request, bool of_removed) {
   Log* last = nullptr;
   for (Log& log : catalogue.logs) {
-    if (log.name != request.log || is_in_use(log) == of_removed) continue;
+    if (is_in_use(log) == of_removed) continue;
+    if (of_removed && request.log == unique_name(log)) return &log;
+    if (log.name != request.log) continue;
     if (last == nullptr || log.removed_at_s >= last->removed_at_s) last = &log;
   }
   return last;
@@ -304,6 +307,12 @@ Result<void> change_logs(Catalogue& catalogue, const Request& request, const Pre
     return fail(Code::no_quorum,
                 formatted("log '{}' needs {} of its old voters: start {}", log->name,
                           needs_all ? "all" : "a majority", text_of(log->founders - running(now))));
+  }
+  if (catalogue.log(log->name) != nullptr) {
+    return fail(Code::exists,
+                formatted("a newer log is called '{}': remove that one first, and then "
+                          "name the older one (caisson log restore {})",
+                          log->name, unique_name(*log)));
   }
   return expect_place_for(catalogue, log->name).map([&] {
     log->founders = {};

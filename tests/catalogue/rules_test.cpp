@@ -80,6 +80,18 @@ TEST_F(CatalogueRules_R52, CreationBeginsAgainWithoutAFounderThatStops) {
             Code::no_quorum);
 }
 
+TEST_F(CatalogueRules_R52, OlderLogOfANameIsRestoredByItsId) {
+  const uint64_t older = create("a");
+  const std::string both = "a." + std::to_string(older);
+  EXPECT_EQ(take({.kind = Kind::remove_log, .log = both}), Code::not_found);
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+  create("a");
+  EXPECT_EQ(take({.kind = Kind::restore_log, .log = both}), Code::exists);
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+  ASSERT_EQ(take({.kind = Kind::restore_log, .log = both}), Code::ok);
+  EXPECT_EQ(known_.log("a")->id, older);
+}
+
 TEST_F(CatalogueRules_R52, RemovedLogIsDeletedOnceEveryClockHasCountedADay) {
   const uint64_t id = create("a");
   ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);

@@ -200,7 +200,9 @@ void add_log_changes(Commands& commands, CLI::App& group) {
   command->add_flag("--i-accept-loss", options->request.forced, "delete its files at once");
 
   add(LogRequest::restore_log, "restore", "bring back a removed log",
-      "  caisson log restore --config client.toml orders\n", run_log_restore);
+      "  caisson log restore --config client.toml orders\n"
+      "  caisson log restore --config client.toml orders.1001    the one with this id\n",
+      run_log_restore);
 
   add(LogRequest::purge_log, "purge", "delete the files of a removed log before its day is over",
       "  caisson log purge --config client.toml orders\n", run_log_remove);

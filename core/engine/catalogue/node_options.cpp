@@ -84,8 +84,6 @@ Result<void> write_record(const std::string& directory, const catalogue::Record&
                         std::generic_category().message(error)));
 }
 
-std::string unique_name(const catalogue::Log& log) { return formatted("{}.{}", log.name, log.id); }
-
 LogOptions options_of(const EngineOptions& file, const catalogue::Log& log) {
   const auto named = std::ranges::find(file.logs, log.name, &LogOptions::name);
   const bool listed = named != file.logs.end() && named->id == log.id;

@@ -16,8 +16,6 @@ Result<catalogue::Record> read_record(const std::string& directory);
 Result<catalogue::Record> read_own_record(const EngineOptions& file);
 Result<void> write_record(const std::string& directory, const catalogue::Record& record);
 
-// NAME.ID. No log has such a name, and no later log has that id.
-std::string unique_name(const catalogue::Log& log);
 // The options of this log at this node. Their defaults are not filled in.
 LogOptions options_of(const EngineOptions& file, const catalogue::Log& log);
 std::vector<PeerOptions> peers_of(const EngineOptions& file, const catalogue::Catalogue& catalogue);

@@ -129,10 +129,10 @@ std::optional<monitoring::CatalogueStatus> Steward::status() const {
   monitoring::CatalogueStatus status{in_force_->version, progress_.version, has_quorum_, {}};
   if (!save_problem_.empty()) status.problems.push_back(save_problem_);
   if (!has_quorum_ && monotonic_ns() >= had_quorum_ns_ + kQuorumMissedAfterNs) {
-    status.problems.push_back(
-        formatted("the cluster cannot change, because it needs a majority of {}: start them, or if "
-                  "their files are lost see caisson cluster recover",
-                  catalogue::text_of(in_force_->nodes_that_are(catalogue::Part::voter))));
+    status.problems.push_back(formatted(
+        "it reaches no majority of {}, which a change of the cluster needs: start them, or "
+        "mend the network. Only if their files are lost, see caisson cluster recover",
+        catalogue::text_of(in_force_->nodes_that_are(catalogue::Part::voter))));
   }
   if (in_force_->nodes_that_are(catalogue::Part::given_up).has(engine_.options().replica)) {
     status.problems.push_back(
