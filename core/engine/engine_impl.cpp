@@ -14,6 +14,7 @@
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/feeds/replica_feeds.hpp"
 #include "core/engine/files/memory_limit.hpp"
+#include "core/engine/files/ownership.hpp"
 #include "core/engine/node_settings.hpp"
 #include "core/engine/poller/beat_gate.hpp"
 #include "core/engine/reports/health_keeper.hpp"
@@ -41,8 +42,12 @@ Result<std::unique_ptr<EngineImpl>> EngineImpl::open(const EngineOptions& option
   if (const auto parts = config::expect_parts_for(options); !parts)
     return tl::unexpected(parts.error());
   std::unique_ptr<EngineImpl> engine(new EngineImpl(options));
-  if (const auto started = engine->start(options); !started) return tl::unexpected(started.error());
-  return engine;
+  const auto started = engine->start(options);
+  if (started) return engine;
+  Error error = started.error();
+  if (const auto foreign = error.code == Code::denied ? find_foreign_files(options) : std::nullopt)
+    error.message += formatted(". {}: {}", foreign->found, foreign->cure);
+  return tl::unexpected(std::move(error));
 }
 
 // The directory is locked.
@@ -83,6 +88,8 @@ Result<void> EngineImpl::start(const EngineOptions& file) {
   auto housekeeper = Housekeeper::start(options_);
   if (!housekeeper) return tl::unexpected(housekeeper.error());
   housekeeper_ = std::move(*housekeeper);
+  if (const std::string warning = warning_to_root(options_.directory); !warning.empty())
+    housekeeper_->say(true, warning);
   if (const auto made = make_pollers(); !made) return made;
   courier_ = std::make_unique<StateCourier>(
       options_,

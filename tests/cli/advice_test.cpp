@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "tools/shared/advice.hpp"
 #include "tools/shared/exit_codes.hpp"
 #include "tools/shared/memory_trouble.hpp"
 #include "tools/shared/status.hpp"
@@ -242,6 +243,19 @@ TEST_F(Advice, NodeThatWasMadeByHandIsStartedByItsFile) {
   }
   node.signal(SIGTERM);
   EXPECT_EQ(node.wait(), 0);
+}
+
+TEST(AdviceOfAService, NamesTheUnitOnlyWhereItWouldRunThatFile) {
+  const Scratch scratch;
+  const fs::path& root = scratch.path();
+  const fs::path file = root / "etc/caisson/node.toml";
+  fs::create_directories(root / "lib/systemd/system");
+  write_file(root / "lib/systemd/system/caisson@.service", "");
+  EXPECT_EQ(tools::service_of(file, root), "") << "systemd does not run";
+  fs::create_directories(root / "run/systemd/system");
+  EXPECT_EQ(tools::service_of(file, root), "caisson@node");
+  EXPECT_EQ(tools::service_of(root / "srv/node.toml", root), "");
+  EXPECT_EQ(tools::service_of(root / "etc/caisson/node.conf", root), "");
 }
 
 TEST(AdviceOfAStandby, IsForThisCluster) {

@@ -227,6 +227,32 @@ TEST(Cluster, MissingRightToANodesDirectoryIsNamed) {
               HasSubstr("(65534) has no right to write to '" + home.string() + "'"));
 }
 
+TEST(Cluster, RunAsRootIsWarnedOfAndItsFilesGetACure) {
+  if (geteuid() != 0) GTEST_SKIP() << "becoming somebody else needs root";
+  const Replicas replicas({"--ring-bytes", "1MiB", "--archive"});
+  replicas.stop();
+  const fs::path home = replicas.directory() / "replica-1";
+  fs::permissions(replicas.scratch(), fs::perms(0755));
+  ASSERT_EQ(run_other({"/bin/chown", "-R", "65534", replicas.directory().string()}).exit, 0);
+  ASSERT_EQ(replicas({"cluster", "start"}).exit, 0);
+  ASSERT_EQ(replicas.append("one\n").exit, 0);
+  EXPECT_TRUE(eventually(
+      [&] { return std::ranges::distance(fs::directory_iterator(home / "archive/main")) > 1; }));
+  replicas.stop();
+  EXPECT_THAT(read_file(home / "log"), HasSubstr("this node runs as root, but"));
+
+  const auto doctor = [&] { return as_nobody(home, "doctor --config node.toml").output; };
+  EXPECT_THAT(doctor(), HasSubstr("belongs to user root"));
+  const Outcome refused = as_nobody(home, "node --config node.toml");
+  EXPECT_EQ(refused.exit, code(Exit::denied)) << refused.errors;
+  const size_t cure = refused.errors.find("chown -R");
+  ASSERT_NE(cure, std::string::npos) << refused.errors;
+  const std::string command = refused.errors.substr(cure, refused.errors.find(')', cure) - cure);
+  ASSERT_EQ(run_other({"/bin/sh", "-c", "cd " + home.string() + " && " + command}).exit, 0)
+      << command;
+  EXPECT_THAT(doctor(), testing::Not(HasSubstr("belongs to user")));
+}
+
 TEST(Cluster, ReplicaThatIsEndingIsAwaitedAndStarted) {
   const Replicas replicas;
   for (int round = 0; round < 3; ++round) {

@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "core/config/needed_parts.hpp"
+#include "core/engine/files/ownership.hpp"
 #include "tools/commands.hpp"
 #include "tools/doctor/doctor.hpp"
 #include "tools/doctor/doctor_times.hpp"
@@ -37,12 +38,14 @@ std::filesystem::path home_of_data(std::filesystem::path directory) {
   return directory;
 }
 
-// Judges what `node` needs of this build, and of an adapter.
+// Judges what `node` needs of this build, of its files, and of an adapter.
 void examine_needs(std::vector<Finding>& findings, const EngineOptions& node,
                    const std::filesystem::path& directory) {
   if (const auto parts = config::expect_parts_for(node); !parts)
     findings.push_back(
         {"this build", Finding::Level::warn, "cannot run the node", parts.error().message});
+  if (const auto foreign = engine::find_foreign_files(node))
+    findings.push_back({"owner of the data", Finding::Level::warn, foreign->found, foreign->cure});
   if constexpr (kWithRdma) {
     if (node.fabric != FabricKind::verbs) return;
     findings.push_back(own_adapter_finding(node.verbs));

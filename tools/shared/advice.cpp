@@ -58,7 +58,21 @@ std::string start_command(const Cluster& cluster, ReplicaId id, Memory memory) {
     if (!empty) return elsewhere(id, "start your program with " + word);
     command += " --no-start  # and then start your program";
   }
-  return file.empty() ? elsewhere(id, command) : command;
+  if (file.empty()) return elsewhere(id, command);
+  const std::string unit = runs_program(*cluster.node) ? "" : service_of(file, "/");
+  if (unit.empty()) return command;
+  return (empty ? "runuser -u caisson -- " + command + " --no-start && " : "") +
+         "systemctl start " + shell_word(unit);
+}
+
+std::string service_of(const std::filesystem::path& file, const std::filesystem::path& root) {
+  std::error_code error;
+  const auto whole = std::filesystem::absolute(file, error).lexically_normal();
+  const bool packaged = exists(root / "run/systemd/system", error) &&
+                        exists(root / "lib/systemd/system/caisson@.service", error);
+  return packaged && whole.parent_path() == root / "etc/caisson" && whole.extension() == ".toml"
+             ? "caisson@" + whole.stem().string()
+             : "";
 }
 
 std::vector<std::string> readmit_commands(const Cluster& cluster, ReplicaId id) {

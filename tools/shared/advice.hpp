@@ -27,6 +27,8 @@ std::string stop_command(const Cluster& cluster, ReplicaId id);
 // Starts a replica with the regions that it has, or with empty ones in place of lost ones.
 enum class Memory : uint8_t { kept, empty };
 std::string start_command(const Cluster& cluster, ReplicaId id, Memory memory = Memory::kept);
+// The unit that runs the node of this file, on the system below `root`; empty: there is none.
+std::string service_of(const std::filesystem::path& file, const std::filesystem::path& root);
 
 // Readmits a replica that was given up.
 std::vector<std::string> readmit_commands(const Cluster& cluster, ReplicaId id);
