@@ -117,7 +117,8 @@ Error os_error(const std::string& what, const std::string& path, int error) {
   switch (const Code code = code_of_large_file(error)) {
     case Code::not_found: return {code, text + ": create the directory first"};
     case Code::denied: return {code, text + ": give this user the right to read and write there"};
-    case Code::no_space: return {code, text + ": free some space, or choose a smaller ring"};
+    case Code::no_space:
+      return {code, text + ": free some space, or give a new log a smaller ring"};
     case Code::exists:
       return {code, text + ": an existing region is never overwritten: name another file"};
     default:

@@ -43,7 +43,8 @@ Result<log::Superblock> expect_openable(const ReplicaOptions& options, const pme
     return fail(
         Code::wrong_cluster,
         formatted("the region holds replica {} of log {}, which is not the configured replica of "
-                  "this cluster. Point the configuration at the replica's own data directory",
+                  "this cluster. Point the configuration at the replica's own data directory, "
+                  "or move this one away if its replica has left for good",
                   superblock->replica, superblock->identity.log));
   }
   if (superblock->ring_bytes != region.geometry().ring_bytes) {

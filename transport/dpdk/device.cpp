@@ -40,7 +40,8 @@ Result<const Module*> load_module(const std::string& path) {
                 "the fabric \"dpdk\" cannot be loaded (" + why + "): " +
                     (why.find("librte") != std::string::npos
                          ? "install DPDK's libraries (apt-get install dpdk)"
-                         : "install libdpdk-dev and build caisson again (scripts/build), or write "
+                         : "install the package caisson-dpdk, or install libdpdk-dev and build "
+                           "caisson again (scripts/build), or write "
                            "the path of libcaisson-dpdk.so in dpdk.module"));
   }
   const auto* const found = static_cast<const Module*>(::dlsym(library, "caisson_dpdk_module"));

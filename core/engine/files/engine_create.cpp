@@ -62,9 +62,12 @@ Result<void> create_to_join(const EngineOptions& options) {
     if (const auto made = create_log_backend(options, log, *birth); !made) return made;
   }
   if (!all) return {};
-  return fail(Code::exists, formatted("replica {} has all of its regions in {}: start it; if they "
-                                      "are damaged for good, move them away first",
-                                      options.replica, options.directory));
+  return fail(
+      Code::exists,
+      formatted(
+          "replica {} finds all regions in {}: start it. If they are "
+          "damaged for good, or of a replica that ran here before, move that directory away first",
+          options.replica, options.directory));
 }
 
 }  // namespace
