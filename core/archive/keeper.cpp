@@ -107,6 +107,11 @@ Result<uint64_t> Keeper::copy(const log::LogState& log, uint64_t now_ns) {
 }
 
 Result<uint64_t> Keeper::poll(const log::LogState& log, uint64_t now_ns) {
+  const bool writes = writer_ != nullptr && log.committed_end() > writer_->last().end;
+  if (writes && shelf_.folder().keeps_entries() && writer_->is_cut_short()) {
+    if (flushed_) shelf_.note_damage(serial_, true);
+    abandon();
+  }
   if (writer_ != nullptr && serial_ != 0) {
     const Segment* const own = shelf_.find(serial_);
     if (own == nullptr || own->damaged) abandon();

@@ -83,6 +83,10 @@ Result<void> SegmentWriter::flush() {
   return file_->flush();
 }
 
+bool SegmentWriter::is_cut_short() const {
+  return file_->bytes().value_or(UINT64_MAX) < outline_.summary().place_of(last().end);
+}
+
 Result<Segment> SegmentWriter::finish() { return write_end(*file_, log_, outline_.segment()); }
 
 Result<Segment> finish_abandoned(File& file, const LogIdentity& log, Segment segment) {

@@ -24,6 +24,8 @@ class SegmentWriter {
   Result<void> flush();
   // Flushes the entries, and then adds and flushes the index and the last label.
   Result<Segment> finish();
+  // Somebody has shortened the file. The next write would leave a hole, and hide that.
+  bool is_cut_short() const;
   void set_cuts(const Cuts& cuts) { outline_.set_cuts(cuts); }
 
   const Outline& outline() const { return outline_; }

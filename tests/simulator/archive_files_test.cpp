@@ -362,6 +362,26 @@ TEST(ArchiveFiles_R68, SegmentThatIsCutShortIsMissedWithoutAScrub) {
   EXPECT_GT(node.archive->missing_entries(), 0U);
 }
 
+TEST(ArchiveFiles_R68, OpenSegmentThatIsCutShortIsMissedAlthoughEntriesFollow) {
+  NodeByHand whole{.self = ReplicaId{2}};
+  NodeByHand node{.scrub_bytes_per_s = 0};
+  for (NodeByHand* const each : {&whole, &node}) {
+    each->log->append_through(10, kLost);
+    each->start();
+    each->log->trim(9);
+  }
+  ASSERT_EQ(node.disk->segments().size(), 1U);
+  ASSERT_TRUE(node.disk->open(node.disk->segments()[0], archive::Folder::Use::write)
+                  .value()
+                  ->shorten(3'000));
+  node.log->append_through(12, kLost);
+  node.run();
+  EXPECT_GT(node.archive->missing_entries(), 0U);
+  node.peer = &whole;
+  node.run();
+  for (uint64_t p = 1; p <= 12; ++p) EXPECT_EQ(node.term_at(p), kLost) << p;
+}
+
 TEST(ArchiveFiles_R71, BytesThatChangeAfterTheirVerificationGetNoLastLabel) {
   NodeByHand node;
   node.log->append_through(9, kLost);
