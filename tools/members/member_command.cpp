@@ -96,8 +96,8 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
       break;
     case Code::no_quorum:
       message +=
-          "too few of the remaining voters are alive, so this would stop the log, and nothing was "
-          "changed. Start them, or remove the dead one first; see " +
+          "too few of the remaining voters are alive and take entries, so this would stop the log, "
+          "and nothing was changed. Start or mend them, or remove the failed one first; see " +
           command_on(cluster, "status");
       break;
     case Code::invalid:

@@ -169,7 +169,7 @@ Code ViewChanger::change(const MemberChange& change) {
   // One change at a time. An earlier one may still be amended until it is joint.
   if (now.joint() || !may_change()) return Code::again;
   const bool removes = !(next.leaving - now.leaving).empty();
-  if (removes && !keeps_a_quorum(next, next.members())) return Code::no_quorum;
+  if (removes && !keeps_a_quorum(next, next.members() - standing_still_)) return Code::no_quorum;
   for_each(change.standby, [&](ReplicaId id) {
     const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
     if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
@@ -212,11 +212,20 @@ uint32_t ViewChanger::follow_admission(ReplicaId id) {
 // entries.
 bool ViewChanger::caught_up(ReplicaSet joining) const {
   if (!(joining - followers_.in_step()).empty()) return false;
+  return (joining - holders_of_the_view()).empty();
+}
+
+// The attached replicas that have persisted the log through our trim point and the latest view.
+ReplicaSet ViewChanger::holders_of_the_view() const {
   Offset needed = c_.state.trim_cursor().end;
   if (const auto named = c_.state.cursor_at(c_.state.view_position())) {
     needed = std::max(needed, named->end);
   }
-  return followers_.hold(joining, needed);
+  ReplicaSet holders;
+  for_each(followers_.attached(), [&](ReplicaId id) {
+    if (followers_.hold(just(id), needed)) holders.add(id);
+  });
+  return holders;
 }
 
 // A log that was founded by release 0.1.0 names no regions. This leader names them once every
@@ -258,8 +267,9 @@ uint32_t ViewChanger::poll() {
   } else {
     // A joining replica gets its vote only once it holds all that the others hold (R25).
     if (!caught_up(now.joining)) return 0;
-    // A joint view cannot be taken back, so it would stop the log (R72).
-    if (!keeps_a_quorum(now, followers_.attached())) return 0;
+    // A joint view cannot be taken back, so it would stop the log (R72). A voter whose disk hangs
+    // is alive, so only those count that have persisted the view that announces the change.
+    if (!keeps_a_quorum(now, holders_of_the_view())) return 0;
     next.outgoing = now.voters;
     next.voters = (now.voters | now.joining) - now.leaving;
     next.away = now.away - now.joining;

@@ -33,6 +33,10 @@ class ViewChanger {
   // may also be a joining replica with that mark. If nothing happens, the caller tries again later.
   enum class Why : uint8_t { slow, absent };
   void demote(ReplicaId id, Why why);
+  // A follower that runs and takes no entries does not count when another voter is removed.
+  void note_standstill(ReplicaId id, bool stands_still) {
+    standing_still_ = stands_still ? standing_still_ | just(id) : standing_still_ - just(id);
+  }
   // Notes the region from which a replica has sent `Hello`. True: the view names that region.
   bool note_region(ReplicaId from, uint64_t birth);
   bool has_new_region(ReplicaId id) const {
@@ -62,6 +66,7 @@ class ViewChanger {
   void await_regions(ReplicaSet replicas);
   uint32_t name_regions();
   bool caught_up(ReplicaSet joining) const;
+  ReplicaSet holders_of_the_view() const;
 
   Context& c_;
   Follower& own_;
@@ -71,6 +76,7 @@ class ViewChanger {
   RingRoom& room_;
   Writer& writer_;
   bool unsettled_ = false;
+  ReplicaSet standing_still_;
   ReplicaSet unnamed_;    // their last Hello came from a region that the view does not name
   ReplicaSet returning_;  // their lost region leaves, then their new one joins
   ReplicaSet awaited_;    // admitted, but their region has not validated the log …
