@@ -160,6 +160,12 @@ void Election::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   if (stage_ != Stage::sealing) return;
   if (reply.code == Code::ok) agreed_.add(from);
   if (const ReplicaId best = chosen(); best != ReplicaId{}) return adopt(best, now_ns);
+  // A founder whose place has gone to its lost region cannot win. While it waits, it refuses the
+  // other candidates, who need its consent.
+  if (!agreed_.empty() && (known() - answered_).empty()) {
+    const control::SealReply& latest = *replies_[best_of(agreed_).value];
+    if (is_founding(latest) && !c_.is_elector(latest.view.membership)) return give_up();
+  }
   // Voters that only this reply has named are sealed, too.
   send_seals(known() - known_before - answered_);
 }

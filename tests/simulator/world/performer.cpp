@@ -402,6 +402,7 @@ bool Performer::hold(const Action& action, uint8_t id) {
     Machine& then = world_.machine(id);
     if (!then.up() || then.life != life) return;
     world_.inside(then, [&] { then.replica->set_reader_hold(Position{UINT64_MAX}); });
+    then.called = true;  // the engine gives turns to a log as long as a reader holds entries
   });
   return true;
 }
