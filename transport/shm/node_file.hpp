@@ -64,7 +64,7 @@ class OwnFile {
   // codes of open().
   Result<OwnFile> successor() const;
   // Leaves the file mapped until this process ends.
-  void keep_mapped() { (void)mapping_.release(); }
+  void keep_mapped() { [[maybe_unused]] const NodeMapping* const left = mapping_.release(); }
 
  private:
   OwnFile(pmem::BackingFile file, uint64_t bytes, FileIdentity identity,
