@@ -36,7 +36,8 @@ stop() {
 answers() {
   local said
   echo "$2" >"in-$1"
-  read -r -t 30 said <>"out-$1" && [[ $said == "$3" ]]
+  read -r -t 30 said <>"out-$1" || said='nothing'
+  [[ $said == "$3" ]] || { echo "replica $1 answers '$2' with $said, and not with $3" >&2 && false; }
 }
 # WORDS ARGUMENT…: caisson fails, and says these words.
 refuses() { ! timeout 60 "$CAISSON_PROGRAM" "${@:2}" >refusal 2>&1 && grep -q "$1" refusal; }
@@ -117,6 +118,9 @@ for i in 1 2 3; do
 done
 patiently is_green
 answers 3 'add tea 1' 1
+# A follower applies what the others have committed, perhaps before its own disk has it.
+has_persisted() { caisson status "${client[@]}" --replica 3 --json | jq -e '.replicas[0].logs[0].marks | .persisted >= .delivered' >/dev/null; }
+patiently has_persisted
 stop 3
 fill
 has_snapshot() { caisson status "${client[@]}" --replica "$1" --json | jq -e '.replicas[0].logs[0].marks.applied > 20' >/dev/null; }
