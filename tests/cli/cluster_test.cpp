@@ -251,6 +251,24 @@ TEST(Cluster, RunAsRootIsWarnedOfAndItsFilesGetACure) {
   ASSERT_EQ(run_other({"/bin/sh", "-c", "cd " + home.string() + " && " + command}).exit, 0)
       << command;
   EXPECT_THAT(doctor(), testing::Not(HasSubstr("belongs to user")));
+  EXPECT_EQ(run_other({"/usr/bin/find", home.string(), "-path", "*.marks/*", "-uid", "0"}).output,
+            "");
+}
+
+TEST(Cluster, NoCureGivesAwayADirectoryOfOthers) {
+  if (geteuid() != 0) GTEST_SKIP() << "becoming somebody else needs root";
+  const Replicas replicas;
+  replicas.stop();
+  const fs::path home = replicas.directory() / "replica-1";
+  fs::permissions(replicas.scratch(), fs::perms(0755));
+  fs::remove_all(replicas.data(1));
+  fs::remove_all(replicas.data(1).string() + ".marks");
+  fs::remove(home / "data");
+  const auto doctor = [&] { return as_nobody(home, "doctor --config node.toml").output; };
+  fs::create_directories(home / "data/lost+found");
+  EXPECT_THAT(doctor(), HasSubstr("chown -R"));
+  fs::create_directory(home / "data/lock");  // as in /var
+  EXPECT_THAT(doctor(), testing::Not(HasSubstr("chown -R")));
 }
 
 TEST(Cluster, ReplicaThatIsEndingIsAwaitedAndStarted) {

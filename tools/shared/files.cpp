@@ -2,7 +2,6 @@
 #include "tools/shared/files.hpp"
 
 #include <fcntl.h>
-#include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include "base/errors.hpp"
 #include "base/file_identity.hpp"
 #include "base/files.hpp"
+#include "base/users.hpp"
 #include "tools/shared/kept_file.hpp"
 
 namespace caisson::tools {
@@ -22,10 +22,9 @@ namespace {
 // The user's name if there is one, else the number.
 std::string this_user() {
   const uid_t id = geteuid();
-  const passwd* const entry = getpwuid(id);
+  const auto name = name_of_user(id);
   const std::string number = std::to_string(id);
-  return entry == nullptr ? "user " + number
-                          : "user '" + std::string(entry->pw_name) + "' (" + number + ")";
+  return name ? "user '" + *name + "' (" + number + ")" : "user " + number;
 }
 
 // The reason why this user cannot use `path`, as a clause with a remedy; empty: there is none.

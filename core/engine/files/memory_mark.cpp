@@ -33,11 +33,15 @@ void part_from_copies(const std::string& path, std::span<const std::byte> bytes)
 
 }  // namespace
 
-std::string mark_path(const std::string& directory, std::string_view log_name) {
+std::string marks_directory(const std::string& directory) {
   std::error_code ignored;
   std::filesystem::path home = std::filesystem::absolute(directory, ignored).lexically_normal();
   if (!home.has_filename()) home = home.parent_path();  // "data/"
-  return home.string() + ".marks/" + std::string(log_name);
+  return home.string() + ".marks";
+}
+
+std::string mark_path(const std::string& directory, std::string_view log_name) {
+  return marks_directory(directory) + "/" + std::string(log_name);
 }
 
 MemoryMark::MemoryMark(std::string path, const LogIdentity& log,

@@ -14,8 +14,9 @@
 
 namespace caisson::engine {
 
-// <directory>.marks/<log>. It lies outside of `directory`, so it stays when an older copy of
+// <directory>.marks. It lies outside of `directory`, so it stays when an older copy of
 // `directory` is put back.
+std::string marks_directory(const std::string& directory);
 std::string mark_path(const std::string& directory, std::string_view log_name);
 
 class MemoryMark {

@@ -15,7 +15,8 @@ struct ForeignFiles {
   std::string cure;
 };
 
-// Those that this user may not write. It reads all names in the data directory and the archives.
+// Those that this user may not write. It reads all names in the data directory, its marks and the
+// archives, but not in a directory that has other files and that no node has used.
 std::optional<ForeignFiles> find_foreign_files(const EngineOptions& file);
 
 // Empty, unless this is root, and the data directory belongs to another user.
