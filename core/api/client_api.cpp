@@ -139,7 +139,7 @@ Result<Changed> Client::Impl::change(std::string_view log, catalogue::Request re
       return changed;
     const std::lock_guard lock(mutex);
     for (const auto& [key, opened] : logs) {
-      if (key.first == log.substr(0, log.find('.'))) opened.remote->let_go();
+      if (key.first == catalogue::without_id(log)) opened.remote->let_go();
     }
     return changed;
   });

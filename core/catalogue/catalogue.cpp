@@ -88,6 +88,8 @@ const std::vector<std::string>& known_formats() {
 
 std::string unique_name(const Log& log) { return formatted("{}.{}", log.name, log.id); }
 
+std::string_view without_id(std::string_view log) { return log.substr(0, log.find('.')); }
+
 std::string_view name_of(Part part) {
   static constexpr std::array kNames{"spare", "voter", "standby", "given_up", "removed"};
   return kNames.at(static_cast<size_t>(part));

@@ -55,6 +55,8 @@ struct Log {
 
 // NAME.ID. No log has such a name, and no later log has that id.
 std::string unique_name(const Log& log);
+// The NAME of NAME.ID. A plain name stays as it is.
+std::string_view without_id(std::string_view log);
 
 struct IdRange {
   uint64_t first = 0;

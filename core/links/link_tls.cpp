@@ -129,7 +129,7 @@ Error explain_our_term(int reason, SSL* ssl, const std::string& who) {
                                           : " does not accept our certificate");
   const auto ends = ssl != nullptr ? certificate_ends(SSL_get_SSL_CTX(ssl)) : std::nullopt;
   if (!ends) return denied(says + ": " + kIssueCure);
-  if (expired && ends->authority <= now) return *expired_authority(ssl);
+  if (auto authority = expired ? expired_authority(ssl) : std::nullopt) return *authority;
   if (expired && ends->own <= now) {
     return denied(says + ", on " + utc_text(ends->own) + ": " + kRenewCure);
   }

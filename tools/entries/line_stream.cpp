@@ -200,7 +200,7 @@ Result<void> LineStream::hear_apologies() {
 std::string LineStream::how_to_resume() const {
   if (options_.client != 0)
     return "run the command again with the same --stream, --resume and input";
-  if (!account_.resumable) return "read the log, and look for them";
+  if (!account_.resumable) return formatted("look for them (caisson read --log {})", options_.log);
   return formatted("run the command again with --stream {} --resume, and the same input",
                    account_.stream.client);
 }
