@@ -46,5 +46,62 @@ TEST_F(Removal_R72, IsRefusedWhileARemainingVoterStandsStill) {
   EXPECT_TRUE(ends_without_replica_2());
 }
 
+TEST_F(Removal_R72, ReplicaThatStoodStillMayReplaceAnotherOneLater) {
+  ASSERT_TRUE(script_.append_acknowledged(1));
+  world_.run_for(3 * kMs);
+  ASSERT_EQ(world_.change({.remove = just(ReplicaId{3})}), Code::ok);
+  world_.run_for(20 * kMs);
+  script_.release_all(1);
+  world_.run_for(20 * kMs);
+  EXPECT_EQ(world_.change({.add = just(ReplicaId{3}), .remove = just(ReplicaId{2})}), Code::ok);
+  EXPECT_TRUE(ends_without_replica_2());
+}
+
+TEST(RemovalOnDisks_R72, IsRefusedWhileARemainingVoterIsNotAttached) {
+  WorldOptions options = quiet_machines(1);
+  options.disk.fails_after_ns = 1'000 * kMs;
+  World world(options);
+  Script script(world);
+  const uint8_t first = script.await_rest();
+  ASSERT_NE(first, 0);
+  world.machine(first).disk->hang_until(world.now() + 100 * kMs);
+  ASSERT_TRUE(script.append_acknowledged(first));
+  const uint8_t second = script.await_successor(first);
+  ASSERT_NE(second, 0);
+  world.run_for(10 * kMs);
+  const ReplicaId third{static_cast<uint8_t>(1 + 2 + 3 - first - second)};
+  EXPECT_EQ(world.change({.remove = just(third)}), Code::no_quorum);
+  expect_sound(conclude(world), 1);
+}
+
+// The removal comes before the leader can know of the hang. Then three rings of appends pass.
+Outcome disk_hangs_at_a_removal(uint64_t seed, bool of_leader) {
+  WorldOptions options = quiet_machines(seed);
+  options.ring_bytes = uint64_t{128} * 1024;
+  options.demotes_absent = true;
+  options.disk.fails_after_ns = 1'000 * kMs;
+  World world(options);
+  Script script(world);
+  const uint8_t first = script.await_rest();
+  if (first == 0) return conclude(world);
+  const std::vector<uint8_t> followers = script.others(first);
+  const uint8_t removed = followers[0];
+  world.machine(of_leader ? first : followers[1]).disk->hang_until(world.now() + 500 * kMs);
+  EXPECT_EQ(world.change({.remove = just(ReplicaId{removed})}), Code::ok);
+  add_clients(world, 1, {.payload_max = 1500, .all_permille = 0});
+  if (!world.run_until([&] { return script.tail(removed).value > 3 * options.ring_bytes; },
+                       200 * kMs))
+    world.breach("LIVE", "a removal and a hung disk stop the log: " + world.describe());
+  return conclude(world);
+}
+
+TEST(RemovalOnDisks_R72, HungDiskOfTheLeaderStopsNothing) {
+  over_seeds(1, 6, [](uint64_t seed) { return disk_hangs_at_a_removal(seed, true); });
+}
+
+TEST(RemovalOnDisks_R72, HungDiskOfAFollowerStopsNothing) {
+  over_seeds(1, 6, [](uint64_t seed) { return disk_hangs_at_a_removal(seed, false); });
+}
+
 }  // namespace
 }  // namespace caisson::simtest

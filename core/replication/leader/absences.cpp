@@ -40,7 +40,7 @@ void Absences::look_at(ReplicaId id, uint64_t now_ns) {
 
   const uint64_t patience_ns = c_.options.absent_after_ns;
   const uint64_t still_ns = now_ns - watched.moved_ns;
-  views_.note_standstill(id, present && still_ns >= patience_ns);
+  views_.note_standstill(id, still_ns >= patience_ns);
   // Without its archive or its application, a voter frees no room. The leader may have the same
   // trouble.
   const bool stalled = now_ns < followers_[id].stalled_until_ns && !c_.stalled;

@@ -72,8 +72,7 @@ Code ViewChanger::put_view(const log::Membership& next) {
 
 // True if this follower may lose its vote. At least `voters_min` voters must be left, and those in
 // step must be able to commit without it, in the old view and in the new one.
-bool ViewChanger::may_demote(ReplicaId id) const {
-  const log::Membership& now = c_.membership();
+bool ViewChanger::may_demote(const log::Membership& now, ReplicaId id) const {
   log::Membership next = now;
   next.voters.remove(id);
   const ReplicaSet rest = (followers_.in_step() | just(c_.options.self)) - just(id);
@@ -93,14 +92,27 @@ bool ViewChanger::keeps_a_quorum(log::Membership view, ReplicaSet able) const {
 }
 
 void ViewChanger::demote(ReplicaId id, Why why) {
+  if (why == Why::absent) withdraw_removal_that_needs(id);
   log::Membership next = c_.membership();
   const bool returns = why == Why::absent && (next.joining & next.away).has(id);
-  if (!may_change() || !(returns || may_demote(id))) return;
+  if (!may_change() || !(returns || may_demote(next, id))) return;
   next.joining.remove(id);
   if (!returns) next.leaving.add(id);
   next.learners.add(id);
   if (why == Why::absent) next.away.add(id);
   (void)append_view(next);
+}
+
+// No demotion begins while a removal waits. If the removal waits for the very voter that fills the
+// ring, it would stop a sound majority (R72).
+void ViewChanger::withdraw_removal_that_needs(ReplicaId id) {
+  const log::Membership& now = c_.membership();
+  const ReplicaSet removed = now.leaving - now.learners;
+  if (removed.empty() || !may_change() || !standing_still_.has(id)) return;
+  log::Membership next = now;
+  next.leaving = now.leaving - removed;
+  if (!keeps_a_quorum(now, now.members() - just(id)) && may_demote(next, id))
+    (void)append_view(next);  // if it fails, the next look tries again
 }
 
 // Checks that these replicas have lost their regions. ok: each has announced another region than
@@ -169,7 +181,8 @@ Code ViewChanger::change(const MemberChange& change) {
   // One change at a time. An earlier one may still be amended until it is joint.
   if (now.joint() || !may_change()) return Code::again;
   const bool removes = !(next.leaving - now.leaving).empty();
-  if (removes && !keeps_a_quorum(next, next.members() - standing_still_)) return Code::no_quorum;
+  const ReplicaSet able = next.members() - (standing_still_ & now.voters);
+  if (removes && !keeps_a_quorum(next, able)) return Code::no_quorum;
   for_each(change.standby, [&](ReplicaId id) {
     const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
     if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
@@ -223,7 +236,8 @@ ReplicaSet ViewChanger::holders_of_the_view() const {
   }
   ReplicaSet holders;
   for_each(followers_.attached(), [&](ReplicaId id) {
-    if (followers_.hold(just(id), needed)) holders.add(id);
+    const bool own = id == c_.options.self;
+    if ((own ? counter_.own_persisted() : followers_[id].persisted) >= needed) holders.add(id);
   });
   return holders;
 }

@@ -33,7 +33,7 @@ class ViewChanger {
   // may also be a joining replica with that mark. If nothing happens, the caller tries again later.
   enum class Why : uint8_t { slow, absent };
   void demote(ReplicaId id, Why why);
-  // A follower that runs and takes no entries does not count when another voter is removed.
+  // A voter that takes no entries does not count when another voter is removed.
   void note_standstill(ReplicaId id, bool stands_still) {
     standing_still_ = stands_still ? standing_still_ | just(id) : standing_still_ - just(id);
   }
@@ -58,7 +58,8 @@ class ViewChanger {
  private:
   void follow_view();
   bool keeps_a_quorum(log::Membership view, ReplicaSet able) const;
-  bool may_demote(ReplicaId id) const;
+  bool may_demote(const log::Membership& now, ReplicaId id) const;
+  void withdraw_removal_that_needs(ReplicaId id);
   // Appends `next` under the next number.
   [[nodiscard]] Code append_view(log::Membership next);
   [[nodiscard]] Code put_view(const log::Membership& next);
