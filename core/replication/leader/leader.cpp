@@ -40,6 +40,14 @@ Code Leader::start() {
   const log::TermStartPayload payload{c_.random.next(), c_.state.tail().position.value,
                                       c_.state.tail().term.value,
                                       static_cast<uint32_t>(c_.membership().view.value), 0};
+  // A follower that has missed a trim may have been filled to the brim. It learns of the trim only
+  // if this term goes on, and then gets the entry by catching up.
+  const Offset end = c_.state.tail().end + log::entry_bytes(sizeof payload);
+  if (!room_.fits(end, 0)) {
+    for_each(followers_.in_step(), [&](ReplicaId id) {
+      if (followers_.room_of(id) < end) copier_.take_out_of_step(id);
+    });
+  }
   return writer_.write_own(log::Kind::term_start, std::as_bytes(std::span(&payload, 1)));
 }
 
