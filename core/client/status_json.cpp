@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <stdexcept>
 #include <utility>
 
 #include "core/catalogue/catalogue.hpp"
@@ -46,7 +47,7 @@ Json encoded(const T& value) {
   }
 }
 
-// Throws Json::exception if a value has another type.
+// Throws if a value has another type.
 template <class T>
 void decode(const Json& json, T& value) {
   if constexpr (Optional<T>) {
@@ -55,7 +56,7 @@ void decode(const Json& json, T& value) {
     for (const Json& each : json.get_ref<const Json::array_t&>())
       decode(each, value.emplace_back());
   } else if constexpr (Wrapped<T>) {
-    json.get_to(value.value);
+    decode(json, value.value);
   } else if constexpr (Record<T>) {
     const auto& object = json.get_ref<const Json::object_t&>();
     fields(Of<T>(),
@@ -64,8 +65,16 @@ void decode(const Json& json, T& value) {
                decode(found->second, value.*member);
            });
   } else {
+    // The library would cast it, which is undefined if it is out of range.
+    if (std::is_integral_v<T> && json.is_number_float())
+      throw std::range_error(json.dump() + " stands in the place of an integer");
     json.get_to(value);
   }
+}
+
+tl::unexpected<Error> unknown_form(const char* sender, const std::exception& error) {
+  return fail(Code::invalid,
+              std::string(sender) + " answered with a status of an unknown form: " + error.what());
 }
 
 // A path or the name of a reader need not be UTF-8.
@@ -116,9 +125,8 @@ Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json) try
   monitoring::MirrorStatus status;
   status_table::decode(nlohmann::json::parse(json), status);
   return status;
-} catch (const nlohmann::json::exception& error) {
-  return fail(Code::invalid,
-              std::string("a mirror answered with a status of an unknown form: ") + error.what());
+} catch (const std::exception& error) {
+  return status_table::unknown_form("a mirror", error);
 }
 
 std::string answer_of(const monitoring::NodeStatus& status, const catalogue::Catalogue& catalogue) {
@@ -147,9 +155,8 @@ Result<monitoring::NodeStatus> decode_status(std::string_view json) try {
   monitoring::NodeStatus status;
   status_table::decode(status_table::without_stand_ins(nlohmann::json::parse(json)), status);
   return status;
-} catch (const nlohmann::json::exception& error) {
-  return fail(Code::invalid,
-              std::string("a node answered with a status of an unknown form: ") + error.what());
+} catch (const std::exception& error) {
+  return status_table::unknown_form("a node", error);
 }
 
 std::string log_part_of(std::string_view json, std::string_view log) {

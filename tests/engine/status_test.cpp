@@ -84,7 +84,8 @@ TEST(StatusFields, UnknownFieldIsIgnoredAndAnotherTypeIsRefused) {
   ASSERT_TRUE(later) << later.error().message;
   EXPECT_EQ(later->logs.at(0).role, "relay");
   EXPECT_FALSE(later->logs.at(0).elections_begun);
-  for (const char* const wrong : {"", "[]", R"({"logs": 1})", R"({"logs": [{"term": "x"}]})"}) {
+  for (const char* const wrong : {"", "[]", R"({"logs": 1})", R"({"logs": [{"term": "x"}]})",
+                                  R"({"logs": [{"term": 1e50}]})"}) {
     const auto status = decode_status(wrong);
     EXPECT_EQ(status ? Code::ok : status.error().code, Code::invalid) << wrong;
     EXPECT_EQ(log_part_of(wrong, "a"), "{}") << wrong;
