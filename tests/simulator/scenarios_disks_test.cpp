@@ -133,11 +133,7 @@ TEST(Disks_R61, AskingForTheTrimPointWritesNothingTwice) { over_seeds(1, 2, idle
 
 // Three rings of appends pass while one disk hangs.
 Outcome disk_hangs(uint64_t seed, bool of_leader) {
-  WorldOptions o = quiet_machines(seed);
-  o.ring_bytes = 128 * 1024;
-  o.demotes_absent = true;
-  o.disk.fails_after_ns = 1'000 * kMs;
-  World world(o);
+  World world(machines_for_a_hung_disk(seed));
   Script script(world);
   const uint8_t first = script.await_rest();
   if (first == 0) return conclude(world);
@@ -145,12 +141,7 @@ Outcome disk_hangs(uint64_t seed, bool of_leader) {
   const uint8_t hung = of_leader ? first : script.others(first)[0];
   const uint8_t sound = script.others(hung)[0];
   world.machine(hung).disk->hang_until(world.now() + 500 * kMs);
-  ClientOptions load;
-  load.payload_max = 1500;
-  load.all_permille = 0;
-  add_clients(world, 1, load);
-  if (!world.run_until([&] { return script.tail(sound).value > 3 * o.ring_bytes; }, 200 * kMs))
-    world.breach("LIVE", "a hung disk stops the log: " + world.describe());
+  script.pass_three_rings(sound);
   if ((world.machine(first).replica->leading() == term) == of_leader)
     world.breach("R61", of_leader ? "the lead stays" : "the lead moves");
   return conclude(world);

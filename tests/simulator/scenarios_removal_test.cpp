@@ -76,11 +76,7 @@ TEST(RemovalOnDisks_R72, IsRefusedWhileARemainingVoterIsNotAttached) {
 
 // The removal comes before the leader can know of the hang. Then three rings of appends pass.
 Outcome disk_hangs_at_a_removal(uint64_t seed, bool of_leader) {
-  WorldOptions options = quiet_machines(seed);
-  options.ring_bytes = uint64_t{128} * 1024;
-  options.demotes_absent = true;
-  options.disk.fails_after_ns = 1'000 * kMs;
-  World world(options);
+  World world(machines_for_a_hung_disk(seed));
   Script script(world);
   const uint8_t first = script.await_rest();
   if (first == 0) return conclude(world);
@@ -88,10 +84,7 @@ Outcome disk_hangs_at_a_removal(uint64_t seed, bool of_leader) {
   const uint8_t removed = followers[0];
   world.machine(of_leader ? first : followers[1]).disk->hang_until(world.now() + 500 * kMs);
   EXPECT_EQ(world.change({.remove = just(ReplicaId{removed})}), Code::ok);
-  add_clients(world, 1, {.payload_max = 1500, .all_permille = 0});
-  if (!world.run_until([&] { return script.tail(removed).value > 3 * options.ring_bytes; },
-                       200 * kMs))
-    world.breach("LIVE", "a removal and a hung disk stop the log: " + world.describe());
+  script.pass_three_rings(removed);
   return conclude(world);
 }
 

@@ -33,6 +33,14 @@ WorldOptions quiet_machines(uint64_t seed) {
   return o;
 }
 
+WorldOptions machines_for_a_hung_disk(uint64_t seed) {
+  WorldOptions options = quiet_machines(seed);
+  options.ring_bytes = uint64_t{128} * 1024;
+  options.demotes_absent = true;
+  options.disk.fails_after_ns = 1'000 * kMs;
+  return options;
+}
+
 void add_clients(World& world, uint64_t count, ClientOptions options) {
   for (uint64_t id = 1; id <= count; ++id) {
     options.client = id;
@@ -170,6 +178,13 @@ bool Script::acknowledged(uint64_t append) const { return appends_.at(append).ac
 Code Script::outcome(uint64_t append) const { return appends_.at(append).outcome; }
 Position Script::position(uint64_t append) const { return appends_.at(append).position; }
 Term Script::term(uint64_t append) const { return appends_.at(append).term; }
+
+void Script::pass_three_rings(uint8_t id) {
+  add_clients(world_, 1, {.payload_max = 1500, .all_permille = 0});
+  const Offset end{3 * world_.options().ring_bytes};
+  if (!world_.run_until([&] { return tail(id) > end; }, 200 * kMs))
+    world_.breach("LIVE", "the log stops: " + world_.describe());
+}
 
 void Script::hold_all(uint8_t from, Offset at) {
   for (const uint8_t other : world_.ids()) {

@@ -24,6 +24,9 @@ WorldOptions quiet_world(uint64_t seed, uint8_t replicas = 3);
 // The same with ordered connections and disks.
 WorldOptions quiet_machines(uint64_t seed);
 
+// The same with a small ring, where a voter loses its vote while its disk hangs.
+WorldOptions machines_for_a_hung_disk(uint64_t seed);
+
 // `count` ordinary clients.
 void add_clients(World& world, uint64_t count, ClientOptions options = {});
 
@@ -65,6 +68,9 @@ class Script {
   Position position(uint64_t append) const;  // once it is acknowledged
   Term term(uint64_t append) const;
   Code accepted() const { return accepted_; }  // of the last submission
+
+  // Starts a client, and fails the run (LIVE) unless three rings of appends reach `id` in 200 ms.
+  void pass_three_rings(uint8_t id);
 
   Offset tail(uint8_t id) { return world_.machine(id).replica->log().tail().end; }
   Position tail_position(uint8_t id) { return world_.machine(id).replica->log().tail().position; }
