@@ -240,9 +240,15 @@ TEST(Cluster, RunAsRootIsWarnedOfAndItsFilesGetACure) {
       [&] { return std::ranges::distance(fs::directory_iterator(home / "archive/main")) > 1; }));
   replicas.stop();
   EXPECT_THAT(read_file(home / "log"), HasSubstr("this node runs as root, but"));
+  // As those of a log that was created meanwhile.
+  ASSERT_EQ(run_other({"/bin/chown", "-R", "0", replicas.data(1).string() + ".marks"}).exit, 0);
 
   const auto doctor = [&] { return as_nobody(home, "doctor --config node.toml").output; };
+  const auto marks_of_root = [&] {
+    return run_other({"/usr/bin/find", home.string(), "-path", "*.marks/*", "-uid", "0"}).output;
+  };
   EXPECT_THAT(doctor(), HasSubstr("belongs to user root"));
+  EXPECT_NE(marks_of_root(), "");
   const Outcome refused = as_nobody(home, "node --config node.toml");
   EXPECT_EQ(refused.exit, code(Exit::denied)) << refused.errors;
   const size_t cure = refused.errors.find("chown -R");
@@ -251,8 +257,7 @@ TEST(Cluster, RunAsRootIsWarnedOfAndItsFilesGetACure) {
   ASSERT_EQ(run_other({"/bin/sh", "-c", "cd " + home.string() + " && " + command}).exit, 0)
       << command;
   EXPECT_THAT(doctor(), testing::Not(HasSubstr("belongs to user")));
-  EXPECT_EQ(run_other({"/usr/bin/find", home.string(), "-path", "*.marks/*", "-uid", "0"}).output,
-            "");
+  EXPECT_EQ(marks_of_root(), "");
 }
 
 TEST(Cluster, NoCureGivesAwayADirectoryOfOthers) {
@@ -299,6 +304,21 @@ TEST(Cluster, ClientsOfAnotherClusterAreTurnedAway) {
   EXPECT_TRUE(refused.exit == code(Exit::denied) || refused.exit == code(Exit::wrong_cluster))
       << refused.exit << refused.errors;
   write_file(other.directory() / "cluster.json", read_file(other.scratch() / "saved"));
+}
+
+TEST(Cluster, NumberThatDoesNotFitItsFieldIsRefused) {
+  const Replicas replicas;
+  const fs::path path = replicas.directory() / "cluster.json";
+  const std::string sound = read_file(path);
+  for (const Json& port : {Json(65'536), Json(-1), Json(1e50), Json(1.5)}) {
+    Json file = Json::parse(sound);
+    file["replicas"][0]["port"] = port;
+    write_file(path, file.dump());
+    const Outcome refused = replicas({"status"});
+    EXPECT_EQ(refused.exit, code(Exit::configuration)) << port;
+    EXPECT_THAT(refused.errors, HasSubstr("'port' is " + port.dump()));
+  }
+  write_file(path, sound);
 }
 
 TEST(Cluster, KillWithoutALeaderNamesTheReplicasThatAreMissing) {

@@ -10,7 +10,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <limits>
 #include <nlohmann/json.hpp>
+#include <stdexcept>
+#include <utility>
 
 #include "base/files.hpp"
 #include "base/shell_word.hpp"
@@ -35,8 +38,19 @@ std::filesystem::path cluster_file(const std::filesystem::path& directory) {
   return directory / "cluster.json";
 }
 
+// Throws unless `json` has that field, and its number fits. The library would just cast it.
+template <class T>
+T number_at(const nlohmann::json& json, const std::string& field) {
+  const nlohmann::json& number = json.at(field);
+  if (!number.is_number_unsigned() || !std::in_range<T>(number.get<uint64_t>())) {
+    throw std::out_of_range(formatted("'{}' is {}, and not a whole number from 0 to {}", field,
+                                      number.dump(), uint64_t{std::numeric_limits<T>::max()}));
+  }
+  return number.get<T>();
+}
+
 Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nlohmann::json& json) {
-  if (json.at("format").get<uint32_t>() > kClusterFormat) {
+  if (number_at<uint32_t>(json, "format") > kClusterFormat) {
     return fail(Code::wrong_version, "'" + cluster_file(directory).string() +
                                          "' was written by a newer caisson: use that version");
   }
@@ -49,14 +63,14 @@ Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nloh
                             .value_or(PersistenceMode::emulated);
   cluster.fabric = config::fabric_named(json.value("fabric", "shm")).value_or(FabricKind::shm);
   for (const auto& row : json.at("replicas")) {
-    cluster.replicas.push_back({ReplicaId{row.at("id").get<uint8_t>()},
-                                row.at("host").get<std::string>(), row.at("port").get<uint16_t>(),
+    cluster.replicas.push_back({ReplicaId{number_at<uint8_t>(row, "id")},
+                                row.at("host").get<std::string>(), number_at<uint16_t>(row, "port"),
                                 row.value("spare", false)});
   }
   for (const auto& row : json.at("logs")) {
-    cluster.logs.push_back({row.at("name").get<std::string>(), row.at("id").get<uint64_t>(),
-                            row.at("ring_bytes").get<uint64_t>(),
-                            row.at("entry_bytes_max").get<uint32_t>(),
+    cluster.logs.push_back({row.at("name").get<std::string>(), number_at<uint64_t>(row, "id"),
+                            number_at<uint64_t>(row, "ring_bytes"),
+                            number_at<uint32_t>(row, "entry_bytes_max"),
                             row.value("quorum", "majority")});
   }
   if (cluster.replicas.empty() || cluster.logs.empty()) {
@@ -202,7 +216,7 @@ Result<Cluster> load_cluster(const std::filesystem::path& directory) {
   try {
     return parse_cluster(error ? directory : absolute.lexically_normal(),
                          nlohmann::json::parse(*text));
-  } catch (const nlohmann::json::exception& exception) {
+  } catch (const std::exception& exception) {
     return fail(Code::invalid, "'" + cluster_file(directory).string() +
                                    "' is malformed: " + exception.what() +
                                    ". Restore it. The replicas' data are not affected");
