@@ -65,10 +65,16 @@ class PowerCuts : public Guests, public testing::WithParamInterface<const char*>
     EXPECT_FALSE(cluster_->disk(n).is_writing_a_superblock()) << "node " << n << " is not idle";
   }
 
-  void await_superblock_in_cache(int n) {
+  // The journal may yet begin a flush, and the held disk then takes no further request. False: no
+  // superblock came, and the disk is released so that the round can be repeated.
+  bool await_superblock_in_cache(int n) {
     const GuestDisk disk = cluster_->disk(n);
-    EXPECT_TRUE(eventually([&] { return disk.is_writing_a_superblock(); }, kGuestPatienceMs))
-        << cluster_->status().dump(2);
+    if (eventually([&] { return disk.is_writing_a_superblock(); }, kGuestPatienceMs / 4))
+      return true;
+    EXPECT_LT(++missed_superblocks_, 2 + rounds_ / 4) << cluster_->status().dump(2);
+    std::printf("a disk has got no superblock while it was held\n");
+    disk.release();
+    return false;
   }
 
   // After a cut of one machine, the log must go on before that machine is back.
@@ -79,6 +85,9 @@ class PowerCuts : public Guests, public testing::WithParamInterface<const char*>
     load_->await_progress();
     if (!HasFailure()) cluster_->await_all_in_step();
   }
+
+ private:
+  uint64_t missed_superblocks_ = 0;
 };
 
 using PowerCuts_R61 = PowerCuts;
@@ -103,7 +112,7 @@ TEST_P(PowerCuts_R61, CutUnderLoadLosesNothing) {
 // The leader's process is killed. The power fails while a survivor writes its promise, as the
 // candidate or as its voter.
 TEST_P(PowerCuts_R61, CutInAnElectionLosesNothing) {
-  for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
+  for (uint64_t round = 1; round <= rounds_ && !HasFailure();) {
     const int leader = cluster_->await_leader();
     const int held = any_but(leader);
     const int other = 1 + 2 + 3 - leader - held;
@@ -114,10 +123,15 @@ TEST_P(PowerCuts_R61, CutInAnElectionLosesNothing) {
     cluster_->kill_node(leader);
     hold_idle_disk(held);
     cluster_->machines({"plug", of(other)});
-    await_superblock_in_cache(held);
+    if (!await_superblock_in_cache(held)) {
+      cluster_->start_node(leader);
+      cluster_->await_all_in_step();
+      continue;
+    }
     cut_power(machines, Keeps::some_sectors);
     if (machines.size() == 1) cluster_->start_node(leader);
     restore_power(machines);
+    ++round;
   }
 }
 
@@ -162,7 +176,7 @@ class PowerCutsInATrim_R61 : public PowerCuts {
 // Appends wait for the room that the trim makes. The power fails while the leader or a follower
 // writes the new trim point, so its ring must still hold the entries from the old one on (P13).
 TEST_P(PowerCutsInATrim_R61, CutWithAFullRingLosesNothing) {
-  for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
+  for (uint64_t round = 1; round <= rounds_ && !HasFailure();) {
     const uint64_t through = position_before_a_checkpoint();
     await_full_ring();
     const int leader = cluster_->await_leader();
@@ -174,10 +188,11 @@ TEST_P(PowerCutsInATrim_R61, CutWithAFullRingLosesNothing) {
     const Background trim(
         {"trim", "--dir", cluster_->directory().string(), "--through", std::to_string(through)}, "",
         scratch.path() / "out");
-    await_superblock_in_cache(held);
+    if (!await_superblock_in_cache(held)) continue;
     pause_ms(kHoldMs);
     cut_power(machines, Keeps::some_sectors);
     restore_power(machines);
+    ++round;
   }
 }
 
