@@ -113,6 +113,63 @@ TEST(SlowReplica_S10, ALeaderWhoseRingIsFullTrimsIt) {
   EXPECT_GT(sum.constructed, 10u);
 }
 
+// Both followers miss a trim. The leader appends as much as their rings could hold, copies what it
+// may to them, and fails for good before either has trimmed.
+Outcome survivors_have_missed_a_trim(uint64_t seed) {
+  WorldOptions o = quiet_world(seed);
+  o.ring_bytes = uint64_t{128} * 1024;
+  o.trims = false;
+  o.auto_apply = true;
+  o.adjust = [](replication::ReplicaOptions& replica) { replica.quorum_patience_ns = 100 * kMs; };
+  World world(o);
+  Script script(world);
+  const uint8_t first = script.await_service();
+  if (first == 0) return conclude(world);
+  const std::vector<uint8_t> survivors = script.others(first);
+  for (int batch = 0; batch < 5; ++batch) {  // so few clients that a checkpoint forgets none
+    script.append_batch(first, 16, 1024 - 64);
+    world.run_for(kMs);
+  }
+  const Position common = script.tail_position(first);
+  world.run_for(2 * kMs);
+  for (const uint8_t id : survivors) world.pause(id);
+  const bool trimmed = trim_through(world, common);
+  for (const uint8_t id : survivors) world.kill(id);
+  world.run_for(2 * kMs);
+  fill(world, script, first, Offset{o.ring_bytes});
+  const bool full = script.tail(first) + 128 > Offset{o.ring_bytes};
+
+  for (const uint8_t id : survivors) world.start(id);
+  world.after_each_step([&] {
+    std::array<replication::PeerStatus, kReplicaIdMax> peers;
+    const size_t count = world.machine(first).replica->peers(peers);
+    for (const auto& peer : std::span(peers).first(count)) {
+      if (peer.attached) world.pause(peer.id.value);
+    }
+  });
+  world.run_for(5 * kMs);
+  world.after_each_step({});
+  world.kill(first);
+  for (const uint8_t id : survivors) world.kill(id, Death::power);
+  bool constructed = trimmed && full;
+  for (const uint8_t id : survivors) {
+    world.start(id);
+    constructed = constructed && world.machine(id).replica->log().trimmed() < common &&
+                  script.tail(id) > Offset{o.ring_bytes / 4 * 3};
+  }
+  const uint8_t second = script.await_leader();
+  world.start(first);
+  world.run_for(5 * kMs);
+  if (second != 0 && !trim_through(world, world.machine(second).replica->log().committed()))
+    world.breach("R8", "a full ring is never trimmed: " + world.describe());
+  return conclude(world, constructed);
+}
+
+TEST(SlowReplica_S10, SurvivorsThatHaveMissedATrimElectALeader) {
+  const Outcome sum = over_seeds(1, 24, survivors_have_missed_a_trim);
+  EXPECT_GT(sum.constructed, 6U);
+}
+
 // S13: what is refused is refused by a typed error, and changes nothing.
 TEST(HostileInput_S13, HostileAppendsAreRefusedAndTheLogIsUnchanged) {
   over_seeds(1, 5, [](uint64_t seed) {

@@ -112,6 +112,14 @@ Offset Copier::verify(FollowerState& peer, Offset end, uint64_t now_ns) {
   return end;
 }
 
+// A follower that has missed a trim keeps room for a term of its own. If this leader failed before
+// the follower has trimmed, it could otherwise neither lead nor be led by another such follower.
+Offset Copier::room_for_copies(ReplicaId id) const {
+  const Offset head = followers_[id].head;
+  const uint64_t spare_bytes = head < c_.state.trim_cursor().end ? kTermStartsBytes / 2 : 0;
+  return std::min(followers_.room_of(id), head + (c_.state.ring().bytes() - spare_bytes));
+}
+
 uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
   FollowerState& peer = followers_[id];
   // Trims do not wait for a replica without a vote, so the entries that it lacks may be gone.
@@ -121,7 +129,7 @@ uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
   }
   const bool trails = followers_.trailing().has(id);
   const Offset last = trails ? counter_.committed().end : writer_.fanned_end();
-  const Offset until = std::min({counter_.own_readable(), followers_.room_of(id), last});
+  const Offset until = std::min({counter_.own_readable(), room_for_copies(id), last});
   const uint64_t wanted = until > peer.posted ? until - peer.posted : 0;
   uint64_t bytes = std::min(wanted, allowance_bytes_) / kCacheLineBytes * kCacheLineBytes;
   if (bytes < std::min(wanted, kPieceBytesMin)) bytes = 0;

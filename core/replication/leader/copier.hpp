@@ -28,6 +28,7 @@ class Copier {
  private:
   void keep_up(ReplicaId far);
   void raise_allowance(uint64_t now_ns);
+  Offset room_for_copies(ReplicaId id) const;
   uint32_t copy(ReplicaId id, uint64_t now_ns);
   Offset verify(FollowerState& peer, Offset end, uint64_t now_ns);
   bool repair(const log::Cursor& at, uint64_t now_ns);

@@ -10,11 +10,13 @@ namespace caisson::replication {
 
 constexpr uint64_t checkpoint_bytes_max(uint64_t ring_bytes) { return ring_bytes / 16; }
 
-// Appends of clients leave this room free for checkpoints, and for the term-start entries of later
-// leaders in a ring that is not trimmed. A log with names needs larger checkpoints.
+// For the term-start entries of later leaders in a ring that is not trimmed.
+constexpr uint64_t kTermStartsBytes = uint64_t{32} * 1024;
+
+// Appends of clients leave this room free for term-start entries and checkpoints. A log with names
+// needs larger checkpoints.
 constexpr uint64_t headroom_bytes(uint64_t ring_bytes, bool with_names) {
-  constexpr uint64_t kForLaterLeaders = uint64_t{32} * 1024;
-  return kForLaterLeaders + checkpoint_bytes_max(ring_bytes) * (with_names ? 2 : 1);
+  return kTermStartsBytes + checkpoint_bytes_max(ring_bytes) * (with_names ? 2 : 1);
 }
 
 class RingRoom {
