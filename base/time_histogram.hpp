@@ -57,11 +57,17 @@ class FlushTimer {
   template <class Flush>
   auto time(const Flush& flush) {
     const uint64_t begun_ns = monotonic_ns();
-    begun_ns_.store(begun_ns, std::memory_order_release);
-    auto result = flush();
-    begun_ns_.store(0, std::memory_order_release);
+    auto result = watch(flush, begun_ns);
     last_ns_.store(monotonic_ns() - begun_ns, std::memory_order_relaxed);
     ended_.record(last_ns());
+    return result;
+  }
+  // For other work that the next flush would wait for. It counts as an open flush while it lasts.
+  template <class Work>
+  auto watch(const Work& work, uint64_t begun_ns = monotonic_ns()) {
+    begun_ns_.store(begun_ns, std::memory_order_release);
+    auto result = work();
+    begun_ns_.store(0, std::memory_order_release);
     return result;
   }
 

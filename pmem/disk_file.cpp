@@ -224,7 +224,11 @@ void DiskFile::run() {
   const auto list = flushes ? writes_ : std::span<const Write>();
   lock.unlock();
   if (!writes) {
-    if (reads) read_and_scrub();
+    if (reads) {
+      const int result = hooks_.flushes->watch([this] { return read_and_scrub(); });
+      lock.lock();
+      reading_->result = result;
+    }
     return at_work_.store(false);
   }
   if (error() == 0) fail_with(hooks_.flushes->time([&] { return flush_whole_file(list); }));
@@ -238,7 +242,7 @@ void DiskFile::run() {
   if (reads) task_.ring();
 }
 
-void DiskFile::read_and_scrub() {
+int DiskFile::read_and_scrub() {
   const int result = read(reading_->at, reading_->out);
   if (error() == 0 && monotonic_ns() >= front_due_ns_) {
     front_due_ns_ = monotonic_ns() + kFrontEveryNs;
@@ -249,8 +253,7 @@ void DiskFile::read_and_scrub() {
       if (error() == 0 && !salvage_ahead_.load()) fail_with(flush_whole_file({&write, 1}));
     }
   }
-  const std::lock_guard lock(mutex_);
-  reading_->result = result;
+  return result;
 }
 
 // Unlike fstat(), this does not make the next write change the file's times.

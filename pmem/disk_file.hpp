@@ -29,7 +29,7 @@ class DiskFile final : public Disk {
     std::function<void()> flush_ended = [] {};  // called by the task
     // Called every millisecond while the owner waits, with the time that it has waited.
     std::function<void(uint64_t waited_ns)> while_waiting = [](uint64_t) {};
-    // Times each flush together with its writes.
+    // Times each flush together with its writes, and watches the reads of the scrub.
     std::shared_ptr<FlushTimer> flushes = std::make_shared<FlushTimer>();
     std::function<void(const std::string&)> warn = [](const std::string&) {};
     Crew* crew = nullptr;  // null: the file has one to itself
@@ -73,7 +73,7 @@ class DiskFile final : public Disk {
   bool idle_within(uint64_t ns);
   void fail_with(int error);
   void run();
-  void read_and_scrub();
+  int read_and_scrub();
   int flush_whole_file(std::span<const Write> writes);
   bool cut_short() const;
   int write_anew();

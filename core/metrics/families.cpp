@@ -290,7 +290,8 @@ class Families {
       for (const FlushReading& each : log.flushes)
         out_.add({{"log", log.status.name}, {"medium", each.medium}}, each.ended);
     }
-    begin("caisson_flush_open_seconds", "The age of the flush under way. 0: there is none.");
+    begin("caisson_flush_open_seconds",
+          "The age of the flush under way, or of the scrub's read. 0: there is none.");
     for (const LogReading& log : reading_.logs) {
       for (const FlushReading& each : log.flushes)
         put({{"log", log.status.name}, {"medium", each.medium}},

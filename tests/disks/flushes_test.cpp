@@ -29,6 +29,26 @@ TEST(Flushes_R61, NoAppendIsAcknowledgedWithoutOne) {
   }
 }
 
+// No flush begins while the scrub's read hangs.
+TEST(Flushes_R61, DiskThatHangsInAReadIsNamed) {
+  Led led(alone_on_a_disk());
+  const auto status = [&] { return must(led.cluster.log(1).status()); };
+  ASSERT_EQ(led.appender->append(bytes_of("entry")).code, Code::ok);
+  ASSERT_TRUE(led.cluster.until([] {
+    const uint64_t before = g_kernel.region_flushes;
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+    return g_kernel.region_flushes == before;
+  }));
+  {
+    const HungFiles files(led.cluster.home(1) + "/logs/main/region");
+    ASSERT_TRUE(led.cluster.until(HungFiles::hold_a_call, 20 * kSecondNs));
+    EXPECT_TRUE(led.cluster.until([&] { return status().disk_fault.starts_with("its disk hangs"); },
+                                  10 * kSecondNs));
+  }
+  EXPECT_TRUE(led.cluster.until([&] { return status().disk_fault.empty(); }));
+  EXPECT_EQ(led.appender->append(bytes_of("entry")).code, Code::ok);
+}
+
 TEST(Flushes_R61, WindowOfAStreamSharesOne) {
   Shape shape = on_disks(1);
   shape.ring_bytes = 64 << 20;

@@ -201,7 +201,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   if (parts_.flushes != nullptr && parts_.flushes->open_ns() >= kDiskHangsAfterNs) {
     status.disk_fault =
         "its disk hangs, and the replica takes part in nothing: look after the disk. The replica "
-        "goes on by itself once the flush has ended";
+        "goes on by itself once the disk answers";
   }
   if (const log::Recovered& was = parts_.recovered; was.view.value != 0)
     status.recovered = {was.view, was.loss_from, Position{was.position.value - 1}};
