@@ -114,9 +114,12 @@ Offset Copier::verify(FollowerState& peer, Offset end, uint64_t now_ns) {
 
 // A follower that has missed a trim keeps room for a term of its own. If this leader failed before
 // the follower has trimmed, it could otherwise neither lead nor be led by another such follower.
+// No trim has waited for a learner, which may need all its room to learn that it can trim.
 Offset Copier::room_for_copies(ReplicaId id) const {
   const Offset head = followers_[id].head;
-  const uint64_t spare_bytes = head < c_.state.trim_cursor().end ? kTermStartsBytes / 2 : 0;
+  const bool may_lead = (c_.state.possible_voters() | c_.membership().standbys).has(id);
+  const bool missed_a_trim = head < c_.state.trim_cursor().end;
+  const uint64_t spare_bytes = may_lead && missed_a_trim ? kTermStartsBytes / 2 : 0;
   return std::min(followers_.room_of(id), head + (c_.state.ring().bytes() - spare_bytes));
 }
 
