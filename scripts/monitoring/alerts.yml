@@ -349,7 +349,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A flush of replica {{ $labels.node_id }} for log {{ $labels.log }} does not end ({{ $labels.medium }})"
-          description: "Look at the disk. A region's disk counts as failed after 30 seconds."
+          description: "Look at the disk. The replica goes on by itself once the disk answers."
           runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-disk-has-failed
 
       - alert: CaissonOrphansWait

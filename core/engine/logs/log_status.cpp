@@ -198,7 +198,8 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   status.outstanding_max = options_.outstanding_max;
   status.orphans.area_bytes = options_.salvage_bytes;
   status.poison.deleted = file_deleted();
-  if (parts_.flushes != nullptr && parts_.flushes->open_ns() >= kDiskHangsAfterNs) {
+  if (now.disk_error == 0 && parts_.flushes != nullptr &&
+      parts_.flushes->open_ns() >= kDiskHangsAfterNs) {
     status.disk_fault =
         "its disk hangs, and the replica takes part in nothing: look after the disk. The replica "
         "goes on by itself once the disk answers";
