@@ -114,8 +114,20 @@ void ModelObserver::meet(Machine& m) {
 // ---- Observations
 // ---------------------------------------------------------------------------------
 
+// The model begins with a founded log. A region that is lost before leaves its place to the next
+// one, which founding.pml covers.
+void ModelObserver::look_at_founders() {
+  const log::Membership view = world_.view();
+  if (view.view != View{1}) return;
+  for_each(view.voters, [&](ReplicaId id) {
+    const Holder* const holder = born(id, view.births[id.value]);
+    if (holder != nullptr && !holder->founder) outside_ = "a founder with its second region";
+  });
+}
+
 void ModelObserver::look() {
   for (const uint8_t id : world_.ids()) meet(world_.machine(id));
+  look_at_founders();
   const auto each = [this](void (ModelObserver::*what)(Holder&)) {
     for (Holder& h : holders_) {
       if (!h.lost) (this->*what)(h);

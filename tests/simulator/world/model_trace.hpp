@@ -108,6 +108,7 @@ class ModelObserver {
   };
 
   void look();
+  void look_at_founders();
   void heard(ReplicaId to, ReplicaId from, const control::Message& message);
   void sent(ReplicaId from, const control::Message& message);
 
