@@ -195,8 +195,8 @@ TEST(StateMachine, ManyIdleHandlesDoNotFillTheRing) {
   Log& log = site.at_leader();
   std::vector<Tallied> all;
   for (int i = 0; i < 300; ++i) all.emplace_back(log, Options{kFullRingNs}).post(1);
+  std::this_thread::sleep_for(std::chrono::milliseconds(150));  // all become idle
   for (Tallied& each : all) {
-    if (&each == all.data()) must(each.handle.poll(150 * kMsNs));  // the others become idle
     must(each.handle.post(std::string(4000, 'x')));
     must(each.handle.flush());
   }
@@ -268,23 +268,24 @@ TEST(StateMachine, HandleRunsAnEngineWithAnInlinePoller) {
   EXPECT_EQ(must(writer.handle.submit("x")).bytes, "3001");
 }
 
-// Its snapshot has 25 parts, and takes longer than the pause between two checks for an interrupt.
+// Its snapshot has 1,000 parts, which take longer than the pause between checks for an interrupt.
 struct SlowSaver final : Machine {
   Result<std::string> apply(std::string_view /*command*/, Context& /*context*/) override {
     return std::string();
   }
   std::string save() const override {
     saving = true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(30));
     return state;
   }
   bool load(std::string_view saved) override { return saved == state; }
-  std::string state = std::string(100'000, 'x');
+  std::string state = std::string(4'000'000, 'x');
   mutable bool saving = false;
 };
 
 TEST(StateMachine, InterruptSparesASnapshotThatMakesProgress) {
-  Site site;
+  engine_test::Shape shape = site_shape();
+  shape.ring_bytes = 64 << 20;
+  Site site(shape);
   const auto machine = std::make_shared<SlowSaver>();
   StateMachine handle = must(StateMachine::open(site.of_client(), "slow", machine, kPatient));
   const Position command = must(handle.submit("x")).token.position;

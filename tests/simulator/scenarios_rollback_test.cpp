@@ -62,7 +62,10 @@ TEST(Rollback_P27, ARegionThatIsOlderThanItsMarkHasNoVote) {
 
 // The whole of c is put back, its mark, too; b has heard of its later incarnation.
 Outcome put_back_whole(uint64_t seed) {
-  World world(quiet_world(seed));
+  WorldOptions options = quiet_world(seed);
+  // If b is second in turn, then c stands first, and hears of its past in a reply.
+  options.adjust = [](replication::ReplicaOptions& replica) { replica.stagger_ns = 4 * kMs; };
+  World world(options);
   Script script(world);
   const Cast cast = cast_of(script);
   if (cast.a == 0) return conclude(world);
