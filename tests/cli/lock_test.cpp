@@ -145,7 +145,7 @@ TEST(LockCommand, ProgramEndsBeforeItsLeaseDoes) {
     const Outcome next =
         run(lock_words(replicas, {"--no-wait"}, "cat /proc/" + id + "/cmdline; :"));
     EXPECT_EQ(next.exit, 0) << next.errors;
-    EXPECT_EQ(next.output, "") << "both have run at once";
+    ASSERT_EQ(next.output, "") << "both have run at once";
     if (fault == SIGKILL) continue;
     holder.signal(SIGCONT);
     EXPECT_EQ(holder.exit(), code(Exit::lease_lost));
