@@ -268,26 +268,26 @@ TEST(StateMachine, HandleRunsAnEngineWithAnInlinePoller) {
   EXPECT_EQ(must(writer.handle.submit("x")).bytes, "3001");
 }
 
-// Its snapshot has 1,000 parts, which take longer than the pause between checks for an interrupt.
+// Its snapshot has 25 parts, and takes longer than the pause between two checks for an interrupt.
 struct SlowSaver final : Machine {
   Result<std::string> apply(std::string_view /*command*/, Context& /*context*/) override {
     return std::string();
   }
   std::string save() const override {
     saving = true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(30));
     return state;
   }
   bool load(std::string_view saved) override { return saved == state; }
-  std::string state = std::string(4'000'000, 'x');
+  std::string state = std::string(100'000, 'x');
   mutable bool saving = false;
 };
 
 TEST(StateMachine, InterruptSparesASnapshotThatMakesProgress) {
-  engine_test::Shape shape = site_shape();
-  shape.ring_bytes = 64 << 20;
-  Site site(shape);
+  Site site;
   const auto machine = std::make_shared<SlowSaver>();
-  StateMachine handle = must(StateMachine::open(site.of_client(), "slow", machine, kPatient));
+  // Each wait of a replica's own handle checks for an interrupt, and only a long one of a client.
+  StateMachine handle = must(StateMachine::open(site.at_leader(), "slow", machine, kPatient));
   const Position command = must(handle.submit("x")).token.position;
   // A busy machine may stall an attempt, or delay its trim.
   for (int i = 0; i < 5 && site.at_leader().marks().trimmed < command; ++i) {
