@@ -79,7 +79,7 @@ class ReplicaImpl final : public Replica {
     if (leader_) leader_->abandon_claim(claim);
   }
   Code change_members(const MemberChange& change) override {
-    return serving() ? leader_->views().change(change) : Code::not_leader;
+    return serving() ? leader_->change_members(change) : Code::not_leader;
   }
   Code hand_over(ReplicaId to, uint64_t now_ns) override {
     return serving() ? leader_->hand_over().begin(to, steady(now_ns)) : Code::not_leader;

@@ -133,6 +133,7 @@ class Log {
   //  - timed_out: a change that the leader has accepted goes on, also under a new leader. The
   //    leader may still have waited for an earlier change, or for a future standby. Ask again.
   //  - not_found: the node to be added does not run, or is no [[peer]] of the configuration.
+  //    If it runs, the leader has now asked it to announce itself. Ask again.
   //  - exists: a voter cannot become a learner, or the voter to be replaced still has its region.
   //  - invalid: no voter would be left, or a standby is not a learner.
   //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show more.

@@ -57,6 +57,34 @@ TEST_F(Removal_R72, ReplicaThatStoodStillMayReplaceAnotherOneLater) {
   EXPECT_TRUE(ends_without_replica_2());
 }
 
+// In even seeds the lead moves, too, so that the replica has not even promised the present term.
+Outcome misses_its_removal(uint64_t seed) {
+  World world(seed % 4 < 2 ? quiet_world(seed) : quiet_machines(seed));
+  Script script(world);
+  const uint8_t first = script.await_rest();
+  if (first == 0) return conclude(world);
+  const std::vector<uint8_t> followers = script.others(first);
+  const ReplicaSet removed = just(ReplicaId{followers[0]});
+  world.isolate(followers[0]);
+  EXPECT_EQ(world.change({.remove = removed}), Code::ok);
+  world.run_for(20 * kMs);
+  if (seed % 2 == 0) {
+    EXPECT_EQ(world.hand_over(followers[1]), Code::ok);
+    world.run_for(20 * kMs);
+  }
+  script.reconnect(followers[0]);
+  world.run_for(20 * kMs);
+  const bool unheard = world.change({.add = removed}) == Code::not_found;
+  world.run_for(5 * kMs);
+  if (world.change({.add = removed}) != Code::ok)
+    world.breach("LIVE", "a replica that runs cannot be added: " + world.describe());
+  return conclude(world, unheard);
+}
+
+TEST(MissedRemoval_R72, ReplicaCanBeAddedAgain) {
+  EXPECT_GT(over_seeds(1, 16, misses_its_removal).constructed, 4U);
+}
+
 TEST(RemovalOnDisks_R72, IsRefusedWhileARemainingVoterIsNotAttached) {
   WorldOptions options = quiet_machines(1);
   options.disk.fails_after_ns = 1'000 * kMs;

@@ -117,6 +117,12 @@ Code Leader::append_noop() {
   return writer_.write_own(log::Kind::noop, Payload{});
 }
 
+Code Leader::change_members(const MemberChange& change) {
+  const Code code = views_.change(change);
+  if (code == Code::not_found) attacher_.ask_for_hello(change.add | change.learn);
+  return code;
+}
+
 // ---- Followers ----
 
 void Leader::on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns) {

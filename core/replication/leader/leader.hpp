@@ -87,6 +87,7 @@ class Leader {
   // position. With a `round` of Endpoint::ask_standings(): before the questions of that round.
   ReadPoint prove(uint64_t round = 0) const;
   [[nodiscard]] Code append_noop();
+  [[nodiscard]] Code change_members(const MemberChange& change);
 
   void on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns);
   void on_holds(ReplicaId from, const control::Holds& holds, uint64_t now_ns);
@@ -96,7 +97,6 @@ class Leader {
   Appends& appends() { return appends_; }
   const Appends& appends() const { return appends_; }
   HandOver& hand_over() { return hand_over_; }
-  ViewChanger& views() { return views_; }
   Attacher& attacher() { return attacher_; }
 
  private:
