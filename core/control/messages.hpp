@@ -136,6 +136,7 @@ struct Succeed {
 };
 
 // A leader or candidate met this higher promise; sent so that it can stop early.
+// If all fields are 0, the sender asks for a `Hello`. Releases up to 0.1.2 ignore that.
 struct Fenced {
   Term promised;
   uint64_t holder = 0;  // not 0: the region that has the receiver's place (P17)

@@ -125,10 +125,13 @@ void ReplicaImpl::withdraw(uint64_t now_ns) {
   follower_.stop();
 }
 
+control::Hello ReplicaImpl::own_hello() const {
+  const log::Superblock& saved = c_.durable.saved();
+  return {saved.promised, saved.incarnation, c_.birth(), saved.region_id};
+}
+
 void ReplicaImpl::say_hello(uint64_t now_ns) {
-  const log::Superblock& superblock = c_.durable.saved();
-  const control::Hello hello{superblock.promised, superblock.incarnation, c_.birth(),
-                             superblock.region_id};
+  const control::Hello hello = own_hello();
   const bool attached = follower_.granted() && !leader_resigned_ &&
                         member(c_.options.self, hello) && !c_.region.behind();
   // A candidate sends no Hello, not even in the turn in which it has won, because it may lead the
@@ -411,6 +414,12 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
+  if (m.promised == Term{} && m.holder == 0 && m.went_on_in == View{}) {
+    // A leader or candidate sends no Hello; see say_hello().
+    const bool follows = !leader_ && election_.stage() == Election::Stage::idle;
+    if (follows) c_.outbox.send(from, own_hello());
+    return;
+  }
   if (m.went_on_in > c_.membership().view && c_.elector() && !std::exchange(given_up_, true)) {
     step_down(now_ns);
     (void)follower_.seal_ring(Follower::Extent::tail);  // even if this fails, it follows no more
@@ -483,8 +492,7 @@ void ReplicaImpl::leave() {
   c_.endpoint.publish_promise(Term{}, 0);
   if (owner(promised()) != c_.options.self) return;
   // The node's heartbeat goes on, so only a Hello tells the followers that the lead has ended.
-  const log::Superblock& saved = c_.durable.saved();
-  const control::Hello last{saved.promised, saved.incarnation, c_.birth(), saved.region_id};
+  const control::Hello last = own_hello();
   for_each(c_.membership().members() - just(c_.options.self),
            [&](ReplicaId id) { c_.outbox.send_past(id, last); });
 }

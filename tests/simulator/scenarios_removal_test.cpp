@@ -75,8 +75,7 @@ Outcome misses_its_removal(uint64_t seed) {
   script.reconnect(followers[0]);
   world.run_for(20 * kMs);
   const bool unheard = world.change({.add = removed}) == Code::not_found;
-  world.run_for(5 * kMs);
-  if (world.change({.add = removed}) != Code::ok)
+  if (!world.run_until([&] { return world.change({.add = removed}) == Code::ok; }, 5 * kMs))
     world.breach("LIVE", "a replica that runs cannot be added: " + world.describe());
   return conclude(world, unheard);
 }

@@ -150,16 +150,6 @@ void Attacher::on_hello(ReplicaId from, const control::Hello& hello, uint64_t no
   if (peer.phase == FollowerPhase::unsealed) repeat_request(from, now_ns);
 }
 
-// A replica that has missed its removal still holds its grant, and so sends no `Hello`. A seal
-// ends that grant.
-void Attacher::ask_for_hello(ReplicaSet peers) {
-  for_each((peers & c_.options.peers) - followers_.all() - just(c_.options.self),
-           [&](ReplicaId id) {
-             c_.outbox.send(id, control::Seal{term_, nonce_, c_.membership().view, Term{0},
-                                              c_.remembered[id.value]});
-           });
-}
-
 // A replica grants together with its seal reply if its log ends in the term that this returns. 0:
 // it has to wait for a grant request. That is so until our log ends in our own term, because the
 // adopted log may be shorter than a replica's log that ends in the same term. And it is so for a

@@ -21,8 +21,6 @@ class Attacher {
   void on_grant_reply(ReplicaId from, const control::GrantReply& reply, uint64_t now_ns);
   // From the region that the view names.
   void on_hello(ReplicaId from, const control::Hello& hello, uint64_t now_ns);
-  // Has those of these peers send `Hello` that are no followers.
-  void ask_for_hello(ReplicaSet peers);
   // For a follower that is not attached: repeats the message that is due. Returns the work done.
   uint32_t repeat_request(ReplicaId id, uint64_t now_ns);
 

@@ -117,9 +117,14 @@ Code Leader::append_noop() {
   return writer_.write_own(log::Kind::noop, Payload{});
 }
 
+// A replica that has missed its removal takes itself for a follower, and has to be asked for its
+// `Hello`. The question names no term, which a voter that was given up must not learn (R65).
 Code Leader::change_members(const MemberChange& change) {
   const Code code = views_.change(change);
-  if (code == Code::not_found) attacher_.ask_for_hello(change.add | change.learn);
+  if (code != Code::not_found) return code;
+  const ReplicaSet strangers = c_.options.peers - followers_.all() - just(c_.options.self);
+  for_each((change.add | change.learn) & strangers,
+           [&](ReplicaId id) { c_.outbox.send(id, control::Fenced{}); });
   return code;
 }
 
