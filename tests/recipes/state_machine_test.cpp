@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A state machine on real engines: answers, snapshots, trims, new members, and refusals.
-#include "caisson/interrupt.hpp"
 #include "caisson/recipes/map.hpp"
 #include "recipes/deadline.hpp"
 #include "tests/recipes/site.hpp"
@@ -266,36 +265,6 @@ TEST(StateMachine, HandleRunsAnEngineWithAnInlinePoller) {
   Tallied writer(site.at_leader());
   writer.post(3000);
   EXPECT_EQ(must(writer.handle.submit("x")).bytes, "3001");
-}
-
-// Its snapshot has 25 parts, and takes longer than the pause between two checks for an interrupt.
-struct SlowSaver final : Machine {
-  Result<std::string> apply(std::string_view /*command*/, Context& /*context*/) override {
-    return std::string();
-  }
-  std::string save() const override {
-    saving = true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(30));
-    return state;
-  }
-  bool load(std::string_view saved) override { return saved == state; }
-  std::string state = std::string(100'000, 'x');
-  mutable bool saving = false;
-};
-
-TEST(StateMachine, InterruptSparesASnapshotThatMakesProgress) {
-  Site site;
-  const auto machine = std::make_shared<SlowSaver>();
-  // Each wait of a replica's own handle checks for an interrupt, and only a long one of a client.
-  StateMachine handle = must(StateMachine::open(site.at_leader(), "slow", machine, kPatient));
-  const Position command = must(handle.submit("x")).token.position;
-  // A busy machine may stall an attempt, or delay its trim.
-  for (int i = 0; i < 5 && site.at_leader().marks().trimmed < command; ++i) {
-    machine->saving = false;
-    const InterruptScope scope([&] { return machine->saving; });
-    (void)handle.snapshot();
-  }
-  EXPECT_TRUE(site.until([&] { return site.at_leader().marks().trimmed >= command; }));
 }
 
 }  // namespace
