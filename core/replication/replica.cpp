@@ -125,6 +125,12 @@ void ReplicaImpl::withdraw(uint64_t now_ns) {
   follower_.stop();
 }
 
+// A candidate sends no Hello, not even in the turn in which it has won, because it may lead the
+// term that it has promised; see handle(Hello).
+bool ReplicaImpl::is_candidate() const {
+  return election_.stage() != Election::Stage::idle && election_.stage() != Election::Stage::asking;
+}
+
 control::Hello ReplicaImpl::own_hello() const {
   const log::Superblock& saved = c_.durable.saved();
   return {saved.promised, saved.incarnation, c_.birth(), saved.region_id};
@@ -134,11 +140,7 @@ void ReplicaImpl::say_hello(uint64_t now_ns) {
   const control::Hello hello = own_hello();
   const bool attached = follower_.granted() && !leader_resigned_ &&
                         member(c_.options.self, hello) && !c_.region.behind();
-  // A candidate sends no Hello, not even in the turn in which it has won, because it may lead the
-  // term that it has promised; see handle(Hello).
-  const bool sealing =
-      election_.stage() != Election::Stage::idle && election_.stage() != Election::Stage::asking;
-  if (attached || sealing) return;
+  if (attached || is_candidate()) return;
   const uint64_t pause_ns =
       follower_.granted() ? c_.retry_ns(follower_.leader()) : c_.options.retry_ns;
   if (now_ns < hello_ns_ + pause_ns) return;
@@ -415,9 +417,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
   if (m.promised == Term{} && m.holder == 0 && m.went_on_in == View{}) {
-    // A leader or candidate sends no Hello; see say_hello().
-    const bool follows = !leader_ && election_.stage() == Election::Stage::idle;
-    if (follows) c_.outbox.send(from, own_hello());
+    if (!leader_ && !is_candidate()) c_.outbox.send(from, own_hello());
     return;
   }
   if (m.went_on_in > c_.membership().view && c_.elector() && !std::exchange(given_up_, true)) {

@@ -182,6 +182,7 @@ class ReplicaImpl final : public Replica {
     return log::speaks_for(c_.membership().births[id.value], m.birth, m.region_id);
   }
   bool may_start(const Leader& leader) const;
+  bool is_candidate() const;
   control::Hello own_hello() const;
   void say_hello(uint64_t now_ns);
 
