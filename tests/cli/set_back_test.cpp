@@ -70,7 +70,7 @@ TEST_P(SetBack, ReaderOfLostEntriesFailsAndNewTokensAreHigher) {
 
   const std::string again = some_lines(50, 2);
   // Each election skips terms at random, so the survivor's own might pass `last_term` by chance.
-  EXPECT_GT(token_of(again).term, Term{last_term.value + 4000 * replication::kTermStepMax});
+  ASSERT_GT(token_of(again).term, Term{last_term.value + 4000 * replication::kTermStepMax});
   const Outcome regrown = read_after(lost);
   EXPECT_EQ(regrown.exit, code(Exit::set_back));
   EXPECT_EQ(regrown.output, "");
