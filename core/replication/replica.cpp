@@ -417,7 +417,8 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
   if (m.promised == Term{} && m.holder == 0 && m.went_on_in == View{}) {
-    if (!leader_ && !is_candidate()) c_.outbox.send(from, own_hello());
+    if (!leader_ && !is_candidate() && c_.options.peers.has(from))
+      c_.outbox.send(from, own_hello());
     return;
   }
   if (m.went_on_in > c_.membership().view && c_.elector() && !std::exchange(given_up_, true)) {
