@@ -121,6 +121,7 @@ bool ShadowRegion::persisted(uint64_t step) {
 Code ShadowRegion::persist_stores() { return complete_through(begin_persist()); }
 
 Code ShadowRegion::complete_through(uint64_t step) {
+  steps_done_ = std::max(steps_done_, step);
   while (!failed_ && !stored_.empty() && stored_.front().step <= step) {
     const Range range = stored_.front();
     stored_.erase(stored_.begin());

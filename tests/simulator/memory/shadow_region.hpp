@@ -77,6 +77,7 @@ class ShadowRegion final : public Region {
 
   // A step of begin_persist() is complete only after persisted() has denied it so many times.
   void delay_steps(uint64_t looks) { delay_looks_ = looks; }
+  bool step_under_way() const { return steps_done_ < steps_begun_; }
   // After `count` more ranges, nothing of the ring or the salvage area is persisted any more.
   // Superblocks still are, so that one that claims too much would last.
   void fail_after(uint64_t count) { persists_left_ = count; }
@@ -197,6 +198,7 @@ class ShadowRegion final : public Region {
 
   std::vector<Range> stored_;  // by store_ring() or adopt_ring(), and in no complete step
   uint64_t steps_begun_ = 0;
+  uint64_t steps_done_ = 0;
   uint64_t delay_looks_ = 0;
   uint64_t looks_ = 0;
   std::optional<uint64_t> persists_left_;

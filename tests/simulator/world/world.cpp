@@ -326,8 +326,8 @@ uint32_t World::poll(Machine& m) {
     }
   }
   // With sockets, a calm replica gets a turn only for a reason. The engine's patrol is left out, so
-  // that a forgotten deadline shows.
-  const bool flushes = m.disk != nullptr && m.disk->flushes();
+  // that a forgotten deadline shows. A delayed step of memory stands for a flush, whose end wakes.
+  const bool flushes = m.disk != nullptr ? m.disk->flushes() : m.region->step_under_way();
   if (streams() != nullptr && !m.called && !flushes && m.replica->calm() &&
       m.replica->pause_ns(local_now(m)) != 0) {
     m.replica->scrub(1, local_now(m));
