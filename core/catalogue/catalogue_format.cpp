@@ -6,6 +6,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/json_number.hpp"
 #include "base/name_hash.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
@@ -195,13 +196,6 @@ void add_json(const T& value, std::string& text) {
   }
 }
 
-template <class T>
-T number_of(const Json& json, T most) {
-  if (!json.is_number_unsigned() || json.get<uint64_t>() > static_cast<uint64_t>(most))
-    throw std::out_of_range("a number is out of its range");
-  return static_cast<T>(json.get<uint64_t>());
-}
-
 // Throws if a value has another type, or is out of its range.
 template <class T>
 T value_of(const Json& json) {
@@ -214,7 +208,7 @@ T value_of(const Json& json) {
   } else if constexpr (std::is_same_v<T, ReplicaSet>) {
     for (const ReplicaId id : value_of<std::vector<ReplicaId>>(json)) value.add(id);
   } else if constexpr (std::is_same_v<T, ReplicaId>) {
-    value.value = number_of(json, kReplicaIdMax);
+    value.value = json_number(json, "a replica", kReplicaIdMax);
   } else if constexpr (std::is_same_v<T, Code>) {
     value = control::code_from_wire(value_of<uint32_t>(json)).value_or(Code::internal);
   } else if constexpr (HasFields<T>) {
@@ -225,11 +219,11 @@ T value_of(const Json& json) {
     };
     std::apply([&](const auto&... field) { (take(field), ...); }, kFields<T>);
   } else if constexpr (std::is_enum_v<T>) {
-    value = number_of(json, std::get<T>(kLastValues));
+    value = json_number(json, "a choice", std::get<T>(kLastValues));
   } else if constexpr (std::is_same_v<T, bool> || std::is_same_v<T, std::string>) {
     json.get_to(value);
   } else {
-    value = number_of(json, std::numeric_limits<T>::max());
+    value = json_number<T>(json, "a number");
   }
   return value;
 }

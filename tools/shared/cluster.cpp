@@ -10,12 +10,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <limits>
 #include <nlohmann/json.hpp>
-#include <stdexcept>
 #include <utility>
 
 #include "base/files.hpp"
+#include "base/json_number.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "core/config/client_config.hpp"
@@ -38,15 +37,9 @@ std::filesystem::path cluster_file(const std::filesystem::path& directory) {
   return directory / "cluster.json";
 }
 
-// Throws unless `json` has that field, and its number fits. The library would just cast it.
 template <class T>
 T number_at(const nlohmann::json& json, const std::string& field) {
-  const nlohmann::json& number = json.at(field);
-  if (!number.is_number_unsigned() || !std::in_range<T>(number.get<uint64_t>())) {
-    throw std::out_of_range(formatted("'{}' is {}, and not a whole number from 0 to {}", field,
-                                      number.dump(), uint64_t{std::numeric_limits<T>::max()}));
-  }
-  return number.get<T>();
+  return json_number<T>(json.at(field), "'" + field + "'");
 }
 
 Result<Cluster> parse_cluster(const std::filesystem::path& directory, const nlohmann::json& json) {
