@@ -291,8 +291,7 @@ bool ReplicaImpl::turns_away(ReplicaId from, const control::Message& message) {
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now_ns) {
-  const bool leads = leader_ || election_.stage() == Election::Stage::sealing ||
-                     election_.stage() == Election::Stage::fetching;
+  const bool leads = leader_ || is_candidate();
   const bool follows = follows_live_leader(now_ns) && follower_.leader() != from;
   // A later view than the sender's has removed the sender, so it can never lead.
   const bool dismissed = !c_.membership().electors().has(from) && c_.membership().view > m.view;
