@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/simulator/program/second_judge.hpp"
 
-#include <fcntl.h>
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -41,30 +40,27 @@ std::string read_all(int fd) {
 }
 
 // Gives `program` the history, and stores its output in `answer`. Returns its exit code; negative:
-// it could not be asked.
+// it could not be asked. No pipe, which would break if the campaign ends this process meanwhile.
 int ask(const std::string& program, const std::string& history, std::string& answer) {
   const int input = ::memfd_create("history", MFD_CLOEXEC);
-  int output[2] = {-1, -1};
+  const int output = ::memfd_create("answer", MFD_CLOEXEC);
   pid_t pid = -1;
   int status = -1;
-  if (input >= 0 && write_all(input, history) && ::pipe2(output, O_CLOEXEC) == 0) {
+  if (input >= 0 && output >= 0 && write_all(input, history)) {
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, output[1], STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     std::string words[] = {program, "--json", "-"};
     char* const arguments[] = {words[0].data(), words[1].data(), words[2].data(), nullptr};
     const bool runs =
         ::posix_spawnp(&pid, program.c_str(), &actions, nullptr, arguments, environ) == 0;
     posix_spawn_file_actions_destroy(&actions);
-    ::close(output[1]);
-    if (runs) {
-      answer = read_all(output[0]);
-      while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-      }
+    while (runs && ::waitpid(pid, &status, 0) < 0 && errno == EINTR) {
     }
-    ::close(output[0]);
+    if (::lseek(output, 0, SEEK_SET) == 0) answer = read_all(output);
   }
+  if (output >= 0) ::close(output);
   if (input >= 0) ::close(input);
   return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
