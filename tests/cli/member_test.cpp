@@ -170,6 +170,26 @@ TEST(Member, ReadersOfARemovedReplicaAreWarned) {
   EXPECT_THAT(replicas({"status"}).output, HasSubstr(id + "        outside"));
 }
 
+TEST(Member, AReplicaThatHasMissedItsRemovalIsOutsideUntilItIsTakenBack) {
+  const Replicas replicas;
+  for (const bool replace : {false, true}) {
+    const int missed = replicas.follower();
+    const std::string id = std::to_string(missed);
+    ASSERT_EQ(replicas({"cluster", "kill", "--replica", id}).exit, 0);
+    ASSERT_EQ(replicas.append("without it\n").exit, 0);
+    ASSERT_EQ(replicas({"member", "remove", "--replica", id, "--i-accept-loss"}).exit, 0);
+    ASSERT_EQ(replicas({"cluster", "start", "--replica", id}).exit, 0);
+    EXPECT_THAT(replicas({"status"}).output, HasSubstr(id + "        outside"));
+    EXPECT_THAT(replicas({"read", "--replica", id}).errors, HasSubstr("is no member of log"));
+    const Outcome back = replace ? replicas({"member", "replace", "--replica", id, "--by", id})
+                                 : replicas({"member", "add", "--replica", id});
+    ASSERT_EQ(back.exit, 0) << back.errors;
+    EXPECT_EQ(voters(replicas), (std::set{1, 2, 3}));
+    EXPECT_TRUE(
+        eventually([&] { return replicas.read(missed) == replicas.read(replicas.leader()); }));
+  }
+}
+
 // R26: what the empty one lacks has been trimmed; it begins where the others' logs begin.
 TEST(Member, AnEmptyReplicaBeginsWhereTheOthersHaveTrimmed) {
   const Replicas replicas({"--spares", "1"});

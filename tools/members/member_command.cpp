@@ -383,9 +383,15 @@ Error made_as_founder(const std::string& log, ReplicaId id) {
                     log, id, log)};
 }
 
-// The logs whose region `id` has lost: the node itself reports that its present region was never a
-// member. Empty: the views say that all lost regions were replaced already. not_found: the node
-// does not answer · exists: no region is lost.
+Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
+                              Clock::duration patience) {
+  LogClient client(cluster, log);
+  return client.reach(patience).and_then([&](auto) { return view_of(client, log); });
+}
+
+// The logs in which the present region of `id` has no part: the node says so, or the leader does,
+// since a node can miss its own removal. Empty: the views say that all lost regions were replaced
+// already. not_found: the node does not answer · exists: no region is lost.
 Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
                                         Clock::time_point deadline) {
   const auto cluster = chosen_cluster(choice);
@@ -407,8 +413,14 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
     if (own->status.replaced) return tl::unexpected(made_as_founder(log, id));
     const SeenView view{own->status.members, {}, {}};
     const std::string part = view.part(id);
-    if (part.empty() || part == "joining") lost.insert(log);
     replaced |= view.of(id).replaced;
+    if (part.empty() || part == "joining") {
+      lost.insert(log);
+      continue;
+    }
+    const auto newest = leaders_view(*cluster, log, deadline - Clock::now());
+    if (!newest) return tl::unexpected(newest.error());
+    if (newest->part(id).empty()) lost.insert(log);
   }
   if (!lost.empty() || replaced) return lost;
   return fail(Code::exists,
@@ -455,8 +467,7 @@ Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::duration
   if (!logs) return tl::unexpected(logs.error());
   for (const std::string& log : *logs) {
     if (choice.log.empty() && !(*cluster->log(log))->lives_on(id)) continue;
-    LogClient client(*cluster, log);
-    const auto view = client.reach(patience).and_then([&](auto) { return view_of(client, log); });
+    const auto view = leaders_view(*cluster, log, patience);
     if (!view) return tl::unexpected(view.error());
     const std::string part = view->part(id);
     if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));

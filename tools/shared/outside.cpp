@@ -17,9 +17,11 @@ bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::strin
 
 bool warn_if_outside(const Cluster& cluster, const std::string& log, ReplicaId id) {
   if (id == ReplicaId{} || cluster.of_mirrors) return false;
-  // Its own answer usually saves the question to all others.
+  // Its own answer usually saves the question to all others. One that has missed its removal calls
+  // itself a follower, but of nobody.
   const auto own = log_status(cluster, id, log);
-  if (!own || own->role == "leader" || own->role == "follower") return false;
+  if (!own || own->role == "leader" || (own->role == "follower" && own->leader != ReplicaId{}))
+    return false;
   if (!goes_on_without(ask_cluster_once(cluster), log, id)) return false;
   std::fprintf(stderr,
                "replica %d is no member of log '%s', and gets no new entries: leave out --replica, "

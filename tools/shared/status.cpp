@@ -507,8 +507,7 @@ void print_status(const Cluster& cluster, const std::vector<ReplicaReport>& repo
       const LogStatus* status = report.log(log.name);
       if (status == nullptr) continue;
       const Marks& at = status->marks;
-      const bool outside =
-          status->role == "learner" && goes_on_without(reports, log.name, report.id);
+      const bool outside = !status->leads && goes_on_without(reports, log.name, report.id);
       std::printf("  %-8u %-10s %10" PRIu64 " %12" PRIu64 " %12" PRIu64 " %12" PRIu64 " %12" PRIu64
                   "  %s of %s\n",
                   unsigned{report.id.value}, outside ? "outside" : status->role.c_str(),
