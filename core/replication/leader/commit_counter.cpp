@@ -42,7 +42,7 @@ Offset CommitCounter::reached_by(ReplicaSet set, uint32_t count, Mark mark, Offs
     for (; i > 0 && highest[i - 1] < value; --i) highest[i] = highest[i - 1];
     highest[i] = value;
   });
-  return Offset{kept >= count ? highest[count - 1] : 0};
+  return Offset{count != 0 && count <= kept ? highest[count - 1] : 0};
 }
 
 // In a joint view, both the voters and the outgoing ones have to agree.
