@@ -30,8 +30,8 @@ class TlsCipher_R55 : public LinksTest {
       session.feed(received);
       return session.handshake();
     };
-    (void)step(*dialled, back_);
-    (void)step(*accepted, there_);
+    ASSERT_EQ(step(*dialled, back_), asio::error::would_block);
+    ASSERT_EQ(step(*accepted, there_), asio::error::would_block);
     ASSERT_FALSE(step(*dialled, back_));
     ASSERT_FALSE(step(*accepted, there_));
     SSL_set_msg_callback_arg(accepted->native(), &new_keys_);
