@@ -87,7 +87,10 @@ TEST(EmbeddedEngines_R48, MemberListAwaitsASlowLearnerThatNeedsAState) {
       [&] { return leading.mark_applied(last) == Code::ok && leading.trim(last) == Code::ok; }));
   MemberChange change;
   change.learn.add(ReplicaId{2});
-  ASSERT_EQ(leading.change_members(change, patient(uint64_t{20'000'000'000})), Code::ok);
+  ASSERT_TRUE(eventually(  // not_found until the leader has heard of the spare
+      [&] {
+        return leading.change_members(change, patient(uint64_t{20'000'000'000})) == Code::ok;
+      }));
   const Log& learning = *engines[1]->open_log("main").value();
   ASSERT_TRUE(eventually([&] { return learning.status().value().base_wanted != Position{}; }));
 

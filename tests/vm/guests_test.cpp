@@ -145,12 +145,13 @@ TEST_F(Guests_S12, ControlAndDataFailEachOnItsOwn) {
 // S14: members come and go under load while the leader dies.
 TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
   for (uint64_t round = 1; round <= rounds_ && !HasFailure(); ++round) {
+    cluster_->await_all_in_step();  // else the removal is refused, because it would stop the log
     const int leader = cluster_->await_leader();
     const int member = any_but(leader);
     SCOPED_TRACE("round " + std::to_string(round) + ", member " + of(member));
     const Outcome removed =
         (*cluster_)({"member", "remove", "--replica", of(member), "--timeout", "120"});
-    EXPECT_EQ(removed.exit, 0) << removed.errors;
+    ASSERT_EQ(removed.exit, 0) << removed.errors;
     load_->await_progress();
     // It comes back with nothing, as every former member does.
     cluster_->lose_memory(member);
