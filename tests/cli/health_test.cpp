@@ -78,6 +78,9 @@ TEST(Health_R64, EmptyReplicaIsBehindAndTheStatusSaysHowToAdmitIt) {
   const Json members = replicas({"member", "list", "--json"}).json()["logs"][0]["members"];
   EXPECT_GT(members[static_cast<size_t>(id - 1)]["behind_bytes"], 0) << members;
   EXPECT_EQ(may_stop(replicas, replicas.leader()).exit, code(Exit::timed_out));
+  const Outcome added = replicas({"member", "add", "--replica", number});
+  EXPECT_EQ(added.exit, code(Exit::exists)) << "the vote in the view is that of the lost region";
+  EXPECT_THAT(added.errors, HasSubstr(" --replica " + number + " --by " + number));
   ASSERT_EQ(replicas({"member", "replace", "--replica", number, "--by", number}).exit, 0);
   EXPECT_TRUE(eventually([&] { return replicas({"status", "--strict"}).exit == 0; }));
 }

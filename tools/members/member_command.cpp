@@ -120,6 +120,22 @@ std::string progress_text(const SeenView& view, const std::string& log) {
   return text;
 }
 
+// exists: a replica to be added looks like a voter, but that vote belongs to a region that it lost.
+Result<void> expect_regions(const Cluster& cluster, const std::string& log, ReplicaSet added,
+                            const SeenView& view) {
+  Result<void> kept;
+  for_each(added, [&](ReplicaId id) {
+    if (view.state(id) != "detached") return;
+    const auto own = log_status(cluster, id, log);
+    if (!own || own->members.view != View{}) return;
+    kept = fail(Code::exists,
+                formatted("log '{}': voter {} has lost its region. Admit its empty one:\n    {} "
+                          "--by {}",
+                          log, id, command_on(cluster, "member replace", id), id));
+  });
+  return kept;
+}
+
 Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goal& goal,
                        Clock::time_point deadline, Progress& progress) {
   LogClient client(cluster, log);
@@ -141,8 +157,11 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
     }
     if (progress.due()) progress.show(progress_text(*view, log));
     const bool hello_in_time = Clock::now() < started + kHelloWithin;
-    if (taken && goal.reached(*view) && !(hello_in_time && goal.may_be_gone(*view))) return view;
-    if (Clock::now() >= ask_at) {
+    if (taken && goal.reached(*view) && !(hello_in_time && goal.may_be_gone(*view))) {
+      const auto kept = expect_regions(cluster, log, goal.change.add, *view);
+      if (kept || !hello_in_time) return kept.map([&] { return *view; });
+      last = kept.error();
+    } else if (Clock::now() >= ask_at) {
       const MemberChange& change = goal.change;
       const auto done = client.call<protocol::Done>(
           protocol::ChangeMembers{0, change.add, change.learn, change.remove, {}, change.standby});
