@@ -48,9 +48,10 @@ Result<void> ReadSession::apply_times() {
 // Fixes the last position to read. A read that moves to another node still ends there.
 Result<void> ReadSession::begin() {
   const bool named = options_.replica != ReplicaId{};
-  const auto awaited = client_.reach(named ? kCallTimeout : options_.timeout).and_then([&](auto) {
-    return await_position();
-  });
+  const auto awaited =
+      client_.reach(named ? kCallTimeout : options_.timeout).and_then([&](const auto&) {
+        return await_position();
+      });
   if (!awaited) return awaited;
   const uint64_t since_ns = monotonic_ns();
   const auto path = options_.linearizable;

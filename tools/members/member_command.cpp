@@ -405,7 +405,7 @@ Error made_as_founder(const std::string& log, ReplicaId id) {
 Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
                               Clock::duration patience) {
   LogClient client(cluster, log);
-  return client.reach(patience).and_then([&](auto) { return view_of(client, log); });
+  return client.reach(patience).and_then([&](const auto&) { return view_of(client, log); });
 }
 
 // The logs in which the present region of `id` has no part: the node says so, or the leader does,

@@ -26,6 +26,7 @@ using MirrorAnswer = Result<monitoring::MirrorStatus>;
 std::vector<MirrorAnswer> ask_mirrors(const ClientOptions& client) {
   std::vector<MirrorAnswer> answers(client.addresses.size());
   std::vector<std::jthread> askers;
+  askers.reserve(answers.size());
   for (size_t i = 0; i < answers.size(); ++i) {
     askers.emplace_back([&, i] {
       ClientOptions one = client;

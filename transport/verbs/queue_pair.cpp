@@ -145,7 +145,7 @@ Code QueuePair::refuse() { return allow(0); }
 
 Code QueuePair::destroy() {
   if (::ibv_destroy_qp(pair_.get()) != 0) return Code::io;
-  (void)pair_.release();
+  pair_.release();  // NOLINT(bugprone-unused-return-value): it is destroyed
   return Code::ok;
 }
 

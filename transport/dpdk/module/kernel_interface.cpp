@@ -48,12 +48,12 @@ uint64_t KernelInterface::mac() const {
   return mac;
 }
 
-// If a call fails, the interface counts as replaced.
 void KernelInterface::mark() {
   if (mark_fd_ < 0) mark_fd_ = ::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
   sockaddr_ll address{};
   address.sll_family = AF_PACKET;
   address.sll_ifindex = index();
+  // NOLINTNEXTLINE(bugprone-unused-return-value): on a failure the interface counts as replaced
   (void)::bind(mark_fd_, reinterpret_cast<sockaddr*>(&address), sizeof address);
   marked_mac_ = mac();
 }

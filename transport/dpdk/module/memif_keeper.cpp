@@ -89,7 +89,7 @@ bool MemifKeeper::server_answers(Kept& kept) {
     const size_t bytes = offsetof(sockaddr_un, sun_path) +
                          kept.server.copy(address.sun_path, sizeof address.sun_path);
     kept.knock_fd = ::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    // A failure shows below, as a hang-up without an answer.
+    // NOLINTNEXTLINE(bugprone-unused-return-value): it shows below, as a hang-up without an answer
     (void)::connect(kept.knock_fd, reinterpret_cast<sockaddr*>(&address),
                     static_cast<socklen_t>(bytes));
     (void)::shutdown(kept.knock_fd, SHUT_WR);
