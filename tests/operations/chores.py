@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 from typing import Callable, Iterator
 
-from clients import Appender
+from clients import CLIENT, Appender
 from cures import insist, mend, start_empty
 from judge import (PAUSE_S, expect, expect_appends, expect_durable, expect_entries, expect_green,
                    expect_log, expect_service, expect_store)
@@ -239,8 +239,11 @@ def readmit(world: World, node: Machine, *part: str) -> None:
 def go_on_alone(world: World) -> Work:
     """All machines but one voter are given up, and return later."""
     yield Promise.SUCCESS
-    expect_green(world, Promise.MINORITY)
     survivor, *others = world.at_hand()
+    # A flipped bit is repaired only once a reader or the scrubber has met it.
+    expect_entries(world.main.owed(), Promise.ONE_COPY, "the survivor", *CLIENT,
+                   "--replica", survivor)
+    expect_green(world, Promise.MINORITY)
     away = [node for node in world.nodes if node != survivor]
     cut_power(away, 0.5)
     world.stop_clients()
