@@ -73,6 +73,7 @@ ReplicaSet Clerk::forked() const {
 
 Message Clerk::presence() const {
   Message own = agreement_.message(Message::Kind::presence);
+  if (!agreement_.saved()) own.record_id = 0;
   own.has_quorum = has_quorum_;
   own.progress = progress_;
   return own;
@@ -170,8 +171,10 @@ void Clerk::propose(Catalogue next, bool reopening) {
 // change.
 bool Clerk::propose_step() {
   std::optional<Catalogue> next;
+  // A node that cannot save carries out no version, and so may have no link to a new node.
   const auto first = std::ranges::find_if(presences_, [&](const auto& each) {
-    return each.second.has_quorum && each.second.voters.has(each.first);
+    const auto& [id, said] = each;
+    return said.has_quorum && said.voters.has(id) && said.record_id != 0;
   });
   const bool all_heard = (catalogue().all_nodes() - running(presences_)).empty() ||
                          around_.now_ms >= quorum_ms_ + kRollCallMs || !tickets_.empty();
@@ -237,12 +240,18 @@ void Clerk::follow(Ticket& ticket) {
                                                text_of(around_.differing), self_)};
   } else if (ticket.waits() && !has_quorum_ &&
              around_.now_ms >= std::max(ticket.arrived_ms, quorum_ms_) + kRollCallMs) {
+    const ReplicaSet unable =
+        (running(presences_) - able_to_vote(presences_)) & agreement_.voters();
     answer.verdict = {
         Code::no_quorum,
-        formatted("replica {} reaches no majority of the voters: start them (caisson status). {}",
-                  self_,
-                  ticket.offered || receipt != nullptr ? "The change may then still take effect"
-                                                       : "This node has changed nothing")};
+        formatted(
+            "replica {} reaches no majority of the voters: {} (caisson status). {}", self_,
+            unable.empty()
+                ? "start them"
+                : formatted("catalogue.record cannot be written at {}, so free or mend that disk",
+                            text_of(unable)),
+            ticket.offered || receipt != nullptr ? "The change may then still take effect"
+                                                 : "This node has changed nothing")};
   }
   if (answer.verdict.code != Code::ok) return;
   answer.busy = false;

@@ -72,7 +72,7 @@ struct Message {
   enum class Kind : uint8_t { presence, prepare, promise, accept, accepted };
   Kind kind = Kind::presence;
   // Of the sender, and of its catalogue.
-  uint64_t record_id = 0;
+  uint64_t record_id = 0;  // presence: 0 while it cannot save its record, and so cannot vote
   uint64_t version = 0;
   uint64_t stamp = 0;
   ReplicaSet voters{};
@@ -99,6 +99,15 @@ using Presences = std::map<ReplicaId, Message>;
 inline ReplicaSet running(const Presences& presences) {
   ReplicaSet set;
   for (const auto& each : presences) set.add(each.first);
+  return set;
+}
+
+// The nodes that run, and can save their records.
+inline ReplicaSet able_to_vote(const Presences& presences) {
+  ReplicaSet set;
+  for (const auto& [id, said] : presences) {
+    if (said.record_id != 0) set.add(id);
+  }
   return set;
 }
 

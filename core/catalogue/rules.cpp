@@ -23,9 +23,9 @@ void set_listed(std::vector<std::string>& list, const std::string& who, bool lis
 // ---- Nodes ----
 
 void name_records(Catalogue& catalogue, const Presences& now) {
+  const ReplicaSet named = able_to_vote(now) & catalogue.nodes_that_are(Part::voter);
   for (Node& node : catalogue.nodes) {
-    const auto said = now.find(node.id);
-    if (said != now.end() && node.part == Part::voter) node.record_id = said->second.record_id;
+    if (named.has(node.id)) node.record_id = now.at(node.id).record_id;
   }
 }
 
@@ -61,12 +61,13 @@ Result<void> put_node(Catalogue& catalogue, const Request& request, const Presen
 }
 
 Result<void> set_part(Catalogue& catalogue, ReplicaId id, Part part, const Presences& now) {
-  const ReplicaSet able = running(now);
+  const ReplicaSet able = able_to_vote(now);
   std::ranges::find(catalogue.nodes, id, &Node::id)->part = part;
   const ReplicaSet voters = catalogue.nodes_that_are(Part::voter);
   if (voters.empty()) return fail(Code::invalid, "no voter would be left: add one first");
   if (!is_majority(able, voters)) {
-    return fail(Code::no_quorum, formatted("too few voters of the catalogue would run: start {}",
+    return fail(Code::no_quorum, formatted("too few voters of the catalogue would run with a sound "
+                                           "disk: look after {} (caisson status)",
                                            text_of(voters - able)));
   }
   for (Log& log : catalogue.logs) {

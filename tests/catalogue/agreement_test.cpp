@@ -87,9 +87,72 @@ TEST(Agreement_R52, NodeThatHasLostItsRecordHasNoVote) {
 
 TEST(Agreement_R52, VoteThatCannotBeSavedDoesNotCount) {
   Nodes nodes;
-  nodes[2].full = true;
-  agree_in_secret(nodes);
+  ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);
+  nodes.apart = {0b110};
+  nodes.fate = [&](const Nodes::Frame& frame) {
+    nodes[2].full |= frame.message.kind == Message::Kind::accept;
+    return 1;
+  };
+  nodes[1].clerk->request(nodes.refusal("b"), {}, nodes.now_ms);
+  nodes.run(20);
+  ASSERT_TRUE(nodes[2].full);
   EXPECT_EQ(nodes[1].known().version, 1U);
+}
+
+// Node 1 carries out no version, and so never hears of node 4.
+void fail_first_disk(Nodes& nodes) {
+  nodes[1].full = true;
+  nodes.fate = [](const Nodes::Frame& frame) {
+    return (just(frame.from) | just(frame.to)) == ReplicaSet{0b10010} ? 0 : 1;
+  };
+}
+
+TEST(Agreement_R52, VoterThatJoinsBesideAFailedDiskLeavesAMajority) {
+  for (const bool has_saved_before : {false, true}) {
+    SCOPED_TRACE(has_saved_before);
+    Nodes nodes;
+    if (has_saved_before) {
+      ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);
+    }
+    fail_first_disk(nodes);
+    ASSERT_EQ(nodes.ask(1, nodes.refusal("b")).verdict.code, Code::ok);
+    nodes.run(200);
+    const Request join{
+        .kind = Request::Kind::set_part, .id = 1, .node = {.id = id_of(4), .part = Part::voter}};
+    EXPECT_EQ(nodes.ask(1, join).verdict.code, Code::no_quorum) << "the client asks another node";
+    ASSERT_EQ(nodes.ask(2, join).verdict.code, Code::ok);
+    nodes[1].full = false;
+    nodes[1].wipe();
+    nodes.run(200);
+    EXPECT_EQ(nodes.ask(2, nodes.refusal("c")).verdict.code, Code::ok);
+  }
+}
+
+TEST(Agreement_R52, StepsAreLeftToAVoterThatCanSave) {
+  Nodes nodes;
+  for (const uint64_t id : {4U, 5U}) {
+    const Request join{
+        .kind = Request::Kind::set_part, .id = id, .node = {.id = id_of(id), .part = Part::voter}};
+    ASSERT_EQ(nodes.ask(2, join).verdict.code, Code::ok);
+  }
+  fail_first_disk(nodes);
+  ASSERT_EQ(nodes.ask(2, nodes.refusal("a")).verdict.code, Code::ok);
+  nodes.run(200);
+  nodes[4].wipe();
+  nodes.run(200);
+  EXPECT_EQ(nodes[2].known().node(id_of(4))->record_id, nodes[4].clerk->agreement().record().id);
+}
+
+TEST(Agreement_R52, VotersThatCannotSaveAreNoMajority) {
+  Nodes nodes;
+  ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);
+  nodes[2].full = nodes[3].full = true;
+  const Verdict refused = nodes.ask(1, nodes.refusal("b")).verdict;
+  EXPECT_EQ(refused.code, Code::no_quorum);
+  EXPECT_THAT(refused.message, testing::HasSubstr("cannot be written at replicas 2, 3"));
+  nodes[2].full = false;
+  nodes.run(200);
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("c")).verdict.code, Code::ok);
 }
 
 TEST(Agreement_R52, RivalsUnderRandomFaultsAgreeAndRecover) {

@@ -31,7 +31,8 @@ class CatalogueRules_R52 : public testing::Test {
   }
 
   Catalogue known_ = usual_draft();
-  Presences now_{{id_of(1), {}}, {id_of(2), {}}, {id_of(3), {}}};
+  Presences now_{
+      {id_of(1), {.record_id = 1}}, {id_of(2), {.record_id = 2}}, {id_of(3), {.record_id = 3}}};
   uint64_t requests_ = 0;
 };
 
@@ -138,7 +139,7 @@ TEST_F(CatalogueRules_R52, RemovedLogKeepsAndNeedsAMajorityOfItsVoters) {
   ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
   ASSERT_EQ(dismiss(3), Code::ok);
   EXPECT_EQ(dismiss(2), Code::held);
-  now_ = {{id_of(1), {}}};
+  now_ = {{id_of(1), {.record_id = 1}}};
   EXPECT_EQ(take({.kind = Kind::restore_log, .log = "a"}), Code::no_quorum);
   ASSERT_EQ(take({.kind = Kind::purge_log, .log = "a"}), Code::ok);
   EXPECT_EQ(dismiss(2), Code::ok);
