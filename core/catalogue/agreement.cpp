@@ -25,7 +25,7 @@ Message Agreement::message(Message::Kind kind) const {
 
 // Before the first version, a node that has lost its files knows no view, and so no voters.
 bool Agreement::counts(ReplicaId from, const Message& said) const {
-  if (said.record_id == 0) return false;
+  if (!said.sender_can_save()) return false;
   if (catalogue().version == 0) return said.voters == voters();
   const Node* const node = catalogue().node(from);
   return node != nullptr && node->record_id == said.record_id;

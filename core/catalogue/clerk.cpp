@@ -174,7 +174,7 @@ bool Clerk::propose_step() {
   // A node that cannot save carries out no version, and so may have no link to a new node.
   const auto first = std::ranges::find_if(presences_, [&](const auto& each) {
     const auto& [id, said] = each;
-    return said.has_quorum && said.voters.has(id) && said.record_id != 0;
+    return said.has_quorum && said.voters.has(id) && said.sender_can_save();
   });
   const bool all_heard = (catalogue().all_nodes() - running(presences_)).empty() ||
                          around_.now_ms >= quorum_ms_ + kRollCallMs || !tickets_.empty();
@@ -241,7 +241,7 @@ void Clerk::follow(Ticket& ticket) {
   } else if (ticket.waits() && !has_quorum_ &&
              around_.now_ms >= std::max(ticket.arrived_ms, quorum_ms_) + kRollCallMs) {
     const ReplicaSet unable =
-        (running(presences_) - able_to_vote(presences_)) & agreement_.voters();
+        (running(presences_) - able_to_save(presences_)) & agreement_.voters();
     answer.verdict = {
         Code::no_quorum,
         formatted(
@@ -263,7 +263,8 @@ void Clerk::follow(Ticket& ticket) {
       return ticket.request.who.empty() && news.log == ticket.log && news.problem.code != Code::ok;
     });
     if (reached >= answer.changed.version && !fails) answer.changed.unconfirmed.remove(id);
-    answer.busy |= reached < answer.changed.version && catalogue().node(id) != nullptr;
+    answer.busy |= reached < answer.changed.version && said.sender_can_save() &&
+                   catalogue().node(id) != nullptr;
   }
 }
 

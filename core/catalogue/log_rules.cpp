@@ -61,7 +61,16 @@ Result<void> expect_place_for(const Catalogue& catalogue, const std::string& nam
               formatted("a cluster has at most {} logs: remove one first", config::kLogsMax));
 }
 
-// The voters of the log that run. They have to be enough to elect and to commit.
+// For nodes that carry out no version, because they do not run or cannot save.
+std::string cure_for(ReplicaSet missing, const Presences& now) {
+  const ReplicaSet failing = missing & running(now);
+  const std::string start = "start " + text_of(missing - failing);
+  if (failing.empty()) return start;
+  const std::string mend = "free or mend the disk of " + text_of(failing);
+  return failing == missing ? mend : mend + ", and " + start;
+}
+
+// The voters of the log that run and can save. They have to be enough to elect and to commit.
 Result<ReplicaSet> running_voters(const Catalogue& catalogue, const Log& log,
                                   const Presences& now) {
   const ReplicaSet voters = catalogue.hosts_of(log) & catalogue.nodes_that_are(Part::voter);
@@ -70,21 +79,21 @@ Result<ReplicaSet> running_voters(const Catalogue& catalogue, const Log& log,
                      : log.settings.quorum == Quorums::all
                          ? all
                          : std::min(all, static_cast<int>(log.settings.commit_quorum));
-  const ReplicaSet present = voters & running(now);
+  const ReplicaSet present = voters & able_to_save(now);
   if (present.count() >= std::max(commit, all + 1 - commit)) return present;
-  return fail(Code::no_quorum, formatted("too few voters of log '{}' run: start {}", log.name,
-                                         text_of(voters - present)));
+  return fail(Code::no_quorum, formatted("too few voters of log '{}' run: {}", log.name,
+                                         cure_for(voters - present, now)));
 }
 
 // Voters that open a log again forget how far its standbys are, and take no appends without them.
 Result<void> expect_able_to_reopen(const Catalogue& catalogue, const Log& log,
                                    const Presences& now) {
   const ReplicaSet absent = (catalogue.hosts_of(log) & catalogue.nodes_that_are(Part::standby)) -
-                            log.awaited - running(now);
+                            log.awaited - able_to_save(now);
   if (absent.empty()) return running_voters(catalogue, log, now).map([](ReplicaSet) {});
   return fail(Code::held, formatted("after this change, appends to log '{}' would wait for its "
-                                    "standby: first start {}, or remove it (caisson member remove)",
-                                    log.name, text_of(absent)));
+                                    "standby: first {}, or remove it (caisson member remove)",
+                                    log.name, cure_for(absent, now)));
 }
 
 // Gives the log a new id, and the voters that run as its founders.
@@ -239,7 +248,7 @@ void advance_creation(Catalogue& catalogue, Log& log, Heard heard, const Presenc
     log.first_leader = {};
     return close_receipts(catalogue, log.id);
   }
-  if (heard.problem.code == Code::ok && (log.founders - running(now)).empty()) return;
+  if (heard.problem.code == Code::ok && (log.founders - able_to_save(now)).empty()) return;
   const uint64_t abandoned = log.id;
   note_deleted(catalogue, abandoned);
   if (heard.problem.code == Code::ok) {
@@ -254,7 +263,7 @@ void advance_creation(Catalogue& catalogue, Log& log, Heard heard, const Presenc
 
 void advance_enlargement(Catalogue& catalogue, Log& log, const Heard& heard, const Presences& now) {
   if (heard.problem.code == Code::ok) {
-    const ReplicaSet at_work = (catalogue.hosts_of(log) & running(now)) - heard.done;
+    const ReplicaSet at_work = (catalogue.hosts_of(log) & able_to_save(now)) - heard.done;
     if (!at_work.empty() || !expect_able_to_reopen(catalogue, log, now)) return;
     log.settings.ring_bytes = log.next_ring_bytes;
   }
@@ -302,11 +311,11 @@ Result<void> change_logs(Catalogue& catalogue, const Request& request, const Pre
     return {};
   }
   const bool needs_all = log->settings.quorum != Quorums::majority;
-  if (!(log->founders - running(now)).empty() &&
-      (needs_all || !is_majority(running(now), log->founders))) {
+  const ReplicaSet missing = log->founders - able_to_save(now);
+  if (!missing.empty() && (needs_all || !is_majority(able_to_save(now), log->founders))) {
     return fail(Code::no_quorum,
-                formatted("log '{}' needs {} of its old voters: start {}", log->name,
-                          needs_all ? "all" : "a majority", text_of(log->founders - running(now))));
+                formatted("log '{}' needs {} of its old voters: {}", log->name,
+                          needs_all ? "all" : "a majority", cure_for(missing, now)));
   }
   if (catalogue.log(log->name) != nullptr) {
     return fail(Code::exists,

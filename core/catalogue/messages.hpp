@@ -72,7 +72,7 @@ struct Message {
   enum class Kind : uint8_t { presence, prepare, promise, accept, accepted };
   Kind kind = Kind::presence;
   // Of the sender, and of its catalogue.
-  uint64_t record_id = 0;  // presence: 0 while it cannot save its record, and so cannot vote
+  uint64_t record_id = 0;  // presence: 0 while it cannot save its record
   uint64_t version = 0;
   uint64_t stamp = 0;
   ReplicaSet voters{};
@@ -90,6 +90,9 @@ struct Message {
   bool has_quorum = false;
   uint64_t wall_s = 0;
   Progress progress{};
+
+  // If not, the sender has no vote, and carries out no version.
+  bool sender_can_save() const { return record_id != 0; }
   bool operator==(const Message&) const = default;
 };
 
@@ -103,10 +106,10 @@ inline ReplicaSet running(const Presences& presences) {
 }
 
 // The nodes that run, and can save their records.
-inline ReplicaSet able_to_vote(const Presences& presences) {
+inline ReplicaSet able_to_save(const Presences& presences) {
   ReplicaSet set;
   for (const auto& [id, said] : presences) {
-    if (said.record_id != 0) set.add(id);
+    if (said.sender_can_save()) set.add(id);
   }
   return set;
 }

@@ -23,7 +23,7 @@ void set_listed(std::vector<std::string>& list, const std::string& who, bool lis
 // ---- Nodes ----
 
 void name_records(Catalogue& catalogue, const Presences& now) {
-  const ReplicaSet named = able_to_vote(now) & catalogue.nodes_that_are(Part::voter);
+  const ReplicaSet named = able_to_save(now) & catalogue.nodes_that_are(Part::voter);
   for (Node& node : catalogue.nodes) {
     if (named.has(node.id)) node.record_id = now.at(node.id).record_id;
   }
@@ -61,7 +61,7 @@ Result<void> put_node(Catalogue& catalogue, const Request& request, const Presen
 }
 
 Result<void> set_part(Catalogue& catalogue, ReplicaId id, Part part, const Presences& now) {
-  const ReplicaSet able = able_to_vote(now);
+  const ReplicaSet able = able_to_save(now);
   std::ranges::find(catalogue.nodes, id, &Node::id)->part = part;
   const ReplicaSet voters = catalogue.nodes_that_are(Part::voter);
   if (voters.empty()) return fail(Code::invalid, "no voter would be left: add one first");

@@ -143,7 +143,19 @@ TEST(Agreement_R52, StepsAreLeftToAVoterThatCanSave) {
   EXPECT_EQ(nodes[2].known().node(id_of(4))->record_id, nodes[4].clerk->agreement().record().id);
 }
 
+TEST(Agreement_R52, AnswerDoesNotWaitForANodeThatCannotSave) {
+  Nodes nodes;
+  nodes[3].full = true;
+  const Answer answer = nodes.ask(
+      1, {.kind = Request::Kind::add_host, .id = 1, .log = "main", .node = {.id = id_of(1)}});
+  EXPECT_EQ(answer.changed, (Changed{1, true, just(id_of(3))}));
+  EXPECT_FALSE(answer.busy);
+}
+
 TEST(Agreement_R52, VotersThatCannotSaveAreNoMajority) {
+  Nodes fresh;
+  fresh[2].full = fresh[3].full = true;
+  EXPECT_EQ(fresh.ask(1, fresh.refusal("a")).verdict.code, Code::no_quorum) << "of a first change";
   Nodes nodes;
   ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);
   nodes[2].full = nodes[3].full = true;

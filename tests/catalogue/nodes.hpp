@@ -80,7 +80,7 @@ class Nodes {
     }
     for (const auto& each : machines_) {
       const ReplicaSet side = apart.has(each->id) ? apart : ReplicaSet{0b111110} - apart;
-      each->clerk->set_progress({each->known().version});
+      each->clerk->set_progress({each->disk ? each->disk->catalogue.version : 0});
       each->clerk->poll({now_ms, 0, side - just(each->id), older});
     }
   }

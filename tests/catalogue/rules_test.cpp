@@ -2,6 +2,8 @@
 // How one version of the catalogue follows from another.
 #include "core/catalogue/rules.hpp"
 
+#include <gmock/gmock.h>
+
 #include "tests/catalogue/nodes.hpp"
 
 namespace caisson::catalogue {
@@ -129,6 +131,29 @@ TEST_F(CatalogueRules_R52, RingGrowsOnlyWhileItsStandbyRuns) {
   EXPECT_EQ(take(resize), Code::held);
   for (uint64_t node = 1; node <= 2; ++node) hear(node, {1, true});
   EXPECT_NE(known_.log("main")->next_ring_bytes, 0U);
+}
+
+TEST_F(CatalogueRules_R52, NodeThatCannotSaveCountsAsStoppedAndItsDiskIsNamed) {
+  const auto refusal = [&](const Request& request) {
+    const auto next = after_request(known_, request, now_);
+    return next ? "none" : next.error().message;
+  };
+  create("gone");
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "gone"}), Code::ok);
+  now_[id_of(3)].record_id = 0;
+  known_ = after_progress(known_, now_);
+  EXPECT_EQ(known_.node(id_of(3))->record_id, 3U) << "its old record may still be there";
+  ASSERT_EQ(take({.kind = Kind::create_log, .log = "a"}), Code::ok);
+  EXPECT_EQ(known_.log("a")->awaited, just(id_of(3)));
+  EXPECT_THAT(refusal({.kind = Kind::set_part, .node = {.id = id_of(2), .part = Part::spare}}),
+              testing::HasSubstr("look after replica 3"));
+  const Node third = std::exchange(known_.nodes[2], {.id = id_of(3), .part = Part::standby});
+  EXPECT_THAT(refusal({.kind = Kind::resize_log, .log = "main", .settings = {128 << 20}}),
+              testing::HasSubstr("first free or mend the disk of replica 3, or remove it"));
+  known_.nodes[2] = third;
+  now_.erase(id_of(2));
+  EXPECT_THAT(refusal({.kind = Kind::restore_log, .log = "gone"}),
+              testing::EndsWith(": free or mend the disk of replica 3, and start replica 2"));
 }
 
 TEST_F(CatalogueRules_R52, RemovedLogKeepsAndNeedsAMajorityOfItsVoters) {

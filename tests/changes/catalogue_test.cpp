@@ -72,6 +72,14 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
     return std::filesystem::exists(cluster_.home(id) + "/" + path);
   }
 
+  // No record can take the place of a directory. The logs of the node stay sound.
+  std::string block_record(int id) const {
+    const std::string path = cluster_.home(id) + "/catalogue.record";
+    std::filesystem::remove(path);
+    std::filesystem::create_directory(path);
+    return path;
+  }
+
   ChangingCluster cluster_{served_shape(GetParam())};
   std::unique_ptr<Client> client_;
 };
@@ -172,6 +180,29 @@ TEST_P(Catalogue_R52, RingGrowsUnderAStreamAndAReaderAlsoAtANodeThatWasAway) {
   cluster_.open(3);
   ASSERT_TRUE(holds(3, "main", all));
   EXPECT_EQ(cluster_.log(3).status()->ring_bytes, 4U << 20);
+}
+
+TEST_P(Catalogue_R52, NodeThatCannotSaveHoldsUpNoNewLog) {
+  must(
+      client_->create_log("old", kSmall));  // so the node fails only once it is chosen as a founder
+  const std::string blocked = block_record(3);
+  EXPECT_EQ(must(client_->create_log("new", kSmall)).unconfirmed, just(ReplicaId{3}));
+  EXPECT_EQ(append("new", "a"), Code::ok);
+  std::filesystem::remove(blocked);
+  EXPECT_TRUE(holds(3, "new", {"a"}));
+}
+
+TEST_P(Catalogue_R52, RingGrowsWithoutALeaderThatCannotSave) {
+  const int leader = cluster_.leader();
+  const std::string blocked = block_record(leader);
+  must(client_->resize_log("main", 4 << 20, true));
+  ASSERT_TRUE(
+      cluster_.until([&] { return !cluster_.engine(leader).open_log("main"); }, 10 * kSecondNs))
+      << "with its old ring it would win elections, and reach no follower";
+  EXPECT_EQ(append("main", "second"), Code::ok);
+  std::filesystem::remove(blocked);
+  EXPECT_TRUE(holds(leader, "main", {"first", "second"}));
+  EXPECT_EQ(cluster_.log(leader).status()->ring_bytes, 4U << 20);
 }
 
 TEST_P(Catalogue_R52, NewRetentionTrimsAlsoIfAVoterHasMissedIt) {

@@ -120,6 +120,20 @@ Result<void> CatalogueApplier::set_peers(const std::vector<PeerOptions>& peers) 
   return engine_.set_peers(peers).or_else([&](const Error&) { peers_.clear(); });
 }
 
+// A ring of another size could keep the others from electing a leader.
+Result<void> CatalogueApplier::close_outdated(const LogFiles& files,
+                                              const catalogue::Catalogue& catalogue) {
+  Result<void> outcome;
+  for (const SharedLog& each : engine_.logs().all()) {
+    const catalogue::Log* const log = catalogue.log(each->log.name());
+    if (log != nullptr && log->id == each->log.options().id && files.wanted(*log) &&
+        log->settings.ring_bytes == each->log.ring_bytes())
+      continue;
+    if (auto closed = close(each->log); !closed) outcome = std::move(closed);
+  }
+  return outcome;
+}
+
 void CatalogueApplier::apply(const EngineOptions& file, const catalogue::Catalogue& catalogue,
                              uint64_t record_id, const std::atomic<bool>& stop) {
   const LogFiles files(file, catalogue, record_id);
@@ -139,13 +153,7 @@ void CatalogueApplier::apply(const EngineOptions& file, const catalogue::Catalog
     if (!needed) cancel_enlargement(file, each.second.smaller->log.name());
     return !needed;
   });
-  // A ring of another size could keep the others from electing a leader.
-  for (const SharedLog& each : engine_.logs().all()) {
-    const catalogue::Log* const log = catalogue.log(each->log.name());
-    if (log == nullptr || log->id != each->log.options().id || !files.wanted(*log) ||
-        log->settings.ring_bytes != each->log.ring_bytes())
-      note(0, close(each->log));
-  }
+  note(0, close_outdated(files, catalogue));
   note(0, files.sweep(engine_.logs().names()));
   for (const catalogue::Log& log : catalogue.logs) {
     if (files.wanted(log) && !stop.load()) note(log.id, update(file, files, log));

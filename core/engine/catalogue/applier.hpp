@@ -22,6 +22,8 @@ class CatalogueApplier {
   // Also repeats the steps that have failed. It ends early once `stop` is set.
   void apply(const EngineOptions& file, const catalogue::Catalogue& catalogue, uint64_t record_id,
              const std::atomic<bool>& stop);
+  // The one step of apply() that changes no file.
+  Result<void> close_outdated(const LogFiles& files, const catalogue::Catalogue& catalogue);
   bool has_problems() const { return !problems_.empty(); }
   // Does the duties of a leader in new logs. `running`: the nodes that do.
   catalogue::Progress look(const catalogue::Catalogue& catalogue, ReplicaSet running);

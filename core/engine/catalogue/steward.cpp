@@ -350,10 +350,13 @@ uint64_t Steward::turn() {
   forked_ = clerk_.forked();
   has_quorum_ = clerk_.has_quorum();
   if (has_quorum_) had_quorum_ns_ = monotonic_ns();
-  const bool is_new = clerk_.agreement().saved() && in_force_->version != 0 &&
-                      std::exchange(saved_, in_force_) != in_force_;
-  if (std::exchange(running_, clerk_.running_nodes()) != clerk_.running_nodes() || is_new)
-    applier_bell_.notify_one();
+  const std::tuple before{saved_, unsaved_, running_};
+  if (in_force_->version != 0) {
+    if (clerk_.agreement().saved()) saved_ = in_force_;
+    unsaved_ = in_force_ != saved_ ? in_force_ : nullptr;
+  }
+  running_ = clerk_.running_nodes();
+  if (before != std::tie(saved_, unsaved_, running_)) applier_bell_.notify_one();
   return pause_ms;
 }
 
@@ -369,23 +372,27 @@ void Steward::run_clerk() {
 
 void Steward::run_applier() {
   CatalogueApplier applier(engine_);
-  std::tuple<Shared, std::shared_ptr<const EngineOptions>, ReplicaSet> seen;
+  std::tuple<Shared, std::shared_ptr<const EngineOptions>, Shared, ReplicaSet> seen;
+  const auto given = [this] { return std::tie(saved_, file_, unsaved_, running_); };
   uint64_t applied_ns = 0;
   uint64_t trimmed_for_ns = 0;
   auto pause = kApplierLookMin;
   std::unique_lock lock(mutex_);
-  applier_bell_.wait(lock, [this] { return saved_ != nullptr || stop_.load(); });
+  applier_bell_.wait(lock, [this] { return saved_ || unsaved_ || stop_.load(); });
   while (!stop_.load()) {
-    const auto before = std::exchange(seen, {saved_, file_, running_});
-    const auto& [now, own, running] = seen;
+    const auto before = std::exchange(seen, given());
+    const auto& [now, own, unsaved, running] = seen;
     lock.unlock();
-    if (applied_ns == 0) engine_.assume_names_read();
-    if (now != std::get<0>(before) || own != std::get<1>(before) ||
-        (applier.has_problems() && monotonic_ns() >= applied_ns + kApplyAgainNs)) {
+    if (unsaved) {
+      const auto closed = applier.close_outdated(LogFiles(*own, *unsaved, record_id_), *unsaved);
+      if (!closed) engine_.report(closed.error());
+    } else if (now != std::get<0>(before) || own != std::get<1>(before) ||
+               (applier.has_problems() && monotonic_ns() >= applied_ns + kApplyAgainNs)) {
+      if (applied_ns == 0) engine_.assume_names_read();
       applier.apply(*own, *now, record_id_, stop_);
       applied_ns = monotonic_ns();
     }
-    const catalogue::Progress progress = applier.look(*now, running);
+    const catalogue::Progress progress = now ? applier.look(*now, running) : catalogue::Progress{};
     if (monotonic_ns() >= applied_ns + kAtRestAfterNs &&
         std::exchange(trimmed_for_ns, applied_ns) != applied_ns)
       return_free_memory(engine_.logs());
@@ -394,8 +401,7 @@ void Steward::run_applier() {
                              : std::min(pause + pause / 8 + kApplierLookMin / 2, kApplierLookMax);
     lock.lock();
     if (!stop_.load() && std::exchange(progress_, progress) != progress) ring();
-    applier_bell_.wait_for(
-        lock, pause, [&] { return stop_.load() || seen != std::tie(saved_, file_, running_); });
+    applier_bell_.wait_for(lock, pause, [&] { return stop_.load() || seen != given(); });
   }
 }
 

@@ -75,7 +75,8 @@ class Steward final : private catalogue::Host {
   bool rung_ = false;
   std::shared_ptr<const EngineOptions> file_;
   Shared in_force_;
-  Shared saved_;  // files change only for this one; null: none
+  Shared saved_;    // files change only for this one; null: none
+  Shared unsaved_;  // a newer one that could not be saved; null: none
   std::vector<std::pair<ReplicaId, std::string>> frames_;
   std::map<uint64_t, std::pair<catalogue::Request, config::Holder>> requests_;
   std::map<uint64_t, catalogue::Answer> answers_;
