@@ -118,12 +118,14 @@ TEST(Health_R64, LeaderHandsOverBeforeItEndsBySigterm) {
   ASSERT_TRUE(eventually([&] {
     return replicas.status()["replicas"][static_cast<size_t>(leader - 1)]["state"] == "dead";
   }));
-  // Only a node that still runs can write this line.
+  // Only a node that still runs can write this line. Another thread may write it before the one
+  // that announces the hand-over, so it is looked for after the node's own last term.
   const std::string successor = "replica " + std::to_string(replicas.leader()) + " leads in term";
   const std::string said = read_file(replicas.directory() / ("replica-" + number) / "log");
-  const size_t stop = said.find("hands the lead to");
-  ASSERT_NE(stop, std::string::npos) << said;
-  EXPECT_THAT(said.substr(stop), HasSubstr(successor));
+  const size_t led = said.rfind("replica " + number + " leads in term");
+  ASSERT_NE(led, std::string::npos) << said;
+  EXPECT_THAT(said, HasSubstr("hands the lead to"));
+  EXPECT_THAT(said.substr(led), HasSubstr(successor));
   EXPECT_THAT(said, Not(HasSubstr("trouble (")));
 }
 
