@@ -9,9 +9,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <future>
+
 #include "tests/cli/region_bytes.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/exit_codes.hpp"
+#include "tools/shared/process.hpp"
 
 namespace caisson::test {
 namespace {
@@ -280,16 +283,46 @@ TEST(Cluster, ReplicaThatIsEndingIsAwaitedAndStarted) {
   const Replicas replicas;
   for (int round = 0; round < 3; ++round) {
     const std::string id = std::to_string(round + 1);
-    const Outcome asked =
-        replicas({"cluster", "kill", "--replica", id, "--signal", "TERM", "--json"});
-    ASSERT_EQ(asked.exit, 0) << asked.errors;
+    const pid_t asked = replicas.status()["replicas"][static_cast<size_t>(round)]["pid"];
+    ASSERT_EQ(::kill(asked, SIGTERM), 0);
     const Outcome started = replicas({"cluster", "start", "--replica", id, "--json"});
     ASSERT_EQ(started.exit, 0) << started.errors;
     EXPECT_EQ(started.json()["started"].dump(), "[" + id + "]");
     const Json now = started.json()["replicas"][static_cast<size_t>(round)];
     EXPECT_EQ(now["state"], "running");
-    EXPECT_NE(now["pid"], asked.json()["pid"]) << "it was asked to end";
+    EXPECT_NE(now["pid"], asked) << "it was asked to end";
   }
+}
+
+TEST(Cluster, ReplicaThatTakesItsSignalAndEndsSlowlyIsRestarted) {
+  const Replicas replicas;
+  ASSERT_EQ(replicas({"cluster", "kill", "--replica", "3"}).exit, 0);
+  const auto like_first_release = tools::spawn(
+      {.arguments = {"/bin/sh", "-c", "trap 'kill $!; sleep 1; exit' TERM; sleep 20 & echo; wait"},
+       .error_file = {},
+       .cores = {}});
+  ASSERT_TRUE(like_first_release && tools::read_line(like_first_release->output_fd, 20'000));
+  ::close(like_first_release->output_fd);
+  ASSERT_TRUE(
+      tools::write_pid_file(replicas.directory() / "replica-3/pid", like_first_release->process));
+  ASSERT_EQ(replicas({"cluster", "kill", "--replica", "3", "--signal", "TERM"}).exit, 0);
+  const Outcome started = replicas({"cluster", "start", "--replica", "3", "--json"});
+  ASSERT_EQ(started.exit, 0) << started.output;
+  EXPECT_EQ(started.json()["started"].dump(), "[3]");
+}
+
+TEST(Cluster, StartSaysThatItsReplicaHasEndedMeanwhile) {
+  const Replicas replicas;
+  for (const std::string id : {"1", "2", "3"})
+    ASSERT_EQ(replicas({"cluster", "kill", "--replica", id}).exit, 0);
+  auto start = std::async(std::launch::async, [&] {
+    return replicas({"cluster", "start", "--replica", "1"});
+  });
+  ASSERT_TRUE(eventually([&] { return replicas.status()["replicas"][0]["state"] == "running"; }));
+  ASSERT_EQ(replicas({"cluster", "kill", "--replica", "1"}).exit, 0);
+  // A node answers a moment before it says that it is ready.
+  EXPECT_THAT(start.get().errors,
+              testing::ContainsRegex("replica 1 (has ended meanwhile|did not become ready)"));
 }
 
 TEST(Cluster, ClientsOfAnotherClusterAreTurnedAway) {

@@ -301,6 +301,12 @@ Result<void> await_part(const Cluster& cluster, ReplicaId id, uint64_t timeout_m
       look_around = std::chrono::steady_clock::now() + kLookAroundEvery;
     }
     const auto process = running(cluster, id);
+    // On a full disk, only its lock names the process.
+    if (!process && !foreign_owner(cluster, id)) {
+      return fail(Code::closed,
+                  formatted("replica {} has ended meanwhile: see {}, and start it again", id,
+                            cluster.output(id).string()));
+    }
     if (process && stopped(*process)) {
       return fail(
           Code::busy,
@@ -490,6 +496,9 @@ Exit run_kill(const KillOptions& options, bool json) {
   if (signal == SIGKILL && !wait_gone(*process, kKilledTimeoutMs)) {
     return report({Code::timed_out, formatted("process {} is still there", process->pid)}, json);
   }
+  // `cluster start` cannot see that a node of 0.1.0 is ending, because that takes its signal at
+  // once.
+  if (signal == SIGTERM && !stopped(*process)) (void)wait_gone(*process, kKilledTimeoutMs);
   if (json) {
     print_json(
         {{"ok", true}, {"replica", id->value}, {"pid", process->pid}, {"signal", options.signal}});
