@@ -74,7 +74,7 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
 
   // No record can take the place of a directory. The logs of the node stay sound.
   std::string block_record(int id) const {
-    const std::string path = cluster_.home(id) + "/catalogue.record";
+    const std::string path = engine::record_path(cluster_.home(id));
     std::filesystem::remove(path);
     std::filesystem::create_directory(path);
     return path;
@@ -183,8 +183,8 @@ TEST_P(Catalogue_R52, RingGrowsUnderAStreamAndAReaderAlsoAtANodeThatWasAway) {
 }
 
 TEST_P(Catalogue_R52, NodeThatCannotSaveHoldsUpNoNewLog) {
-  must(
-      client_->create_log("old", kSmall));  // so the node fails only once it is chosen as a founder
+  // With a record from before, the node fails only once it is chosen as a founder.
+  must(client_->create_log("old", kSmall));
   const std::string blocked = block_record(3);
   EXPECT_EQ(must(client_->create_log("new", kSmall)).unconfirmed, just(ReplicaId{3}));
   EXPECT_EQ(append("new", "a"), Code::ok);

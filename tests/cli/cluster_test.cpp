@@ -305,7 +305,10 @@ TEST(Cluster, ReplicaThatTakesItsSignalAndEndsSlowlyIsRestarted) {
   ::close(like_first_release->output_fd);
   ASSERT_TRUE(
       tools::write_pid_file(replicas.directory() / "replica-3/pid", like_first_release->process));
-  ASSERT_EQ(replicas({"cluster", "kill", "--replica", "3", "--signal", "TERM"}).exit, 0);
+  const Outcome asked =
+      replicas({"cluster", "kill", "--replica", "3", "--signal", "TERM", "--json"});
+  ASSERT_EQ(asked.exit, 0) << asked.errors;
+  EXPECT_EQ(asked.json()["pid"], like_first_release->process.pid);
   const Outcome started = replicas({"cluster", "start", "--replica", "3", "--json"});
   ASSERT_EQ(started.exit, 0) << started.output;
   EXPECT_EQ(started.json()["started"].dump(), "[3]");
