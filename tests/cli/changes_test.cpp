@@ -294,6 +294,18 @@ TEST_F(Changes_R52, LogOfAMapTakesNoRetention) {
   tell({"map", "get", "--log", "map", "key"});
 }
 
+TEST_F(Changes_R52, TimeoutOfAChangeOfMembersCountsForEachLog) {
+  std::string logs = "main";
+  for (int more = 1; more < 48; ++more) logs += ",log-" + std::to_string(more);
+  init(1, {"--logs", logs, "--standby", host(2), "--round-trip-ms", "50"});
+  for (const int id : {1, 2}) start(id);
+  tell({"append", "--log", "log-47"}, "x\n");
+  const Outcome added = ask({"member", "add", "--replica", "2", "--standby", "--json", "--timeout",
+                             std::to_string(patient(5U))});
+  ASSERT_EQ(added.exit, 0) << added.output;
+  EXPECT_EQ(added.json()["logs"].size(), 48U);
+}
+
 TEST_F(Changes_R52, LeadersSpread) {
   init(3);
   found(3);

@@ -323,14 +323,16 @@ struct MemberPlan {
   const ChangeOptions& options;
   std::vector<Goal> goals;                      // in turn
   const std::set<std::string>* only = nullptr;  // unless null: the logs to change
-  Clock::time_point deadline = Clock::now() + milliseconds_of(options.timeout_s);
+  // Each step in each log has its own. A repeated command visits every log again, so with one
+  // deadline for all it would never reach the last of many logs.
+  Clock::time_point deadline() const { return Clock::now() + milliseconds_of(options.timeout_s); }
 };
 
 // Adds the view of each chosen log to `views`, unless it is there.
 Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, bool quiet,
                              Json& views) {
   const MemberChange& last = plan.goals.back().change;
-  auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline);
+  auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline());
   if (!logs) return tl::unexpected(logs.error());
   for (const Json& view : views) std::erase(*logs, view["log"].get<std::string>());
   const ReplicaSet leaving = last.remove - last.add;
@@ -344,7 +346,7 @@ Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, boo
   for (const std::string& log : *logs) {
     const bool chosen = plan.only == nullptr || plan.only->contains(log);
     const auto view = reach_with_states(cluster, log, chosen ? plan.goals : std::vector<Goal>(1),
-                                        plan.deadline, progress);
+                                        plan.deadline(), progress);
     if (!view) return tl::unexpected(view.error());
     if (!quiet) print_view(log, *view);
     if (cluster.catalogue == nullptr) warn_of_past(cluster, log, last.add | last.standby);
@@ -363,7 +365,7 @@ Result<Json> carry_out(const MemberPlan& plan, bool quiet) {
   auto done = check_client_files(*cluster);
   if (done) done = expect_known(*cluster, plan.goals);
   if (done) done = change_each_log(*cluster, plan, quiet, views);
-  if (done && choice.log.empty()) done = record_parts(*cluster, last, false, plan.deadline);
+  if (done && choice.log.empty()) done = record_parts(*cluster, last, false, plan.deadline());
   if (done && listed) {  // for logs that were created meanwhile
     done = chosen_cluster(choice).and_then(
         [&](const Cluster& now) { return change_each_log(now, plan, quiet, views); });
@@ -371,11 +373,11 @@ Result<Json> carry_out(const MemberPlan& plan, bool quiet) {
   Progress progress(quiet);
   for (const Json& view : views) {
     if (done && listed)
-      done = await_past(*cluster, view["log"], last.add, "new voter", plan.deadline, progress);
+      done = await_past(*cluster, view["log"], last.add, "new voter", plan.deadline(), progress);
   }
   const bool replaces = listed && choice.log.empty() && plan.options.by != 0;
   if (done && (plan.options.for_good || replaces))
-    done = record_parts(*cluster, {.remove = last.remove - last.add}, true, plan.deadline);
+    done = record_parts(*cluster, {.remove = last.remove - last.add}, true, plan.deadline());
   return done.map([&] { return views; });
 }
 
@@ -412,12 +414,13 @@ Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
 // since a node can miss its own removal. Empty: the views say that all lost regions were replaced
 // already. not_found: the node does not answer · exists: no region is lost.
 Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
-                                        Clock::time_point deadline) {
+                                        Clock::duration patience) {
   const auto cluster = chosen_cluster(choice);
   if (!cluster) return tl::unexpected(cluster.error());
   if (const auto sound = check_client_files(*cluster); !sound) return tl::unexpected(sound.error());
   if (const auto known = cluster->replica(id); !known) return tl::unexpected(known.error());
-  const auto logs = prepare_members(*cluster, choice.log, {.add = just(id)}, deadline);
+  const auto logs =
+      prepare_members(*cluster, choice.log, {.add = just(id)}, Clock::now() + patience);
   if (!logs) return tl::unexpected(logs.error());
   std::set<std::string> lost;
   bool replaced = false;
@@ -437,7 +440,7 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
       lost.insert(log);
       continue;
     }
-    const auto newest = leaders_view(*cluster, log, deadline - Clock::now());
+    const auto newest = leaders_view(*cluster, log, patience);
     if (!newest) return tl::unexpected(newest.error());
     if (newest->part(id).empty()) lost.insert(log);
   }
@@ -456,8 +459,8 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   if (options.by != options.replica) {
     return report_views(carry_out({options, {goal}}, json), json);
   }
-  const auto lost = lost_logs(options.choice, id_of(options.replica),
-                              Clock::now() + milliseconds_of(options.timeout_s));
+  const auto lost =
+      lost_logs(options.choice, id_of(options.replica), milliseconds_of(options.timeout_s));
   if (!lost) return report(lost.error(), json);
   return report_views(carry_out({options, {goal}, &*lost}, json), json);
 }
@@ -602,7 +605,7 @@ void add_member(Commands& commands) {
           "--standby", admit->standby,
           "as a learner whose lag is bounded, so that it can take over (caisson standby promote)")
       ->excludes(learner);
-  add_timeout(command, admit->timeout_s, "how long to wait until it is a member");
+  add_timeout(command, admit->timeout_s, "how long to wait for each step in each log");
 
   auto dismiss = std::make_shared<ChangeOptions>();
   command = commands.add(*group, "remove", "remove a replica from the members",
@@ -614,7 +617,7 @@ void add_member(Commands& commands) {
       ->add_flag("--for-good", dismiss->for_good,
                  "it also leaves the cluster, and its certificate is refused")
       ->excludes("--log");
-  add_timeout(command, dismiss->timeout_s, "how long to wait until it is removed");
+  add_timeout(command, dismiss->timeout_s, "how long to wait for each step in each log");
 
   auto swap = std::make_shared<ChangeOptions>();
   command = commands.add(*group, "replace", "replace one replica by another",
@@ -627,7 +630,7 @@ void add_member(Commands& commands) {
   add_replica(command, "--replica", swap->replica, "the replica to remove");
   add_replica(command, "--by", swap->by, "the replica to admit");
   add_accept_loss(command, *swap);
-  add_timeout(command, swap->timeout_s, "how long to wait until it is done");
+  add_timeout(command, swap->timeout_s, "how long to wait for each step in each log");
 }
 
 void add_leader(Commands& commands) {
