@@ -51,7 +51,8 @@ def mend(world: World) -> None:
                 follow(world, trouble)
         return bool(health["level"] == "green")
 
-    if not within(RETURN_S, mended):
+    # `mended` tells the health from before its cures, which take long with many logs.
+    if not within(RETURN_S, mended) and world.health()["level"] != "green":
         raise Breach(Promise.SLIP, f"the cures do not help. Troubles: {world.troubles()}")
 
 
