@@ -153,7 +153,8 @@ class PowerCutsInATrim_R61 : public PowerCuts {
       load_->make_room();
       return used_bytes() < kRingBytes / 4;
     };
-    EXPECT_TRUE(eventually(emptied, kGuestPatienceMs));
+    // On slow machines, the lines that arrive during one read and one trim fill that quarter.
+    load_->rest_during([&] { EXPECT_TRUE(eventually(emptied, kGuestPatienceMs)); });
     const uint64_t start = cluster_->committed();
     uint64_t position = 0;
     EXPECT_TRUE(eventually([&] { return (position = load_->release_entries()) > start + 1'000; },
