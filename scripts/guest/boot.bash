@@ -14,7 +14,7 @@ mkdir -p "$dir/out"
 # Without tsc=reliable, an emulated machine takes its time from the HPET. That is slow to read, and wraps while the
 # machine is paused, so that its monotonic clock runs backward afterwards. The other options save time.
 kernel_options='console=ttyS0 panic=-1 quiet tsc=reliable mitigations=off cryptomgr.notests init_on_alloc=0'
-# A kernel measures the rate of the TSC while it boots. If a busy host interrupts that, its clock may run at any speed.
+# A kernel measures the rate of the TSC while it boots, which a busy host may disturb. So it is told the rate.
 # The TSC is that of the host, which states its rate as half of its bogomips.
 if [[ $(uname -m) == x86_64 ]]; then
   kernel_options+=" tsc_early_khz=$(LC_ALL=C awk '/^bogomips/ { printf "%d", $3 * 500; exit }' /proc/cpuinfo)"
