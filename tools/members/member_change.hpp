@@ -30,10 +30,10 @@ Result<void> transfer_lead(const Cluster& cluster, const std::string& log, Repli
 // ---- member_parts.cpp: the steps that the catalogue needs around such a change ----
 
 // Returns the logs that the change is about, once its new member has a region of each. `log`: only
-// that one, unless it is empty.
+// that one, unless it is empty. `patience` counts for each log.
 Result<std::vector<std::string>> prepare_members(const Cluster& cluster, const std::string& log,
                                                  const MemberChange& change,
-                                                 Clock::time_point deadline);
+                                                 Clock::duration patience);
 // Gives the nodes the same parts in the catalogue. `for_good`: a removed one leaves the cluster.
 Result<void> record_parts(const Cluster& cluster, const MemberChange& change, bool for_good,
                           Clock::time_point deadline);

@@ -323,8 +323,8 @@ struct MemberPlan {
   const ChangeOptions& options;
   std::vector<Goal> goals;                      // in turn
   const std::set<std::string>* only = nullptr;  // unless null: the logs to change
-  // Each step in each log has its own. A repeated command visits every log again, so with one
-  // deadline for all it would never reach the last of many logs.
+  // Each log has its own. A repeated command visits every log again, so with one deadline for all
+  // it would never reach the last of many logs.
   Clock::time_point deadline() const { return Clock::now() + milliseconds_of(options.timeout_s); }
 };
 
@@ -332,7 +332,8 @@ struct MemberPlan {
 Result<void> change_each_log(const Cluster& cluster, const MemberPlan& plan, bool quiet,
                              Json& views) {
   const MemberChange& last = plan.goals.back().change;
-  auto logs = prepare_members(cluster, plan.options.choice.log, last, plan.deadline());
+  auto logs = prepare_members(cluster, plan.options.choice.log, last,
+                              milliseconds_of(plan.options.timeout_s));
   if (!logs) return tl::unexpected(logs.error());
   for (const Json& view : views) std::erase(*logs, view["log"].get<std::string>());
   const ReplicaSet leaving = last.remove - last.add;
@@ -419,8 +420,7 @@ Result<std::set<std::string>> lost_logs(const LogChoice& choice, ReplicaId id,
   if (!cluster) return tl::unexpected(cluster.error());
   if (const auto sound = check_client_files(*cluster); !sound) return tl::unexpected(sound.error());
   if (const auto known = cluster->replica(id); !known) return tl::unexpected(known.error());
-  const auto logs =
-      prepare_members(*cluster, choice.log, {.add = just(id)}, Clock::now() + patience);
+  const auto logs = prepare_members(*cluster, choice.log, {.add = just(id)}, patience);
   if (!logs) return tl::unexpected(logs.error());
   std::set<std::string> lost;
   bool replaced = false;
@@ -605,7 +605,7 @@ void add_member(Commands& commands) {
           "--standby", admit->standby,
           "as a learner whose lag is bounded, so that it can take over (caisson standby promote)")
       ->excludes(learner);
-  add_timeout(command, admit->timeout_s, "how long to wait for each step in each log");
+  add_timeout(command, admit->timeout_s, "how long to wait for each log");
 
   auto dismiss = std::make_shared<ChangeOptions>();
   command = commands.add(*group, "remove", "remove a replica from the members",
@@ -617,7 +617,7 @@ void add_member(Commands& commands) {
       ->add_flag("--for-good", dismiss->for_good,
                  "it also leaves the cluster, and its certificate is refused")
       ->excludes("--log");
-  add_timeout(command, dismiss->timeout_s, "how long to wait for each step in each log");
+  add_timeout(command, dismiss->timeout_s, "how long to wait for each log");
 
   auto swap = std::make_shared<ChangeOptions>();
   command = commands.add(*group, "replace", "replace one replica by another",
@@ -630,7 +630,7 @@ void add_member(Commands& commands) {
   add_replica(command, "--replica", swap->replica, "the replica to remove");
   add_replica(command, "--by", swap->by, "the replica to admit");
   add_accept_loss(command, *swap);
-  add_timeout(command, swap->timeout_s, "how long to wait for each step in each log");
+  add_timeout(command, swap->timeout_s, "how long to wait for each log");
 }
 
 void add_leader(Commands& commands) {

@@ -51,7 +51,7 @@ Result<void> add_host(const Cluster& cluster, const std::string& log, ReplicaId 
 
 Result<std::vector<std::string>> prepare_members(const Cluster& cluster, const std::string& log,
                                                  const MemberChange& change,
-                                                 Clock::time_point deadline) {
+                                                 Clock::duration patience) {
   auto logs = chosen_logs(cluster, log);
   if (!logs || cluster.catalogue == nullptr) return logs;
   const ReplicaId joiner = (change.add | change.learn | change.standby).lowest();
@@ -74,11 +74,11 @@ Result<std::vector<std::string>> prepare_members(const Cluster& cluster, const s
                           "another member (caisson member add --log {}), or remove that log",
                           subject, *lone, *lone));
   }
-  if (const auto there = await_regions(cluster, joiner, *logs, deadline); !there)
+  if (const auto there = await_regions(cluster, joiner, *logs, Clock::now() + patience); !there)
     return tl::unexpected(there.error());
   for (const std::string& name : *logs) {
     if ((*cluster.log(name))->lives_on(joiner)) continue;
-    if (const auto added = add_host(cluster, name, joiner, deadline); !added)
+    if (const auto added = add_host(cluster, name, joiner, Clock::now() + patience); !added)
       return tl::unexpected(added.error());
   }
   return logs;

@@ -125,7 +125,7 @@ void add_spread(Commands& commands) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::Range(1, 63));
-  add_timeout(command, back->timeout_s, "how long to wait for each step in each log");
+  add_timeout(command, back->timeout_s, "how long to wait for each log");
 }
 
 }  // namespace caisson::tools
