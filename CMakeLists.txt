@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS include/caisson/version.hpp caisson_version REGEX "define CAISSON_VERSION ")
 string(REGEX MATCH "[0-9.]+" caisson_version "${caisson_version}")
 project(caisson VERSION ${caisson_version} LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/scripts/cmake)
+include(CaissonCompiler)
 include(CaissonOptions)
 include(CaissonTargets)
 include(CaissonDependencies)

@@ -28,7 +28,7 @@ target_compile_options(caisson_benchmarks PRIVATE $<$<CONFIG:Release>:-O1>)
 add_executable(caisson_bench main.cpp)
 set_target_properties(caisson_bench PROPERTIES OUTPUT_NAME caisson-bench
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor)
+target_link_libraries(caisson_bench PRIVATE caisson_benchmarks caisson_processor caisson_runtime)
 # The target caisson_cli gives a program whose commands all work.
 add_custom_target(caisson_cli)
 add_dependencies(caisson_cli caisson_program caisson_bench)

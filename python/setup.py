@@ -22,7 +22,7 @@ setup(
             library_dirs=[os.environ["CAISSON_LIBRARY_DIR"]],
             libraries=["caisson-client-c"],
             runtime_library_dirs=["$ORIGIN"] if bundled else [],
-            extra_compile_args=["-std=gnu11", "-g0", "-fvisibility=hidden", "-Wall", "-Wextra",
+            extra_compile_args=["-std=gnu23", "-g0", "-fvisibility=hidden", "-Wall", "-Wextra",
                                 "-Wconversion", "-Wshadow", "-Wno-unused-parameter"],
             extra_link_args=["-s", "-Wl,-z,now"],
             py_limited_api=True,

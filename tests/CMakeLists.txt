@@ -12,10 +12,15 @@ if(TARGET caisson_dpdk)
 endif()
 
 # clang compiles the tests in half of g++'s time. They still link the objects that are installed, which g++ compiles.
-find_program(CAISSON_TESTS_CLANG clang++ DOC "Compiles tests/ in a release build; OFF: the build's own compiler")
+find_program(CAISSON_TESTS_CLANG clang++-22 DOC "Compiles tests/ in a release build; OFF: the build's own compiler")
 if(CAISSON_TESTS_CLANG AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/scripts/cmake/with-clang ${CAISSON_TESTS_CLANG})
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_directory)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/scripts/cmake/with-clang ${CAISSON_TESTS_CLANG} ${gcc_directory})
   set(with_clang ON)
+endif()
+if(with_clang OR CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  target_compile_options(rapidcheck INTERFACE --warning-suppression-mappings=${CMAKE_CURRENT_SOURCE_DIR}/excused-warnings.txt)
 endif()
 
 file(GLOB_RECURSE support_sources CONFIGURE_DEPENDS support/*.cpp)

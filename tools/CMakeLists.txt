@@ -27,4 +27,4 @@ set_source_files_properties(processor.cpp PROPERTIES COMPILE_OPTIONS -mno-sse3)
 add_executable(caisson_program main.cpp)
 set_target_properties(caisson_program PROPERTIES OUTPUT_NAME caisson
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-target_link_libraries(caisson_program PRIVATE caisson_tools caisson_processor)
+target_link_libraries(caisson_program PRIVATE caisson_tools caisson_processor caisson_runtime)

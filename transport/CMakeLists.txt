@@ -34,7 +34,7 @@ if(libdpdk_FOUND)
   file(GLOB module_sources CONFIGURE_DEPENDS dpdk/*.cpp dpdk/module/*.cpp)
   add_library(caisson_dpdk MODULE ${module_sources})
   target_compile_definitions(caisson_dpdk PRIVATE ${library_directory})
-  target_link_libraries(caisson_dpdk PRIVATE caisson_flags tl::expected PkgConfig::libdpdk)
+  target_link_libraries(caisson_dpdk PRIVATE caisson_flags caisson_runtime tl::expected PkgConfig::libdpdk)
   set_target_properties(caisson_dpdk PROPERTIES OUTPUT_NAME caisson-dpdk CXX_VISIBILITY_PRESET hidden CXX_EXTENSIONS ON
     LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${CMAKE_INSTALL_LIBDIR})
 else()

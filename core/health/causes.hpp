@@ -98,8 +98,10 @@ inline bool has_cause(const Trouble& trouble, const Cause& cause) {
 }
 
 inline Cause::Kind kind_of(const Trouble& trouble) {
-  const auto* const cause = std::ranges::find(kCauses, trouble.cause, &Cause::name);
-  return cause != kCauses.end() ? cause->kind : Cause::Kind::seen_by_peers;
+  for (const Cause& cause : kCauses) {
+    if (has_cause(trouble, cause)) return cause.kind;
+  }
+  return Cause::Kind::seen_by_peers;
 }
 inline bool is_own(const Trouble& trouble) { return kind_of(trouble) >= Cause::Kind::own; }
 inline bool is_grave(const Trouble& trouble) { return kind_of(trouble) == Cause::Kind::grave; }

@@ -3,4 +3,4 @@
 #   make PKG_CONFIG_PATH=<where caisson is installed>/lib/pkgconfig
 export PKG_CONFIG_PATH
 client: main.cpp
-	$(CXX) -std=c++20 $(CXXFLAGS) $< -o $@ $(LDFLAGS) $$(pkg-config --cflags --libs caisson-client)
+	$(CXX) -std=c++23 $(CXXFLAGS) $< -o $@ $(LDFLAGS) $$(pkg-config --cflags --libs caisson-client)

@@ -3,5 +3,5 @@
 #   make PKG_CONFIG_PATH=<where caisson is installed>/lib/pkgconfig
 export PKG_CONFIG_PATH
 consumer: main.cpp
-	$(CXX) -std=c++20 -O2 $(CXXFLAGS) $< -o $@ $(LDFLAGS) \
+	$(CXX) -std=c++23 -O2 $(CXXFLAGS) $< -o $@ $(LDFLAGS) \
 	  $$(pkg-config --cflags --libs caisson)

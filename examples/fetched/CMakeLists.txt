@@ -3,7 +3,7 @@
 #   cmake -B build -DCAISSON_URL=<the git URL of caisson> -DCAISSON_TAG=<a commit> && cmake --build build
 # If SQLite is installed, it builds the store of ../sqlite, too.
 # With -DCAISSON_CLIENT_ONLY=ON it builds only the light client, and the program of ../client.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(caisson_consumer LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(caisson GIT_REPOSITORY ${CAISSON_URL} GIT_TAG ${CAISSON_TAG})

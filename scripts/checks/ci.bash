@@ -58,7 +58,7 @@ sanitized_tests() {
 
 # Each turn also builds for one other system (tests/systems).
 case $turn in
-  0) system=(clang-19) ;;
+  0) system=(clang-22) ;;
   2) system=(newest-gcc --client) ;;
   *) system=(aarch64) ;;
 esac
@@ -76,7 +76,7 @@ other_system() {
   finish system
   sync  # or elections would wait for the files of the build
   build/tests/own_network tests/systems/client "${system[0]}"
-  [[ ${system[0]} != clang-19 ]] || build/tests/own_network tests/systems/engine clang-19
+  [[ ${system[0]} != clang-22 ]] || build/tests/own_network tests/systems/engine clang-22
 }
 
 release_tests() { scripts/test --quiet | tee "$logs/release"; }

@@ -124,7 +124,7 @@ for debian in 12 13; do
 done
 step archive-13 'the archive with the program, in a bare Debian 13' archive_in_debian_13
 step newest-gcc 'the newest GCC, CMake and libraries of conda-forge' 'rm -rf build-systems/newest-gcc; on_system newest-gcc'
-step clang-19 "Debian 13's clang, without PMDK and rdma-core" 'on_system clang-19'
+step clang-22 "clang and the libraries of Debian 13, without PMDK and rdma-core" 'on_system clang-22'
 step aarch64 'the light client and Python for aarch64, under qemu-user' 'on_system aarch64'
 
 step bench-rdma 'the benchmark of three virtual machines' scripts/guest/bench

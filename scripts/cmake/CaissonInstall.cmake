@@ -20,6 +20,7 @@ function(caisson_add_archive target exported file)
   add_library(${target} STATIC ${objects} core/api/static_objects.cpp)
   add_library(caisson::${exported} ALIAS ${target})
   set_target_properties(${target} PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME ${file} EXPORT_NAME ${exported})
+  # Programs for the earlier releases are written in C++20, so the public headers need no more.
   target_compile_features(${target} INTERFACE cxx_std_20)
   target_include_directories(${target} INTERFACE ${public_headers})
   target_link_libraries(${target}
@@ -39,7 +40,7 @@ function(caisson_add_c_library target exported file archive)
   add_library(${target} SHARED $<TARGET_OBJECTS:caisson_c_calls> ${ARGN})
   add_library(caisson::${exported} ALIAS ${target})
   target_include_directories(${target} INTERFACE ${public_headers})
-  target_link_libraries(${target} PRIVATE ${archive} $<BUILD_INTERFACE:caisson_flags>)
+  target_link_libraries(${target} PRIVATE ${archive} $<BUILD_INTERFACE:caisson_flags> $<BUILD_INTERFACE:caisson_runtime>)
   target_link_options(${target} PRIVATE
     LINKER:--version-script=${PROJECT_SOURCE_DIR}/core/c/exports.map LINKER:-z,nodelete)
   # clang leaves the symbols of a sanitizer to the program, and a project around this one may ask for a sanitizer.

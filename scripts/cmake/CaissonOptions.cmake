@@ -33,9 +33,11 @@ if((CAISSON_BUILD_TESTS OR CAISSON_BUILD_BENCH) AND NOT (CAISSON_WITH_PMDK AND C
     "-DCAISSON_BUILD_TESTS=OFF -DCAISSON_BUILD_BENCH=OFF")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# The tree has no modules. A scan for them would read each file twice, and rule out unity builds.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
@@ -66,7 +68,7 @@ endif()
 # The tree links some sixty programs, which takes GNU ld a minute.
 find_program(CAISSON_MOLD mold)
 if(CAISSON_MOLD AND PROJECT_IS_TOP_LEVEL)
-  add_link_options(-fuse-ld=mold)
+  set(CMAKE_LINKER_TYPE MOLD)
 endif()
 # Symbols are bound at the start. A failover runs code for the first time, and would otherwise wait for the dynamic linker.
 add_link_options(LINKER:-z,now)
@@ -91,11 +93,7 @@ foreach(part PMDK RDMA)
     target_compile_definitions(caisson_flags INTERFACE CAISSON_WITHOUT_${part})
   endif()
 endforeach()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # False reports inside std::string (GCC bug 105651) and std::variant; clang looks at the same code.
-  target_compile_options(caisson_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # Options are written with the fields that differ from their defaults.
   target_compile_options(caisson_flags INTERFACE -Wno-missing-designated-field-initializers)
 endif()

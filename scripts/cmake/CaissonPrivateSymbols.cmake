@@ -2,7 +2,7 @@
 # cmake -DARCHIVE=… -DNM=… -DOBJCOPY=… -P CaissonPrivateSymbols.cmake
 # Renames the code of other libraries that was compiled into the archive. A linker keeps only one definition of an inline
 # function or a template. The program's own may be of another version, or compiled with other options.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # As they appear in mangled names, also as arguments of templates.
 set(private "[0-9]asio|^asio_|8nlohmann|4toml|6spdlog|3fmt|6google8protobuf")
@@ -15,7 +15,7 @@ list(FILTER symbols INCLUDE REGEX "^[^ ]+ [WVunr] ")
 list(TRANSFORM symbols REPLACE "^([^ ]+) .*" "\\1 \\1.caisson")
 list(REMOVE_DUPLICATES symbols)
 # See core/api/static_objects.cpp.
-list(APPEND symbols "__cxa_atexit caisson_keep_static" "_ZNSt8ios_base4InitC1Ev caisson_skip_streams")
+list(APPEND symbols "__cxa_atexit caisson_keep_static")
 list(JOIN symbols "\n" lines)
 file(WRITE ${ARCHIVE}.symbols "${lines}\n")
 execute_process(COMMAND ${OBJCOPY} --redefine-syms=${ARCHIVE}.symbols ${ARCHIVE} COMMAND_ERROR_IS_FATAL ANY)

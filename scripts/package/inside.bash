@@ -7,6 +7,11 @@ add() {
   DEBIAN_FRONTEND=noninteractive quietly apt-get -y --no-install-recommends -o Acquire::Retries=3 \
     -o Dpkg::Options::=--force-unsafe-io install "$@"
 }
+# From here on, GCC 16 and CMake 4.4 build the examples. The programs of the packages keep Debian's libstdc++.
+use_toolchain() {
+  export PATH=/usr/local/bin:$PATH LDFLAGS
+  LDFLAGS=-Wl,-rpath,$(</gcc-runtime)
+}
 # WORDS COMMAND…: the command fails, and says these words, on one line or several.
 refused() {
   if "${@:2}" >/log 2>&1 || [[ $(tr -s ' \n' ' ' </log) != *"$1"* ]]; then

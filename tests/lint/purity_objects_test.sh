@@ -35,7 +35,7 @@ compiler=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$CAISSON_BUILD_DIR/CMakeCa
 bad=$(mktemp -d)
 bad_object() {  # bad_object EXPECTED-SYMBOL <<< SOURCE
   cat >"$bad/bad.cpp"
-  "$compiler" -std=c++20 -O1 -c "$bad/bad.cpp" -o "$bad/bad.o"
+  "$compiler" -std=c++23 -O1 -c "$bad/bad.cpp" -o "$bad/bad.o"
   rm -f "$bad/libbad.a"
   ar rc "$bad/libbad.a" "$bad/bad.o"
   nm -A -u -C "$bad/libbad.a" | sample core.nm
