@@ -19,6 +19,8 @@ kernel_options='console=ttyS0 panic=-1 quiet tsc=reliable mitigations=off crypto
 if [[ $(uname -m) == x86_64 ]]; then
   kernel_options+=" tsc_early_khz=$(LC_ALL=C awk '/^bogomips/ { printf "%d", $3 * 500; exit }' /proc/cpuinfo)"
 fi
+# On a busy host, the kernel's test of its timer interrupt may see too few ticks, and the kernel then panics.
+kernel_options+=' no_timer_check'
 # A kernel patches its own code while it boots. In QEMU 7.2 another processor may go on running the old code, and the
 # kernel then panics. So the initramfs starts the second processor, after the modules.
 kernel_options+=' maxcpus=1 noreplace-smp'
