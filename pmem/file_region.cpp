@@ -144,7 +144,7 @@ Code FileRegion::rehome(std::span<const uint32_t> segments,
   for (size_t i = 0; i < segments.size(); ++i) {
     uint32_t& slot = manifest_.slot_of_segment[segments[i]];
     for (const ProcessIdentity& writer : writers) {
-      const bool there = std::find(present.begin(), present.end(), writer) != present.end();
+      const bool there = std::ranges::contains(present, writer);
       manifest_.tainted.push_back({slot, there ? 1u : 0u, manifest_generation_ + 1, writer});
     }
     slot = fresh[i].slot;

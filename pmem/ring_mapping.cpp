@@ -121,7 +121,7 @@ PreparedSlots::Prepared PreparedSlots::take_any() {
 
 void PreparedSlots::retain(std::span<const uint32_t> keep) {
   std::erase_if(prepared_, [&](Prepared& each) {
-    if (std::find(keep.begin(), keep.end(), each.slot) != keep.end()) return false;
+    if (std::ranges::contains(keep, each.slot)) return false;
     unmap(each);
     return true;
   });

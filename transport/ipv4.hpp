@@ -14,8 +14,7 @@ namespace caisson::transport {
 // "10.0.0.1". Empty: no address that a single host can have.
 inline std::optional<uint32_t> parse_ipv4(const std::string& text) {
   in_addr parsed{};
-  if (text.find('\0') != std::string::npos || inet_pton(AF_INET, text.c_str(), &parsed) != 1)
-    return std::nullopt;
+  if (text.contains('\0') || inet_pton(AF_INET, text.c_str(), &parsed) != 1) return std::nullopt;
   const uint32_t address = ntohl(parsed.s_addr);
   return address >> 24 != 0 && address >> 24 < 224 ? std::optional(address) : std::nullopt;
 }

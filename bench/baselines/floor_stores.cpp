@@ -101,34 +101,23 @@ __attribute__((target("clflushopt"))) void memcpy_clflushopt(std::byte* const* t
   }
 }
 
-// clang 14 has no __builtin_cpu_supports("clwb"), so flushes() reads CPUID leaf 7, EBX bits 23 and
-// 24.
-struct Flushes {
-  bool clflushopt = false;
-  bool clwb = false;
-};
-Flushes flushes() {
-  uint32_t eax = 7, ebx = 0, ecx = 0, edx = 0;
-  __asm__("cpuid" : "+a"(eax), "=b"(ebx), "+c"(ecx), "=d"(edx));
-  return {(ebx >> 23 & 1) != 0, (ebx >> 24 & 1) != 0};
-}
-
 template <size_t N>
 std::vector<NamedStore> stores() {
   std::vector<NamedStore> found;
-  const Flushes flush = flushes();
+  const bool clwb = __builtin_cpu_supports("clwb");
   if (__builtin_cpu_supports("avx512f")) {
     found.push_back({"non-temporal-512-by-line", stream512_by_line<N>});
     found.push_back({"non-temporal-512-by-target", stream512_by_target<N>});
-    if (flush.clwb) found.push_back({"copy-512-clwb", copy512_clwb<N>});
+    if (clwb) found.push_back({"copy-512-clwb", copy512_clwb<N>});
   }
   if (__builtin_cpu_supports("avx2")) {
     found.push_back({"non-temporal-256-by-line", stream256_by_line<N>});
     found.push_back({"non-temporal-256-by-target", stream256_by_target<N>});
   }
   found.push_back({"memcpy", copy_only<N>});
-  if (flush.clwb) found.push_back({"memcpy-clwb", memcpy_clwb<N>});
-  if (!flush.clwb && flush.clflushopt) found.push_back({"memcpy-clflushopt", memcpy_clflushopt<N>});
+  if (clwb) found.push_back({"memcpy-clwb", memcpy_clwb<N>});
+  if (!clwb && __builtin_cpu_supports("clflushopt"))
+    found.push_back({"memcpy-clflushopt", memcpy_clflushopt<N>});
   return found;
 }
 

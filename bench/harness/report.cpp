@@ -30,7 +30,7 @@ std::string in_its_unit(std::string_view field, const Json& value) {
   const double number = value;
   if (field.ends_with("_ns")) return tools::human_ns(number);
   if (field.ends_with("bytes_per_s")) return tools::human_bytes(number) + "/s";
-  if (field.find("per_s") != std::string_view::npos) return tools::human_count(number);
+  if (field.contains("per_s")) return tools::human_count(number);
   if (field.ends_with("_s")) return tools::human_ns(number * 1e9);
   if (field.ends_with("bytes"))
     return number < 1024 ? value.dump() + " B" : tools::human_bytes(number);

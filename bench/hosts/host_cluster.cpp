@@ -118,7 +118,7 @@ Result<Json> HostCluster::examine(uint32_t i) {
       "cd " + home(i) + " && " + shell_word(hosts_.program) + " doctor --config node.toml --json",
       kReady, errors(i));
   if (!said) {
-    const bool missing = said.error().message.find("exit code 127") != std::string::npos;
+    const bool missing = said.error().message.contains("exit code 127");
     return fail(
         said.error().code,
         said.error().message +

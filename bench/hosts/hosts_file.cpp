@@ -44,8 +44,7 @@ void read_text_of_some(Table& table, std::string_view name, std::string& to) {
 // The text becomes part of shell commands, so it may only have characters without a meaning there.
 bool is_plain(const std::string& text) {
   return std::all_of(text.begin(), text.end(), [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("/._-:%@").find(static_cast<char>(c)) != std::string_view::npos;
+    return std::isalnum(c) != 0 || std::string_view("/._-:%@").contains(static_cast<char>(c));
   });
 }
 
@@ -94,9 +93,8 @@ void read_hosts(Table& root, HostsFile& hosts) {
     root.findings().refuse(root.key(name), sentence);
   };
   root.words("launcher", hosts.launcher, R"(["ssh", "{host}", "{command}"])");
-  if (std::none_of(hosts.launcher.begin(), hosts.launcher.end(), [](const std::string& word) {
-        return word.find("{command}") != std::string::npos;
-      })) {
+  if (std::none_of(hosts.launcher.begin(), hosts.launcher.end(),
+                   [](const std::string& word) { return word.contains("{command}"); })) {
     refuse("launcher", "has no word {command}: say where the command goes");
   }
   read_text_of_some(root, "program", hosts.program);

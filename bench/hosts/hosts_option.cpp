@@ -64,15 +64,14 @@ std::string ip_address_of(const std::string& name) {
 
 Result<HostsFile> hosts_of(const std::string& given) {
   std::error_code error;
-  const bool listed =
-      given.find(',') != std::string::npos && !std::filesystem::exists(given, error);
+  const bool listed = given.contains(',') && !std::filesystem::exists(given, error);
   auto hosts = given.empty() ? hosts_of_job()
                : listed      ? listed_hosts(given, ',', "", "--hosts")
                              : load_hosts(given);
   if (!hosts || hosts->fabric != FabricKind::verbs) return hosts;
   for (BenchHost& host : hosts->hosts) {
     // The scope of an IPv6 address names an interface of that host.
-    if (host.verbs.address.empty() || host.verbs.address.find(':') != std::string::npos) continue;
+    if (host.verbs.address.empty() || host.verbs.address.contains(':')) continue;
     const std::string address = ip_address_of(host.verbs.address);
     if (address.empty()) {
       return fail(Code::not_found,

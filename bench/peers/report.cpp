@@ -182,7 +182,7 @@ std::string markdown_escaped(const std::string& text) {
       case '>': out += "&gt;"; break;
       case '&': out += "&amp;"; break;
       default:
-        if (std::string_view("\\`*_[]|~#").find(c) != std::string_view::npos) out += '\\';
+        if (std::string_view("\\`*_[]|~#").contains(c)) out += '\\';
         out += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
     }
   }

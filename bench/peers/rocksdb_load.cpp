@@ -4,6 +4,7 @@
 #include <rocksdb/version.h>
 
 #include <atomic>
+#include <bit>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -33,7 +34,7 @@ class KeyWriter {
     const rocksdb::Slice value(payload_.data(), payload_.size());
     batch_.Clear();
     for (uint64_t i = 0; i < batch_entries_; ++i) {
-      const uint64_t position = __builtin_bswap64(next_.fetch_add(1, std::memory_order_relaxed));
+      const uint64_t position = std::byteswap(next_.fetch_add(1, std::memory_order_relaxed));
       const rocksdb::Slice key(reinterpret_cast<const char*>(&position), sizeof position);
       const auto put = batch_entries_ == 1 ? db_.Put(how_, key, value) : batch_.Put(key, value);
       if (!put.ok()) return tl::unexpected(error_of(put));

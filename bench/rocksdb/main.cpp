@@ -2,6 +2,7 @@
 // Measures synchronous puts of RocksDB on three replicas, beside RocksDB alone. The arguments are
 // parsed by hand, because CLI11 would take longer to compile than all the rest.
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <chrono>
 #include <cstdio>
@@ -97,7 +98,7 @@ Result<Figures> measure(rocksdb::DB& db, const Settings& settings) {
   auto last = began;
   for (uint64_t i = 0; i < untimed + settings.puts; ++i) {
     if (i == untimed) began = last = Clock::now();
-    const uint64_t key = __builtin_bswap64(i);
+    const uint64_t key = std::byteswap(i);
     const auto status = db.Put(how, {reinterpret_cast<const char*>(&key), sizeof key}, value);
     if (!status.ok()) return fail(Code::io, "a put failed: " + status.ToString());
     const auto now = Clock::now();

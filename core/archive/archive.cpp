@@ -13,7 +13,7 @@ namespace {
 std::string cure_of(const Error& fault) {
   if (fault.code == Code::damaged)
     return "the replica repairs it from a peer, unless its scrub is off";
-  if (fault.message.find("Too many open files") != std::string::npos)
+  if (fault.message.contains("Too many open files"))
     return "raise the limit on open files (ulimit -n, or LimitNOFILE= of the systemd unit)";
   if (fault.code != Code::no_space) return "repair or replace that disk";
   return "free some space there, trim the log, or set a lower retention_bytes or retention_age";

@@ -43,7 +43,7 @@ std::optional<NodeAddress> parse_address(std::string_view text) {
   const auto [stop, error] = std::from_chars(text.data() + colon + 1, end, address.port);
   const bool plain =
       std::ranges::none_of(address.host, [](char c) { return c <= ' ' || c == '/' || c == '['; });
-  const bool bare_ipv6 = address.host.find(':') != std::string::npos && text.front() != '[';
+  const bool bare_ipv6 = address.host.contains(':') && text.front() != '[';
   if (error != std::errc() || stop != end || address.port == 0 || !plain || bare_ipv6)
     return std::nullopt;
   return address;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/config/toml_reader.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <cstdio>
@@ -221,7 +222,7 @@ void Table::finish() {
   };
   for (const auto& [found, node] : table_) {
     const std::string_view found_name = found.str();
-    if (std::find(known_.begin(), known_.end(), found_name) != known_.end()) continue;
+    if (std::ranges::contains(known_, found_name)) continue;
     std::string allowed;
     for (const std::string_view name : known_) {
       if (small(found_name) == name) {
@@ -260,7 +261,7 @@ bool Table::path(std::string_view name, std::string& out) {
 // "~" and "$HOME" mean something to a shell only. If such a path exists, it is accepted, because
 // earlier versions made directories of such names.
 bool Table::resolve(std::string_view name, std::string& value) {
-  if (value.empty() || value.find('\0') != std::string::npos) {
+  if (value.empty() || value.contains('\0')) {
     findings_.refuse(key(name), "is no path: write at least one character, and none that is zero");
     return false;
   }
@@ -269,7 +270,7 @@ bool Table::resolve(std::string_view name, std::string& value) {
       (given.is_absolute() || findings_.base().empty() ? given : findings_.base() / given)
           .lexically_normal();
   std::error_code ignored;
-  const bool variable = value.find("$") != std::string::npos;
+  const bool variable = value.contains("$");
   if ((value.front() == '~' || variable) && !std::filesystem::exists(path, ignored)) {
     findings_.refuse(key(name), '"' + value +
                                     "\" is not allowed: " + (variable ? "variables are" : "~ is") +

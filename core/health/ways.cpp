@@ -105,7 +105,7 @@ class WayJudge {
       std::string difference = said_of(id, &PeerReport::difference, others);
       if (difference.empty())
         difference = said_of(others.lowest(), &PeerReport::difference, just(id));
-      const auto names = [&](const char* key) { return difference.find(key) != std::string::npos; };
+      const auto names = [&](const char* key) { return difference.contains(key); };
       add(kSettingsDiffer, id, "is refused, because " + difference,
           outsiders.has(id) && names(".founders is ")
               ? "the log was founded without it: give its [[peer]] spare = true in every file, "

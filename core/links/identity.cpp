@@ -41,7 +41,7 @@ std::optional<Identity> parse_identity(std::string_view uri) {
   if (!uri.starts_with(kScheme)) return std::nullopt;
   uri.remove_prefix(kScheme.size());
   const std::string_view digits = uri.substr(0, kUuidDigits);
-  if (digits.find('-') != std::string_view::npos) return std::nullopt;
+  if (digits.contains('-')) return std::nullopt;
   const auto cluster = config::parse_cluster_uuid(digits);
   if (!cluster) return std::nullopt;
   uri.remove_prefix(digits.size());

@@ -84,7 +84,7 @@ std::vector<PollerSeat> Topology::cores(int first_node) const {
     if (!allowed(core)) continue;
     hwloc_obj_t owner = hwloc_get_ancestor_obj_by_type(handle_->topology, HWLOC_OBJ_CORE, pu);
     if (owner == nullptr) owner = pu;
-    if (std::find(seen.begin(), seen.end(), owner) != seen.end()) continue;
+    if (std::ranges::contains(seen, owner)) continue;
     seen.push_back(owner);
     seats.push_back({core, node_of_pu(handle_->topology, pu)});
   }

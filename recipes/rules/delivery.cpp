@@ -21,7 +21,7 @@ void Delivery::take(Inbox& inbox, GroupNews news) {
     return;
   inbox.passed = std::max(inbox.passed, event.position);
   if (event.kind == Kind::view &&
-      std::ranges::find(event.members, inbox.member, &GroupMember::id) == event.members.end()) {
+      !std::ranges::contains(event.members, inbox.member, &GroupMember::id)) {
     event = {Kind::left, {}, event.position};
   }
   if (event.kind == Kind::state) {
@@ -35,7 +35,7 @@ void Delivery::take(Inbox& inbox, GroupNews news) {
   if (event.kind != Kind::message) {
     if (inbox.stateless) inbox.queue.clear();  // the state of the new view will contain these
     inbox.state.clear();
-    inbox.stateless = std::ranges::find(news.stateless, inbox.member) != news.stateless.end();
+    inbox.stateless = std::ranges::contains(news.stateless, inbox.member);
     inbox.left = event.kind == Kind::left;
     if (inbox.left) event.position = inbox.passed;
   }

@@ -8,12 +8,12 @@
 namespace caisson::recipes {
 
 bool GroupRules::has(Lease member) const {
-  return std::ranges::find(members_, member, &GroupMember::id) != members_.end();
+  return std::ranges::contains(members_, member, &GroupMember::id);
 }
 
 Stamp GroupRules::among_members(Stamp stamp) const {
   std::erase_if(stamp.vector, [&](const auto& each) {
-    return std::ranges::find(members_, each.first, &GroupMember::name) == members_.end();
+    return !std::ranges::contains(members_, each.first, &GroupMember::name);
   });
   return stamp;
 }

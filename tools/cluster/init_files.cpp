@@ -26,7 +26,7 @@ Result<config::NodeAddress> host_named(const std::string& text, uint16_t port) {
     return fail(Code::invalid,
                 formatted("'{}' is no host: give each host as an argument of its own", text));
   const bool bare_ipv6 = std::ranges::count(text, ':') > 1 && !text.starts_with('[');
-  const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.find(':') != std::string::npos;
+  const bool has_port = !bare_ipv6 && !text.ends_with(']') && text.contains(':');
   const auto address =
       config::parse_address(has_port ? text : config::address_text(config::plain_host(text), port));
   if (address) return *address;

@@ -152,8 +152,7 @@ Medium medium_of(const std::filesystem::path& directory) {
 std::vector<std::string> dax_mounts() {
   std::vector<std::string> points;
   for (const Mount& mount : mounts()) {
-    if (mount.options.find(",dax,") != std::string::npos ||
-        mount.options.find(",dax=always,") != std::string::npos) {
+    if (mount.options.contains(",dax,") || mount.options.contains(",dax=always,")) {
       points.push_back(mount.point);
     }
   }

@@ -157,7 +157,7 @@ Result<void> add_to_client_file(const fs::path& file, const std::string& address
   return read_text(file).and_then([&](std::string text) -> Result<void> {
     const std::string quoted = Json(address).dump();
     const size_t end = text.find("\"]", text.find(kKey));
-    if (text.find(quoted) != std::string::npos) return {};
+    if (text.contains(quoted)) return {};
     if (end == std::string::npos ||
         !config::parse_client_config(text.insert(end + 1, ", " + quoted), file.string(), {}))
       return fail(Code::invalid,

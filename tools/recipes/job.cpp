@@ -56,7 +56,7 @@ bool writes_into_pipe() {
 
 Result<void> check_program(const std::string& name) {
   const char* const path = std::getenv("PATH");
-  const bool is_path = name.find('/') != std::string::npos;
+  const bool is_path = name.contains('/');
   const std::string places = is_path ? "" : path != nullptr ? path : "/bin:/usr/bin";
   bool exists = false;
   for (size_t at = 0, end = 0; end != std::string::npos; at = end + 1) {

@@ -69,8 +69,7 @@ Result<void> clear_unfinished(const fs::path& directory) {
   std::istringstream names(*list);
   std::vector<fs::path> parts;
   for (std::string name; std::getline(names, name);) {
-    if (name.empty() || name == "." || name == ".." || name.find('/') != std::string::npos)
-      continue;
+    if (name.empty() || name == "." || name == ".." || name.contains('/')) continue;
     parts.push_back(directory / name);
     if (const std::string ran = region_that_ran(parts.back()); !ran.empty()) {
       return fail(Code::exists, "'" + directory.string() + "' holds replicas that have run (" +

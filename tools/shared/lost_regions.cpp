@@ -53,7 +53,7 @@ pid_t process_in(const fs::path& entry) {
 bool runs_replica(const fs::path& through, pid_t pid) {
   std::string info;
   if (read_file(formatted("/proc/{}/fdinfo/{}", pid, through.filename().string()), info) == 0 &&
-      info.find(formatted("FLOCK  ADVISORY  WRITE {} ", pid)) != std::string::npos)
+      info.contains(formatted("FLOCK  ADVISORY  WRITE {} ", pid)))
     return true;
   const auto file = pmem::BackingFile::open(through, pmem::BackingFile::Access::peer);
   return file && pmem::recorded_owner(*file).pid == static_cast<uint64_t>(pid);

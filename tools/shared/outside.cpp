@@ -11,8 +11,7 @@ namespace caisson::tools {
 bool goes_on_without(const std::vector<ReplicaReport>& cluster, const std::string& log,
                      ReplicaId id) {
   const auto members = view_of_leader(cluster, log).members;
-  return !members.empty() &&
-         std::ranges::find(members, id, &MemberStatus::replica) == members.end();
+  return !members.empty() && !std::ranges::contains(members, id, &MemberStatus::replica);
 }
 
 bool warn_if_outside(const Cluster& cluster, const std::string& log, ReplicaId id) {

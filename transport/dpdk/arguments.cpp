@@ -16,9 +16,7 @@ std::vector<std::string> no_other_adapters(const Machine& machine, const DpdkOpt
   if (has_plugin(machine, "bus_auxiliary")) words.emplace_back("--allow=auxiliary:");
   // On Hyper-V this driver takes each interface without a route, unless it has been named
   // (vdev_netvsc_scan_callback).
-  const auto names_it = [](const std::string& word) {
-    return word.find("net_vdev_netvsc") != std::string::npos;
-  };
+  const auto names_it = [](const std::string& word) { return word.contains("net_vdev_netvsc"); };
   if (has_plugin(machine, "net_vdev_netvsc") && std::ranges::none_of(options.eal, names_it))
     words.emplace_back("--vdev=net_vdev_netvsc,ignore=1");
   return words;

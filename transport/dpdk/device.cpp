@@ -38,7 +38,7 @@ Result<const Module*> load_module(const std::string& path) {
     const std::string why = ::dlerror();
     return fail(Code::unsupported,
                 "the fabric \"dpdk\" cannot be loaded (" + why + "): " +
-                    (why.find("librte") != std::string::npos
+                    (why.contains("librte")
                          ? "install DPDK's libraries (apt-get install dpdk)"
                          : "install the package caisson-dpdk, or install libdpdk-dev and build "
                            "caisson again (scripts/build), or write "

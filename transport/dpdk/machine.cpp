@@ -56,7 +56,7 @@ bool Machine::needs_physical_addresses(const std::string& port) const {
   if (!vmbus_id(port).empty()) return true;
   if (pci_address(port).empty()) return false;
   const std::string driver = kernel_driver_of(device_of(port));
-  return driver == "vfio-pci" ? vfio_is_unsafe() : driver.find("uio") != std::string::npos;
+  return driver == "vfio-pci" ? vfio_is_unsafe() : driver.contains("uio");
 }
 
 bool is_there(const std::filesystem::path& path) {

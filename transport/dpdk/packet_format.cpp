@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/dpdk/packet_format.hpp"
 
+#include <bit>
 #include <cstring>
 
 namespace caisson::transport::dpdk {
@@ -23,7 +24,7 @@ uint64_t get(const std::byte*& at) {
 }
 template <size_t Width>
 void put(std::byte*& at, uint64_t value) {
-  value = __builtin_bswap64(value << (64 - 8 * Width));
+  value = std::byteswap(value << (64 - 8 * Width));
   std::memcpy(at, &value, Width);
   at += Width;
 }

@@ -83,7 +83,7 @@ bool plugin_lists(const std::filesystem::path& file, PciId id) {
   content << std::ifstream(file, std::ios::binary).rdbuf();
   const std::string entry =
       '[' + std::to_string(id.vendor) + ", " + std::to_string(id.device) + ", ";
-  return content.view().find(entry) != std::string_view::npos;
+  return content.view().contains(entry);
 }
 
 }  // namespace
@@ -100,8 +100,7 @@ std::string usual_plugin(PciId id) {
   std::array<char, 5> device{};
   (void)std::snprintf(device.data(), device.size(), "%04x", id.device);
   for (const auto& [vendor, plugin, devices] : kAdapters) {
-    if (vendor == id.vendor &&
-        (devices.empty() || devices.find(device.data()) != std::string_view::npos)) {
+    if (vendor == id.vendor && (devices.empty() || devices.contains(device.data()))) {
       return std::string(plugin);
     }
   }

@@ -40,7 +40,7 @@ MemoryLimit memory_limit(const std::string& root) {
     const std::string group = line.substr(line.find(':', line.find(':') + 1) + 1);
     if (line.starts_with("0::"))
       lower_by_groups(limit, root + "/sys/fs/cgroup", group, "memory.max");
-    if (line.find(":memory:") != std::string::npos)
+    if (line.contains(":memory:"))
       lower_by_groups(limit, root + "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes");
   }
   return limit;

@@ -134,7 +134,7 @@ Result<void> EthDev::probe() {
   }
   if (auto owned = own(id); !owned) return owned;
   // gve_dev_init only logs this, and leaves a port that moves no packet.
-  if (complaints.find("DQO_RDA is not implemented") == std::string::npos) return {};
+  if (!complaints.contains("DQO_RDA is not implemented")) return {};
   return fail(Code::unsupported, "the DPDK port " + name_ +
                                      " has the queue format DQO, which this DPDK cannot drive: "
                                      "use a newer DPDK, or net_af_packet");
