@@ -7,12 +7,12 @@ if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_
     "${CMAKE_CXX_COMPILER_VERSION}. Put a newer one first on PATH, or name it in CC and CXX. Then remove ${CMAKE_BINARY_DIR}")
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  try_compile(library_is_new NO_CACHE SOURCE_FROM_CONTENT library.cpp [[
+  try_compile(library_is_new SOURCE_FROM_CONTENT library.cpp [[
     #include <version>
     #if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 16
     #error too old
     #endif
-    int main() {}]])
+    int main() {}]] NO_CACHE)
   if(NOT library_is_new)
     message(FATAL_ERROR "clang does not find the C++ library of GCC 16. Add --gcc-install-dir=DIR to CXXFLAGS, where DIR "
       "is the directory of the file that `g++ -print-libgcc-file-name` names. Then remove ${CMAKE_BINARY_DIR}")

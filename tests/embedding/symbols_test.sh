@@ -38,6 +38,15 @@ echo '== the C libraries need no private dependency'
 none 'needed by a C library' < <(nm -D "$CAISSON_BUILD_DIR"/lib/libcaisson{,-client}-c.so.1 | grep -E 'asio|nlohmann|toml|spdlog|3fmt')
 
 cache() { sed -n "s/^$1:[A-Z]*=//p" "$CAISSON_BUILD_DIR/CMakeCache.txt"; }
+if [[ $(cache CAISSON_OWN_RUNTIME) == ON ]]; then
+  echo '== the programs and shared libraries take only operator new and delete from the libstdc++ of the process'
+  for binary in "$CAISSON_BUILD_DIR"/bin/caisson{,-bench} "$CAISSON_BUILD_DIR"/lib/libcaisson*.so; do
+    nm -D --undefined-only "$binary" | awk '/@(GLIBCXX|CXXABI)_/ { print $2 }' >"$work/taken"
+    grep -q '^_Znwm@' "$work/taken"
+    none "needed by $binary" < <(grep -vE '^(_Z(n[wa]|d[la])|__cxa_pure_virtual@)' "$work/taken")
+  done
+fi
+
 # ARCHIVE FLAG…
 links_whole() {
   "$(cache CMAKE_CXX_COMPILER)" -shared -o "$work/plugin.so" -Wl,-S,--whole-archive "$1" -Wl,--no-whole-archive "${@:2}"

@@ -29,3 +29,15 @@ refused -DCAISSON_WITH_RDMA=OFF -DCAISSON_WITH_{PMDK=OFF,RDMA=ON}
 refused -DCAISSON_BUILD_TESTS=OFF -DCAISSON_BUILD_TESTS=ON
 rm -r build
 refused -DCAISSON_CLIENT_ONLY=ON -DCMAKE_SYSTEM_{NAME=Linux,PROCESSOR=aarch64}
+
+echo '== so does the refusal of a tool that is too old'
+rm -r build
+echo 'set(CMAKE_CXX_COMPILER_VERSION 15.2)' >older.cmake
+refused 'needs GCC 16 or clang 22' "-DCMAKE_PROJECT_INCLUDE=$work/older.cmake"
+rm -r build
+mkdir older
+echo '#define _GLIBCXX_RELEASE 15' >older/version
+refused --gcc-install-dir= -DCMAKE_CXX_COMPILER=clang++-22 "-DCMAKE_CXX_FLAGS=-I$work/older"
+install /dev/stdin older/cmake <<<$'#!/bin/sh\necho cmake version 3.31.6'
+if PATH=$work/older:$PATH "$CAISSON_SOURCE_DIR/scripts/build" 2>said; then exit 1; fi
+grep -q 'needs CMake 4.4, and PATH has 3.31.6' said
