@@ -139,4 +139,4 @@ check 'tests on TCP, TLS, disks and archives' tests_as_init
 check 'mutants' mutants
 [[ -z $unfetched ]] || echo "$unfetched"
 printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"
-sed -n '/ tests passed, /,$p' "$logs/release"
+sed -n '/^[0-9]*% tests passed/,$p' "$logs/release"
