@@ -17,6 +17,7 @@ if(CAISSON_TESTS_CLANG AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COM
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
   cmake_path(GET libgcc PARENT_PATH gcc_directory)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/scripts/cmake/with-clang ${CAISSON_TESTS_CLANG} ${gcc_directory})
+  add_compile_definitions(${CAISSON_CLANG_DEFINITIONS})
   set(with_clang ON)
 endif()
 if(with_clang OR CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

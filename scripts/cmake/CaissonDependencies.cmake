@@ -17,6 +17,14 @@ find_package(nlohmann_json REQUIRED)
 find_path(CAISSON_ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_path(CAISSON_TOML_INCLUDE_DIR toml++/toml.h REQUIRED)
 find_path(CAISSON_FMT_INCLUDE_DIR fmt/core.h REQUIRED)
+# clang cannot check the patterns within fmt 10, which Debian 13 has, while it compiles them. GCC can.
+file(STRINGS ${CAISSON_FMT_INCLUDE_DIR}/fmt/core.h fmt_10 REGEX "^#define FMT_VERSION 10")
+if(fmt_10)
+  set(CAISSON_CLANG_DEFINITIONS FMT_CONSTEVAL=)
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_compile_definitions(${CAISSON_CLANG_DEFINITIONS})
+endif()
 add_library(caisson_asio INTERFACE)
 # Without the last definition, asio chooses its allocator by the headers that were included before it. One file then
 # allocates with aligned_alloc what another one frees with operator delete, and a program with an operator new of its
