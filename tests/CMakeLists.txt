@@ -135,7 +135,7 @@ foreach(area IN LISTS areas)
 endforeach()
 
 # g++ gains little by precompiled headers, and would lose the compiler cache.
-if(with_clang)
+if(with_clang AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
   target_precompile_headers(test_base PRIVATE <algorithm> <chrono> <condition_variable> <deque> <filesystem> <fstream>
     <functional> <future> <map> <random> <regex> <set> <span> <thread> <unordered_map> <variant>
     <gmock/gmock.h> <nlohmann/json.hpp> <tl/expected.hpp>)
