@@ -8,3 +8,8 @@ caisson_add_library(caisson_pmem SOURCES ${sources} PUBLIC caisson_base PRIVATE 
 if(CAISSON_WITH_PMDK)
   target_link_libraries(caisson_pmem PRIVATE PkgConfig::libpmem2)
 endif()
+
+# A page may be lost within an atomic operation of TSan, which then holds a lock. The signal's handler would wait for it.
+if(CAISSON_SANITIZE MATCHES thread)
+  set_source_files_properties(poison_guard.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=thread)
+endif()
