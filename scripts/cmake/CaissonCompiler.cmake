@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Refuses a compiler that is too old for the tree, and lets a binary carry its C++ library to machines without GCC 16.
+# The compiler and its C++ library: their least versions, and how a binary carries that library to other machines.
 
 if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
    (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
@@ -18,6 +18,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
       "is the directory of the file that `g++ -print-libgcc-file-name` names. Then remove ${CMAKE_BINARY_DIR}")
   endif()
 endif()
+
+# A GCC that was built for an old glibc, as that of conda-forge, lets a condition variable wait by the wall clock. A clock
+# that is set back would then hold up every thread with a timeout.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 
 option(CAISSON_OWN_RUNTIME "Link libstdc++ into the programs and shared libraries, so that they run without GCC 16" OFF)
 # The programs and shared libraries that are installed link this target.

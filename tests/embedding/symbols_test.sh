@@ -34,6 +34,9 @@ done
 echo '== the archives destroy no static object'
 none 'needed for static objects' < <(nm --undefined-only "$archive" "$light" | grep -E '__cxa_(thread_)?atexit|ios_base4InitC')
 
+echo '== condition variables wait by the monotonic clock'
+nm --undefined-only "$archive" | grep pthread_cond_clockwait >/dev/null
+
 echo '== the C libraries need no private dependency'
 none 'needed by a C library' < <(nm -D "$CAISSON_BUILD_DIR"/lib/libcaisson{,-client}-c.so.1 | grep -E 'asio|nlohmann|toml|spdlog|3fmt')
 
