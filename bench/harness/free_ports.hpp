@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <cstdint>
-#include <random>
 #include <span>
 #include <vector>
 
@@ -15,28 +14,23 @@
 
 namespace caisson::bench {
 
-// Fills `ports` with different ports of 127.0.0.1 that are free just now. They lie below those that
-// the kernel hands out, or the connections of a node could take the port of one that opens later.
+// Fills `ports` with different ports of 127.0.0.1 that are free just now.
 inline Result<void> choose_free_ports(std::span<uint16_t> ports) {
-  constexpr int kAttempts = 1000;
-  std::random_device random;
-  std::uniform_int_distribution<uint16_t> candidates(20'000, 31'999);
   std::vector<int> sockets;
-  for (int attempt = 0; attempt < kAttempts && sockets.size() < ports.size(); ++attempt) {
-    const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) break;
-    const uint16_t port = candidates(random);
-    const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
-    if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
-      ::close(fd);
-      continue;
-    }
-    ports[sockets.size()] = port;
-    sockets.push_back(fd);
+  bool bound = true;
+  for (uint16_t& port : ports) {
+    const int fd = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+    socklen_t bytes = sizeof address;
+    auto* const general = reinterpret_cast<sockaddr*>(&address);
+    bound = bound && fd >= 0 && ::bind(fd, general, bytes) == 0 &&
+            ::getsockname(fd, general, &bytes) == 0;
+    port = ntohs(address.sin_port);
   }
-  for (const int fd : sockets) ::close(fd);
-  if (sockets.size() < ports.size())
-    return fail(Code::io, "no port of 127.0.0.1 can be bound. Bring loopback up");
+  for (const int fd : sockets) {
+    if (fd >= 0) ::close(fd);
+  }
+  if (!bound) return fail(Code::io, "no port of 127.0.0.1 can be bound. Bring loopback up");
   return {};
 }
 
