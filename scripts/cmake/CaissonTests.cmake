@@ -25,7 +25,7 @@ function(caisson_add_tests area)
   add_dependencies(test_${area} own_network)
   set(beside "")
   if(NOT area IN_LIST areas_without_network)
-    set_property(TARGET test_${area} PROPERTY CROSSCOMPILING_EMULATOR ${PROJECT_BINARY_DIR}/tests/own_network)
+    set_property(TARGET test_${area} PROPERTY TEST_LAUNCHER ${PROJECT_BINARY_DIR}/tests/own_network)
     set(beside ${own_cores})
   endif()
   # One entry in each property, because gtest_discover_tests takes a list for several properties.

@@ -3,6 +3,14 @@
 # Two commands can listen on one port, and each keeps its exit code. A test of an adapter stays in its network.
 set -euo pipefail
 launcher=$CAISSON_BUILD_DIR/tests/own_network
+
+# CTest starts the tests of a program through it. The list is made elsewhere, because ctest writes its log there.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+echo "subdirs(\"$CAISSON_BUILD_DIR/tests\")" >"$work/CTestTestfile.cmake"
+ctest --test-dir "$work" --show-only=json-v1 -L '^links$' |
+  jq -e '[.tests[].command[0] | endswith("/own_network")] | length > 0 and all' >/dev/null
+
 "$launcher" || { echo 'skipped: this user gets no network namespace'; exit 77; }
 # COMMAND…: runs it while the port is taken.
 holding='import socket, subprocess, sys
