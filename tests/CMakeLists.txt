@@ -86,6 +86,8 @@ foreach(area IN LISTS areas)
   if(tests)
     add_executable(test_${area} ${sources})
     caisson_large_units(64 test_${area})
+    # No fuzzer links a test, and its counters would take a fifth of the time to compile it.
+    target_compile_options(test_${area} PRIVATE $<$<BOOL:${CAISSON_FUZZ}>:-fno-sanitize=fuzzer-no-link>)
     if(area IN_LIST areas_with_engines)
       target_link_libraries(test_${area} PRIVATE caisson_test_cluster)
     endif()
