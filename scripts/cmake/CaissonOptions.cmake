@@ -68,7 +68,12 @@ endif()
 # The tree links some sixty programs, which takes GNU ld a minute.
 find_program(CAISSON_MOLD mold)
 if(CAISSON_MOLD AND PROJECT_IS_TOP_LEVEL)
-  set(CMAKE_LINKER_TYPE MOLD)
+  # The mold of Debian 13 cannot read the linker scripts of GCC 16.
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=mold CAISSON_MOLD_LINKS)
+  if(CAISSON_MOLD_LINKS)
+    set(CMAKE_LINKER_TYPE MOLD)
+  endif()
 endif()
 # Symbols are bound at the start. A failover runs code for the first time, and would otherwise wait for the dynamic linker.
 add_link_options(LINKER:-z,now)
