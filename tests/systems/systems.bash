@@ -35,7 +35,8 @@ case $system in
     } ;;
   clang-22) by_clang x86_64 "$(gcc_directory)" ;;
   aarch64)
-    by_clang aarch64 "$(echo "$home"/compiler/lib/gcc/*/*)"
+    gcc_version=16.2.0
+    by_clang aarch64 "$home/compiler/lib/gcc/aarch64-conda-linux-gnu/$gcc_version"
     toolchain+=(-DCMAKE_SYSTEM_{NAME=Linux,PROCESSOR=aarch64}) ;;
 esac
 
