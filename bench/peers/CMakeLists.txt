@@ -36,6 +36,8 @@ add_custom_command(OUTPUT ${etcd_sources}
 add_library(caisson_etcd_messages STATIC ${etcd_sources})
 target_include_directories(caisson_etcd_messages SYSTEM PUBLIC ${generated})
 target_link_libraries(caisson_etcd_messages PUBLIC protobuf::libprotobuf PkgConfig::grpc)
+# Debian's Abseil includes <ciso646>, which GCC 16 answers with a #warning even in a system header.
+target_compile_options(caisson_etcd_messages PUBLIC -Wno-cpp)
 
 add_custom_target(caisson_peers DEPENDS caisson-peers-report)  # all that bench/peers/run needs
 # caisson_add_load(<peer> <library>…): the program caisson-load-<peer> of <peer>_load.cpp.
