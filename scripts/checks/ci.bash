@@ -109,8 +109,10 @@ mutants() {
   tests/mutants/run --seconds $(((minutes - 4) * 60 - SECONDS)) $chosen
 }
 
-# No package is installed later, while other programs run.
-check 'set up' scripts/setup --packages --tidy --machines-with-faults --machines-with-sshd --cross
+# No package is installed later, while other programs run. The turn without fuzzers builds the loads of other logs.
+uses=(--packages --tidy --machines-with-faults --machines-with-sshd --cross)
+[[ $sanitizer != tsan ]] || uses+=(--peers)
+check 'set up' scripts/setup "${uses[@]}"
 check "packages of ${system[0]}" fetch_system
 base=$(scripts/changes --base)
 echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
@@ -118,6 +120,7 @@ check 'build' scripts/build release
 start sanitizer scripts/build "$sanitizer" "${targets[@]}"
 start models tests/model/run --ci
 start tidy scripts/tidy --turn "$commits"
+[[ $sanitizer != tsan ]] || start peers bench/peers/build build-peers
 check 'tests in release' release_tests
 start_system
 check 'RDMA on three virtual machines' small_quickstart
@@ -132,6 +135,7 @@ DPKG_DEB_COMPRESSOR_LEVEL=0 start packages scripts/package/build "$logs/debs"
 check 'models' finish models
 check "tests under $sanitizer" sanitized_tests
 [[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
+[[ $sanitizer != tsan ]] || check 'the loads of other logs' finish peers
 check 'packages' installed_packages
 check 'clang-tidy' finish tidy
 check "on ${system[*]}" other_system
