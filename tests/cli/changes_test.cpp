@@ -220,6 +220,25 @@ TEST_F(Changes_R52, LogsOnFewNodesGetTheirOwnCures) {
   await_green();
 }
 
+TEST_F(Changes_R52, LogWithItsOwnNodesKeepsThreeVotersAsTheRunbookSays) {
+  init(3);
+  found(3);
+  tell({"log", "create", "own", "--ring-bytes", "1MiB", "--nodes", "1,2,3"});
+  grow(4);
+  EXPECT_THAT(tell({"log", "list"}), testing::HasSubstr("[1,2,3]"));
+  tell({"member", "add", "--replica", "4", "--log", "own"});
+  const Arguments remove{"member", "remove", "--replica", "1", "--for-good"};
+  tell(remove);
+  succeeded(run({"member", "init", "--dir", files_, host(5)}));
+  start(5);
+  const Arguments replace{"member", "replace", "--replica", "2", "--by", "5"};
+  tell(replace);
+  for (const int id : {1, 2}) nodes_.erase(id);
+  await_text("log own is green: takes appends, and survives 1 failure");
+  EXPECT_THAT(tell({"log", "list"}), testing::HasSubstr("[3,4,5]"));
+  for (const Arguments& repeated : {remove, replace}) EXPECT_EQ(ask(repeated).exit, 8);
+}
+
 TEST_F(Changes_R52, RestoreHasTheLogsAndRightsThatNoFileNames) {
   init(2);
   found(2);
