@@ -41,3 +41,6 @@ expect 0 'one two three' 'All 3 steps have passed'
 rm ../mended
 expect 1 two FAILED two
 expect 1 two FAILED --resume
+
+# Calls side by side do not disturb each other.
+seq 16 | xargs -P 16 -I {} scripts/check-all one >/dev/null
