@@ -262,13 +262,7 @@ TEST_P(Conformance, BytesOfTheOwnRingAreWrittenToOneTargetAndReadBack) {
     }
     EXPECT_EQ(persisted, at + bytes.size());
     Bytes back(bytes.size());
-    // A read gives up after 20 ms, which an adapter in software may need for one piece.
-    const bool may_be_late = dynamic_cast<AdapterBench*>(&bench) != nullptr;
-    for (int moments = 0; !leader.read(kB, at, back.data(), back.size()); ++moments) {
-      ASSERT_TRUE(may_be_late);
-      ASSERT_LT(moments, kMomentsMax);
-      bench.pass();
-    }
+    ASSERT_TRUE(bench.answers(kA, [&] { return leader.read(kB, at, back.data(), back.size()); }));
     EXPECT_TRUE(back == bytes);
     EXPECT_FALSE(leader.read(ReplicaId{9}, at, back.data(), 64));
   });
@@ -475,7 +469,7 @@ TEST_P(Conformance, PromiseOfATargetIsReadAsItStands) {
       cell.validated = Position{term};
       bench.endpoint(kB).publish(cell);
       bench.endpoint(kB).publish_promise(Term{term}, 77);
-      const Standing said = bench.endpoint(kA).standing_of(kB);
+      const Standing said = bench.standing(kA, kB);
       EXPECT_EQ(said.promised, Term{term});
       EXPECT_EQ(said.birth, 77u);
       EXPECT_EQ(said.head, Offset{64 * term});

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <span>
@@ -54,6 +55,17 @@ class FabricBench {
   virtual void pass() = 0;
   // … and everything that is on its way has arrived.
   virtual void settle() = 0;
+  // Runs `read`, which reads a peer's memory from `reader`. False: it got no answer.
+  virtual bool answers(ReplicaId /*reader*/, const std::function<bool()>& read) { return read(); }
+  // As Endpoint::standing_of(), for a target that has promised something.
+  Standing standing(ReplicaId reader, ReplicaId target) {
+    Standing said;
+    answers(reader, [&] {
+      said = endpoint(reader).standing_of(target);
+      return said.promised != Term{};
+    });
+    return said;
+  }
 };
 
 std::unique_ptr<FabricBench> make_shm_bench();

@@ -11,8 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.hpp"
 #include "pmem/region_format.hpp"
 #include "tests/pmem/scratch.hpp"
+#include "tests/support/patience.hpp"
 #include "tests/transport/bench_region.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
@@ -89,6 +91,17 @@ class VerbsBench final : public AdapterBench {
       ::usleep(10'000);
       attend();
     }
+  }
+  // A read gives up after 20 ms, and a busy host may stop an adapter in software for longer. So a
+  // read is repeated if the endpoint has counted it as late, and for no other reason.
+  bool answers(ReplicaId reader, const std::function<bool()>& read) override {
+    const verbs::VerbsCounts& counts = replica(reader).endpoint->counts();
+    const uint64_t late = counts.reads_late;
+    const uint64_t until_ns = monotonic_ns() + test::patient(uint64_t{10'000'000'000});
+    for (; !read(); pass()) {
+      if (counts.reads_late == late || monotonic_ns() > until_ns) return false;
+    }
+    return true;
   }
 
  private:

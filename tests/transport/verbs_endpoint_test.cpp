@@ -29,7 +29,7 @@ TEST(VerbsEndpoint, AClosedEndpointIsNotWrittenToAnyMore) {
   auto& target = dynamic_cast<verbs::VerbsEndpoint&>(bench->endpoint(kB));
   Endpoint& leader = bench->endpoint(kA);
   target.publish_promise(Term{5}, 7);
-  EXPECT_EQ(leader.standing_of(kB).promised, Term{5});
+  EXPECT_EQ(bench->standing(kA, kB).promised, Term{5});
   ASSERT_NO_FATAL_FAILURE(take_up(*bench, Offset{0}));
   const auto post = [&](uint64_t at, uint64_t seed) {
     const auto bytes = filled(4096, seed);
