@@ -11,10 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "base/clock.hpp"
 #include "pmem/region_format.hpp"
 #include "tests/pmem/scratch.hpp"
-#include "tests/support/patience.hpp"
+#include "tests/support/waiting.hpp"
 #include "tests/transport/bench_region.hpp"
 #include "tests/transport/fabric_bench.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
@@ -97,11 +96,14 @@ class VerbsBench final : public AdapterBench {
   bool answers(ReplicaId reader, const std::function<bool()>& read) override {
     const verbs::VerbsCounts& counts = replica(reader).endpoint->counts();
     const uint64_t late = counts.reads_late;
-    const uint64_t until_ns = monotonic_ns() + test::patient(uint64_t{10'000'000'000});
-    for (; !read(); pass()) {
-      if (counts.reads_late == late || monotonic_ns() > until_ns) return false;
-    }
-    return true;
+    bool answered = false;
+    const auto decided = [&] {
+      answered = read();
+      if (answered || counts.reads_late == late) return true;
+      pass();
+      return false;
+    };
+    return test::eventually(decided, 10'000) && answered;
   }
 
  private:
