@@ -2,5 +2,5 @@
 // Of these headers. #if CAISSON_VERSION_NUMBER >= 101 asks for 0.1.1 or later.
 #pragma once
 
-#define CAISSON_VERSION "0.2.0"
-#define CAISSON_VERSION_NUMBER 200  // major * 10000 + minor * 100 + patch
+#define CAISSON_VERSION "0.3.0"
+#define CAISSON_VERSION_NUMBER 300  // major * 10000 + minor * 100 + patch
