@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# tests/mutants/choose begins with the mutants of a change, gives at least 16, and in turns all of them.
+# tests/mutants/choose begins with the mutants of a change, gives exactly 16, and in turns all of them.
 set -euo pipefail
 choose=$CAISSON_SOURCE_DIR/tests/mutants/choose
 work=$(mktemp -d)
@@ -16,10 +16,29 @@ done
 touch file-{1..4}.cpp
 git init -q . && git add -A && git -c user.name=test -c user.email=test@example.org commit -qm mutants
 
-[[ $("$choose" 7 | sort -u | wc -l) -eq 16 ]]
-[[ $(for turn in {100..104}; do "$choose" "$turn"; done | sort -u | wc -l) -eq 40 ]]
+# TURN…: how many different mutants these turns have.
+different() { for turn; do "$choose" "$turn"; done | sort -u | wc -l; }
+# TURN: writes its choice to the file `chosen`.
+choose_16() {
+  "$choose" "$1" >chosen
+  [[ $(wc -l <chosen) -eq 16 && $(sort -u chosen | wc -l) -eq 16 ]]
+}
+
+choose_16 7
+[[ $(different 100 101) -eq 32 ]]
+[[ $(different 100 101 102) -eq 40 ]]
 
 echo changed | tee -a file-3.cpp >>tests/mutants/12-name.patch
-"$choose" 7 >chosen
-[[ $(sed -n 1p chosen) == 12-name && $(sort -u chosen | wc -l) -eq 19 ]]
+choose_16 7
+[[ $(sed -n 1p chosen) == 12-name ]]
 diff <(printf '%s-name\n' {30..39}) <(sed -n 2,11p chosen | sort)
+
+# A large change leaves four places to the others.
+echo changed | tee -a file-1.cpp >>file-2.cpp
+choose_16 7
+[[ $(sed -n 1p chosen) == 12-name && $(grep -c ^4 chosen) -eq 4 ]]
+[[ $(different 100 101 102) -eq 40 ]]
+
+# A change of all files leaves no others.
+echo changed >>file-4.cpp
+choose_16 7
