@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A search for the name of a class finds one class. Nested classes, structs, tests and examples may repeat a name.
+# No two classes share a name, because in one namespace the linker would silently mix their inline functions. Nested
+# classes, structs, tests and examples may repeat a name.
 source "$(dirname "$0")/lint.bash"
 
 check() {

@@ -1,20 +1,50 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Every mutant of the table has a patch that applies to this tree, and every patch is in the table.
-set -euo pipefail
-cd "$CAISSON_SOURCE_DIR"
-failed=0
-say() {
-  echo "mutants_apply: $*" >&2
-  failed=1
+# Every mutant of the table has a patch that applies to this tree, and a test to catch it. Every patch is in the table.
+# CI tries only a few mutants in each run, so such a fault would otherwise stop a later change.
+source "$(dirname "$0")/lint.bash"
+
+table=tests/mutants/table.txt
+
+# FILTER TESTS: a pattern of the gtest filter matches one of these lines. The sources do not have the parts that gtest
+# adds to the name of a test with parameters, so a pattern loses its prefix, and all behind the first * of the name.
+matches_one() {
+  grep -qxEf <(tr ':' '\n' <<<"${1%%:-*}" | sed -E 's|.*/||; s|(\.[^*]*\*).*|\1|; s|\.|\\.|; s|\*|.*|g') <<<"$2"
 }
-named=$(awk '/^[0-9]/ { print $1 }' tests/mutants/table.txt | sort -u)
-[[ -n $named ]] || say "the table is empty"
-while read -r name; do
-  file=tests/mutants/$name.patch
-  [[ -f $file ]] || { say "$name has no patch"; continue; }
-  patch -s -p1 --dry-run <"$file" >/dev/null || say "$file does not apply"
-done <<<"$named"
-diff <(echo "$named") <(cd tests/mutants && printf '%s\n' *.patch | sed 's/\.patch$//' | sort) >&2 ||
-  say "the table and the patches differ"
-exit "$failed"
+
+check() {
+  local name filter area patch
+  local -A tests=() named=()
+  while read -r name filter _; do
+    patch=tests/mutants/$name.patch
+    named[$patch]=1
+    patch -s -f -p1 --dry-run -i "$patch" &>/dev/null || echo "$patch: is missing, or does not apply"
+    filter=${filter#mock:} filter=${filter#guest:} area=simulator
+    [[ $filter != */* ]] || area=${filter%%/*} filter=${filter#*/}
+    [[ -v tests[$area] ]] || tests[$area]=$(tests_in <(cat "tests/$area"/*_test.cpp))
+    matches_one "$filter" "${tests[$area]}" || echo "$table: $name: $filter matches no test of tests/$area"
+  done < <(grep '^[0-9]' "$table")
+  for patch in tests/mutants/*.patch; do
+    [[ -v named[$patch] ]] || echo "$patch: is not in $table"
+  done
+}
+
+# FILTER SOURCE
+tree() {
+  sample "$table" <<<"01-off $1 - I1"
+  sample tests/mutants/01-off.patch <<<$'--- a/a.cpp\n+++ b/a.cpp\n@@ -1 +1 @@\n-on\n+off'
+  sample tests/engine/a_test.cpp <<<'TEST_P(Ring, Wraps) {}'
+  sample a.cpp <<<"$2"
+}
+
+clean
+tree 'mock:engine/Sizes/Ring.Wr*Small:-*OneSided' on
+passed
+tree 'engine/Ring.Wraps' other
+caught '01-off.patch: is missing, or does not apply'
+tree 'engine/Ring.Fills*' on
+caught 'Ring.Fills\* matches no test'
+tree 'engine/Ring.Wraps' on
+sample tests/mutants/02-other.patch </dev/null
+caught '02-other.patch: is not in'
+finish
