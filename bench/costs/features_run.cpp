@@ -8,6 +8,7 @@
 #include "bench/harness/own_leader.hpp"
 #include "bench/harness/timing.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/engine/poller/poller.hpp"
 #include "core/log/entry_format.hpp"
 

@@ -7,6 +7,7 @@
 #include "caisson/caisson.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
+#include "core/client/client_context.hpp"
 #include "core/client/status_json.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/appends/appender_impl.hpp"

@@ -3,6 +3,7 @@
 // suspicion.
 #include "base/text.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::engine {
 

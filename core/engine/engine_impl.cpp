@@ -13,11 +13,15 @@
 #include "core/engine/catalogue/steward.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/feeds/replica_feeds.hpp"
+#include "core/engine/files/log_backend.hpp"
 #include "core/engine/files/memory_limit.hpp"
 #include "core/engine/files/ownership.hpp"
+#include "core/engine/logs/hosted_log.hpp"
+#include "core/engine/messages/router.hpp"
 #include "core/engine/node_settings.hpp"
 #include "core/engine/poller/beat_gate.hpp"
 #include "core/engine/reports/health_keeper.hpp"
+#include "core/engine/state/state_courier.hpp"
 #include "core/links/open_files.hpp"
 #include "pmem/lost_memory.hpp"
 
@@ -323,6 +327,10 @@ Result<Log*> EngineImpl::open_log(std::string_view name) {
   if (hosted == nullptr || !steward_->is_ready(hosted->log.options().id)) return no_such_log(name);
   hosted->lent.store(true);
   return hosted->handle.get();
+}
+
+void EngineImpl::set_client_acceptor(ClientAcceptor* acceptor) {
+  router_->set_client_acceptor(acceptor);
 }
 
 void EngineImpl::tell_clients() {

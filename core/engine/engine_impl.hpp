@@ -12,22 +12,29 @@
 
 #include "caisson/caisson.hpp"
 #include "core/engine/files/engine_directory.hpp"
-#include "core/engine/files/log_backend.hpp"
 #include "core/engine/logs/log_table.hpp"
-#include "core/engine/messages/router.hpp"
+#include "core/engine/messages/client_acceptor.hpp"
 #include "core/engine/poller/poller.hpp"
 #include "core/engine/reports/engine_housekeeper.hpp"
-#include "core/engine/state/state_courier.hpp"
 #include "core/links/certificate_keeper.hpp"
+#include "core/log/retention_limits.hpp"
 #include "core/threads/placement.hpp"
 #include "core/threads/scheduling.hpp"
 
+namespace caisson::client {
+class ClientContext;
+}
+
 namespace caisson::engine {
 
+class Archivist;
 class HealthKeeper;
 class ReplicaFeeds;
+class Router;
+class StateCourier;
 class Steward;
 struct HeadStart;
+struct LogParts;
 
 using Creation = Engine::Creation;
 enum class Leaving : bool { unless_leading, at_once };
@@ -89,7 +96,7 @@ class EngineImpl {
   client::ClientContext& forwarding() const { return *forwarding_; }
   Fabric& fabric() const { return *fabric_; }
   bool closed() const { return closed_.load(std::memory_order_acquire); }
-  void set_client_acceptor(ClientAcceptor* acceptor) { router_->set_client_acceptor(acceptor); }
+  void set_client_acceptor(ClientAcceptor* acceptor);
   // Ends `server` when the engine closes.
   void keep(std::unique_ptr<ClientAcceptor> server) { server_ = std::move(server); }
   Crew& crew() { return crew_; }

@@ -6,6 +6,9 @@
 #include "core/config/address.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/files/log_backend.hpp"
+#include "core/engine/logs/hosted_log.hpp"
+#include "core/engine/messages/router.hpp"
 
 namespace caisson::engine {
 

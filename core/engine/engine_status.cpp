@@ -3,6 +3,8 @@
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/steward.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
+#include "core/engine/messages/router.hpp"
 #include "core/engine/reports/health_keeper.hpp"
 
 namespace caisson::engine {

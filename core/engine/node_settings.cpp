@@ -7,6 +7,7 @@
 #include "core/config/config.hpp"
 #include "core/config/sites.hpp"
 #include "core/engine/files/log_backend.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {

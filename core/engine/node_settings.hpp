@@ -3,6 +3,7 @@
 // lists them.
 #pragma once
 
+#include "caisson/options.hpp"
 #include "core/engine/logs/log_table.hpp"
 #include "core/links/settings.hpp"
 

@@ -8,6 +8,7 @@
 #include "core/config/config.hpp"
 #include "core/engine/archive/archivist.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::metrics {
 

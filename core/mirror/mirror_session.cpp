@@ -6,6 +6,7 @@
 #include "base/text.hpp"
 #include "core/client/status_json.hpp"
 #include "core/feed/copies.hpp"
+#include "core/mirror/mirror_impl.hpp"
 
 namespace caisson::mirror {
 

@@ -3,12 +3,17 @@
 // the mirror.
 #pragma once
 
-#include "core/mirror/mirror_impl.hpp"
 #include "core/server/session.hpp"
+
+namespace caisson::engine {
+class MirrorImpl;
+}
 
 namespace caisson::mirror {
 
 namespace protocol = client::protocol;
+
+class MirroredLog;
 
 class MirrorSession final : public server::Session {
  public:

@@ -3,6 +3,7 @@
 
 #include "base/text.hpp"
 #include "core/client/handles.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::server {
 

@@ -15,6 +15,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "core/engine/appends/lane.hpp"
 #include "core/server/node_caller.hpp"
 
 namespace caisson::server {

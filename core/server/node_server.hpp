@@ -7,8 +7,12 @@
 #include <string>
 
 #include "caisson/caisson.hpp"
-#include "core/engine/engine_impl.hpp"
+#include "core/engine/messages/client_acceptor.hpp"
 #include "core/server/status_writer.hpp"
+
+namespace caisson::engine {
+class EngineImpl;
+}
 
 namespace caisson::server {
 

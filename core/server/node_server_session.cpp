@@ -8,6 +8,7 @@
 #include "core/client/advice.hpp"
 #include "core/client/status_json.hpp"
 #include "core/engine/catalogue/steward.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/engine/reports/health_keeper.hpp"
 
 namespace caisson::server {
@@ -36,6 +37,11 @@ bool ServerSession::take_at_once(protocol::Request& request, size_t held_bytes) 
 void ServerSession::on_closed(const Error& why) {
   appends_->forget(*caller_);
   Session::on_closed(why);
+}
+
+engine::ReadableLog* ServerSession::find_readable(uint64_t request, uint64_t log,
+                                                  Right right) const {
+  return caller_->find_log(request, log, right);
 }
 
 void ServerSession::handle_other(const protocol::Request& request) {

@@ -57,9 +57,7 @@ class ServerSession final : public Session {
   };
 
   bool take_at_once(protocol::Request& request, size_t held_bytes) override;
-  engine::ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const override {
-    return caller_->find_log(request, log, right);
-  }
+  engine::ReadableLog* find_readable(uint64_t request, uint64_t log, Right right) const override;
   void handle_other(const protocol::Request& request) override;
   bool check_others() override;
   bool outdated() override;

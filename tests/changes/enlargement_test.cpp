@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "base/shell_word.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/replication/salvage.hpp"
 #include "pmem/peer_mapping.hpp"
 #include "tests/changes/changing_cluster.hpp"

@@ -2,6 +2,8 @@
 // Logs of a running engine come, go, and get other settings.
 #include "core/engine/archive/archivist.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/files/log_backend.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "tests/changes/changing_cluster.hpp"
 
 namespace caisson::engine_test {

@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "core/engine/files/engine_directory.hpp"
+#include "core/log/entry_format.hpp"
 #include "tests/engine/pollers.hpp"
 #include "transport/shm/heartbeat_format.hpp"
 

@@ -2,6 +2,7 @@
 #include "tests/engine/engine_cluster.hpp"
 
 #include "bench/harness/free_ports.hpp"
+#include "tests/engine/served_peers.hpp"
 #include "tests/support/sanitized.hpp"
 
 namespace caisson::engine_test {
@@ -25,7 +26,8 @@ std::vector<uint16_t> free_ports(size_t count) {
   return ports;
 }
 
-Cluster::Cluster(Shape shape) : shape_(std::move(shape)) {
+Cluster::Cluster(Shape shape)
+    : shape_(std::move(shape)), served_(std::make_unique<ServedPeers>(engines_, awake_)) {
   static std::atomic<int> number{0};
   number_ = number++;
   directory_ = directory_of(getpid(), number_, has_disks(shape_));
@@ -120,7 +122,7 @@ void Cluster::create_all() {
 
 void Cluster::open(int id) {
   const bool served = (shape_.on_dpdk || shape_.on_tcp) && shape_.runs_inline;
-  auto engine = served ? served_.open(options(id)) : Engine::open(options(id));
+  auto engine = served ? served_->open(options(id)) : Engine::open(options(id));
   ASSERT_TRUE(engine) << engine.error().message;
   engines_[static_cast<size_t>(id - 1)] = std::move(*engine);
   awake_[static_cast<size_t>(id - 1)] = true;

@@ -24,7 +24,6 @@
 #include <vector>
 
 #include "caisson/caisson.hpp"
-#include "tests/engine/served_peers.hpp"
 #include "tests/support/dpdk_ports.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/setup.hpp"
@@ -88,6 +87,8 @@ inline Shape inline_shape() {
   if (!shape.on_tcp) shape.suspect_after_us = 50'000;
   return shape;
 }
+
+class ServedPeers;
 
 class Cluster {
  public:
@@ -168,7 +169,7 @@ class Cluster {
   std::vector<uint16_t> ports_;
   std::vector<std::unique_ptr<Engine>> engines_;
   std::vector<bool> awake_;
-  ServedPeers served_{engines_, awake_};
+  const std::unique_ptr<ServedPeers> served_;
 };
 
 // A cluster that runs, with an appender at its leader. The appender is null if no replica leads in

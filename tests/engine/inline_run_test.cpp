@@ -4,6 +4,7 @@
 #include <random>
 
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {

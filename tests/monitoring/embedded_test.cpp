@@ -8,6 +8,8 @@
 
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/fault_hooks.hpp"
+#include "core/engine/files/log_backend.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "tests/engine/engine_cluster.hpp"
 #include "tests/monitoring/scrape.hpp"
 #include "tools/node/node_monitor.hpp"

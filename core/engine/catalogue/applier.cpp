@@ -7,6 +7,7 @@
 #include "core/engine/archive/archivist.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::engine {
 

@@ -6,6 +6,7 @@
 #include "core/engine/catalogue/log_files.hpp"
 #include "core/engine/files/enlargement.hpp"
 #include "core/engine/logs/log_table.hpp"
+#include "core/log/retention_limits.hpp"
 
 namespace caisson::engine {
 

@@ -10,7 +10,9 @@
 #include "core/engine/catalogue/log_files.hpp"
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/files/memory_limit.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/links/open_files.hpp"
+#include "transport/fabric_traits.hpp"
 
 namespace caisson::engine {
 

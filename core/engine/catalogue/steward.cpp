@@ -13,6 +13,7 @@
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/catalogue/objections.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/links/greeting.hpp"
 
 namespace caisson::engine {

@@ -22,12 +22,6 @@ const FabricType& type_of(FabricKind kind) {
 
 }  // namespace
 
-bool Upkeep::release() {
-  if (!disconnect() || (disk_ != nullptr && !disk_->finish())) return false;
-  region_.release_lock();
-  return true;
-}
-
 Result<threads::AdapterSite> Fabric::site(const EngineOptions& options,
                                           const threads::Topology& topology) {
   return type_of(options.fabric).site(options, topology);

@@ -10,52 +10,21 @@
 #include <string>
 #include <vector>
 
+#include "base/crew.hpp"
 #include "caisson/options.hpp"
+#include "core/engine/fabrics/upkeep.hpp"
 #include "core/engine/files/engine_directory.hpp"
 #include "core/links/socket_ends.hpp"
 #include "core/threads/placement.hpp"
-#include "pmem/disk_file.hpp"
-#include "pmem/file_region.hpp"
 #include "transport/fabric.hpp"
 #include "transport/fabric_traits.hpp"
 #include "transport/open_socket.hpp"
 
+namespace caisson::pmem {
+class DiskRegion;
+}
+
 namespace caisson::engine {
-
-// The care that a log's region and endpoint need beside the log's own work.
-class Upkeep {
- public:
-  // `disk`: null unless the region lies on one.
-  explicit Upkeep(pmem::FileRegion& region, pmem::DiskFile* disk = nullptr)
-      : region_(region), disk_(disk) {}
-  virtual ~Upkeep() = default;
-  // Prepares the next revocation, in an idle turn. It may make system calls. False: incomplete, try
-  // again.
-  virtual bool run() { return true; }
-  // True if a change at a peer has made work for run(). Makes no system call.
-  virtual bool outdated() const { return false; }
-  // While the result lives, another thread than the poller may open a replica on the endpoint.
-  // Precondition: the endpoint has met no peer.
-  virtual std::unique_lock<std::mutex> keep_poller_off() { return {}; }
-  // [any thread] Checks whether the region file was deleted while the log is open. Such a region no
-  // longer counts (R44). A file on a disk that was cut short is written anew.
-  void look_at_file() {
-    region_.look_at_name();
-    if (disk_ != nullptr) disk_->look_at_size();
-  }
-  bool file_deleted() const { return region_.deleted(); }
-  // Called when the log is closed for good. Releases the lock of the region; memory in use by
-  // readers stays mapped. False: the peers' access could not be ended, so the lock stays.
-  bool release();
-
- private:
-  friend class MixedUpkeep;
-  // Ends connections that the next owner of the region would not know (H9).
-  virtual bool disconnect() { return true; }
-
-  pmem::FileRegion& region_;
-  pmem::DiskFile* const disk_;
-};
 
 // The objects by which peers reach one region. The last one is destroyed first.
 struct RegionAccess {

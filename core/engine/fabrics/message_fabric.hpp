@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/engine/fabrics/fabric.hpp"
+#include "pmem/region.hpp"
 #include "transport/message/connection.hpp"
 
 namespace caisson::engine {

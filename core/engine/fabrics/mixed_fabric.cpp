@@ -7,6 +7,8 @@
 #include "core/config/sites.hpp"
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/threads/clock.hpp"
+#include "pmem/disk_file.hpp"
+#include "pmem/file_region.hpp"
 #include "transport/mixed_endpoint.hpp"
 
 namespace caisson::engine {

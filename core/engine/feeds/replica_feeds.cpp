@@ -5,6 +5,7 @@
 #include "core/config/address.hpp"
 #include "core/engine/archive/archivist.hpp"
 #include "core/engine/catalogue/steward.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::engine {
 

@@ -8,6 +8,7 @@
 
 #include "base/text.hpp"
 #include "core/config/config.hpp"
+#include "core/engine/fabrics/fabric.hpp"
 #include "core/engine/logs/log_impl.hpp"
 #include "core/replication/salvage.hpp"
 

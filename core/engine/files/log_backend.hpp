@@ -10,6 +10,7 @@
 #include "caisson/options.hpp"
 #include "core/engine/fabrics/fabric.hpp"
 #include "core/log/superblock_format.hpp"
+#include "pmem/disk_file.hpp"
 #include "pmem/file_region.hpp"
 
 namespace caisson::engine {

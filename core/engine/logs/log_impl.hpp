@@ -15,7 +15,7 @@
 #include "core/engine/appends/gathering.hpp"
 #include "core/engine/appends/inline_run.hpp"
 #include "core/engine/appends/intake.hpp"
-#include "core/engine/fabrics/fabric.hpp"
+#include "core/engine/fabrics/upkeep.hpp"
 #include "core/engine/files/memory_mark.hpp"
 #include "core/engine/messages/seal_echoes.hpp"
 #include "core/engine/poller/agenda.hpp"
@@ -32,6 +32,10 @@
 #include "core/threads/mailbox.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
+
+namespace caisson {
+class FlushTimer;
+}
 
 namespace caisson::engine {
 

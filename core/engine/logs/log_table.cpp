@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/engine/logs/hosted_log.hpp"
+
 namespace caisson::engine {
 
 void LogTable::add(SharedLog log) {

@@ -10,7 +10,9 @@
 #include "core/engine/catalogue/steward.hpp"
 #include "core/engine/fault_hooks.hpp"
 #include "core/engine/files/log_backend.hpp"
+#include "core/engine/logs/hosted_log.hpp"
 #include "core/engine/reports/health_keeper.hpp"
+#include "core/engine/state/state_courier.hpp"
 #include "core/health/report_format.hpp"
 #include "core/links/greeting.hpp"
 

@@ -12,25 +12,18 @@
 
 #include "core/control/wire.hpp"
 #include "core/engine/logs/log_table.hpp"
+#include "core/engine/messages/client_acceptor.hpp"
+#include "core/engine/messages/direct_messages.hpp"
+#include "core/engine/messages/endpoint_exchange.hpp"
 #include "core/engine/poller/poller.hpp"
 #include "core/engine/reports/engine_housekeeper.hpp"
-#include "core/engine/state/state_courier.hpp"
 #include "core/links/links.hpp"
 
 namespace caisson::engine {
 
 class HealthKeeper;
+class StateCourier;
 class Steward;
-
-// Serves clients that connect to the engine's port; see NodeServer.
-class ClientAcceptor {
- public:
-  virtual ~ClientAcceptor() = default;
-  // Called on the thread of the links. Null: the client is refused.
-  virtual std::shared_ptr<links::ClientHandler> on_client(
-      const std::string& name, std::shared_ptr<links::ClientChannel> channel) = 0;
-  virtual void on_change() {}  // see EngineImpl::tell_clients(). Any thread but a poller's
-};
 
 class Router final : public links::LinksHandler, private DirectMessageHandler {
  public:

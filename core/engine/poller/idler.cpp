@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <bit>
 
+#include "core/engine/logs/log_impl.hpp"
+#include "core/engine/messages/direct_messages.hpp"
+
 namespace caisson::engine {
 
 namespace {

@@ -13,6 +13,9 @@
 
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
+#include "core/engine/logs/log_impl.hpp"
+#include "core/engine/messages/direct_messages.hpp"
+#include "core/engine/messages/endpoint_exchange.hpp"
 #include "core/engine/poller/idler.hpp"
 
 namespace caisson::engine {

@@ -15,10 +15,8 @@
 #include "base/files.hpp"
 #include "caisson/options.hpp"
 #include "core/control/failure_detector.hpp"
+#include "core/engine/appends/lane_record.hpp"
 #include "core/engine/fabrics/fabric.hpp"
-#include "core/engine/logs/log_impl.hpp"
-#include "core/engine/messages/direct_messages.hpp"
-#include "core/engine/messages/endpoint_exchange.hpp"
 #include "core/engine/messages/message_batcher.hpp"
 #include "core/engine/poller/agenda.hpp"
 #include "core/engine/reports/engine_events.hpp"
@@ -32,6 +30,9 @@
 namespace caisson::engine {
 
 inline constexpr uint32_t kPollersMax = 63;
+class DirectMessages;
+class EndpointExchange;
+class LogImpl;
 class Poller;
 
 struct PollerOptions {

@@ -10,6 +10,7 @@
 #include "base/own_thread.hpp"
 #include "base/text.hpp"
 #include "core/engine/archive/archivist.hpp"
+#include "core/engine/logs/log_impl.hpp"
 #include "core/engine/poller/poller.hpp"
 #include "core/engine/state/state_source.hpp"
 #include "core/engine/state/state_target.hpp"

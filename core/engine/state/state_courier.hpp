@@ -14,10 +14,12 @@
 #include <vector>
 
 #include "caisson/options.hpp"
-#include "core/engine/logs/log_impl.hpp"
+#include "caisson/status.hpp"
 #include "core/engine/state/state_common.hpp"
 
 namespace caisson::engine {
+
+class LogImpl;
 
 class StateCourier {
  public:
