@@ -66,7 +66,8 @@ set(layers_client caisson_engine)
 set(layers_recipes caisson_recipes)
 set(layers_embedding caisson_recipes caisson_c)
 set(layers_rocksdb caisson_rocksdb)
-set(layers_monitoring caisson_test_support caisson_tools caisson_benchmarks)
+set(layers_monitoring caisson_test_support caisson_tools)
+set(layers_bench caisson_test_support caisson_benchmarks)
 set(layers_peers caisson_peers_report)
 set(layers_allocations caisson_benchmarks)  # which holds bench/harness/allocations.cpp
 
@@ -76,6 +77,10 @@ caisson_add_library(caisson_test_cluster SOURCES engine/engine_cluster.cpp PUBLI
 target_compile_options(caisson_test_cluster PRIVATE -O0)
 
 set(areas_with_loops simulator shm allocations)
+
+# All that the quick suite needs. It leaves out the benchmarks, the examples, and the areas that are slow as a whole.
+add_custom_target(quick_tests)
+add_dependencies(quick_tests own_network caisson_program fuzzers)
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *)
 foreach(area IN LISTS areas)
@@ -102,19 +107,21 @@ foreach(area IN LISTS areas)
       target_link_libraries(test_${area} PRIVATE ${layers_${area}})
     else()
       target_link_libraries(test_${area} PRIVATE
-        caisson_test_support caisson_tools caisson_benchmarks caisson_points)
+        caisson_test_support caisson_tools caisson_points)
       if(TARGET caisson_cli)
         add_dependencies(test_${area}
-          caisson_cli caisson_sim_program caisson_check_program caisson_faulty)
+          caisson_program caisson_sim_program caisson_check_program caisson_faulty)
       endif()
     endif()
     target_link_libraries(test_${area} PRIVATE
       caisson_flags GTest::gtest_main GTest::gmock rapidcheck)
     # The sanitizer builds leave out the tests of these areas that run the program.
     if(area MATCHES "^(rocksdb|monitoring)$" AND TARGET caisson_cli AND CMAKE_BUILD_TYPE STREQUAL "Release")
-      add_dependencies(test_${area} caisson_cli)
+      add_dependencies(test_${area} caisson_program)
+    elseif(area STREQUAL "bench")
+      add_dependencies(test_${area} caisson_cli caisson_check_program)
     endif()
-    if(TARGET caisson_dpdk AND area MATCHES "^(dpdk|transport|engine|changes|cli|process|allocations|vm)$")
+    if(TARGET caisson_dpdk AND area MATCHES "^(dpdk|transport|engine|changes|cli|bench|process|allocations|vm)$")
       add_dependencies(test_${area} caisson_dpdk)
     endif()
     if(area MATCHES "^(transport|engine|changes)$" AND TARGET caisson_mock_verbs)
@@ -133,6 +140,10 @@ foreach(area IN LISTS areas)
       list(APPEND unoptimised test_${area})
     endif()
     caisson_add_tests(${area})
+    caisson_is_listed(is_slow slow ${area})
+    if(NOT is_slow)
+      add_dependencies(quick_tests test_${area})
+    endif()
   endif()
   file(GLOB scripts CONFIGURE_DEPENDS ${area}/*_test.sh)
   foreach(script IN LISTS scripts)

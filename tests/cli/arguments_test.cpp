@@ -5,6 +5,7 @@
 #include <regex>
 #include <sstream>
 
+#include "tests/cli/help.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/exit_codes.hpp"
 
@@ -49,7 +50,6 @@ TEST(Arguments, BadOnesAreRefusedWithTheUsageCodeAndNothingOnStandardOutput) {
       {"cluster", "start", "--dir", "/nowhere", "--ring-bytes", "many"},
       {"cluster", "start", "--dir", "/nowhere", "--persistence", "guess"},
       {"cluster", "kill", "--dir", "/nowhere", "--replica", "1", "--signal", "HUG"},
-      {"bench", "append", "--inflight", "0"},
       {"cert", "make", "--authority", "/nowhere", "--node", "99", "--out", "x"},
       {"cert", "make", "--authority", "/nowhere", "--out", "x"},
       {"log", "verify"},
@@ -95,39 +95,9 @@ TEST(Arguments, WithJsonARefusalIsAnObjectOnStandardOutput) {
   EXPECT_THAT(absent.json()["error"]["message"].get<std::string>(), HasSubstr("cluster start"));
 }
 
-std::vector<std::string> subcommands_in(const std::string& help) {
-  std::vector<std::string> names;
-  const size_t heading = help.find("\nSubcommands:\n");
-  if (heading == std::string::npos) return names;
-  std::istringstream lines(help.substr(heading + 1));
-  std::string line;
-  std::getline(lines, line);
-  while (std::getline(lines, line) && line.starts_with("  ")) {
-    if (line.size() > 2 && line[2] != ' ')
-      names.push_back(line.substr(2, line.find_first_of(", ", 2) - 2));
-  }
-  return names;
-}
-
 TEST(Arguments, EveryCommandExplainsItselfWithExamples) {
-  std::vector<Arguments> commands = {{}};
-  for (size_t next = 0; next < commands.size(); ++next) {
-    Arguments command = commands[next];
-    SCOPED_TRACE(testing::PrintToString(command));
-    command.emplace_back("--help");
-    const Outcome outcome = run(command);
-    EXPECT_EQ(outcome.exit, 0);
-    const std::vector<std::string> names = subcommands_in(outcome.output);
-    for (const std::string& name : names) {
-      command.back() = name;
-      commands.push_back(command);
-    }
-    if (!names.empty()) continue;
-    EXPECT_THAT(outcome.output, HasSubstr("--json"));
-    EXPECT_THAT(outcome.output, HasSubstr("Examples:\n  caisson "));
-  }
-  EXPECT_THAT(commands, testing::IsSupersetOf<Arguments>(
-                            {{"node"}, {"member", "may-stop"}, {"bench", "store"}}));
+  EXPECT_THAT(expect_help_below({}),
+              testing::IsSupersetOf<Arguments>({{"node"}, {"member", "may-stop"}}));
 }
 
 TEST(Arguments, UnknownDurabilityIsRefusedNamingThoseThereAre) {

@@ -2,10 +2,8 @@
 // Commands against applications that have the engine inside, by the file of a client (R48).
 #include <gmock/gmock.h>
 
-#include "bench/client/client_run.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/config.hpp"
-#include "tests/cli/bench_result.hpp"
 #include "tests/client/relay.hpp"
 #include "tests/support/program.hpp"
 
@@ -105,23 +103,6 @@ TEST(EmbeddedEngines_R48, MemberListAwaitsASlowLearnerThatNeedsAState) {
   })) << listed.output
       << listed.errors;
   EXPECT_GT(relay.accepted(), 0);
-}
-
-TEST(Crowd_R48, KillOfTheLeaderUnderAThousandClientsLeavesEachEntryOnce) {
-  const Scratch scratch;
-  const std::string history = scratch.path() / "history.jsonl";
-  const Outcome done = run({"bench", "client", "--json", "--seconds", "0.2", "--dir",
-                            scratch.path(), "--history", history});
-  if (done.errors.find("open files: lower --clients") != std::string::npos)
-    GTEST_SKIP() << done.errors;
-  ASSERT_EQ(done.exit, 0) << done.errors;
-  expect_whole_result(done, bench::client_text);
-  const Json crowd = done.json()["crowd"];
-  EXPECT_EQ(crowd["clients"], 1000);
-  EXPECT_EQ(crowd["verified_entries"], 20'000);
-  const Outcome verdict = check({"--json", history});
-  EXPECT_EQ(verdict.exit, 0) << verdict.output << verdict.errors;
-  EXPECT_EQ(verdict.json()["acknowledged"], 20'000);
 }
 
 }  // namespace

@@ -173,23 +173,5 @@ TEST_F(MirrorCommands_R57, MistakesNameTheirCure) {
   refused(run({"read", "--config", client, "--linearizable", "leader"}), "no linearizable reads");
 }
 
-TEST(BenchMirrors_R57, MeasuresAndDrawsEachPart) {
-  const Scratch scratch;
-  const std::string page = scratch.path() / "mirrors.html";
-  const Outcome done =
-      run({"bench", "mirrors", "--copies", "3", "--simulated", "9", "--seconds", "0.5",
-           "--link-share", "0.1", "--rounds", "1", "--html", page, "--json"});
-  if (done.json()["error"]["code"] == "unsupported") GTEST_SKIP() << done.errors;
-  ASSERT_EQ(done.exit, 0) << done.errors;
-  const Json chain = done.json()["rates"][0];
-  EXPECT_GT(chain["chain_bytes_per_s"], 0);
-  EXPECT_LT(chain["star_bytes_per_s"], chain["link_bytes_per_s"]) << "the links are shaped";
-  EXPECT_EQ(done.json()["rates"][1]["mirrors"], 9);
-  EXPECT_GT(done.json()["delays"][1]["p50_ns"], 0);
-  EXPECT_GT(done.json()["death"]["frozen_ns"], 0);
-  EXPECT_GT(done.json()["cost"]["failover_ns"], 0);
-  EXPECT_THAT(read_file(page), HasSubstr("Birman"));
-}
-
 }  // namespace
 }  // namespace caisson::test

@@ -8,8 +8,6 @@
 
 #include "base/files.hpp"
 #include "bench/baselines/loopback_socket.hpp"
-#include "bench/costs/metrics_run.hpp"
-#include "tests/cli/bench_result.hpp"
 #include "tests/monitoring/scrape.hpp"
 #include "tools/node/http_server.hpp"
 #include "tools/shared/exit_codes.hpp"
@@ -193,16 +191,6 @@ TEST(Endpoints_R59, ServerIsOneThreadThatSleepsWhileNoClientAsks) {
   const std::string before = switches();
   pause_ms(1100);
   EXPECT_EQ(switches(), before);
-}
-
-TEST(Endpoints_R59, BenchmarkReadsTheMetricsOfEachReplica) {
-  const Outcome run_of = run({"bench", "metrics", "--json", "--logs", "2", "--rounds", "2",
-                              "--every-ms", "50", "--ring-bytes", "4MiB"});
-  ASSERT_EQ(run_of.exit, 0) << run_of.output;
-  expect_whole_result(run_of, bench::metrics_text);
-  EXPECT_GT(run_of.json()["ratio"], 0);
-  EXPECT_GT(run_of.json()["read"]["p50_ns"], 0);
-  EXPECT_GT(run_of.json()["text_bytes"], 10'000);
 }
 
 TEST(Endpoints_R59, AbsoluteTargetIsServedOnceADescriptorIsFreeAndNothingSpins) {

@@ -8,7 +8,7 @@
 #include "bench/harness/resident_memory.hpp"
 #include "bench/harness/scratch_directory.hpp"
 #include "bench/store/run.hpp"
-#include "tests/cli/bench_result.hpp"
+#include "tests/bench/bench_result.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {

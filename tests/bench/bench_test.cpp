@@ -14,7 +14,7 @@
 #include "bench/leadership/member_run.hpp"
 #include "bench/leadership/succession.hpp"
 #include "bench/recipes/recipes_run.hpp"
-#include "tests/cli/bench_result.hpp"
+#include "tests/bench/bench_result.hpp"
 
 namespace caisson::test {
 namespace {

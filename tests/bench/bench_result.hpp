@@ -22,7 +22,7 @@ inline void expect_whole_result(const Outcome& outcome, std::string (*text_of)(c
   const auto result = bench::Json::parse(outcome.output);
   const char* const source = std::getenv("CAISSON_SOURCE_DIR");
   ASSERT_NE(source, nullptr);
-  std::ifstream listing(std::string(source) + "/tests/cli/bench_fields.txt");
+  std::ifstream listing(std::string(source) + "/tests/bench/bench_fields.txt");
   int fields = 0;
   for (std::string line, word; std::getline(listing, line);) {
     std::istringstream words(line);
