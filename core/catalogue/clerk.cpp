@@ -100,7 +100,7 @@ void Clerk::tell(ReplicaSet to, bool with_catalogue) {
   for (const auto& [id, said] : presences_) {
     if (said.version >= std::max<uint64_t>(catalogue().version, 1)) current.add(id);
   }
-  to = to & (around_.linked - around_.older);
+  to = to & around_.linked;
   if (!with_catalogue) current = to;
   Message said = presence();
   said.wall_s = around_.wall_s;
@@ -230,10 +230,6 @@ void Clerk::follow(Ticket& ticket) {
     answer.verdict = receipt->failure;
     answer.changed = {catalogue().version, receipt->version == 1, {}};
     ticket.log = receipt->log;
-  } else if (ticket.waits() && catalogue().version == 0 && !around_.older.empty()) {
-    answer.verdict = {Code::wrong_version,
-                      formatted("the release of {} has no catalogue: upgrade all nodes first",
-                                text_of(around_.older))};
   } else if (ticket.waits() && catalogue().version == 0 && !around_.differing.empty()) {
     answer.verdict = {Code::invalid, formatted("the file of {} differs from that of replica {}: "
                                                "make them equal first (caisson status)",

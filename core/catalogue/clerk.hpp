@@ -16,7 +16,6 @@ class Clerk {
     uint64_t now_ms = 0;
     uint64_t wall_s = 0;
     ReplicaSet linked;       // the peers whose control link is up
-    ReplicaSet older;        // those whose release has no catalogue
     ReplicaSet differing{};  // those that the links refuse for their settings
   };
   static constexpr uint64_t kRest = UINT64_MAX;

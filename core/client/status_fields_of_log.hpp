@@ -273,8 +273,13 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
   field("repairs", &S::repairs, kAlways,
         "how often it moved entries that a new leader's log lacks to its salvage area");
   field("faults", &S::faults, kAlways, "1: the replica is damaged; 0: it is not");
-  field("has_names", &S::has_names, kAlways,
-        "true: the log has had a named request, so release 0.1.0 cannot read it");
+  field("has_names", &S::has_names, kAlways, "true: the log has had a named request");
+  field(
+      "format_level", &S::format_level, kAlways,
+      "2: release 0.2.0 still opens this replica; 3: the [level](../operate/upgrade.md) has risen");
+  field("format_waits_for", &S::format_waits_for, kAlways,
+        "the nodes that keep the level from rising, because they are older or down. Only a leader "
+        "knows all of them");
   field(
       "stuck", &S::stuck, kAlways,
       "true: the replica cannot end the write access of other nodes, and has no vote until it can");

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "caisson/types.hpp"
+#include "core/log/format_level.hpp"
 #include "core/log/log_state.hpp"
 #include "core/log/remembered.hpp"
 #include "core/log/retention_limits.hpp"
@@ -19,15 +20,18 @@ namespace caisson::control {
 
 // "Do you, too, consider the leader of `term` dead?" Changes nothing (P21).
 struct PreSeal {
-  Term term;           // of the leader under suspicion; 0 if none is known
-  ReplicaId leader;    // 0 if none is known
-  uint64_t nonce = 0;  // pairs the reply with the question
-  View view;           // in force at the sender
+  Term term;               // of the leader under suspicion; 0 if none is known
+  ReplicaId leader;        // 0 if none is known
+  uint64_t nonce = 0;      // pairs the reply with the question
+  View view;               // in force at the sender
+  log::Formats formats{};  // of the sender (P28)
 };
 struct PreSealReply {
   uint64_t nonce = 0;
-  bool stale = false;  // true: the replier agrees, and knows no live leader either
-  Term promised;       // the highest term the replier has promised
+  bool stale = false;     // true: the replier agrees, and knows no live leader either
+  Term promised;          // the highest term the replier has promised
+  bool founding = false;  // the replier's log has had no leader yet
+  log::Formats formats{};
 };
 
 // Committed entries that one replica holds and the log of another lacks. through 0: none.
@@ -48,7 +52,7 @@ struct Seal {
   Term last;
   log::Remembered remembered{};   // what the sender knows of the receiver's region (P27)
   Contradiction contradiction{};  // what the receiver holds and the sender's log lacks
-  bool reads_names = true;        // false: the sender is of a release without named requests (R49)
+  log::Formats formats{};         // the receiver saves this level with its promise
 };
 
 // A term's first position; a list of them names every (term, position) of a log (P14).
@@ -80,9 +84,9 @@ struct SealReply {
   // turns out to diverge from this one earlier.
   std::optional<transport::Grant> grant;
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
-  bool reads_names = true;       // as in a Seal
   bool archives = false;         // the sender has an archive (R53)
   std::optional<log::RetentionLimits> retention{};  // nothing: a node up to 0.1.2
+  log::Formats formats{};
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in
@@ -111,8 +115,8 @@ struct Hello {
   Term promised;
   Incarnation incarnation;
   uint64_t birth = 0;
-  uint64_t region_id = 0;   // as in a SealReply
-  bool reads_names = true;  // as in a Seal
+  uint64_t region_id = 0;  // as in a SealReply
+  log::Formats formats{};
 };
 
 // The leader has trimmed entries that the receiver needs next: "start over after `base`, where
@@ -179,6 +183,12 @@ struct StandbyHolds {
 using Message =
     std::variant<PreSeal, PreSealReply, Seal, SealReply, GrantRequest, GrantReply, Hello, Fenced,
                  Rebase, Succeed, ReadRequest, ReadReply, Holds, StandbyHolds>;
+
+// True for the messages that tell the formats of their sender.
+template <class M>
+concept TellsFormats = requires(M message) {
+  message.formats;
+};
 
 // Sends a replica's messages. Sending may fail silently, because every exchange is repeated after
 // some time.

@@ -58,6 +58,7 @@ void put(const PreSealReply& message, pb::Envelope& envelope) {
   pb::PreSealReply& out = *envelope.mutable_pre_seal_reply();
   out.set_nonce(message.nonce);
   out.set_stale(message.stale);
+  out.set_founding(message.founding);
   out.set_promised(message.promised.value);
 }
 
@@ -67,7 +68,7 @@ void put(const Seal& message, pb::Envelope& envelope) {
   out.set_nonce(message.nonce);
   out.set_view(message.view.value);
   out.set_last(message.last.value);
-  out.set_reads_names(message.reads_names);
+  out.set_reads_names(true);
   put_remembered(message.remembered, out);
   out.set_contradiction_from(message.contradiction.from.value);
   out.set_contradiction_through(message.contradiction.through.value);
@@ -90,7 +91,7 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_committed(message.committed.value);
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
-  out.set_reads_names(message.reads_names);
+  out.set_reads_names(true);
   out.set_archives(message.archives);
   if (message.retention) {
     out.mutable_retention()->set_bytes(message.retention->bytes);
@@ -135,7 +136,7 @@ void put(const Hello& message, pb::Envelope& envelope) {
   out.set_incarnation(message.incarnation.value);
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
-  out.set_reads_names(message.reads_names);
+  out.set_reads_names(true);
 }
 
 void put(const Rebase& message, pb::Envelope& envelope) {
@@ -279,7 +280,6 @@ Result<Message> get(const pb::SealReply& in) {
   out.committed = Position{in.committed()};
   out.birth = in.birth();
   out.region_id = in.region_id();
-  out.reads_names = in.reads_names();
   out.archives = in.archives();
   if (in.has_retention()) out.retention = {in.retention().bytes(), in.retention().age_ms()};
   auto view = view_of(in.view());
@@ -304,8 +304,7 @@ Result<Message> get(const pb::Seal& in) {
                       View{in.view()},
                       Term{in.last()},
                       remembered_of(in.remembered()),
-                      {Position{in.contradiction_from()}, Position{in.contradiction_through()}},
-                      in.reads_names()});
+                      {Position{in.contradiction_from()}, Position{in.contradiction_through()}}});
 }
 
 Result<Message> get(const pb::GrantRequest& in) {
@@ -363,14 +362,15 @@ Result<Message> message_of(const pb::Envelope& in) {
     case pb::Envelope::kPreSeal: return get(in.pre_seal());
     case pb::Envelope::kPreSealReply:
       return checked(PreSealReply{in.pre_seal_reply().nonce(), in.pre_seal_reply().stale(),
-                                  Term{in.pre_seal_reply().promised()}});
+                                  Term{in.pre_seal_reply().promised()},
+                                  in.pre_seal_reply().founding()});
     case pb::Envelope::kSeal: return get(in.seal());
     case pb::Envelope::kSealReply: return get(in.seal_reply());
     case pb::Envelope::kGrantRequest: return get(in.grant_request());
     case pb::Envelope::kGrantReply: return get(in.grant_reply());
     case pb::Envelope::kHello:
       return checked(Hello{Term{in.hello().promised()}, Incarnation{in.hello().incarnation()},
-                           in.hello().birth(), in.hello().region_id(), in.hello().reads_names()});
+                           in.hello().birth(), in.hello().region_id()});
     case pb::Envelope::kFenced:
       return checked(Fenced{Term{in.fenced().promised()}, in.fenced().holder(),
                             View{in.fenced().went_on_in()}});
@@ -408,6 +408,12 @@ Result<Envelope> envelope_of(const pb::Envelope& in) {
   out.from = *from;
   out.to = *to;
   out.message = std::move(*message);
+  std::visit(
+      [&in]<class M>(M& said) {
+        if constexpr (TellsFormats<M>)
+          said.formats = log::Formats::from_wire(in.format_level(), in.reads_level());
+      },
+      out.message);
   return out;
 }
 
@@ -420,7 +426,15 @@ std::string encode(const Envelope& envelope) {
   out.set_log(envelope.log.log);
   out.set_from(envelope.from.value);
   out.set_to(envelope.to.value);
-  std::visit([&out](const auto& message) { put(message, out); }, envelope.message);
+  std::visit(
+      [&out]<class M>(const M& message) {
+        put(message, out);
+        if constexpr (TellsFormats<M>) {
+          out.set_format_level(message.formats.level);
+          out.set_reads_level(message.formats.reads);
+        }
+      },
+      envelope.message);
   return out.SerializeAsString();
 }
 

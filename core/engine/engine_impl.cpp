@@ -63,7 +63,6 @@ Result<void> EngineImpl::take_catalogue(const EngineOptions& file) {
     options_.logs = CatalogueApplier::logs_at_start(file, *record);
     options_ = completed(std::move(options_));
     peers_ = options_.peers;
-    names_read_ = true;
   }
   steward_ = std::make_unique<Steward>(*this, file, std::move(*record));
   return {};
@@ -233,6 +232,7 @@ Result<void> EngineImpl::start_links() {
   };
   options.bans = steward_->catalogue()->bans();
   options.catalogue_version = [this] { return steward_->catalogue()->version; };
+  options.formats = [this] { return log::Formats{.level = format_level()}; };
   // A founder that has joined instead shows that the cluster exists. An empty spare shows nothing.
   const Position at_birth{voters_of(options_).has(options_.replica) ? 1U : 0U};
   options.is_fresh = [this, at_birth] {

@@ -75,8 +75,6 @@ class EngineImpl {
   // The log's options() keep the limits of its opening. not_found · closed · invalid · unsupported:
   // the log has no Archivist, so it has to be opened again.
   Result<void> set_retention(std::string_view log, log::RetentionLimits limits);
-  // In all open and later logs, each peer counts as reading named requests.
-  void assume_names_read();
   // Closes a log, and releases its region. Its handles answer `closed` from now on. not_found ·
   // closed · io: its peers may still write to it · again: this replica may lead it.
   Result<void> remove_log(std::string_view name, Leaving how = Leaving::unless_leading);
@@ -86,6 +84,9 @@ class EngineImpl {
   // Its `logs` and `peers` are those of the start.
   const EngineOptions& options() const { return options_; }
   const LogTable& logs() const { return logs_; }
+  // The highest format level among the logs. From it on, this node refuses older nodes, so it is
+  // the gate for formats that belong to no single log. Any thread.
+  uint32_t format_level() const;
   Steward& steward() const { return *steward_; }
   links::Links& links() const { return *links_; }
   // A log was closed, or rights have changed. The count grows with each call.
@@ -125,6 +126,7 @@ class EngineImpl {
   // The same with only this node, and those of `hosts` that the fabric can reach.
   EngineOptions among(ReplicaSet hosts) const;
   transport::Reach reach() const;
+  ReplicaSet nodes_awaited_for_level() const;
   static control::FailureDetectorOptions detection_of(const EngineOptions& options);
   Result<void> tell_peers_to_pollers();
   void tell_peers_to_links(const std::vector<PeerOptions>& before,
@@ -177,10 +179,9 @@ class EngineImpl {
   std::vector<PeerOptions> peers_;  // guarded by peers_mutex_
   std::atomic<bool> refresh_{false};
   std::atomic<uint64_t> changes_for_clients_{0};
-  std::mutex marks_mutex_;   // held while the mark of a log is written
-  std::mutex changing_;      // held while a log comes or goes, or the engine closes
-  std::mutex closing_;       // held by close(). Its holder waits for no turn of an inline poller
-  bool names_read_ = false;  // guarded by changing_
+  std::mutex marks_mutex_;  // held while the mark of a log is written
+  std::mutex changing_;     // held while a log comes or goes, or the engine closes
+  std::mutex closing_;      // held by close(). Its holder waits for no turn of an inline poller
   bool peers_may_write_ = false;  // to a log that is closed; guarded by changing_
   std::atomic<bool> closed_{false};
 };

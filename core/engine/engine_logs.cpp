@@ -20,7 +20,7 @@
 #include "core/engine/messages/router.hpp"
 #include "core/engine/recovery/engine_recovery.hpp"
 #include "core/engine/state/state_courier.hpp"
-#include "core/links/greeting.hpp"
+#include "core/links/links.hpp"
 #include "core/replication/context.hpp"
 #include "pmem/region_place.hpp"
 
@@ -195,6 +195,7 @@ Result<void> EngineImpl::open_replica(const EngineOptions& node, const LogOption
   const Archivist* const archivist = parts.archivist.get();
   replication::ReplicaOptions replica = replica_options(node, log, poller);
   replica.remembered = parts.mark->recall();
+  replica.awaited_nodes = [this] { return nodes_awaited_for_level(); };
   if (replica.archives) {
     replica.own_archive = [archivist](Offset at, std::span<std::byte> out) {
       return archive::read_bytes(archivist->catalog().folder(), archivist->found(), at, out);
@@ -215,7 +216,6 @@ Result<void> EngineImpl::open_replica(const EngineOptions& node, const LogOption
     return fail(code, message);
   }
   parts.replica = std::move(*opened);
-  if (names_read_) parts.replica->assume_names_read();
   parts.committed_at_open = parts.replica->log().committed();
   parts.committed_end_at_open = parts.replica->log().committed_end();
   if (const auto bytes = parts.region->read_superblock(); bytes) {
@@ -304,8 +304,7 @@ Result<void> EngineImpl::add_log(const LogOptions& log, ReplicaSet hosts, HeadSt
 Result<std::unique_ptr<Archivist>> EngineImpl::open_archivist(const LogOptions& log) {
   const auto send = [this](ReplicaId to, std::string frame) {
     links::Links* const links = router_->links();
-    if (links == nullptr || !links->up(to) || links->version(to) < links::kLinkVersionArchives)
-      return false;
+    if (links == nullptr || !links->up(to)) return false;
     links->send(to, std::move(frame));
     return true;
   };
@@ -403,15 +402,6 @@ Result<void> EngineImpl::set_retention(std::string_view log, log::RetentionLimit
     archivist->set_retention(limits);
   });
   return {};
-}
-
-void EngineImpl::assume_names_read() {
-  const std::lock_guard lock(changing_);
-  if (closed() || std::exchange(names_read_, true)) return;
-  for (const auto& each : logs_.all()) {
-    each->log.poller().call_from_outside(
-        [&](uint64_t) { each->log.replica().assume_names_read(); });
-  }
 }
 
 Result<void> EngineImpl::remove_log(std::string_view name, Leaving how) {

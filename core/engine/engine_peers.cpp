@@ -5,10 +5,12 @@
 #include "base/text.hpp"
 #include "core/config/address.hpp"
 #include "core/config/sites.hpp"
+#include "core/engine/catalogue/steward.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/files/log_backend.hpp"
 #include "core/engine/logs/hosted_log.hpp"
 #include "core/engine/messages/router.hpp"
+#include "core/links/links.hpp"
 
 namespace caisson::engine {
 
@@ -59,6 +61,37 @@ transport::Reach EngineImpl::reach() const {
     all.far_round_trip_ns[peer.value] = config::round_trip_us_to(node, peer) * 1000;
   });
   return all;
+}
+
+uint32_t EngineImpl::format_level() const {
+  uint32_t level = log::kFormatLevelMin;
+  for (const auto& each : logs_.all()) level = std::max(level, each->log.state().format_level());
+  return level;
+}
+
+// The first log that rises keeps this node from going back, and makes it refuse older nodes. So
+// that log waits for the whole cluster, even if it lives on few nodes. It does not wait for a spare
+// that is down and has no log, because such a node may never have been started.
+ReplicaSet EngineImpl::nodes_awaited_for_level() const {
+  if (format_level() == log::kFormatLevelMax) return {};
+  const links::Links* const links = router_->links();
+  ReplicaSet older, down;
+  for (const PeerOptions& peer : peers()) {
+    if (peer.id == options_.replica) continue;
+    const uint32_t reads = links != nullptr ? links->reads_level(peer.id) : 0;
+    if (reads < log::kFormatLevelMax) (reads == 0 ? down : older).add(peer.id);
+  }
+  if (down.empty()) return older;
+  ReplicaSet needed;
+  if (const auto known = steward_->catalogue(); known->version != 0) {
+    needed = known->nodes_that_are(catalogue::Part::voter) |
+             known->nodes_that_are(catalogue::Part::standby);
+  }
+  for (const auto& each : logs_.all()) {
+    if ((down - needed).empty()) break;
+    needed = needed | each->log.published().membership.members();
+  }
+  return older | (down & needed);
 }
 
 control::FailureDetectorOptions EngineImpl::detection_of(const EngineOptions& options) {

@@ -87,7 +87,11 @@ void Feed::try_exposure() {
 
 void Feed::check_source() {
   if (source_ == nullptr) return;
-  if (const auto serving = source_->serves(); !serving) refuse(serving.error());
+  if (const auto serving = source_->serves(); !serving) return refuse(serving.error());
+  // An older mirror would take an entry of a new kind for a break in the chain (P28).
+  const uint32_t level = source_->state().format_level();
+  if (const auto reads = log::expect_to_read("this mirror", ask_.reads_level, level); !reads)
+    refuse(reads.error());
 }
 
 std::shared_ptr<const ClusterNews> Feed::unsent_cluster_news() const {
@@ -127,6 +131,7 @@ Bytes Feed::state(uint64_t now_ns) {
     state.newest = newest_of(source_->state());
     state.news = source_->news();
     state.leads = source_->leads();
+    state.format_level = source_->state().format_level();
     if (source_->exposable()) state.exposable_bytes = source_->state().ring().bytes();
     state.exposure = std::exchange(exposed_, {});
     if (const auto news = unsent_cluster_news()) {

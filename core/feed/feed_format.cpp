@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/feed/feed_format.hpp"
 
+#include <algorithm>
 #include <cstring>
 
 #include "base/plain_text.hpp"
@@ -100,6 +101,7 @@ std::string encode(uint64_t number, const Ask& ask) {
   out.set_past(ask.past);
   out.set_beat_us(ask.beat_us);
   out.set_reader(ask.reader);
+  out.set_reads_level(ask.reads_level);
   return framed(Kind::ask, number, out);
 }
 
@@ -122,6 +124,7 @@ std::string encode(uint64_t number, const State& state) {
   out.set_exposure(state.exposure);
   out.mutable_path()->Assign(state.news.path.begin(), state.news.path.end());
   if (state.cluster) put(*state.cluster, *out.mutable_cluster());
+  out.set_format_level(state.format_level);
   return framed(Kind::state, number, out);
 }
 
@@ -149,7 +152,8 @@ Result<Ask> decode_ask(Bytes body) {
              cursor_of(in.after()),
              in.past(),
              in.beat_us(),
-             in.reader()};
+             in.reader(),
+             std::max(in.reads_level(), log::kFormatLevelMin)};
 }
 
 Result<State> decode_state(Bytes body) {
@@ -171,7 +175,8 @@ Result<State> decode_state(Bytes body) {
                in.leads(),
                in.exposable_bytes(),
                in.exposure(),
-               cluster_news_of(in)};
+               cluster_news_of(in),
+               std::max(in.format_level(), log::kFormatLevelMin)};
 }
 
 Result<Report> decode_report(Bytes body) {

@@ -11,6 +11,7 @@
 
 #include "caisson/mirror_status.hpp"
 #include "core/config/bans.hpp"
+#include "core/log/format_level.hpp"
 #include "core/log/ring.hpp"
 
 namespace caisson::feed {
@@ -56,7 +57,8 @@ struct Ask {
   log::Cursor after;  // the mirror's last entry
   bool past = false;  // entries of an archive are wanted, too
   uint64_t beat_us = 0;
-  std::string reader;  // with expose: the mirror's half of the connection
+  std::string reader;                           // with expose: the mirror's half of the connection
+  uint32_t reads_level = log::kFormatLevelMax;  // the highest format level that the mirror reads
   bool operator==(const Ask&) const = default;
 };
 
@@ -94,6 +96,7 @@ struct State {
   uint64_t exposable_bytes = 0;          // its ring, if it has an RDMA adapter
   std::string exposure;                  // once after `expose`: the source's half, and its keys
   std::optional<ClusterNews> cluster{};  // once after each Ask, and once for each new version
+  uint32_t format_level = log::kFormatLevelMin;  // of the log
   bool operator==(const State&) const = default;
 };
 

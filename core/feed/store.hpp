@@ -19,6 +19,8 @@ class MirrorRing {
 
   // Nothing above this position is dropped.
   void set_hold(Position hold) { hold_ = hold; }
+  // The source has told this format level, so the mirrors that copy from this one have to read it.
+  void raise_format_level(uint32_t level) { state_.raise_format_level(level); }
   // Comes first, if the entries through `last` are in an archive.
   void resume_after(const log::Cursor& last);
   // Drops all entries, and goes on after `base`. False: some are held.

@@ -237,6 +237,7 @@ void Upstream::follow(size_t source, const State& state, uint64_t now_ns) {
 void Upstream::take_news(const State& state, uint64_t now_ns) {
   // A mirror that has just started may not know the readers yet.
   auto readers = state.news.readers || !said_ ? state.news.readers : said_->news.readers;
+  store_.raise_format_level(state.format_level);
   said_ = state;
   said_->news.readers = std::move(readers);
   ++states_;

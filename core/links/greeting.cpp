@@ -17,9 +17,6 @@ constexpr uint32_t kGreetingMagic = 0x53494143;  // "CAIS"
 constexpr size_t kMessageTextBytesMax = 1000;
 // The settings of 256 logs with the longest names take about a quarter of this.
 constexpr size_t kSettingsBytesMax = size_t{1} << 20;
-// Release 0.1.0 says only by this text that a node serves no clients.
-constexpr std::string_view kNoClientsOfFirstRelease =
-    "this node takes no clients: try another node";
 
 tl::unexpected<Error> refuse(std::string_view what) {
   return fail(Code::invalid, "the other side does not greet like caisson: " + std::string(what));
@@ -56,6 +53,8 @@ std::string encode(const Greeting& greeting) {
   out.set_process(greeting.process);
   out.set_brief(greeting.brief);
   out.set_catalogue_version(greeting.catalogue_version);
+  out.set_format_level(greeting.formats.level);
+  out.set_reads_level(greeting.formats.reads);
   if (greeting.socket) {
     out.mutable_socket()->set_from(greeting.socket->here);
     out.mutable_socket()->set_to(greeting.socket->there);
@@ -73,6 +72,8 @@ std::string encode(const Welcome& welcome) {
   out.set_no_clients(welcome.no_clients);
   out.set_process(welcome.process);
   out.set_fresh(welcome.fresh);
+  out.set_format_level(welcome.formats.level);
+  out.set_reads_level(welcome.formats.reads);
   return out.SerializeAsString();
 }
 
@@ -118,7 +119,8 @@ Result<Greeting> decode_greeting(std::span<const std::byte> bytes) try {
                   in.has_socket() ? std::optional(ends) : std::nullopt,
                   in.process(),
                   in.brief(),
-                  in.catalogue_version()};
+                  in.catalogue_version(),
+                  log::Formats::from_wire(in.format_level(), in.reads_level())};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }
@@ -129,10 +131,14 @@ Result<Welcome> decode_welcome(std::span<const std::byte> bytes) try {
   const auto code = control::code_from_wire(in.code());
   const auto identity = parse_identity(in.identity());
   if (!code || !identity || identity->role == PeerRole::client) return refuse("bad welcome");
-  const bool no_clients =
-      *code != Code::ok && (in.no_clients() || in.message() == kNoClientsOfFirstRelease);
-  return Welcome{*code,      in.version(), *identity, plain_ascii(in.message()),
-                 no_clients, in.process(), in.fresh()};
+  return Welcome{*code,
+                 in.version(),
+                 *identity,
+                 plain_ascii(in.message()),
+                 *code != Code::ok && in.no_clients(),
+                 in.process(),
+                 in.fresh(),
+                 log::Formats::from_wire(in.format_level(), in.reads_level())};
 } catch (const std::exception&) {
   return refuse("out of memory");
 }
@@ -153,23 +159,34 @@ bool is_command_of_node(const Greeting& greeting, const Identity& certificate, c
 
 }  // namespace
 
-Result<void> check_reads_catalogue(const Identity& other, uint32_t link_version,
-                                   uint64_t catalogue_version) {
-  if (catalogue_version == 0 || other.role != PeerRole::node ||
-      link_version >= kLinkVersionCatalogue)
-    return {};
-  return fail(Code::wrong_version, formatted("{} speaks protocol version {}, and a cluster with a "
-                                             "catalogue needs {}: upgrade that node",
-                                             describe(other), link_version, kLinkVersionCatalogue));
+Result<void> expect_formats_to_fit(const Identity& self, const log::Formats& own,
+                                   const Identity& other, const log::Formats& others) {
+  if (self.role != PeerRole::node || other.role != PeerRole::node) return {};
+  return log::expect_to_read(describe(other), others.reads, own.level).and_then([&] {
+    return log::expect_to_read(describe(self), own.reads, others.level);
+  });
+}
+
+std::string why_too_old(const Identity& old) {
+  const char* const own_cure = old.role == PeerRole::client   ? ": upgrade this client"
+                               : old.role == PeerRole::mirror ? ": upgrade this mirror"
+                                                              : "";
+  return formatted(
+      "{} runs a release before 0.2.0, which does not work with 0.3.0 or later{}. Upgrade a "
+      "cluster of 0.1 one node at a time through 0.2.0, or with all nodes stopped",
+      describe(old), own_cure);
 }
 
 Welcome judge(const Greeting& greeting, const std::optional<Identity>& certificate,
-              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version) {
+              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version,
+              const log::Formats& formats) {
   const auto refused = [&self](Code code, std::string message) {
     return Welcome{code, kLinkVersion, self, std::move(message)};
   };
   const std::string who = describe(greeting.self);
-  if (greeting.version_min > kLinkVersion || greeting.version_max < kLinkVersionMin) {
+  if (greeting.version_max < kLinkVersionMin)
+    return refused(Code::wrong_version, why_too_old(greeting.self));
+  if (greeting.version_min > kLinkVersion) {
     return refused(Code::wrong_version, describe(self) + " speaks protocol version " +
                                             versions(kLinkVersionMin, kLinkVersion) + ", " + who +
                                             " speaks " +
@@ -197,9 +214,8 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
                                       " is its own source, or two mirrors have one name: "
                                       "correct mirror.sources, or give each its own certificate");
   }
-  if (auto reads = check_reads_catalogue(greeting.self, greeting.version_max, catalogue_version);
-      !reads)
-    return refused(reads.error().code, reads.error().message);
+  if (auto fit = expect_formats_to_fit(self, formats, greeting.self, greeting.formats); !fit)
+    return refused(fit.error().code, fit.error().message);
   // The caller may have been added while this node was away. It will send its catalogue.
   const bool knows_more = self.role == PeerRole::node && !greeting.socket &&
                           greeting.catalogue_version > catalogue_version;
@@ -208,7 +224,11 @@ Welcome judge(const Greeting& greeting, const std::optional<Identity>& certifica
     return refused(Code::denied, who + " is no peer of " + describe(self) +
                                      ": list it as [[peer]] in its configuration");
   }
-  return Welcome{Code::ok, std::min(kLinkVersion, greeting.version_max), self, {}};
+  return Welcome{.code = Code::ok,
+                 .version = std::min(kLinkVersion, greeting.version_max),
+                 .self = self,
+                 .message = {},
+                 .formats = formats};
 }
 
 }  // namespace caisson::links

@@ -15,23 +15,13 @@
 #include "core/links/identity.hpp"
 #include "core/links/settings.hpp"
 #include "core/links/socket_ends.hpp"
+#include "core/log/format_level.hpp"
 #include "transport/fabric.hpp"
 
 namespace caisson::links {
 
-// 2: several control messages in a frame (core/control/batch_format.hpp).
-// 3: a node sends its settings first (settings.hpp), and may ask for a connection of its fabric.
-//    Pieces of archives (core/archive/piece_format.hpp), and reports of health
-//    (core/health/report_format.hpp). Spare connections of clients take no seat.
-// 4: frames of the catalogue. A node tells the version of its catalogue, and whether it is fresh.
 inline constexpr uint32_t kLinkVersion = 4;     // newest spoken
-inline constexpr uint32_t kLinkVersionMin = 1;  // oldest spoken (R46)
-inline constexpr uint32_t kLinkVersionBatches = 2;
-inline constexpr uint32_t kLinkVersionSettings = 3;
-inline constexpr uint32_t kLinkVersionArchives = 3;
-inline constexpr uint32_t kLinkVersionReports = 3;
-inline constexpr uint32_t kLinkVersionSpares = 3;
-inline constexpr uint32_t kLinkVersionCatalogue = 4;
+inline constexpr uint32_t kLinkVersionMin = 4;  // oldest spoken: that of release 0.2.0 (R46)
 inline constexpr size_t kGreetingBytesMax = 4096;
 
 struct Greeting {
@@ -44,6 +34,7 @@ struct Greeting {
   uint64_t process = 0;            // of a node: random, and new with each start; 0: not known
   bool brief = false;              // a command that asks a few questions
   uint64_t catalogue_version = 0;  // of a node; 0: it has no catalogue
+  log::Formats formats{};          // of a node, with the highest level among its logs
 };
 
 struct Welcome {
@@ -54,6 +45,7 @@ struct Welcome {
   bool no_clients = false;  // it refuses because it serves no clients
   uint64_t process = 0;     // as in the Greeting
   bool fresh = false;       // see LinksOptions::is_fresh
+  log::Formats formats{};   // as in the Greeting
 };
 
 std::string encode(const Greeting& greeting);
@@ -66,10 +58,14 @@ Result<Settings> decode_settings(std::span<const std::byte> bytes);
 
 // How `self` answers a greeting. `certificate`: the identity that TLS has proven; none without TLS.
 Welcome judge(const Greeting& greeting, const std::optional<Identity>& certificate,
-              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version = 0);
+              const Identity& self, transport::ReplicaSet peers, uint64_t catalogue_version = 0,
+              const log::Formats& formats = {});
 
-// wrong_version: this node has a catalogue, and `other` is a node that would ignore it.
-Result<void> check_reads_catalogue(const Identity& other, uint32_t link_version,
-                                   uint64_t catalogue_version);
+// wrong_version: both are nodes, and one of them cannot read the logs of the other (P28).
+Result<void> expect_formats_to_fit(const Identity& self, const log::Formats& own,
+                                   const Identity& other, const log::Formats& others);
+
+// Says that `old` speaks only link versions below kLinkVersionMin, and names the ways out.
+std::string why_too_old(const Identity& old);
 
 }  // namespace caisson::links

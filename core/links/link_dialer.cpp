@@ -204,7 +204,7 @@ void Dial::greet() {
   auto queue = std::make_shared<FrameQueue>(kGreetingBytesMax, FrameQueue::Overflow::refuse);
   queue->push(encode(Greeting{kLinkVersionMin, kLinkVersion, options_.self, options_.expected_node,
                               options_.socket, options_.process, options_.brief,
-                              options_.catalogue_version}));
+                              options_.catalogue_version, options_.formats}));
   stream->open(std::make_shared<Attempt::Listener>(attempt), std::move(queue), kGreetingBytesMax);
   stream->pump();
 }
@@ -212,6 +212,9 @@ void Dial::greet() {
 Result<Welcome> Dial::check_welcome(const std::string& frame) const {
   auto welcome = decode_welcome(std::as_bytes(std::span(frame)));
   if (!welcome) return fail(welcome.error().code, who_ + ": " + welcome.error().message);
+  // The text of such a node would only say that one of the two has to be upgraded.
+  if (welcome->code == Code::wrong_version && welcome->version < kLinkVersionMin)
+    return fail(Code::wrong_version, who_ + ": " + why_too_old(welcome->self));
   if (welcome->code != Code::ok) {
     if (options_.no_clients != nullptr) *options_.no_clients = welcome->no_clients;
     return fail(
@@ -233,9 +236,9 @@ Result<Welcome> Dial::check_welcome(const std::string& frame) const {
             "{} chooses protocol version {}, which this side did not offer: upgrade the older node",
             who_, welcome->version));
   }
-  if (auto reads = check_reads_catalogue(node, welcome->version, options_.catalogue_version);
-      !reads)
-    return tl::unexpected(reads.error());
+  if (auto fit = expect_formats_to_fit(options_.self, options_.formats, node, welcome->formats);
+      !fit)
+    return tl::unexpected(fit.error());
   return welcome;
 }
 
@@ -245,7 +248,7 @@ void Dial::on_welcome(Attempt& attempt, const std::string& frame) {
   if (!welcome) return lose(attempt, welcome.error());
   config::Holder holder = attempt.proven.value_or(holder_of(welcome->self));
   if (const auto allowed = check_bans(holder); !allowed) return lose(attempt, allowed.error());
-  finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->version,
+  finish(Dialled{std::exchange(attempt.stream, nullptr), welcome->self.node, welcome->formats,
                  welcome->process, welcome->fresh, std::move(holder)});
 }
 

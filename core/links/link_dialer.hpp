@@ -38,13 +38,14 @@ struct DialOptions {
   // A mirror must not pass for a node, because it could then acknowledge appends.
   enum class Wanted : uint8_t { node, mirror, either } wanted = Wanted::node;
   const BanList* bans = nullptr;  // outlives the dial
+  log::Formats formats{};         // as in the Greeting
 };
 
 struct Dialled {
   std::shared_ptr<FrameStream> stream;  // not opened yet
   ReplicaId node;
-  uint32_t version = 0;  // that both speak
-  uint64_t process = 0;  // as in the Welcome
+  log::Formats formats;  // as in the Welcome
+  uint64_t process = 0;  // likewise
   bool fresh = false;    // likewise
   config::Holder holder{};
 };

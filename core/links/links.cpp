@@ -271,7 +271,7 @@ void Links::Impl::end_input(ReplicaId peer) {
 }
 
 void Links::Impl::on_peer_connected(ReplicaId peer, const config::Holder& holder,
-                                    const std::shared_ptr<FrameStream>& stream, uint32_t version) {
+                                    const std::shared_ptr<FrameStream>& stream) {
   // The newest connection counts, because the peer may have restarted before the end of the old one
   // was seen.
   auto& input = inputs_[peer.value];
@@ -279,7 +279,6 @@ void Links::Impl::on_peer_connected(ReplicaId peer, const config::Holder& holder
   input = std::make_shared<PeerInput>(*this, peer, holder, stream);
   handler.on_link_key(peer, LinkHalf::receiving, nullptr);
   set_differences(peer, {});
-  if (version < kLinkVersionSettings) input->admit();
   if (const auto back = link(peer)) back->dial_now();
   stream->take_over(input, kFrameBytesMax);
 }
@@ -484,9 +483,9 @@ bool Links::up(ReplicaId peer) const {
   return peer_link && peer_link->up();
 }
 
-uint32_t Links::version(ReplicaId peer) const {
+uint32_t Links::reads_level(ReplicaId peer) const {
   const auto peer_link = impl_->link(peer);
-  return peer_link ? peer_link->version() : 0;
+  return peer_link && peer_link->up() ? peer_link->reads_level() : 0;
 }
 
 std::vector<Difference> Links::differences() const { return impl_->differences(); }

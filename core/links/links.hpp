@@ -28,6 +28,7 @@
 #include "core/links/link_key.hpp"
 #include "core/links/settings.hpp"
 #include "core/links/socket_ends.hpp"
+#include "core/log/format_level.hpp"
 #include "transport/open_socket.hpp"
 
 namespace caisson::links {
@@ -76,6 +77,9 @@ struct LinksOptions {
   // True: this node has no regions, or none of its logs has ever had a leader. A node with a
   // catalogue never counts as fresh. Called on the links thread.
   std::function<bool()> is_fresh = [] { return false; };
+  // With the highest level among the logs of this node. A peer that does not read that level gets
+  // no link. Called on the links thread.
+  std::function<log::Formats()> formats = [] { return log::Formats{}; };
 };
 
 LinksOptions links_options(const EngineOptions& options);
@@ -153,9 +157,8 @@ class Links {
   // to an unknown peer, or one that is too large, is dropped.
   void send(ReplicaId to, std::string frame);
   bool up(ReplicaId peer) const;  // any thread
-  // The protocol version that both ends agreed on when the link to `peer` last came up; 0: it never
-  // did. Any thread.
-  uint32_t version(ReplicaId peer) const;
+  // The highest format level that `peer` reads; 0: the link to it is down. Any thread.
+  uint32_t reads_level(ReplicaId peer) const;
 
   // The settings in which the peers that are connected now differ from this node. Any thread.
   std::vector<Difference> differences() const;

@@ -34,8 +34,8 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
 
   void send(std::string frame);                                    // any thread
   bool up() const { return up_.load(std::memory_order_acquire); }  // any thread
-  // The version that was last agreed on; 0: none so far. Any thread.
-  uint32_t version() const { return version_.load(std::memory_order_acquire); }
+  // As the peer told it when the link last came up. Any thread.
+  uint32_t reads_level() const { return reads_level_.load(std::memory_order_acquire); }
   std::string problem() const;  // any thread
   std::string twin() const;     // any thread
 
@@ -74,7 +74,7 @@ class PeerLink : public FrameStream::Owner, public std::enable_shared_from_this<
   Twins twins_;               // guarded by mutex_
   SocketDialer sockets_;
   std::atomic<bool> up_{false};
-  std::atomic<uint32_t> version_{0};
+  std::atomic<uint32_t> reads_level_{0};
 };
 
 // An accepted connection whose other end has not yet said, or not proven, who it is.
@@ -113,7 +113,6 @@ class PeerInput : public FrameStream::Owner {
   PeerInput(Links::Impl& links, ReplicaId peer, config::Holder holder,
             std::shared_ptr<FrameStream> stream)
       : links_(links), peer_(peer), holder_(std::move(holder)), stream_(std::move(stream)) {}
-  void admit();  // from now on, the frames and direct messages of the peer count
   void stop() { stream_->close(); }
   const config::Holder& holder() const { return holder_; }
 
@@ -121,6 +120,7 @@ class PeerInput : public FrameStream::Owner {
   void on_stream_frame(std::string frame) override;
   void on_stream_closed(const Error& why) override;
   void take_settings(const std::string& frame);
+  void admit();  // from now on, the frames and direct messages of the peer count
 
   Links::Impl& links_;
   ReplicaId peer_;
@@ -154,7 +154,7 @@ class Links::Impl {
   bool on_links_thread() const { return io.get_executor().running_in_this_thread(); }
 
   void on_peer_connected(ReplicaId peer, const config::Holder& holder,
-                         const std::shared_ptr<FrameStream>& stream, uint32_t version);
+                         const std::shared_ptr<FrameStream>& stream);
   void set_differences(ReplicaId peer, std::vector<Difference> differences);
   std::vector<Difference> differences() const;  // any thread
   void on_peer_lost(const PeerInput* input, ReplicaId peer);

@@ -62,6 +62,7 @@ DialOptions PeerLink::dial_options() const {
   options.process = links_.process;
   options.bans = &links_.bans;
   options.catalogue_version = links_.options.catalogue_version();
+  options.formats = links_.options.formats();
   options.timeout = std::chrono::milliseconds(links_.options.greeting_timeout_ms);
   return options;
 }
@@ -86,14 +87,10 @@ void PeerLink::on_dialled(Result<Dialled> dialled) {
   process_ = dialled->process;
   holder_ = std::move(dialled->holder);
   (void)note_problem("");
-  // The waiting frames were made for the version that was agreed on before. A peer that now speaks
-  // an older version could not read them.
-  const bool understands = dialled->version >= version();
-  queue_->keep_newest(understands ? kFramesKeptOverReconnect : 0);
-  if (dialled->version >= kLinkVersionSettings)
-    queue_->push_first(encode(links_.options.settings(peer_.id)));
+  queue_->keep_newest(kFramesKeptOverReconnect);
+  queue_->push_first(encode(links_.options.settings(peer_.id)));
   stream_->open(shared_from_this(), queue_, kGreetingBytesMax);
-  version_.store(dialled->version, std::memory_order_release);
+  reads_level_.store(dialled->formats.reads, std::memory_order_release);
   up_.store(true, std::memory_order_release);
   if (const auto key = stream_->key()) {
     links_.handler.on_link_key(peer_.id, LinkHalf::sending, &*key);
@@ -164,7 +161,6 @@ void PeerLink::end_if_banned() {
 void PeerLink::retire() {
   stop();
   queue_->keep_newest(0);
-  version_.store(0, std::memory_order_release);
   (void)note_problem("");
   if (up_.exchange(false, std::memory_order_acq_rel)) tell_down();
 }
@@ -301,8 +297,7 @@ void Incoming::on_stream_frame(std::string frame) {
       links_.handler.on_socket(greeting->self.node, {ends->there, ends->here}, std::move(socket));
     return;
   }
-  links_.on_peer_connected(greeting->self.node, holder_, std::exchange(stream_, nullptr),
-                           welcome.version);
+  links_.on_peer_connected(greeting->self.node, holder_, std::exchange(stream_, nullptr));
 }
 
 std::unique_ptr<transport::OpenSocket> Incoming::release() {
@@ -313,8 +308,8 @@ Welcome Incoming::answer(const Greeting& greeting) {
   if (const auto allowed = links_.bans.check(holder_); !allowed)
     return {allowed.error().code, kLinkVersion, links_.self(), allowed.error().message};
   const auto proven = certificate_ ? std::optional(certificate_->identity) : std::nullopt;
-  Welcome welcome =
-      judge(greeting, proven, links_.self(), links_.peers(), links_.options.catalogue_version());
+  Welcome welcome = judge(greeting, proven, links_.self(), links_.peers(),
+                          links_.options.catalogue_version(), links_.options.formats());
   welcome.process = links_.process;
   if (welcome.code != Code::ok) return welcome;
   if (greeting.self.role == PeerRole::client) {

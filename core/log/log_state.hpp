@@ -4,13 +4,16 @@
 // [any thread].
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "caisson/types.hpp"
+#include "core/log/format_level.hpp"
 #include "core/log/name_table.hpp"
 #include "core/log/ring.hpp"
 #include "core/log/stream_table.hpp"
@@ -49,7 +52,10 @@ class LogState {
   // The entry whose header was judged sound at tail().end joins the log. payload_crc is used only
   // for entries of a client.
   void extend(const EntryHeader& header, const Cursor& next, uint32_t payload_crc) {
+    CAISSON_INVARIANT(next.position == tail_.position + 1,
+                      "entries join the log one after the other");
     if (header.term != tail_.term.value || terms_.empty()) [[unlikely]] {
+      CAISSON_INVARIANT(header.term >= tail_.term.value, "terms never fall along a log (P14)");
       terms_.push_back({Term{header.term}, Position{header.position}});
     }
     if (header.kind != static_cast<uint8_t>(Kind::data)) [[unlikely]] {
@@ -111,8 +117,15 @@ class LogState {
   const TimeMarks& time_marks() const { return time_marks_; }
   const Ring& ring() const { return ring_; }
   Offset window_end() const { return trim_.end + ring_.bytes(); }
+  // The format level becomes `level`, unless it is higher already.
+  void raise_format_level(uint32_t level) {
+    format_level_.store(std::max(level, format_level()), std::memory_order_release);
+  }
 
   // ---- [any thread] ----
+  // The formats up to this level may be used (P28). No release below the level opens this
+  // replica's files, nor those of any replica to which it writes as a leader. It never falls.
+  uint32_t format_level() const { return format_level_.load(std::memory_order_acquire); }
   Position committed() const { return Position{committed_.load(std::memory_order_acquire)}; }
   // End of the entry at committed(), or of a later one.
   Offset committed_end() const {
@@ -191,6 +204,7 @@ class LogState {
   std::atomic<uint64_t> trim_words_[3]{};  // end, term, chain of the trim cursor
   NameTable names_;
   TimeMarks time_marks_;
+  std::atomic<uint32_t> format_level_{kFormatLevelMin};
 };
 
 // The commit mark in `header`, from when the entry was written; 0 if it has none.

@@ -82,7 +82,7 @@ Cursor unpack(const CursorLayout& c) {
 SuperblockBytes encode(const Superblock& s) {
   Layout layout{};
   layout.magic = kSuperblockMagic;
-  layout.version = kSuperblockVersion;
+  layout.version = static_cast<uint16_t>(s.level);
   layout.replica = s.replica.value;
   std::memcpy(layout.cluster, s.identity.cluster.data(), sizeof layout.cluster);
   layout.log = s.identity.log;
@@ -127,16 +127,17 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
   Layout layout{};
   std::memcpy(&layout, bytes.data(), std::min(bytes.size(), sizeof layout));
   if (layout.magic != kSuperblockMagic) return fail(Code::invalid, "superblock: not that of a log");
-  if (layout.version > kSuperblockVersion) {
+  if (layout.version > kFormatLevelMax) {
     return fail(
         Code::wrong_version,
         formatted("superblock: log format {}, this program knows up to {}; use a newer caisson",
-                  layout.version, kSuperblockVersion));
+                  layout.version, kFormatLevelMax));
   }
   if (layout.version >= 2 && bytes.size() < kSuperblockBytesV2) {
     return fail(Code::invalid, "superblock: too short");
   }
   Superblock s;
+  s.level = std::max<uint32_t>(layout.version, kFormatLevelMin);
   s.replica = ReplicaId{layout.replica};
   std::memcpy(s.identity.cluster.data(), layout.cluster, sizeof layout.cluster);
   s.identity.log = layout.log;

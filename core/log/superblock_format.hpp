@@ -9,13 +9,13 @@
 #include <span>
 
 #include "caisson/types.hpp"
+#include "core/log/format_level.hpp"
 #include "core/log/ring.hpp"
 #include "core/log/view_format.hpp"
 
 namespace caisson::log {
 
 inline constexpr uint32_t kSuperblockMagic = 0x474c5343;  // "CSLG"
-inline constexpr uint16_t kSuperblockVersion = 2;
 
 // The last recovery from a lost quorum (R43). The entry at `position` names the view with which the
 // survivor went on. Entries that were acknowledged from `loss_from` on, and are not in its log
@@ -63,6 +63,9 @@ struct Superblock {
   uint64_t salvage_bytes = 0;  // ever moved to the salvage area
   Recovered recovered;
   Granted granted;
+  // The format level. It is stored as the version, because every release refuses a superblock of a
+  // version that it does not know, before it scans the ring (P28).
+  uint32_t level = kFormatLevelMin;
   bool operator==(const Superblock&) const = default;
 };
 

@@ -11,6 +11,7 @@
 #include "core/log/log_state.hpp"
 #include "core/replication/disk_gate.hpp"
 #include "core/replication/durable_state.hpp"
+#include "core/replication/peer_levels.hpp"
 #include "core/replication/replica.hpp"
 #include "pmem/region.hpp"
 #include "transport/fabric.hpp"
@@ -57,9 +58,16 @@ struct Context {
   std::array<log::Remembered, kReplicaIdMax + 1> remembered{};
   // The committed entries that each far standby holds, as a leader has said last.
   std::array<control::StandbyHolds, kReplicaIdMax + 1> standbys_hold{};
-  ReplicaSet reads_names{};  // the peers that said last that they read named requests (R49)
-  uint32_t lost_terms = 0;   // promised since this replica last had a leader
-  uint64_t promise_ns = 0;   // how long the disk has last been behind
+  uint32_t lost_terms = 0;  // promised since this replica last had a leader
+  uint64_t promise_ns = 0;  // how long the disk has last been behind
+  PeerLevels peer_levels{};
+
+  // The protocol acts on these two levels. A writer of a new format asks state.format_level().
+  uint32_t saved_level() const { return durable.superblock().level; }
+  uint32_t known_level() const { return std::max(saved_level(), peer_levels.highest()); }
+  log::Formats formats() const { return {.level = saved_level()}; }
+  // The nodes outside of this log for which its format level waits.
+  ReplicaSet awaited_outsiders() const { return options.awaited_nodes() - membership().members(); }
 
   bool waits_for_disk() const { return outbox.shut(); }
   // A time limit of an election. Disks may be slow, and each further term adds to their load.

@@ -3,13 +3,29 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
+
+namespace {
+
+// The next start would refuse a superblock whose marks are in another order.
+void expect_marks_in_order(const log::Superblock& next) {
+  CAISSON_INVARIANT(next.committed <= next.validated.position,
+                    "the saved commit mark never passes the saved cursor");
+  CAISSON_INVARIANT(next.applied <= next.committed,
+                    "the saved applied mark never passes the saved commit mark");
+}
+
+}  // namespace
 
 // `superblock_` changes only once the new one is on the media, or behind a barrier, because replies
 // and published values come from it. Both slots are written each time. Otherwise a replica that has
 // lost the newer slot could take corruption below its cursor for the end of its log (P16), or
 // forget what its salvage area holds (P15).
 Code DurableState::write(const log::Superblock& next) {
+  CAISSON_INVARIANT(!saving_, "one change of the superblock is under way at a time");
+  expect_marks_in_order(next);
   const log::SuperblockBytes bytes = log::encode(next);
   const Code code = region_.write_superblock(bytes, pmem::Region::Slots::both);
   if (code == Code::ok) take(next);
@@ -17,6 +33,11 @@ Code DurableState::write(const log::Superblock& next) {
 }
 
 void DurableState::take(const log::Superblock& next) {
+  CAISSON_INVARIANT(next.promised >= superblock_.promised,
+                    "no change of the superblock takes a promise back (P3)");
+  CAISSON_INVARIANT(superblock_.region_id == 0 || next.region_id == superblock_.region_id,
+                    "a region keeps its id (P17)");
+  CAISSON_INVARIANT(next.level >= superblock_.level, "the format level never falls (P28)");
   if (region_.behind() && !ahead_) before_ = superblock_;
   ahead_ = region_.behind();
   superblock_ = next;
@@ -59,10 +80,20 @@ Code DurableState::save_repair(const Progress& progress) {
   return write_behind(progress.validated.end, next, Wait::never);
 }
 
-Code DurableState::promise(Term term, uint64_t nonce) {
+Code DurableState::save_level(const Progress& progress, uint32_t level) {
+  if (saving_) return Code::again;
+  log::Superblock next = with(progress);
+  next.level = level;
+  return write_behind(progress.validated.end, next, Wait::never);
+}
+
+Code DurableState::promise(Term term, uint64_t nonce, uint32_t level) {
   log::Superblock next = settled();
+  CAISSON_INVARIANT(term > next.promised || (term == next.promised && nonce == next.promise_nonce),
+                    "promises only rise, and a term is promised to one candidate (P3)");
   next.promised = term;
   next.promise_nonce = nonce;
+  next.level = std::max(next.level, level);
   return write(next);
 }
 
@@ -81,6 +112,10 @@ log::Superblock DurableState::with(const Progress& progress) {
 // trim has passed that cursor, because older bytes are no longer held.
 Code DurableState::write_behind(Offset end, const log::Superblock& next, Wait wait) {
   const Offset from = std::max(superblock_.trim.end, std::min(superblock_.validated.end, end));
+  CAISSON_INVARIANT(!saving_, "one change of the superblock is under way at a time");
+  CAISSON_INVARIANT(next.validated.end <= std::max(end, superblock_.validated.end),
+                    "a saved cursor covers only bytes that are persisted before it (P24)");
+  expect_marks_in_order(next);
   next_ = next;
   Code code = region_.begin_superblock(log::encode(next), from, end > from ? end - from : 0);
   if (code == Code::again && wait == Wait::until_saved) code = region_.await_superblock();

@@ -34,8 +34,8 @@ class DurableState {
   [[nodiscard]] Code begin_incarnation(uint64_t region_id);
 
   // Promises `term`, which is not below the present promise. The promise is persistent on return
-  // (P2).
-  [[nodiscard]] Code promise(Term term, uint64_t nonce);
+  // (P2). So is the format level, which rises to `level` if it is lower (P28).
+  [[nodiscard]] Code promise(Term term, uint64_t nonce, uint32_t level = log::kFormatLevelMin);
 
   // save_progress() persists the ring through `validated` before it saves that cursor. If the chain
   // of entries breaks below a saved cursor, this therefore always means damage (P16).
@@ -45,11 +45,13 @@ class DurableState {
     Position applied;
   };
   [[nodiscard]] Code save_progress(const Progress& progress, Wait wait = Wait::until_saved);
-  // These two save the progress, too, and never wait. The committed view `committed` names this
+  // These three save the progress, too, and never wait. The committed view `committed` names this
   // region by its region id: saves that, and the region ids of the other members.
   [[nodiscard]] Code save_places(const Progress& progress, const log::Membership& committed);
   // Removes the damage mark.
   [[nodiscard]] Code save_repair(const Progress& progress);
+  // Raises the format level.
+  [[nodiscard]] Code save_level(const Progress& progress, uint32_t level);
 
   // Saves a trim through `to`, where `view` is in force. The caller publishes the trim point only
   // afterwards, because the leader then reuses the space (P13).

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "core/replication/history.hpp"
 
 namespace caisson::replication {
@@ -50,23 +51,42 @@ void Election::send_to_silent(const control::Message& message) {
 }
 
 void Election::send_seals(ReplicaSet to) {
+  CAISSON_INVARIANT(c_.durable.superblock().promised == term_,
+                    "a candidate promises its term before it seals another replica (P3)");
   for_each(to, [&](ReplicaId id) {
-    c_.outbox.send(id, control::Seal{term_, nonce_, c_.membership().view,
-                                     c_.state.batch_tail().term, c_.remembered[id.value]});
+    c_.outbox.send(id, control::Seal{term_,
+                                     nonce_,
+                                     c_.membership().view,
+                                     c_.state.batch_tail().term,
+                                     c_.remembered[id.value],
+                                     {},
+                                     c_.formats()});
   });
 }
 
+control::PreSeal Election::pre_seal() const {
+  return {suspect_, owner(suspect_), nonce_, c_.membership().view, c_.formats()};
+}
+
+// If every founder has just said that it reads the highest format level, the log begins there.
+uint32_t Election::level_to_promise() const {
+  const bool founds = stage_ == Stage::asking && is_founding(c_.state) &&
+                      (c_.membership().members() - new_founders_).empty();
+  return founds && c_.awaited_outsiders().empty() ? log::kFormatLevelMax : c_.known_level();
+}
+
 void Election::ask(Term suspect, uint64_t now_ns) {
+  CAISSON_INVARIANT(stage_ == Stage::idle, "a replica stands in one election at a time");
   ++begun_;
   stage_ = Stage::asking;
   suspect_ = suspect;
   nonce_ = c_.random.next();
   replies_ = {};
-  answered_ = agreed_ = just(c_.options.self);
+  answered_ = agreed_ = new_founders_ = just(c_.options.self);
   deadline_ns_ = now_ns + kRetriesMax * c_.among_voters(c_.options.retry_ns);
   retry_ns_ = now_ns + c_.among_voters(c_.options.retry_ns);
   seen_ = std::max(seen_, c_.durable.superblock().promised);
-  send_to_silent(control::PreSeal{suspect_, owner(suspect_), nonce_, c_.membership().view});
+  send_to_silent(pre_seal());
   if (would_do(agreed_) && seal(seen_, now_ns) != Code::ok) give_up();
 }
 
@@ -99,6 +119,7 @@ void Election::on_preseal_reply(ReplicaId from, const control::PreSealReply& rep
   seen_ = std::max(seen_, reply.promised);
   answered_.add(from);
   if (reply.stale) agreed_.add(from);
+  if (reply.founding && reply.formats.reads >= log::kFormatLevelMax) new_founders_.add(from);
   if (would_do(agreed_)) {
     if (seal(seen_, now_ns) != Code::ok) give_up();
   } else if ((known() - answered_).empty()) {
@@ -107,6 +128,9 @@ void Election::on_preseal_reply(ReplicaId from, const control::PreSealReply& rep
 }
 
 Code Election::seal(Term seen, uint64_t now_ns) {
+  CAISSON_INVARIANT(stage_ == Stage::idle || (stage_ == Stage::asking && would_do(agreed_)),
+                    "a candidate that has asked seals only with the consent of a quorum (P21)");
+  const uint32_t level = level_to_promise();
   if (stage_ != Stage::asking) ++begun_;
   stage_ = Stage::idle;
   seen_ = std::max({seen_, seen, c_.durable.superblock().promised});
@@ -114,6 +138,7 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   // Skips some rounds at random. Otherwise a replica that has forgotten its terms unnoticed could
   // reuse one, and entries are told apart by their term (P14, P27).
   term_ = term_above(Term{seen_.value + (nonce_ >> 48 << 8)}, c_.options.self);
+  if (term_ <= seen_) return Code::too_large;  // a peer has named a term with no other above it
   seen_ = term_;
   ++c_.lost_terms;
   attached_ = false;
@@ -123,7 +148,7 @@ Code Election::seal(Term seen, uint64_t now_ns) {
   answered_ = just(c_.options.self);
   // Our own promise is persistent before any other replica hears of the term (P3). Our own ring is
   // sealed like any other (P1, P2).
-  if (const Code code = c_.durable.promise(term_, nonce_); code != Code::ok) return code;
+  if (const Code code = c_.durable.promise(term_, nonce_, level); code != Code::ok) return code;
   c_.announce();
   // The others seal their rings while we seal ours.
   send_seals(known() - answered_);
@@ -157,6 +182,12 @@ void Election::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   const ReplicaSet known_before = known();
   answered_.add(from);
   replies_[from.value] = reply;
+  // A replica that has found damage since its first answer may now lack acknowledged entries (P16).
+  if (reply.code != Code::ok) agreed_.remove(from);
+  if (stage_ == Stage::fetching && from == holder_ && reply.code != Code::ok) {
+    c_.endpoint.detach(holder_);
+    give_up();
+  }
   if (stage_ != Stage::sealing) return;
   if (reply.code == Code::ok) agreed_.add(from);
   if (const ReplicaId best = chosen(); best != ReplicaId{}) return adopt(best, now_ns);
@@ -216,6 +247,7 @@ bool Election::complete(ReplicaId best, ReplicaSet followers) const {
   ReplicaSet votes;
   for_each(followers, [&](ReplicaId id) {
     const control::SealReply& reply = *replies_[id.value];
+    CAISSON_INVARIANT(reply.code == Code::ok, "a damaged replica has no vote (P16)");
     if (log::speaks_for(view.births[id.value], reply.birth, reply.region_id)) votes.add(id);
   });
   if (!c_.is_elector(view) || !view.elects(votes)) return false;
@@ -244,6 +276,9 @@ std::optional<log::Membership> Election::founders() const {
 }
 
 void Election::adopt(ReplicaId from, uint64_t now_ns) {
+  CAISSON_INVARIANT(stage_ == Stage::sealing, "a candidate adopts one log in a term");
+  CAISSON_INVARIANT(agreed_.has(from) && agreed_.has(c_.options.self),
+                    "the adopted log and the own one are sealed and undamaged (P18)");
   holder_ = from;
   const control::SealReply& best = *replies_[holder_.value];
   if (best.tail.term >= term_) {
@@ -305,12 +340,15 @@ bool Election::make_room_for(const control::SealReply& best) {
 }
 
 Code Election::fetch() {
+  CAISSON_INVARIANT(stage_ == Stage::fetching && attached_,
+                    "a candidate fetches only under the grant of the adopted replica");
   const control::SealReply& best = *replies_[holder_.value];
   if (!make_room_for(best)) return Code::held;
   const auto common = last_common(replication::history_of(c_.state), history_of(best));
   if (!common.has_value()) return Code::trimmed;
   auto keep = c_.state.cursor_at(*common);
   if (!keep.has_value()) return keep.error().code;
+  if (best.tail.end < keep->end) return Code::invalid;  // no log ends before its own entries
   keep->term = c_.state.term_at(*common);
   if (const Code code = follower_.cut(*keep, term_); code != Code::ok) return code;
   if (c_.waits_for_disk()) return Code::again;
@@ -318,6 +356,8 @@ Code Election::fetch() {
   for (Offset at = keep->end; at < best.tail.end;) {
     const size_t n = std::min<uint64_t>(best.tail.end - at, buffer.size());
     if (!c_.endpoint.read(holder_, at, buffer.data(), n)) return Code::io;
+    CAISSON_INVARIANT(at + n <= c_.state.window_end(),
+                      "fetched entries take only free room of the ring");
     c_.region.store_ring(at, buffer.data(), n);
     at = at + n;
   }
@@ -342,9 +382,7 @@ void Election::poll(uint64_t now_ns) {
     deadline_ns_ += longer_ns;
   }
   switch (stage_) {
-    case Stage::asking:
-      send_to_silent(control::PreSeal{suspect_, owner(suspect_), nonce_, c_.membership().view});
-      break;
+    case Stage::asking: send_to_silent(pre_seal()); break;
     case Stage::sealing: send_seals(known() - answered_); break;
     case Stage::fetching: ask_holder(); break;
     case Stage::idle:

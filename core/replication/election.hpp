@@ -78,6 +78,8 @@ class Election {
   ReplicaId chosen() const;
   bool complete(ReplicaId best, ReplicaSet followers) const;
   bool would_do(ReplicaSet agreed) const;
+  control::PreSeal pre_seal() const;
+  uint32_t level_to_promise() const;
 
   // An attempt is given up after this many retry intervals. The next one takes a higher term.
   static constexpr uint64_t kRetriesMax = 8;
@@ -94,7 +96,8 @@ class Election {
   uint64_t retry_ns_ = 0;
   uint32_t doublings_ = 0;  // of the pause between repetitions
   ReplicaSet answered_;
-  ReplicaSet agreed_;  // asking: consider the leader dead, too; sealing: sealed and undamaged
+  ReplicaSet new_founders_;  // asking: have seen no leader, and read the highest format level
+  ReplicaSet agreed_;        // asking: consider the leader dead, too; sealing: sealed and undamaged
   std::array<std::optional<control::SealReply>, kReplicaIdMax + 1> replies_{};
   ReplicaId holder_;
   bool attached_ = false;  // to holder_

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstring>
 
+#include "base/invariant.hpp"
 #include "core/log/view_entry.hpp"
 #include "core/replication/history.hpp"
 #include "core/replication/hole_filler.hpp"
@@ -12,6 +13,7 @@
 namespace caisson::replication {
 
 Code Follower::seal_ring(Extent extent) {
+  CAISSON_INVARIANT(!leading_, "a leader steps down before its ring is sealed (P1)");
   // The leader may have overwritten entries after the start of its grant after this replica had
   // read them, and counted the new bytes. So forget these entries, and scan them again below. This
   // comes before the revocation, because stop() ends unsure(), and a failed revocation is tried
@@ -33,6 +35,7 @@ Code Follower::seal_ring(Extent extent) {
 }
 
 Code Follower::mark_damaged() {
+  CAISSON_INVARIANT(!granted(), "a replica is marked as damaged only while no writer has a grant");
   if (const Code code = c_.durable.save_damage(c_.state.tail().position); code != Code::ok) {
     return code;
   }
@@ -41,6 +44,8 @@ Code Follower::mark_damaged() {
 
 // The scan judges the result by P16, as after a start.
 void Follower::mend_from(std::span<const LogCopy> copies) {
+  CAISSON_INVARIANT(!granted() && !leading_,
+                    "holes are filled only while nobody writes to the ring (P4)");
   if (!damaged() || stuck_ || !fill_holes(c_, copies)) return;
   answer_ = 0;  // the last seal reply has described another ring (P23)
   given_ = {};
@@ -65,7 +70,8 @@ Code Follower::forget_unsure() {
     if (!committed.has_value()) return find_all();
     keep = *committed;
   }
-  c_.state.truncate(keep);
+  // A scan that has met damage since the grant may have ended before its start.
+  if (keep.position <= c_.state.tail().position) c_.state.truncate(keep);
   return Code::ok;
 }
 
@@ -153,7 +159,10 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
   reply.persistence = c_.region.persistence();
   reply.archives = c_.options.archives;
   reply.retention = c_.options.retention;
+  reply.formats = c_.formats();
   if (code == Code::fenced) return reply;
+  CAISSON_INVARIANT(term == superblock.promised, "a seal is answered only under its promise (P2)");
+  CAISSON_INVARIANT(!granted(), "a seal is answered only after the last grant has ended (P2)");
   answer_ = superblock.incarnation.value << 32 | ++answers_;
   given_ = {};
   reply.answer = answer_;
@@ -187,6 +196,8 @@ Result<uint64_t> Follower::put_aside(const log::Cursor& keep, Term sealed_by) {
 }
 
 Code Follower::cut(const log::Cursor& keep, Term sealed_by) {
+  CAISSON_INVARIANT(!granted() && !leading_,
+                    "entries are cut off only while nobody writes to the ring (P4)");
   if (keep.position < c_.state.committed()) return Code::damaged;
   if (std::max(chained_end_, c_.state.tail().end) > keep.end) {
     const auto aside = put_aside(keep, sealed_by);
@@ -212,6 +223,8 @@ Code Follower::discard_orphans(uint64_t id) {
 
 // Blanks the line after `tail`, so that no old entry continues the chain there.
 Code Follower::blank_behind(const log::Cursor& tail) {
+  CAISSON_INVARIANT(tail.position >= c_.state.tail().position,
+                    "no entry of the log is blanked (P15)");
   // In a full ring, the oldest entry that is still held begins right after the tail, and stays.
   if (tail.end + log::kHeaderBytes > c_.state.window_end()) return Code::ok;
   // On a disk this saves a flush in each grant.
@@ -225,6 +238,8 @@ Code Follower::blank_behind(const log::Cursor& tail) {
 }
 
 Code Follower::name_founders(const log::Membership& founders, Term term) {
+  CAISSON_INVARIANT(!granted() && term == c_.durable.superblock().promised,
+                    "only the winner of the promised term names the founders (P17)");
   const log::Cursor tail = c_.state.tail();
   const auto [bytes, behind] = log::view_entry(tail, founders, term, false);
   if (behind.end > c_.state.window_end()) return Code::no_space;
@@ -235,6 +250,8 @@ Code Follower::name_founders(const log::Membership& founders, Term term) {
 }
 
 Code Follower::resume_at(const log::Cursor& expected) {
+  CAISSON_INVARIANT(!granted(),
+                    "a replica stores entries itself only while no writer has a grant (P4)");
   Position hinted;
   while (c_.state.tail().position < expected.position) {
     const log::Step next = log::step(c_.state.ring(), c_.state.tail(), expected.end);
@@ -249,6 +266,10 @@ Code Follower::resume_at(const log::Cursor& expected) {
 }
 
 Code Follower::let_in(const control::GrantRequest& request) {
+  CAISSON_INVARIANT(!granted(), "one grant is open at a time (P4)");
+  CAISSON_INVARIANT(given_.answer == 0, "a seal reply yields one grant (P23)");
+  CAISSON_INVARIANT(request.term == c_.durable.superblock().promised,
+                    "only the promised term gets a grant (P3)");
   const log::Cursor& keep = request.divergence;
   const auto own = c_.state.cursor_at(keep.position);
   if (!own.has_value() || *own != keep) return Code::invalid;
@@ -298,9 +319,15 @@ Position Follower::state_needed_for(const control::Rebase& request) const {
 }
 
 Code Follower::rebase(const control::Rebase& request) {
+  CAISSON_INVARIANT(!granted() && !leading_,
+                    "a log begins anew only while nobody writes to the ring (P4)");
   const bool given = given_.answer != 0 && request.answer == given_.answer;
   if (given || request.answer != answer_ || answer_ == 0) return Code::again;
   const log::Cursor& base = request.base;
+  // The next start would refuse a superblock with such a base, or the offsets would overflow.
+  const bool possible = base.end.value % log::kEntryAlignBytes == 0 &&
+                        std::max(base.end.value, base.position.value) <= INT64_MAX;
+  if (!possible) return Code::invalid;
   if (base.position <= c_.state.trimmed()) return Code::exists;
   // Entries that are known to be committed here, and lie after the base, are never given up (P13).
   if (base.position < c_.state.committed()) return Code::damaged;
@@ -333,6 +360,7 @@ Code Follower::rebase(const control::Rebase& request) {
 }
 
 uint32_t Follower::validate() {
+  CAISSON_INVARIANT(granted(), "arriving entries count only under a grant (P12)");
   const log::Scan found = c_.state.take_on(kEntriesPerPoll, c_.durable.superblock().promised,
                                            c_.state.tail().end + kBytesPerPoll);
   if (found.entries == 0) return 0;
@@ -343,6 +371,8 @@ uint32_t Follower::validate() {
 }
 
 void Follower::accept(const transport::CommitCell& cell) {
+  CAISSON_INVARIANT(granted() && !leading_,
+                    "only a follower with a leader takes a commit cell (P11)");
   if (cell.term != c_.durable.superblock().promised) return;
   trim_to_ = std::max(trim_to_, cell.trim_to);
   if (cell.committed.value == cell_seen_ || cell.committed <= c_.state.committed()) return;
@@ -387,7 +417,8 @@ uint32_t Follower::poll(uint64_t now_ns) {
 }
 
 uint32_t Follower::follow_trim() {
-  const Position to = std::min(trim_to_, trimmable());
+  // During a repair, the saved marks may lie above the commit mark.
+  const Position to = std::min({trim_to_, trimmable(), c_.state.committed()});
   return to > c_.state.trimmed() && trim(to, Wait::never) == Code::ok ? 1 : 0;
 }
 
@@ -489,6 +520,8 @@ Result<log::Cursor> Follower::trim_cursor_at(Position p) const {
 // The log gives up entries only as far as the saved trim point reaches (P13), and only in a call
 // that asks for it. A reader may have begun to hold them while that point was being saved.
 Code Follower::trim(Position p, Wait wait) {
+  CAISSON_INVARIANT(p <= c_.state.committed(), "only committed entries are trimmed");
+  CAISSON_INVARIANT(p <= trimmable(), "no trim passes the application, the archive or a reader");
   const Position& saved = c_.durable.superblock().trim.position;
   Code code = Code::ok;
   // Appends may wait for this room.
@@ -524,6 +557,8 @@ void Follower::publish() {
   cell.validated = sure.position;
   cell.validated_end = sure.end;
   cell.applied = trimmable();
+  CAISSON_INVARIANT(c_.state.trim_cursor().position <= superblock.trim.position,
+                    "a trim point is persisted before it is published (P13)");
   cell.head = c_.state.trim_cursor().end;
   cell.trimmed = c_.state.trim_cursor().position;
   cell.fault = superblock.damaged_through.value;

@@ -111,6 +111,9 @@ class Follower {
   Position trimmable() const;
   void publish();
 
+  // As DurableState::save_level().
+  [[nodiscard]] Code save_level(uint32_t level) { return c_.durable.save_level(progress(), level); }
+
  private:
   uint64_t ride_ns() const;
   void let_cursor_ride(uint64_t until_ns);

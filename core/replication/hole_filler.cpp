@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -115,8 +117,13 @@ class HoleFiller {
   bool store() {
     if (patches_.empty() || filled_bytes_ > kFilledBytesMax) return false;
     const auto put = [&](std::span<const Patch> patches) {
-      for (const Patch& patch : patches)
+      for (const Patch& patch : patches) {
+        CAISSON_INVARIANT(patch.at >= c_.state.batch_tail().end,
+                          "a hole is filled only after the sound entries (P15)");
+        CAISSON_INVARIANT(patch.at + patch.bytes.size() <= c_.state.window_end(),
+                          "a filled entry takes only free room of the ring");
         c_.region.store_ring(patch.at, patch.bytes.data(), patch.bytes.size());
+      }
       return c_.region.persist_stores() == Code::ok;
     };
     return put(std::span(patches_).subspan(1)) && put(std::span(patches_).first(1));
@@ -143,6 +150,9 @@ std::vector<LogCopy> rings_of_peers(Context& context, uint64_t round) {
   std::vector<LogCopy> rings;
   for_each(context.options.peers - just(context.options.self), [&](ReplicaId id) {
     if (context.detector.suspected(id)) return;
+    // The ring of a peer at a higher level may have entries that these files must not hold (P28).
+    const uint32_t level = context.saved_level();
+    if (level < log::kFormatLevelMax && !context.peer_levels.is_at_most(id, level)) return;
     rings.emplace_back([&context, id](Offset at, std::span<std::byte> out) -> size_t {
       const size_t bytes = std::min(out.size(), context.state.ring().bytes());
       return context.endpoint.read(id, at, out.data(), bytes) ? bytes : 0;

@@ -2,6 +2,8 @@
 // The turns of one replica, and its answers to messages.
 #include <algorithm>
 
+#include "base/invariant.hpp"
+#include "core/replication/history.hpp"
 #include "core/replication/hole_filler.hpp"
 #include "core/replication/peer_memory.hpp"
 #include "core/replication/replica_impl.hpp"
@@ -12,6 +14,7 @@ Code ReplicaImpl::recover(uint64_t now_ns) {
   now_ns = steady(now_ns);
   const uint64_t region_id = SplitMix(~c_.options.seed).next() | 1;
   if (const Code code = c_.durable.begin_incarnation(region_id); code != Code::ok) return code;
+  c_.state.raise_format_level(c_.saved_level());
   c_.announce();
   if (const Code code = follower_.seal_ring(Follower::Extent::whole); code != Code::ok) return code;
   if (c_.options.own_archive) follower_.mend_from({&c_.options.own_archive, 1});
@@ -57,6 +60,8 @@ uint32_t ReplicaImpl::poll(uint64_t now_ns) {
   work += c_.endpoint.attend();
   const Position before = c_.state.committed();
   if (leader_) {
+    CAISSON_INVARIANT(leader_->term() == promised(),
+                      "a leader steps down before it promises another term (P1)");
     work += leader_->poll(now_ns);
     work += follower_.note_progress(now_ns);
     const bool starts = !leader_->started() && may_start(*leader_);
@@ -133,7 +138,7 @@ bool ReplicaImpl::is_candidate() const {
 
 control::Hello ReplicaImpl::own_hello() const {
   const log::Superblock& saved = c_.durable.saved();
-  return {saved.promised, saved.incarnation, c_.birth(), saved.region_id};
+  return {saved.promised, saved.incarnation, c_.birth(), saved.region_id, {.level = saved.level}};
 }
 
 void ReplicaImpl::say_hello(uint64_t now_ns) {
@@ -212,6 +217,9 @@ bool ReplicaImpl::may_start(const Leader& leader) const {
 }
 
 void ReplicaImpl::lead(uint64_t now_ns) {
+  CAISSON_INVARIANT(election_.stage() == Election::Stage::won && !leader_,
+                    "a replica leads only after it has won an election (P18)");
+  CAISSON_INVARIANT(!follower_.damaged(), "a damaged replica does not lead (P16)");
   if (c_.waits_for_disk()) return;
   const ReplicaId holder = election_.holder();
   const auto founders = election_.founders();
@@ -268,11 +276,27 @@ void ReplicaImpl::on_message(ReplicaId from, const control::Message& message, ui
     return;
   }
   learn(c_.remembered[from.value], message);
-  learn(c_.reads_names, from, message);
-  if (!heeds(c_, leader_.has_value(), from, message) || turns_away(from, message)) return;
+  if (!passes_level(from, message) || turns_away(from, message)) return;
   std::visit([&](const auto& m) { handle(from, m, now_ns); }, message);
   // Lead at once, because the next message may be a reply that only a leader can handle.
   if (election_.stage() == Election::Stage::won) lead(now_ns);
+}
+
+// Notes the formats of the sender. False: the message is ignored (P28).
+bool ReplicaImpl::passes_level(ReplicaId from, const control::Message& message) {
+  const log::Formats* const told = std::visit(
+      []<class M>(const M& said) -> const log::Formats* {
+        if constexpr (control::TellsFormats<M>) return &said.formats;
+        return nullptr;
+      },
+      message);
+  if (told == nullptr) return true;
+  c_.peer_levels.note(from, *told);
+  // A peer that cannot read this log, or whose log this release cannot read, takes no part.
+  if (!told->fits({.level = c_.known_level()})) return false;
+  // Entries move only between replicas at one level. The next seal brings both to the higher one.
+  const auto* const reply = std::get_if<control::SealReply>(&message);
+  return reply == nullptr || reply->code == Code::fenced || told->level == c_.saved_level();
 }
 
 // After a takeover or a recovery, the old voters may still be a quorum of their own view. They must
@@ -297,7 +321,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::PreSeal& m, uint64_t now
   const bool dismissed = !c_.membership().electors().has(from) && c_.membership().view > m.view;
   c_.outbox.send(
       from, control::PreSealReply{m.nonce, !leads && !follows && !dismissed && !abstains(now_ns),
-                                  promised()});
+                                  promised(), is_founding(c_.state), c_.formats()});
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::PreSealReply& m, uint64_t now_ns) {
@@ -323,7 +347,9 @@ void ReplicaImpl::handle(ReplicaId from, const control::Seal& m, uint64_t now_ns
   if (abstains(now_ns)) return;
   if (!retry) ++c_.lost_terms;
   // Order: promise, publish, revoke, flush, scan, reply (P2). Without the promise, no reply.
-  if (!retry && c_.durable.promise(m.term, m.nonce) != Code::ok) return;
+  // A repeated seal may bring a higher format level, which is saved before the reply, too (P28).
+  const bool saves = !retry || c_.known_level() > c_.saved_level();
+  if (saves && c_.durable.promise(m.term, m.nonce, c_.known_level()) != Code::ok) return;
   c_.announce();
   if (follower_.seal_ring(Follower::Extent::tail) != Code::ok || poisoned()) return;
   if (follower_.expect_held(m.remembered) != Code::ok) return;
@@ -332,6 +358,11 @@ void ReplicaImpl::handle(ReplicaId from, const control::Seal& m, uint64_t now_ns
 }
 
 void ReplicaImpl::answer_seal(ReplicaId from, const control::Seal& m, uint64_t now_ns) {
+  CAISSON_INVARIANT(c_.durable.saved().promised == m.term,
+                    "a promise is on the media before its seal is answered (P2)");
+  CAISSON_INVARIANT(!follower_.stuck(),
+                    "a seal is answered only after a revocation has succeeded (P2)");
+  c_.state.raise_format_level(c_.saved_level());
   // A leader says here which committed entries of this region its log lacks. A candidate cannot say
   // so yet, so the report of the previous leader stays until this replica gives a grant.
   const bool ours = m.remembered.region_id == c_.durable.superblock().region_id;

@@ -119,8 +119,9 @@ struct ReplicaStatus {
   bool stuck = false;
   Code stuck_by = Code::ok;  // while stuck: the result of the revocation
   ScrubStatus scrub;
-  // Named requests are refused because these members have not said that they read them.
-  ReplicaSet without_names;
+  uint32_t format_level = log::kFormatLevelMin;
+  // The nodes for which that level waits. A follower knows only the members that are older.
+  ReplicaSet format_waits_for;
   bool has_names = false;  // the log has had a named request
 };
 
@@ -182,8 +183,7 @@ class Replica {
   // not_leader · closed · held: a standby is at its bound, and standby_refuses · too_large: also a
   // batch of more than stream_window / 4 entries, or a quarter of the ring · wrong_view ·
   // stale_stream · broken_stream · aged_out · identity_reused. Those of a name: no_space: the table
-  // of names is full · unsupported: see ReplicaStatus::without_names. A batch is taken whole or not
-  // at all, unless it is a retry.
+  // of names is full. A batch is taken whole or not at all, unless it is a retry.
   [[nodiscard]] virtual Taken submit(const Submission& submission) = 0;
   // So many entries of one stream, from `next` on, are certain to be taken as singles of at most
   // `payload_bytes` each. This holds until another entry or call changes the replica.
@@ -224,10 +224,9 @@ class Replica {
   // ok: taken, and complete once status().membership is settled and shows it. Later leaders
   // continue the change, unless this one loses its term before the first step has committed. A
   // repeated request changes nothing. again: another change is under way. not_found: a replica to
-  // add has sent no Hello. exists: a future learner has a vote, or is joining. wrong_version: a
-  // replica to add cannot read the named requests of the log. not_yet: a future standby is behind
-  // its bounds. wrong_view, not_leader; invalid: no voter would be left, or a standby is no
-  // learner.
+  // add has sent no Hello. exists: a future learner has a vote, or is joining. not_yet: a future
+  // standby is behind its bounds. wrong_view, not_leader; invalid: no voter would be left, or a
+  // standby is no learner.
   [[nodiscard]] virtual Code change_members(const MemberChange& change) = 0;
   // Stops taking appends (`again`), and hands the lead to the voter `to` once it holds all taken
   // entries. no_quorum: it is not up to date, or is suspected. If this replica still leads after
@@ -279,8 +278,6 @@ class Replica {
   virtual void set_peers(const ReplicaOptions& now) = 0;
   // Takes the retention and the pace of time marks, and forgets the limits that peers have told.
   virtual void set_retention(const ReplicaOptions& now) = 0;
-  // Each peer counts as reading named requests, until it says otherwise.
-  virtual void assume_names_read() = 0;
 
   // Stops leading, ends unresolved appends as `closed` or `indefinite`, persists the cursor.
   virtual void close(uint64_t now_ns) = 0;

@@ -135,7 +135,6 @@ class ReplicaImpl final : public Replica {
   const log::LogState& log() const override { return c_.state; }
   void set_peers(const ReplicaOptions& now) override;
   void set_retention(const ReplicaOptions& now) override;
-  void assume_names_read() override { c_.reads_names = {UINT64_MAX}; }
   void close(uint64_t now_ns) override;
   void leave() override;
 
@@ -168,6 +167,7 @@ class ReplicaImpl final : public Replica {
   bool waits_for_disk(uint64_t now_ns);
   void go_on_after_disk(uint64_t now_ns);
 
+  bool passes_level(ReplicaId from, const control::Message& message);
   bool turns_away(ReplicaId from, const control::Message& message);
   // The sender is the candidate or leader to which this replica has promised its term.
   template <class M>

@@ -99,6 +99,9 @@ struct ReplicaOptions {
   std::array<uint32_t, kReplicaIdMax + 1> stretch{};
   // Values of the region that are remembered outside of it (P27); incarnation 0: none.
   log::Remembered remembered;
+  // The nodes of the cluster that may still run an older release. The format level waits for them,
+  // even if they are no members of this log.
+  std::function<ReplicaSet()> awaited_nodes = [] { return ReplicaSet{}; };
 };
 
 }  // namespace caisson::replication

@@ -38,7 +38,11 @@ ReplicaStatus ReplicaImpl::status() const {
   s.tail_end = c_.state.tail().end;
   s.incarnation = c_.durable.superblock().incarnation;
   s.birth = c_.birth();
-  s.without_names = without_names(c_);
+  s.format_level = c_.state.format_level();
+  if (s.format_level < log::kFormatLevelMax) {
+    s.format_waits_for = leads ? leader_->level_raiser().awaited()
+                               : c_.peer_levels.older() & c_.membership().members();
+  }
   s.has_names = c_.state.names().used();
   s.region_id = c_.durable.superblock().region_id;
   s.replaced = replaced_ && c_.birth() == 0;

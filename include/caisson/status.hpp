@@ -209,6 +209,8 @@ struct LogStatus {
   bool given_up = false;
   std::vector<MirrorLag> mirrors;
   bool page_cache = false;
+  uint32_t format_level = 2;  // a node of 0.2.0 sends none, and is at level 2
+  std::vector<ReplicaId> format_waits_for;
 };
 
 struct PollerStatus {

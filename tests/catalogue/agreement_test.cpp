@@ -23,15 +23,12 @@ TEST(Agreement_R52, FirstChangeAdoptsTheFilesAndNamesTheNodeThatIsAway) {
   EXPECT_THAT(nodes[1].known().refused, ElementsAre("client:a", "client:c"));
 }
 
-TEST(Agreement_R52, OtherFileOlderReleaseAndObjectionEachChangeNothing) {
+TEST(Agreement_R52, OtherFileAndObjectionEachChangeNothing) {
   Nodes nodes;
   nodes[3].file.logs[0].settings.retention_bytes = 1 << 20;
   EXPECT_THAT(nodes.ask(1, nodes.refusal("a")).verdict.message,
               testing::HasSubstr("retention_bytes of log 'main'"));
   nodes[3].file = usual_draft();
-  nodes.older = just(id_of(3));
-  EXPECT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::wrong_version);
-  nodes.older = {};
   nodes[5].objection = {Code::no_space};
   EXPECT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::no_space);
   nodes.run(300);

@@ -81,7 +81,7 @@ class Nodes {
     for (const auto& each : machines_) {
       const ReplicaSet side = apart.has(each->id) ? apart : ReplicaSet{0b111110} - apart;
       each->clerk->set_progress({each->disk ? each->disk->catalogue.version : 0});
-      each->clerk->poll({now_ms, 0, side - just(each->id), older});
+      each->clerk->poll({now_ms, 0, side - just(each->id)});
     }
   }
   void run(int steps) {
@@ -105,7 +105,6 @@ class Nodes {
   std::vector<Frame> flying;
   std::function<int(const Frame&)> fate = [](const Frame&) { return 1; };
   ReplicaSet apart;  // from the others
-  ReplicaSet older;
   std::map<uint64_t, Catalogue> agreed;
 
  private:

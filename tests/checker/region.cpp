@@ -276,10 +276,10 @@ std::string decode_superblock(const Bytes& b, uint64_t ring_bytes, Image& image,
     return "its superblock is none of a log";
   }
   const auto version = load<uint16_t>(b, 4);
-  if (version == 0 || version > 2) {
-    return "its superblock is of version " + std::to_string(version) + "; known are 1 and 2";
+  if (version == 0 || version > 3) {
+    return "its superblock is of version " + std::to_string(version) + "; known are 1 to 3";
   }
-  if (version == 2 && b.size() < kBytesV2) return "its superblock is cut short";
+  if (version >= 2 && b.size() < kBytesV2) return "its superblock is cut short";
   image.replica = b[6];
   image.view.copies = b[7];
   std::memcpy(image.cluster.data(), &b[8], image.cluster.size());

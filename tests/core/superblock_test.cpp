@@ -52,6 +52,7 @@ Superblock arbitrary_superblock() {
   s.granted = {Term{below(999)}, Position{below(99)}};
   s.region_id = *rc::gen::arbitrary<uint64_t>();
   s.founded_at = Position{below(99)};
+  s.level = *rc::gen::element(kFormatLevelMin, kFormatLevelMax);
   return s;
 }
 
@@ -64,6 +65,16 @@ TEST(Superblock, EncodedSuperblockIsDecoded) {
   }));
 }
 
+// Release 0.2.0 refuses a superblock whose bytes 4 and 5 hold a number above 2.
+TEST(Superblock, FormatLevelIsItsVersionAndChangesNoOtherByte) {
+  Superblock s;
+  SuperblockBytes before = encode(s);
+  EXPECT_EQ(before[4], std::byte{2});
+  s.level = 3;
+  before[4] = std::byte{3};
+  EXPECT_EQ(encode(s), before);
+}
+
 TEST(Superblock, ForeignShortNewerAndContradictingOnesAreRefused) {
   Superblock s;
   s.replica = ReplicaId{1};
@@ -71,7 +82,7 @@ TEST(Superblock, ForeignShortNewerAndContradictingOnesAreRefused) {
   SuperblockBytes bytes = encode(s);
   ASSERT_TRUE(decode_superblock(bytes));
   EXPECT_EQ(decode_superblock(std::span(bytes).first(100)).error().code, Code::invalid);
-  bytes[4] = std::byte{kSuperblockVersion + 1};
+  bytes[4] = std::byte{kFormatLevelMax + 1};
   EXPECT_EQ(decode_superblock(bytes).error().code, Code::wrong_version);
   bytes[4] = std::byte{0};
   EXPECT_EQ(decode_superblock(bytes).error().code, Code::invalid);

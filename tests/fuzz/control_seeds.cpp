@@ -30,6 +30,7 @@ void control_seeds(const AddSeed& add) {
   const control::Message messages[] = {
       control::PreSeal{Term{257}, ReplicaId{1}, 5, View{1}},
       control::PreSealReply{5, true, Term{257}},
+      control::PreSealReply{5, true, Term{257}, true, {3, 4}},
       control::Rebase{Term{258}, 9, 1, cursor, view},
       control::Succeed{Term{258}},
       control::ReadRequest{77, true},

@@ -22,6 +22,7 @@ void feed_seeds(const AddSeed& add) {
   state.newest = ring.tail();
   state.news = {2, ReplicaId{1}, Position{3}, ring.tail().end, std::vector<std::string>{"alice"}};
   add(feed::encode(1, state));
+  state.format_level = log::kFormatLevelMax;
   state.cluster = feed::ClusterNews{4, {{"node:3", "ab"}}, {"a:1"}};
   add(feed::encode(1, state));
   add(feed::encode(feed::Report{{"west", "a:1", Position{3}, 1, 64, 5}}));

@@ -27,7 +27,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     transport::ReplicaSet peers;
     for (uint8_t id = 1; id <= 3; ++id) peers.add(ReplicaId{id});
     const links::Identity self = links::Identity::of_node(greeting->self.cluster, ReplicaId{1});
-    const links::Welcome welcome = links::judge(*greeting, greeting->self, self, peers);
+    const log::Formats own{.level = log::kFormatLevelMax};
+    const links::Welcome welcome = links::judge(*greeting, greeting->self, self, peers, 0, own);
+    require(welcome.code != Code::ok || greeting->self.role != links::PeerRole::node ||
+                own.fits(greeting->formats),
+            "nodes get a link only if each reads the format level of the other");
     require(welcome.code == Code::ok || !welcome.message.empty(), "a refusal says why");
   } else {
     require(greeting.error().code == Code::invalid, "a refusal is typed");

@@ -71,8 +71,11 @@ void superblock_seeds(const AddSeed& add) {
   superblock.view_position = Position{1};
   superblock.trim = log::origin(superblock.identity);
   superblock.validated = superblock.trim;
-  const log::SuperblockBytes bytes = log::encode(superblock);
-  add(as_string(bytes.data(), bytes.size()));
+  for (const uint32_t level : {log::kFormatLevelMin, log::kFormatLevelMax}) {
+    superblock.level = level;
+    const log::SuperblockBytes bytes = log::encode(superblock);
+    add(as_string(bytes.data(), bytes.size()));
+  }
 }
 
 }  // namespace caisson::fuzz

@@ -16,6 +16,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     require(!decoded.error().message.empty(), "a refusal says why");
     return 0;
   }
+  require(decoded->level >= log::kFormatLevelMin && decoded->level <= log::kFormatLevelMax,
+          "only a superblock of a known format level is read");
   const log::SuperblockBytes encoded = log::encode(*decoded);
   const auto again = log::decode_superblock(encoded);
   require(again.has_value() && *again == *decoded, "what was read can be written and read again");

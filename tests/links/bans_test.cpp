@@ -155,18 +155,6 @@ TEST_F(Access_R52, ANewerCatalogueOpensOnlyTheControlLinkOfAnotherNode) {
   EXPECT_EQ(judge(greeting, greeting.self, self, {}, 4).code, Code::denied);
 }
 
-TEST_F(Access_R52, ACatalogueShutsOutOldNodesButNoOldClientsOrMirrors) {
-  const auto answer = [&](const links::Identity& who, uint64_t catalogue_version) {
-    return judge({1, 3, who, {}}, who, links::Identity::of_node(cluster_, one_), just(two_),
-                 catalogue_version)
-        .code;
-  };
-  EXPECT_EQ(answer(links::Identity::of_node(cluster_, two_), 0), Code::ok);
-  EXPECT_EQ(answer(links::Identity::of_node(cluster_, two_), 1), Code::wrong_version);
-  EXPECT_EQ(answer(links::Identity::of_client(cluster_, "c"), 1), Code::ok);
-  EXPECT_EQ(answer(links::Identity::of_mirror(cluster_, "m"), 1), Code::ok);
-}
-
 TEST_F(Access_R52, ANodeWarnsOnceOfAClientCertificateThatEndsSoon) {
   a_ = start(first_, at_a_);
   auto options = client_options(a_->port());

@@ -51,6 +51,8 @@ class EmptySource final : public feed::Source {
     return fail(Code::unsupported, "");
   }
 
+  void raise_format_level(uint32_t level) { store_.raise_format_level(level); }
+
   std::atomic<bool> open{true};
   std::atomic<const char*> reader{"*"};
 
@@ -130,6 +132,21 @@ TEST_F(ClusterNews_R52, AFeedSendsEachVersionAtOnceAndOnlyOnce) {
   log_->tell(news);
   EXPECT_EQ(sent(2), news);
   EXPECT_FALSE(sent(fed.due_ns()));
+}
+
+TEST_F(ClusterNews_R52, AFeedEndsForAnOlderMirrorWhenTheFormatLevelRises) {
+  feed::Feed fed([&](uint64_t) { return log_; }, 0);
+  const auto state = [&] {
+    return test::must(feed::decode_state(test::must(feed::frame_at(fed.next(fed.due_ns()))).body));
+  };
+  const std::string ask =
+      feed::encode(1, feed::Ask{feed::Want::send, 1, "main", {}, false, 0, "", 0});
+  ASSERT_TRUE(fed.take(*feed::frame_at(feed::bytes_in(ask)), 1));
+  EXPECT_NE(state().verdict, Code::wrong_version);
+  log_->raise_format_level(log::kFormatLevelMax);
+  const feed::State refusal = state();
+  EXPECT_EQ(refusal.verdict, Code::wrong_version);
+  EXPECT_THAT(refusal.message, testing::HasSubstr("upgrade this mirror"));
 }
 
 TEST_F(ClusterNews_R52, AMirrorKeepsTheHighestVersion) {

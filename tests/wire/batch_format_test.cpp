@@ -69,13 +69,11 @@ TEST(BatchFormat, HostileFramesAreRefused) {
   EXPECT_EQ(with(8, &far, sizeof far), Code::invalid);
 }
 
-// A batcher, and the frames that it has sent. `batches`: their receivers read batches.
+// A batcher, and the frames that it has sent.
 struct Carried {
-  explicit Carried(bool batches) {
-    batcher.set_carrier({[this](ReplicaId to, std::string frame) {
-                           frames.push_back({to, std::move(frame)});
-                         },
-                         [batches](ReplicaId) { return batches; }});
+  Carried() {
+    batcher.set_carrier(
+        [this](ReplicaId to, std::string frame) { frames.emplace_back(to, std::move(frame)); });
   }
   std::vector<std::pair<ReplicaId, std::string>> frames;
   engine::MessageBatcher batcher;
@@ -84,7 +82,7 @@ struct Carried {
 constexpr ReplicaId kTwo{2}, kThree{3};
 
 TEST(MessageBatcher, OneFrameForEachNodeAndTurn) {
-  Carried carried(true);
+  Carried carried;
   carried.batcher.begin();
   for (int log = 0; log < 40; ++log) {
     for (const ReplicaId to : {kTwo, kThree}) carried.batcher.send(to, "seal", true);
@@ -102,20 +100,8 @@ TEST(MessageBatcher, OneFrameForEachNodeAndTurn) {
   EXPECT_EQ(counts.frames, 2u);
 }
 
-TEST(MessageBatcher, AnOlderNodeGetsOneMessageAFrame) {
-  Carried carried(false);
-  carried.batcher.begin();
-  carried.batcher.send(kTwo, "a", true);
-  carried.batcher.send(kTwo, "b", false);
-  carried.batcher.end();
-  ASSERT_EQ(carried.frames.size(), 2u);
-  EXPECT_EQ(carried.frames[0].second, "a");
-  EXPECT_EQ(carried.frames[1].second, "b");
-  EXPECT_EQ(carried.batcher.counts().seal_frames, 1u);
-}
-
 TEST(MessageBatcher, ALoneMessageAndOneOutsideOfATurnGoAsTheyAre) {
-  Carried carried(true);
+  Carried carried;
   carried.batcher.send(kTwo, "at once", false);
   ASSERT_EQ(carried.frames.size(), 1u);
   carried.batcher.begin();
@@ -126,7 +112,7 @@ TEST(MessageBatcher, ALoneMessageAndOneOutsideOfATurnGoAsTheyAre) {
 }
 
 TEST(MessageBatcher, MessagesThatExceedOneBatchGoInOrderInSeveral) {
-  Carried carried(true);
+  Carried carried;
   const std::string third(kBatchBytesMax / 3, 'x');
   const std::string whole(kBatchBytesMax, 'y');
   carried.batcher.begin();

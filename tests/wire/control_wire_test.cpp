@@ -27,7 +27,8 @@ bool same(const PreSeal& a, const PreSeal& b) {
 }
 template <>
 bool same(const PreSealReply& a, const PreSealReply& b) {
-  return a.nonce == b.nonce && a.stale == b.stale && a.promised == b.promised;
+  return a.nonce == b.nonce && a.stale == b.stale && a.promised == b.promised &&
+         a.founding == b.founding;
 }
 template <>
 bool same(const Seal& a, const Seal& b) {
@@ -97,8 +98,12 @@ bool same_envelope(const Envelope& a, const Envelope& b) {
   if (a.log != b.log || a.from != b.from || a.to != b.to) return false;
   if (a.message.index() != b.message.index()) return false;
   return std::visit(
-      [&b](const auto& left) {
-        return same(left, std::get<std::decay_t<decltype(left)>>(b.message));
+      [&b]<class M>(const M& left) {
+        const M& right = std::get<M>(b.message);
+        if constexpr (TellsFormats<M>) {
+          if (left.formats != right.formats) return false;
+        }
+        return same(left, right);
       },
       a.message);
 }
@@ -202,7 +207,9 @@ Seal any_seal() {
 Message any_message() {
   switch (*rc::gen::inRange(0, 15)) {
     case 0: return PreSeal{Term{wide()}, any_replica(0), any(), View{wide()}};
-    case 1: return PreSealReply{any(), *rc::gen::arbitrary<bool>(), Term{wide()}};
+    case 1:
+      return PreSealReply{any(), *rc::gen::arbitrary<bool>(), Term{wide()},
+                          *rc::gen::arbitrary<bool>()};
     case 2: return any_seal();
     case 3: return any_seal_reply();
     case 4: return GrantRequest{Term{wide()}, any(), any(), any_cursor()};
@@ -232,6 +239,12 @@ Envelope any_envelope() {
   envelope.from = any_replica(1);
   envelope.to = any_replica(1);
   envelope.message = any_message();
+  const log::Formats formats{*rc::gen::inRange(2U, 9U), *rc::gen::inRange(2U, 9U)};
+  std::visit(
+      [&formats]<class M>(M& message) {
+        if constexpr (TellsFormats<M>) message.formats = formats;
+      },
+      envelope.message);
   return envelope;
 }
 
@@ -281,6 +294,15 @@ RC_GTEST_PROP(ControlWire, EveryMessageComesBackAsItWas, ()) {
   RC_ASSERT(same_envelope(envelope, *decoded));
 }
 
+TEST(ControlWire, SenderWithoutFormatsCountsAsRelease020) {
+  const auto decoded = decode_changed(Hello{}, [](pb::Envelope& raw) {
+    raw.clear_format_level();
+    raw.clear_reads_level();
+  });
+  ASSERT_TRUE(decoded.has_value());
+  EXPECT_EQ(std::get<Hello>(decoded->message).formats, (log::Formats{2, 2}));
+}
+
 RC_GTEST_PROP(ControlWire, MutatedBytesAreRefusedOrAreAnotherValidMessage, ()) {
   const std::string bytes = tests::mutated(encode(any_envelope()));
   const auto decoded = decode(as_bytes(bytes));
@@ -306,6 +328,18 @@ TEST(ControlWire, MemoryWithoutAnIncarnationCountsAsNone) {
   });
   ASSERT_TRUE(decoded.has_value());
   EXPECT_EQ(std::get<Seal>(decoded->message).remembered, log::Remembered{});
+}
+
+// Release 0.2.0 neither elects nor admits a node that does not say so, once the log has a name.
+TEST(ControlWire, SenderSaysThatItReadsNames) {
+  const auto sent = [](const Message& message) {
+    pb::Envelope raw;
+    EXPECT_TRUE(raw.ParseFromString(encode(envelope_with(message))));
+    return raw;
+  };
+  EXPECT_TRUE(sent(Seal{}).seal().reads_names());
+  EXPECT_TRUE(sent(plain_seal_reply()).seal_reply().reads_names());
+  EXPECT_TRUE(sent(Hello{}).hello().reads_names());
 }
 
 // A message that is refused would leave the rest of the decoder cold.

@@ -110,9 +110,6 @@ TEST(Greeting, NodeWithoutClientsIsKnownWhateverItsMessageSays) {
   links::Welcome refusal{Code::denied, 1, kSelf, "reworded"};
   refusal.no_clients = true;
   EXPECT_TRUE(links::decode_welcome(as_bytes(encode(refusal)))->no_clients);
-  // As release 460d687 refuses: by its text alone.
-  refusal = {Code::denied, 1, kSelf, "this node takes no clients: try another node"};
-  EXPECT_TRUE(links::decode_welcome(as_bytes(encode(refusal)))->no_clients);
 }
 
 RC_GTEST_PROP(Greeting, HostileBytesAreRefusedOrValid, ()) {
@@ -207,6 +204,37 @@ TEST(Judge, RefusesOtherClustersNodesAndVersions) {
   EXPECT_EQ(links::judge(greeting, std::nullopt, kSelf, peers()).code, Code::wrong_version);
   greeting.version_min = links::kLinkVersion;
   EXPECT_EQ(links::judge(greeting, std::nullopt, kSelf, peers()).version, links::kLinkVersion);
+}
+
+TEST(Judge, RefusesEveryCallerOfAReleaseBefore020AndNamesBothWays) {
+  for (const links::Identity& who : {from_node(3).self, links::Identity::of_client(uuid(1), "ops"),
+                                     links::Identity::of_mirror(uuid(1), "west")}) {
+    const links::Welcome answer = links::judge({1, 3, who, {}}, who, kSelf, peers());
+    EXPECT_EQ(answer.code, Code::wrong_version);
+    EXPECT_TRUE(answer.message.contains("through 0.2.0, or with all nodes stopped"))
+        << answer.message;
+  }
+}
+
+TEST(Judge, RefusesANodeOnlyIfOneOfTheTwoCannotReadTheOthersLevel) {
+  const auto answer = [](links::Greeting greeting, log::Formats callers, log::Formats own) {
+    greeting.formats = callers;
+    const auto arrived = links::decode_greeting(as_bytes(encode(greeting)));
+    return links::judge(arrived.value(), std::nullopt, kSelf, peers(), 0, own);
+  };
+  constexpr log::Formats kOf020{0, 0}, kWaiting{2, 3}, kRisen{3, 3};
+  EXPECT_EQ(answer(from_node(3), kOf020, kWaiting).code, Code::ok);
+  EXPECT_EQ(answer(from_node(3), kWaiting, kRisen).code, Code::ok);
+  EXPECT_EQ(answer(from_node(3), {3, 4}, kRisen).code, Code::ok);
+  const links::Welcome to_older = answer(from_node(3), kOf020, kRisen);
+  EXPECT_EQ(to_older.code, Code::wrong_version);
+  EXPECT_TRUE(to_older.message.contains("upgrade node 3")) << to_older.message;
+  const links::Welcome to_newer = answer(from_node(3), {4, 4}, kRisen);
+  EXPECT_EQ(to_newer.code, Code::wrong_version);
+  EXPECT_TRUE(to_newer.message.contains("upgrade node 2")) << to_newer.message;
+  links::Greeting client;
+  client.self = links::Identity::of_client(uuid(1), "ops");
+  EXPECT_EQ(answer(client, kOf020, kRisen).code, Code::ok);
 }
 
 }  // namespace

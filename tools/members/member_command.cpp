@@ -70,6 +70,7 @@ Error unheard(const Cluster& cluster, const std::string& log, ReplicaId id) {
               (cluster.catalogue != nullptr ? "Start"
                                             : "List it as [[peer]] of every node, and start") +
               " its node:\n" + command_lines({start_command(cluster, id)}) +
+              "  If it runs an older release, upgrade it.\n" +
               "  If it has lost its region, or was a member before, start it with an empty one:\n" +
               command_lines({start_command(cluster, id, Memory::empty)})};
 }
@@ -83,11 +84,6 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
                [&who](ReplicaId id) { who = id; });
       return unheard(cluster, log, who);
     }
-    case Code::wrong_version:
-      message +=
-          "the log has named requests, which the release of the new replica cannot read: upgrade "
-          "it";
-      break;
     case Code::exists:
       message += goal.anew().empty()
                      ? "a voter cannot become a learner: remove it first"
@@ -262,13 +258,6 @@ Result<SeenView> reach_in_turn(const Cluster& cluster, const std::string& log,
         return *view;
       });
     progress.clear();
-    if (!view && view.error().code == Code::invalid && !goal.anew().empty()) {
-      // A leader of release 0.1.0 cannot remove and add the same replica in one change, so ask
-      // for two changes.
-      Goal out, in;
-      out.change.remove = in.change.add = goal.anew();
-      view = reach_in_turn(cluster, log, {out, in}, deadline, progress);
-    }
     if (!view) break;
   }
   return view;

@@ -52,6 +52,7 @@ Result<ArchiveEnd> end_of_archive(const EngineOptions& options, const LogOptions
   found.identity = {options.cluster, log.id};
   found.replica = options.replica;
   found.ring_bytes = log.ring_bytes;
+  found.level = log::kFormatLevelMax;  // an archive does not say at which level its log was
   found.membership.voters = voters_of(options);
   found.membership.quorum = quorum_of(log);
   const auto inventory = archive::take_inventory(*archive::folder_at(log.archive), found.identity);

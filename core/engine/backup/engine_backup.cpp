@@ -103,7 +103,7 @@ CopiedLog copied_log(log::Superblock superblock, const pmem::Region& region, con
   state->reset(superblock.trim);
   state->take_on(static_cast<uint32_t>(
       std::min<uint64_t>(run.tail.position - superblock.trim.position, UINT32_MAX)));
-  state->commit(run.tail.position, run.tail.end);  // so that all can be read
+  state->commit(state->tail().position, state->tail().end);  // so that all can be read
   return {superblock,
           &region,
           std::move(state),
@@ -173,7 +173,14 @@ Draft copy_once(const EngineOptions& options, const LogOptions& log, const std::
   }
   log::Superblock superblock = earlier != nullptr ? *earlier : *now;
   superblock.committed = now->committed;
-  return copy_region(source, superblock, now->committed, file);
+  Draft draft = copy_region(source, superblock, now->committed, file);
+  if (!draft) return draft;
+  // A replica saves a format level before entries of that level arrive. So the level that it has
+  // after the copy covers every entry that was copied (P28).
+  const auto after = peer_superblock(options, log, source);
+  if (!after) return tl::unexpected(after.error());
+  (*draft)->set_format_level(after->level);
+  return draft;
 }
 
 // Copies into `file`. An attempt that was overtaken by a trim is repeated.

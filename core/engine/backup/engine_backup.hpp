@@ -85,6 +85,7 @@ class BackupDraft {
 
   const CopiedLog& log() const { return log_; }
   void set_archive(archive::StoredArchive archive) { log_.archive = std::move(archive); }
+  void set_format_level(uint32_t level) { log_.superblock.level = level; }
   // Makes the backup, which ends with the last whole batch through `through`. Every entry up to
   // there has to be committed.
   Result<BackupReport> finish(Position through);

@@ -14,7 +14,6 @@
 #include "core/engine/catalogue/objections.hpp"
 #include "core/engine/engine_impl.hpp"
 #include "core/engine/logs/hosted_log.hpp"
-#include "core/links/greeting.hpp"
 
 namespace caisson::engine {
 
@@ -258,7 +257,7 @@ void Steward::send(ReplicaSet to, const catalogue::Message& message) {
   const std::string frame = catalogue::encode(message);
   links::Links& links = engine_.links();
   for_each(to, [&](ReplicaId id) {
-    if (links.up(id) && links.version(id) >= links::kLinkVersionCatalogue) links.send(id, frame);
+    if (links.up(id)) links.send(id, frame);
   });
 }
 
@@ -325,16 +324,14 @@ uint64_t Steward::turn() {
   clerk_.set_progress(progress_);
   lock.unlock();
   catalogue::Clerk::Surroundings around{
-      monotonic_ns() / 1'000'000, static_cast<uint64_t>(wall_clock_ns() / 1'000'000'000), {}, {}};
+      monotonic_ns() / 1'000'000, static_cast<uint64_t>(wall_clock_ns() / 1'000'000'000), {}};
   for (const auto& [from, frame] : frames) {
     auto said = catalogue::decode_message(frame);
     said ? clerk_.take(from, std::move(*said), around.now_ms) : engine_.report(said.error());
   }
   for (const auto& [id, asked] : requests) clerk_.request(asked.first, asked.second, around.now_ms);
   for (const PeerOptions& peer : engine_.peers()) {
-    const uint32_t version = engine_.links().version(peer.id);
     if (engine_.links().up(peer.id)) around.linked.add(peer.id);
-    if (version != 0 && version < links::kLinkVersionCatalogue) around.older.add(peer.id);
   }
   for (const links::Difference& each : engine_.links().differences())
     around.differing.add(each.peer);
@@ -389,7 +386,6 @@ void Steward::run_applier() {
       if (!closed) engine_.report(closed.error());
     } else if (now != std::get<0>(before) || own != std::get<1>(before) ||
                (applier.has_problems() && monotonic_ns() >= applied_ns + kApplyAgainNs)) {
-      if (applied_ns == 0) engine_.assume_names_read();
       applier.apply(*own, *now, record_id_, stop_);
       applied_ns = monotonic_ns();
     }

@@ -43,7 +43,11 @@ Result<void> look_at(const EngineOptions& options, const LogOptions& log, const 
   // Not amnesia, because the file is there.
   if (!slot) return fail(Code::damaged, path + ": superblock: " + slot.error().message);
   auto superblock = log::decode_superblock(slot->payload);
-  if (!superblock) return fail(Code::damaged, path + ": " + superblock.error().message);
+  if (!superblock) {
+    const bool newer = superblock.error().code == Code::wrong_version;
+    return fail(newer ? Code::wrong_version : Code::damaged,
+                path + ": " + superblock.error().message);
+  }
   if (superblock->identity != LogIdentity{options.cluster, log.id}) {
     return fail(Code::wrong_cluster, path + " is another log's region, or another cluster's");
   }

@@ -114,6 +114,8 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.repairs = now.repairs;
   status.faults = now.faults;
   status.has_names = now.has_names;
+  status.format_level = now.format_level;
+  for_each(now.format_waits_for, [&](ReplicaId id) { status.format_waits_for.push_back(id); });
   status.stuck = now.stuck;
   status.forgot = now.forgot;
   status.replaced = now.replaced;

@@ -20,7 +20,7 @@ void MessageBatcher::leave() {
 }
 
 void MessageBatcher::leave_to(ReplicaId to, std::vector<Queued>& queued) {
-  const bool together = queued.size() > 1 && carrier_.takes_batches(to);
+  const bool together = queued.size() > 1;
   control::Batch batch;
   uint64_t seals = 0;  // in the batch
   const auto close = [&] {
@@ -35,7 +35,7 @@ void MessageBatcher::leave_to(ReplicaId to, std::vector<Queued>& queued) {
     }
     if (added) {
       seals += message.seal ? 1 : 0;
-    } else {  // too large for any batch, or for a node that reads none
+    } else {  // alone, or too large for any batch
       carry(to, std::move(message.bytes), 1, message.seal ? 1 : 0);
     }
   }
@@ -50,7 +50,7 @@ void MessageBatcher::carry(ReplicaId to, std::string frame, uint64_t messages, u
     seals_.fetch_add(seals, std::memory_order_relaxed);
     seal_frames_.fetch_add(1, std::memory_order_relaxed);
   }
-  carrier_.send(to, std::move(frame));
+  carrier_(to, std::move(frame));
 }
 
 BatcherCounts MessageBatcher::counts() const {

@@ -26,10 +26,7 @@ struct BatcherCounts {
 
 class MessageBatcher {
  public:
-  struct Carrier {
-    std::function<void(ReplicaId to, std::string frame)> send;
-    std::function<bool(ReplicaId to)> takes_batches;  // true: that node can read them
-  };
+  using Carrier = std::function<void(ReplicaId to, std::string frame)>;
 
   // Call it before the first turn.
   void set_carrier(Carrier carrier) { carrier_ = std::move(carrier); }

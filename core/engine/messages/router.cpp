@@ -14,7 +14,7 @@
 #include "core/engine/reports/health_keeper.hpp"
 #include "core/engine/state/state_courier.hpp"
 #include "core/health/report_format.hpp"
-#include "core/links/greeting.hpp"
+#include "core/links/links.hpp"
 
 namespace caisson::engine {
 
@@ -60,15 +60,9 @@ Router::Router(const EngineOptions& options, Fabric& fabric,
       direct_messages_(fabric.postbox()),
       node_exchange_(exchange_for(fabric.heartbeats(), kLogOfNode)) {
   for (const auto& poller : pollers) {
-    poller->outgoing().set_carrier({[this](ReplicaId to, std::string frame) {
-                                      if (!direct_messages_.send(to, frame))
-                                        send_by_link(to, std::move(frame));
-                                    },
-                                    [this](ReplicaId to) {
-                                      const links::Links* const running = links();
-                                      return running != nullptr &&
-                                             running->version(to) >= links::kLinkVersionBatches;
-                                    }});
+    poller->outgoing().set_carrier([this](ReplicaId to, std::string frame) {
+      if (!direct_messages_.send(to, frame)) send_by_link(to, std::move(frame));
+    });
   }
   pollers.front()->add(*node_exchange_);
   pollers.front()->serve(direct_messages_,

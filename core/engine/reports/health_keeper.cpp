@@ -4,7 +4,7 @@
 #include "base/clock.hpp"
 #include "core/engine/catalogue/steward.hpp"
 #include "core/health/report_format.hpp"
-#include "core/links/greeting.hpp"
+#include "core/links/links.hpp"
 
 namespace caisson::engine {
 
@@ -26,15 +26,9 @@ void HealthKeeper::start(links::Links& links) {
   links.later(0, [this] { tick(); });
 }
 
-bool HealthKeeper::is_mute(ReplicaId peer) const {
-  const links::Links* const links = links_.load();
-  const uint32_t version = links != nullptr ? links->version(peer) : 0;
-  return version != 0 && version < links::kLinkVersionReports;
-}
-
 void HealthKeeper::describe(monitoring::NodeStatus& status) const {
   for (monitoring::PeerStatus& peer : status.peers) {
-    if (peer.id == status.replica || links_.load() == nullptr || is_mute(peer.id)) continue;
+    if (peer.id == status.replica || links_.load() == nullptr) continue;
     const uint64_t heard_ms = heard_ms_[peer.id.value].load();
     peer.unheard_ms = monotonic_ms() - heard_ms;
   }
@@ -63,7 +57,7 @@ void HealthKeeper::on_link_up(ReplicaId peer) {
 // A report that waited for its link would be out of date.
 void HealthKeeper::send(const std::string& frame, ReplicaId to) {
   links::Links& links = *links_.load();
-  if (links.up(to) && !is_mute(to)) links.send(to, frame);
+  if (links.up(to)) links.send(to, frame);
 }
 
 void HealthKeeper::report_now() {
@@ -93,8 +87,7 @@ health::Report HealthKeeper::look() {
     return std::ranges::count(own.peers, each.first, &health::PeerReport::id) == 0;
   });
   for (const health::PeerReport& peer : own.peers) {
-    if (is_mute(peer.id)) evidence.mute.add(peer.id);
-    if (peer.unheard || is_mute(peer.id)) reports_.erase(peer.id);
+    if (peer.unheard) reports_.erase(peer.id);
   }
   for (const auto& each : reports_) evidence.reports.push_back(each.second);
   health::Health health = health::judge(evidence);

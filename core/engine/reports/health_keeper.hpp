@@ -49,7 +49,6 @@ class HealthKeeper {
   // Returns the node's own report.
   health::Report look();
   void send(const std::string& frame, ReplicaId to);
-  bool is_mute(ReplicaId peer) const;
 
   const std::function<monitoring::NodeStatus()> status_;
   const Steward& steward_;

@@ -1,21 +1,26 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/replication/leader/attacher.hpp"
 
+#include "base/invariant.hpp"
 #include "core/replication/history.hpp"
 
 namespace caisson::replication {
 
 Attacher::Attacher(Context& context, Term term, uint64_t nonce, Followers& followers,
-                   CommitCounter& counter, Copier& copier)
+                   CommitCounter& counter, const Writer& writer, Copier& copier)
     : c_(context),
       term_(term),
       nonce_(nonce),
       followers_(followers),
       counter_(counter),
+      writer_(writer),
       copier_(copier) {}
 
 void Attacher::ask_grant(ReplicaId id, uint64_t now_ns) {
   FollowerState& peer = followers_[id];
+  CAISSON_INVARIANT(!followers_.attached(id),
+                    "a leader gives up its grant before it asks for another one (P4)");
+  CAISSON_INVARIANT(peer.answer != 0, "a grant request names a seal reply (P23)");
   peer.phase = FollowerPhase::granting;
   peer.retry_ns = now_ns + c_.retry_ns(id);
   c_.outbox.send(id, control::GrantRequest{term_, nonce_, peer.answer, peer.divergence});
@@ -30,16 +35,15 @@ void Attacher::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   FollowerState& peer = followers_[from];
   // Each region numbers its answers. A late one describes a ring that has changed since.
   if (reply.answer <= peer.answer) return;
+  CAISSON_INVARIANT(reply.formats.level == c_.saved_level(),
+                    "a leader writes only to replicas that have saved its format level (P28)");
+  peer.reads_level = reply.formats.reads;
   peer.birth = reply.birth;
   peer.region_id = reply.region_id;
   peer.answer = reply.answer;
   followers_.unseal(from, now_ns + c_.retry_ns(from));
   const History theirs{reply.trim, reply.tail, reply.epochs};
   if (!consistent(theirs)) return;
-  if (c_.state.names().used() && !reply.reads_names) {
-    peer.refused = Code::wrong_version;
-    return refused(from, now_ns);
-  }
   if (reply.persistence == Persistence::none) {  // it cannot persist, so its copies must not count
     peer.phase = FollowerPhase::lost;
     peer.retry_ns = now_ns + 20 * c_.retry_ns(from);
@@ -58,7 +62,8 @@ void Attacher::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
     return;
   }
   auto divergence = c_.state.cursor_at(*common);
-  if (!divergence.has_value()) return;
+  // No replica can hold an entry that this leader has not sent yet, so such a copy must not count.
+  if (!divergence.has_value() || divergence->end > writer_.fanned_end()) return;
   divergence->term = c_.state.term_at(*common);
   peer.divergence = *divergence;
   peer.incarnation = reply.incarnation;
@@ -102,6 +107,9 @@ void Attacher::open(ReplicaId id, const transport::Grant& grant, uint64_t now_ns
 
 void Attacher::opened(ReplicaId id, uint64_t now_ns) {
   FollowerState& peer = followers_[id];
+  CAISSON_INVARIANT(!followers_.attached(id), "each grant is attached once (P23)");
+  CAISSON_INVARIANT(peer.divergence.end <= writer_.fanned_end(),
+                    "a follower's copy counts only as far as this leader's own ring reaches");
   peer.phase = FollowerPhase::attached;
   peer.held = {peer.divergence.end, peer.divergence.position, 0};
   peer.posted = peer.placed = peer.persisted = peer.divergence.end;
@@ -113,6 +121,7 @@ void Attacher::opened(ReplicaId id, uint64_t now_ns) {
 void Attacher::take_over(ReplicaId from, const control::SealReply& reply, uint64_t now_ns) {
   FollowerState& peer = followers_[from];
   peer.divergence = reply.tail;
+  peer.reads_level = reply.formats.reads;
   peer.birth = reply.birth;
   peer.region_id = reply.region_id;
   peer.answer = reply.answer;
@@ -167,7 +176,7 @@ uint32_t Attacher::repeat_request(ReplicaId id, uint64_t now_ns) {
       if (!due) return 0;
       peer.retry_ns = now_ns + c_.retry_ns(id);
       c_.outbox.send(id, control::Seal{term_, nonce_, c_.membership().view, grant_along(id),
-                                       c_.remembered[id.value], peer.contradiction});
+                                       c_.remembered[id.value], peer.contradiction, c_.formats()});
       return 1;
     case FollowerPhase::granting:
       if (!due) return 0;

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/invariant.hpp"
 #include "core/control/messages.hpp"
 #include "core/replication/context.hpp"
 #include "core/replication/leader/milestones.hpp"
@@ -18,6 +19,13 @@ enum class FollowerPhase : uint8_t {
   lost,      // it cannot follow this log now; see Attacher::on_seal_reply()
 };
 
+// The offsets of an attached follower are in this order:
+//
+//   divergence.end <= persisted <= placed <= posted <= Writer::fanned_end()
+//
+// All begin at the divergence point, and only rise until the follower is unsealed. That sets
+// `persisted` and `placed` to 0. The follower itself publishes `validated_end` and `head`, so no
+// order is assumed of these two.
 struct FollowerState {
   FollowerPhase phase = FollowerPhase::unsealed;
   Incarnation incarnation;
@@ -47,7 +55,15 @@ struct FollowerState {
   uint64_t based_until_ns = 0;    // until then, trims wait until it has its new base
   uint64_t stalled_until_ns = 0;  // until then, its word counts that its archive takes nothing
   uint64_t lacking_until_ns = 0;  // and that it lacks old entries
+  uint32_t reads_level = 0;  // the highest format level that its program reads, as it replied last
   control::Contradiction contradiction;  // it holds committed entries that this log lacks
+
+  void expect_offsets_in_order() const {
+    CAISSON_INVARIANT(divergence.end <= persisted,
+                      "a follower's copy counts from the divergence point on (P9)");
+    CAISSON_INVARIANT(persisted <= placed, "bytes are placed before they are persisted");
+    CAISSON_INVARIANT(placed <= posted, "bytes are posted before they are placed");
+  }
 };
 
 class Followers {
@@ -63,7 +79,10 @@ class Followers {
   ReplicaSet departed() const { return departed_; }
   // They get every entry when it is written. The other attached ones are being caught up.
   ReplicaSet in_step() const { return in_step_; }
-  void put_in_step(ReplicaId id) { in_step_.add(id); }
+  void put_in_step(ReplicaId id) {
+    CAISSON_INVARIANT(attached(id), "only a follower that has given a grant gets entries (P4)");
+    in_step_.add(id);
+  }
   void take_out_of_step(ReplicaId id) { in_step_.remove(id); }
   // The replicas at another site that have no vote. They get only committed entries, so that a
   // later leader has nothing to remove from such a standby, and may take appends before it has

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "core/replication/proof.hpp"
 
 namespace caisson::replication {
@@ -25,17 +26,28 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       marker_(c_, room_, writer_, hand_over_, now_ns),
       history_(c_, term, own, followers_, trimmer_, marker_),
       appends_(c_, term, queue_, counter_, standbys_, room_, writer_, trimmer_, hand_over_),
-      names_(c_, term, queue_, followers_, room_, writer_, appends_, now_ns),
+      names_(c_, term, queue_, room_, writer_, appends_),
       views_(c_, own, followers_, counter_, standbys_, room_, writer_),
       copier_(c_, followers_, counter_, room_, writer_, mender, now_ns),
-      attacher_(c_, term, nonce, followers_, counter_, copier_),
+      attacher_(c_, term, nonce, followers_, counter_, writer_, copier_),
       pace_(c_, followers_, room_, writer_, trimmer_, views_, copier_),
       absences_(c_, followers_, counter_, room_, trimmer_, views_, now_ns),
-      stalls_(c_, followers_, counter_, hand_over_, now_ns) {
+      stalls_(c_, followers_, counter_, hand_over_, now_ns),
+      level_raiser_(c_, own, followers_, hand_over_, views_) {
+  CAISSON_INVARIANT(owner(term) == c_.options.self && c_.durable.superblock().promised == term,
+                    "a replica leads only a term of its own that it has promised (P3)");
+  CAISSON_INVARIANT(!own.granted(), "no other replica has a grant for a leader's ring (P1)");
+  CAISSON_INVARIANT(c_.state.tail() == c_.state.batch_tail(),
+                    "an adopted log ends with a whole batch (P10)");
+  CAISSON_INVARIANT(c_.state.tail().term <= term,
+                    "an adopted log has no entry of a later term (P3)");
+  CAISSON_INVARIANT(queue_.waiting() == 0,
+                    "no append of an earlier term waits for the marks of this one");
   own_.set_leading(true);
 }
 
 Code Leader::start() {
+  CAISSON_INVARIANT(!started_, "a term has one term-start entry");
   started_ = true;
   const log::TermStartPayload payload{c_.random.next(), c_.state.tail().position.value,
                                       c_.state.tail().term.value,
@@ -169,6 +181,7 @@ uint32_t Leader::look_at_followers(uint64_t now_ns) {
   standbys_.tell_voters(now_ns);
   if (c_.membership().commits(alive)) alive_ns_ = now_ns;
   followers_.release_departed(teller_.told_committed(), now_ns);
+  if (level_raiser_.waits()) work += level_raiser_.look(now_ns);
   return work;
 }
 
@@ -243,7 +256,7 @@ uint64_t Leader::next_look_ns(uint64_t now_ns) const {
       !standbys_.standbys().empty())
     return now_ns;
   bool sound = followers_.in_step() == followers_.all() && c_.membership().away.empty() &&
-               counter_.own_persisted() >= counter_.committed().end;
+               counter_.own_persisted() >= counter_.committed().end && !level_raiser_.waits();
   for_each(followers_.all(), [&](ReplicaId id) {
     const FollowerState& peer = followers_[id];
     sound = sound && !c_.detector.suspected(id) && !peer.slow && peer.persisted >= peer.posted;

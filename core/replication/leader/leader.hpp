@@ -11,6 +11,7 @@
 #include "core/replication/leader/attacher.hpp"
 #include "core/replication/leader/commit_teller.hpp"
 #include "core/replication/leader/history_trimmer.hpp"
+#include "core/replication/leader/level_raiser.hpp"
 #include "core/replication/leader/named_requests.hpp"
 #include "core/replication/leader/pace.hpp"
 #include "core/replication/leader/stall_watch.hpp"
@@ -98,6 +99,7 @@ class Leader {
   const Appends& appends() const { return appends_; }
   HandOver& hand_over() { return hand_over_; }
   Attacher& attacher() { return attacher_; }
+  const LevelRaiser& level_raiser() const { return level_raiser_; }
 
  private:
   Taken submit_named(const Submission& submission);
@@ -132,6 +134,7 @@ class Leader {
   Pace pace_;
   Absences absences_;
   StallWatch stalls_;
+  LevelRaiser level_raiser_;
 };
 
 }  // namespace caisson::replication

@@ -37,6 +37,7 @@ struct Machine {
   bool founder = false;      // the views do not name its birth before the log has a leader
   bool made_late = false;    // … and another region had its place already (founding.hpp)
   bool old_release = false;  // its program knows of no region ids but births
+  bool older_level = false;  // its program is release 0.2.0, which knows of no format level
   bool wrecked = false;      // its memory was lost or damaged for good: it may refuse to start
   std::vector<std::function<void()>> inbox;  // what arrived while paused or waiting
   bool waits = false;                        // its poller, for a flush

@@ -21,28 +21,32 @@ struct Died {
   Death how;
 };
 
-// Without what release 460d687 neither says nor reads. An old receiver keeps `reads_names`: it runs
-// today's code here, which would refuse a sender that a real old node obeys.
-control::Message as_of_old(control::Message message, bool from_old) {
+// Without what release 460d687 neither says nor reads.
+control::Message as_of_old(control::Message message) {
   if (auto* fenced = std::get_if<control::Fenced>(&message)) fenced->holder = 0;
   if (auto* seal = std::get_if<control::Seal>(&message)) {
     seal->remembered = {};
     seal->contradiction = {};
-    seal->reads_names = !from_old;
   }
   if (auto* reply = std::get_if<control::SealReply>(&message)) {
     reply->region_id = 0;
-    reply->reads_names = !from_old;
     reply->remembered = {};
   }
-  if (auto* hello = std::get_if<control::Hello>(&message)) {
-    hello->region_id = 0;
-    hello->reads_names = !from_old;
-  }
+  if (auto* hello = std::get_if<control::Hello>(&message)) hello->region_id = 0;
   return message;
 }
 
-// As that release wrote it: shorter.
+// Release 0.2.0 neither sends nor reads the formats, so it takes each peer for one like itself.
+control::Message without_formats(control::Message message) {
+  std::visit(
+      []<class M>(M& said) {
+        if constexpr (control::TellsFormats<M>) said.formats = log::Formats::from_wire(0, 0);
+      },
+      message);
+  return message;
+}
+
+// As release 460d687 wrote it: shorter.
 Code write_as_of_old(pmem::Region& region) {
   constexpr size_t kBytes = 808;
   const auto bytes = region.read_superblock();
@@ -559,10 +563,11 @@ void World::send(ReplicaId from, ReplicaId to, const control::Message& message) 
     ++counters_.messages_lost;
     return;
   }
-  const bool from_old = machine(from.value).old_release;
-  const bool old = from_old || machine(to.value).old_release;
-  const std::string bytes = control::encode(
-      {identity_of(options_.seed), from, to, old ? as_of_old(message, from_old) : message});
+  const bool old = machine(from.value).old_release || machine(to.value).old_release;
+  control::Envelope envelope{identity_of(options_.seed), from, to, message};
+  if (old) envelope.message = as_of_old(message);
+  if (machine(from.value).older_level) envelope.message = without_formats(envelope.message);
+  const std::string bytes = control::encode(envelope);
   const int copies = random_.permille(options_.message_twice_permille) ? 2 : 1;
   counters_.messages_twice += copies == 2;
   for (int i = 0; i < copies; ++i) {
@@ -591,8 +596,9 @@ void World::deliver(ReplicaId from, ReplicaId to, const std::string& bytes) {
     m.inbox.push_back([this, from, to, bytes] { deliver(from, to, bytes); });
     return;
   }
-  const auto envelope = control::decode(std::as_bytes(std::span(bytes)));
+  auto envelope = control::decode(std::as_bytes(std::span(bytes)));
   if (!envelope) return breach("WIRE", "a message does not survive its own codec");
+  if (m.older_level) envelope->message = without_formats(envelope->message);
   if (hearer_) hearer_(to, envelope->from, envelope->message);
   const bool lived = m.called = true;
   inside(m, [&] { m.replica->on_message(envelope->from, envelope->message, local_now(m)); });
