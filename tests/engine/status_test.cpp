@@ -60,23 +60,27 @@ TEST(StatusFields, TheManualRepeatsTheTable) {
                                                    << table;
 }
 
-// The files hold the answers of nodes of that release. `added` are the fields that it lacks.
-void expect_answers_kept(const std::string& release, const std::vector<std::string>& added) {
-  std::istringstream lines(source_text("tests/released/" + release + "/status.jsonl"));
+TEST(StatusFields, AnswersOfTheLastReleaseKeepEveryFieldAndValue) {
+  std::istringstream lines(source_text("tests/released/fe34d883/status.jsonl"));
   int answers = 0;
   for (std::string line; std::getline(lines, line); ++answers) {
     const auto status = decode_status(line);
     ASSERT_TRUE(status) << status.error().message;
-    auto again = nlohmann::json::parse(json_of(*status));
-    for (const std::string& field : added) EXPECT_EQ(again.erase(field), 1u);
-    EXPECT_EQ(nlohmann::json::diff(nlohmann::json::parse(line), again), nlohmann::json::array());
+    const auto again = nlohmann::json::parse(json_of(*status));
+    for (const auto& change : nlohmann::json::diff(nlohmann::json::parse(line), again))
+      EXPECT_EQ(change.at("op"), "add") << change;
   }
-  EXPECT_GE(answers, 3) << release;
+  EXPECT_GE(answers, 3);
 }
 
-TEST(StatusFields, AnswersOfTheLastReleaseKeepEveryFieldAndValue) {
-  expect_answers_kept("9bd5b93", {"differences"});
-  expect_answers_kept("c187b79", {});
+// A node of 0.2.0 lists such a stand-in for each log of the cluster that it lacks.
+TEST(StatusFields, StandInIsNoLogOfTheNode) {
+  const char* const answer = R"({"logs": [{"name": "far", "stand_in": true}, {"name": "near"}]})";
+  const auto status = decode_status(answer);
+  ASSERT_TRUE(status) << status.error().message;
+  ASSERT_EQ(status->logs.size(), 1U);
+  EXPECT_EQ(status->logs[0].name, "near");
+  EXPECT_EQ(log_part_of(answer, "far"), "{}");
 }
 
 TEST(StatusFields, UnknownFieldIsIgnoredAndAnotherTypeIsRefused) {

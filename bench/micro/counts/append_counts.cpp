@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // append_counts BYTES OUTSTANDING ROUNDS: counts what a leader asks of its RDMA adapter for each
 // append, and prints that as JSON. Three inline engines run on this thread, over the mock adapter.
-// The program uses only the released interface, so that it can be built against every release.
+// The program uses only the released interface, so that it can be built against the last release.
 #include <unistd.h>
 
 #include <algorithm>

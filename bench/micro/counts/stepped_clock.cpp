@@ -6,23 +6,11 @@
 
 #include <ctime>
 
-#include "caisson/caisson.hpp"
-
-#if __has_include("core/engine/engine_clock.hpp")  // release 0.1.0
-#include "core/engine/engine_clock.hpp"
-#else
 #include "core/threads/clock.hpp"
-#endif
 
 namespace caisson::bench {
 
 namespace {
-
-#if defined(CAISSON_VERSION_NUMBER) && CAISSON_VERSION_NUMBER >= 200
-using EngineClock = threads::FastClock;
-#else
-using EngineClock = engine::Clock;
-#endif
 
 constexpr uint64_t kSecondNs = 1'000'000'000;
 constexpr uint64_t kReadingsPerJump = 64;
@@ -39,7 +27,7 @@ thread_local uint64_t (*driver)() = nullptr;
 bool take_over_clock() {
   step_clock(0);
   readings = 1;
-  const bool taken = !EngineClock::instance().invariant();
+  const bool taken = !threads::FastClock::instance().invariant();
   readings = 0;
   release_clock();
   return taken;

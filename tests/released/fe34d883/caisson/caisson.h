@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* caisson for C, and for other languages through C (R50). Link with -lcaisson-c. A program
+/* caisson for C, and for other languages through C. Link with -lcaisson-c. A program
  * that calls no caisson_engine_… function may link with -lcaisson-client-c instead.
  *
  * Each function does what the C++ call of the same name does, with the same rules for threads; see

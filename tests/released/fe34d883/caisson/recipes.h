@@ -156,6 +156,22 @@ caisson_code caisson_coordinator_leader(caisson_coordinator* coordinator, caisso
 caisson_code caisson_coordinator_await_leader(caisson_coordinator* coordinator,
                                               caisson_bytes election, caisson_token after,
                                               uint64_t timeout_ns, caisson_holder* out);
+
+/* For many waits on one coordinator. `is_election` 0: `name` is that of a lock. */
+typedef struct {
+  uint64_t applied;
+  caisson_holder holder;
+  uint64_t holder_heard, holder_ttl_ns, session_lasts;
+} caisson_standing;
+caisson_code caisson_coordinator_enqueue(caisson_coordinator* coordinator, uint64_t session,
+                                         int is_election, caisson_bytes name, caisson_bytes value,
+                                         caisson_standing* out);
+caisson_code caisson_coordinator_standing(caisson_coordinator* coordinator, uint64_t session,
+                                          int is_election, caisson_bytes name,
+                                          caisson_standing* out);
+/* The lack of news is CAISSON_OK. */
+caisson_code caisson_coordinator_poll(caisson_coordinator* coordinator, uint64_t timeout_ns);
+
 /* Its sessions go on until they are closed, or their time has run out. */
 void caisson_coordinator_free(caisson_coordinator* coordinator);
 

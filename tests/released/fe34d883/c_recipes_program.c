@@ -124,6 +124,12 @@ static void use_sessions(caisson_coordinator* locks) {
   uint64_t dead = 0;
   assert(caisson_coordinator_open_session(locks, 1000000000, &dead) == CAISSON_OK);
   assert(caisson_coordinator_lock(locks, dead, text("left"), 0, &token) == CAISSON_OK);
+  caisson_standing now;
+  assert(caisson_coordinator_enqueue(locks, first, 1, name, text("beta"), &now) == CAISSON_OK &&
+         now.holder.session == first && now.applied >= now.holder.token.position);
+  assert(caisson_coordinator_poll(locks, 0) == CAISSON_OK);
+  assert(caisson_coordinator_standing(locks, first, 1, name, &now) == CAISSON_OK &&
+         is(now.holder.value, "beta") && now.session_lasts);
   assert(caisson_coordinator_lock_or_outlast(locks, first, text("left"), 0, &later) == CAISSON_OK);
 
   assert(caisson_coordinator_renew(locks, first) == CAISSON_OK);
