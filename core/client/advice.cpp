@@ -88,19 +88,11 @@ std::string why_not_opened(Code code) {
   return std::string(advice(code));
 }
 
-std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max,
-                        ReplicaSet without_names) {
+std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max) {
   std::string why = "log '" + log + "': ";
   switch (code) {
     case Code::unsupported:
-      if (without_names.empty())
-        return why + "a batch or a claim cannot have a name; name a single append";
-      for_each(without_names, [&](ReplicaId id) {
-        why += formatted("replica {} has not said that it reads named requests; ", id);
-      });
-      return why +
-             "the first name of a log needs every member at once: start it with this release, or "
-             "remove it";
+      return why + "a batch or a claim cannot have a name; name a single append";
     case Code::too_large:
       return formatted(
           "{}an entry has at most {} bytes (log.entry_bytes_max), a name {}, and a batch at most "

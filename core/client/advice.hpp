@@ -15,9 +15,8 @@ std::string_view advice(Code code);
 std::string why_held(const TrimHolder& holder);  // a trim
 // Says why the leader has not opened a stream.
 std::string why_not_opened(Code code);
-// Says why an append to `log` ended with `code`, and what to do. `without_names`: as ReplicaStatus.
-std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max,
-                        ReplicaSet without_names = {});
+// Says why an append to `log` ended with `code`, and what to do.
+std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_max);
 // The message of Code::set_back, for a reader whose last entry was `seen`.
 std::string why_set_back(Token seen);
 

@@ -3,7 +3,6 @@
 
 #include "base/chance.hpp"
 #include "base/deadline.hpp"
-#include "base/text.hpp"
 #include "core/catalogue/catalogue_format.hpp"
 
 namespace caisson::client {
@@ -19,16 +18,8 @@ Result<catalogue::Answer> ask_once(engine::RemoteLog& node, const std::string& r
   if (node.context().of_mirrors())
     return fail(Code::unsupported, "a mirror serves only reads: connect to the members for this");
   if (node.only() != ReplicaId{}) deadline_ns = std::min(deadline_ns, deadline_in(kOtherNodeNs));
-  engine::RemoteLog::Delivery delivery;
-  auto answer = node.call<protocol::StatusIs>(protocol::Status{request}, Needs::any_node,
-                                              deadline_ns, &delivery)
-                    .and_then([](const protocol::StatusIs& said) {
-                      return catalogue::decode_answer(said.json);
-                    });
-  if (!answer || answer->from != ReplicaId{}) return answer;
-  return fail(Code::wrong_version,
-              formatted("the release of replica {} has no catalogue: upgrade all nodes first",
-                        delivery.node));
+  return node.call<protocol::StatusIs>(protocol::Status{request}, Needs::any_node, deadline_ns)
+      .and_then([](const protocol::StatusIs& said) { return catalogue::decode_answer(said.json); });
 }
 
 // If the node falls silent, its last answer stands.

@@ -92,8 +92,7 @@ struct Append {
   Durability durability = Durability::persisted;
   uint64_t timeout_us = kForever;  // after that answered timed_out; the outcome is then open
   bool atomic = false;             // committed and delivered all or none (P10)
-  std::vector<std::string> payloads;
-  // Instead of `payloads`: all of them in one piece, which saves an allocation for each.
+  // The payloads in one piece, which saves an allocation for each.
   std::vector<uint32_t> lengths{};
   std::string packed{};
   View view{};  // these two as in AppendOptions
@@ -113,7 +112,7 @@ struct Read {
   bool progress = false;    // answer at once, and whenever `next` moves, also without entries
   // A congested reader holds the trim for so long after its last request. 0: 10 s; at most 12 s.
   uint64_t hold_ttl_us = 0;
-  Token seen{};  // as SubscribeOptions::seen; releases up to 9bd5b93 ignore it
+  Token seen{};  // as SubscribeOptions::seen
   bool operator==(const Read&) const = default;
 };
 struct Trim {
@@ -163,8 +162,7 @@ struct DiscardOrphans {
   bool operator==(const DiscardOrphans&) const = default;
 };
 struct Status {
-  // A catalogue::Request, which StatusIs answers with a catalogue::Answer. Releases up to 0.1.2
-  // ignore this field, but would stop listening after a request of another kind.
+  // A catalogue::Request, which StatusIs answers with a catalogue::Answer.
   std::string catalogue{};
   bool operator==(const Status&) const = default;
 };
@@ -184,9 +182,6 @@ struct Request {
 // ---- Replies -----------------------------------------------------------------------------------
 
 struct LogDetails {
-  // False: the node is of release 0.1.0. It sends no details, and ignores OpenLog::watch, the
-  // fields of a Read from `views` on, and the last four of an Append.
-  bool known = false;
   uint64_t batch_bytes_max = 0;  // ring bytes of an atomic Append
   Marks marks;
   Members members;
@@ -274,7 +269,6 @@ struct TailIs {
   Position position;
   Term term;
   bool linearizable = false;  // false: as this node knows it, possibly stale
-  bool by_time = false;       // releases up to 9bd5b93 ignore Tail::wall_ns
   bool operator==(const TailIs&) const = default;
 };
 struct StatusIs {

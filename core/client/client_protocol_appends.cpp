@@ -151,8 +151,7 @@ static_assert(int{pb::Request::kVersionFieldNumber} == pb::Reply::kVersionFieldN
 std::optional<std::string> encode_usual(const Request& request) {
   using Field = pb::Append;
   const auto* const append = std::get_if<Append>(&request.body);
-  if (append == nullptr || append->lengths.empty() || !append->payloads.empty())
-    return std::nullopt;
+  if (append == nullptr || append->lengths.empty()) return std::nullopt;
   FieldCounter lengths;
   for (const uint32_t length : append->lengths) lengths.varint(length);
   return put_message(request.id, pb::Request::kAppendFieldNumber, [&](auto& out) {

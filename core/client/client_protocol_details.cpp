@@ -54,7 +54,6 @@ Result<LogDetails> details_of(const pb::LogDetails& in) {
       in.nodes_size() > kReplicaIdMax)
     return refuse("LogDetails is out of range");
   LogDetails out;
-  out.known = true;
   out.batch_bytes_max = in.batch_bytes_max();
   const auto mark = [&](int i) { return Position{in.marks(i)}; };
   out.marks = {mark(0), mark(1), mark(2), mark(3), mark(4), mark(5), mark(6)};

@@ -30,7 +30,7 @@ void put(const LogOpened& body, pb::Reply& out) {
   to.set_term(body.term.value);
   to.set_committed(body.committed.value);
   to.set_trimmed(body.trimmed.value);
-  if (body.details.known) put_details(body.details, *to.mutable_details());
+  put_details(body.details, *to.mutable_details());
 }
 
 void put(const StreamOpened& body, pb::Reply& out) {
@@ -164,7 +164,7 @@ void put(const Waited& body, pb::Reply& out) {
 
 void put(const TailIs& body, pb::Reply& out) {
   pb::TailIs& to = *out.mutable_tail_is();
-  to.set_by_time(body.by_time);
+  to.set_by_time(true);
   to.set_log(body.log);
   to.set_position(body.position.value);
   to.set_term(body.term.value);
@@ -185,7 +185,7 @@ void put(const Failed& body, pb::Reply& out) {
 Result<ReplyBody> get(const pb::LogOpened& in) {
   const auto leader = replica_or_none(in.leader());
   if (!leader) return refuse("LogOpened.leader is no replica id");
-  auto details = in.has_details() ? details_of(in.details()) : LogDetails{};
+  auto details = details_of(in.details());
   if (!details) return tl::unexpected(details.error());
   return ReplyBody{LogOpened{in.log(), in.entry_bytes_max(), in.outstanding_max(), *leader,
                              Term{in.term()}, Position{in.committed()}, Position{in.trimmed()},
@@ -205,8 +205,12 @@ Result<ReplyBody> get(pb::AppendResult& in) {
       in.terms_size() != runs) {
     return refuse("AppendResult's lists differ in length");
   }
-  AppendResult out{in.log(), in.client(), in.incarnation(), {}, {}, in.message()};
-  if (out.message.size() > kErrorTextBytesMax) return refuse("AppendResult.message is too long");
+  if (in.message().size() > kErrorTextBytesMax) return refuse("AppendResult.message is too long");
+  AppendResult out;
+  out.log = in.log();
+  out.client = in.client();
+  out.incarnation = in.incarnation();
+  out.message = in.message();
   for (int i = 0; i < runs; ++i) {
     const auto code = control::code_from_wire(in.codes(i));
     if (!code) return refuse("AppendResult.codes holds an unknown code");
@@ -353,8 +357,7 @@ Result<ReplyBody> body_of(pb::Reply& in) {
     case pb::Reply::kWaited: return get(in.waited());
     case pb::Reply::kTailIs:
       return ReplyBody{TailIs{in.tail_is().log(), Position{in.tail_is().position()},
-                              Term{in.tail_is().term()}, in.tail_is().linearizable(),
-                              in.tail_is().by_time()}};
+                              Term{in.tail_is().term()}, in.tail_is().linearizable()}};
     case pb::Reply::kStatusIs: return get(*in.mutable_status_is());
     case pb::Reply::kFailed: return get(*in.mutable_failed());
     case pb::Reply::kDone: return get(in.done());

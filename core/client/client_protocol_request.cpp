@@ -12,7 +12,7 @@ namespace caisson::client::protocol {
 namespace {
 
 static_assert(kBatchBytesMax + kBatchEntriesMax * 4 + 1024 <= links::kFrameBytesMax,
-              "a full Append fits into a frame: a payload costs a tag and a length besides itself");
+              "a full Append fits into a frame: a payload costs a length besides itself");
 
 // ---- Values to protobuf ------------------------------------------------------------------------
 
@@ -46,8 +46,6 @@ void put(const Append& body, pb::Request& out) {
   to.set_durability(static_cast<uint32_t>(body.durability));
   to.set_timeout_us(body.timeout_us);
   to.set_atomic(body.atomic);
-  to.mutable_payloads()->Reserve(static_cast<int>(body.payloads.size()));
-  for (const std::string& payload : body.payloads) to.add_payloads(payload);
   to.mutable_lengths()->Add(body.lengths.begin(), body.lengths.end());
   to.set_packed(body.packed);
   to.set_view(body.view.value);
@@ -147,18 +145,15 @@ Result<RequestBody> get(const pb::TakeApologies& in) {
 // Null: the Append keeps all rules.
 const char* fault_of(const Append& in) {
   if (in.client == 0) return "Append.client is 0";
-  const size_t count = std::max(in.payloads.size(), in.lengths.size());
-  if ((!in.payloads.empty() && !in.lengths.empty()) ||
-      std::accumulate(in.lengths.begin(), in.lengths.end(), uint64_t{0}) != in.packed.size())
+  const size_t count = in.lengths.size();
+  if (std::accumulate(in.lengths.begin(), in.lengths.end(), uint64_t{0}) != in.packed.size())
     return "Append.lengths do not fit its payloads";
   if (in.name.size() > (count == 1 ? kRequestNameBytesMax : 0))
     return "Append.name is too long, or names several payloads";
   if (count == 0 || count > kBatchEntriesMax) return "Append holds not 1 to 8192 payloads";
   if (in.first_sequence == 0 || in.first_sequence > ~uint64_t{0} - count)
     return "Append.first_sequence leaves no room for its payloads";
-  size_t bytes = in.packed.size();
-  for (const std::string& payload : in.payloads) bytes += payload.size();
-  return bytes > kBatchBytesMax ? "Append holds more than 1 MiB of payloads" : nullptr;
+  return in.packed.size() > kBatchBytesMax ? "Append holds more than 1 MiB of payloads" : nullptr;
 }
 
 Result<RequestBody> get(pb::Append& in) {
@@ -166,10 +161,6 @@ Result<RequestBody> get(pb::Append& in) {
     return refuse("Append.durability is unknown");
   }
   Append out;
-  // One too many is enough for the refusal.
-  const int payloads = std::min(in.payloads_size(), static_cast<int>(kBatchEntriesMax) + 1);
-  out.payloads.reserve(static_cast<size_t>(payloads));
-  for (int i = 0; i < payloads; ++i) out.payloads.push_back(std::move(*in.mutable_payloads(i)));
   out.log = in.log();
   out.client = in.client();
   out.incarnation = in.incarnation();

@@ -37,9 +37,7 @@ Result<protocol::ReplyBody> LastingRequest::await(uint64_t deadline_ns) {
     if (now_on == 0 && called_rarely)
       deadline_ns = std::max(deadline_ns, began_ns + kRarelyNs / 10);
     if (now_on != 0 && now_on != sent_on_) {
-      Result<protocol::RequestBody> request = make_(link_->opened());
-      if (!request) return tl::unexpected(request.error());
-      id_ = link_->send(std::move(*request));
+      id_ = link_->send(make_());
       sent_on_ = now_on;
     }
     called_ns_ = ran ? monotonic_ns() : began_ns;

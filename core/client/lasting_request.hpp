@@ -8,8 +8,8 @@ namespace caisson::client {
 
 class LastingRequest {
  public:
-  // Gets the answer of a new node to OpenLog, and returns the request for it.
-  using Make = std::function<Result<protocol::RequestBody>(const protocol::LogOpened&)>;
+  // Returns the request for a new node.
+  using Make = std::function<protocol::RequestBody()>;
   LastingRequest(engine::RemoteLog& log, Needs needs, Make make);
 
   // The next reply. timed_out · no_quorum: see ClientOptions::no_quorum_after_ns · the refusal of a

@@ -69,7 +69,7 @@ void LeaderLink::recheck() {
     impl_->ask_connected(*node);
 }
 
-// Nodes of every release take a Cancel of an unknown request, and do not answer it.
+// A node takes a Cancel of an unknown request, and does not answer it.
 void LeaderLink::show_life() {
   if (impl_->current == nullptr) return;
   send(protocol::Cancel{});

@@ -210,7 +210,7 @@ void LeaderLink::Impl::on_opened(Node& node, protocol::LogOpened opened) {
   const uint64_t asked_ns = std::exchange(node.asked_ns, 0);
   const uint64_t took_ns = asked_ns != 0 ? node.said_ns - asked_ns : 0;
   node.said = std::move(opened);
-  if (node.said->details.known) known.note(node.said->details.members.voters);
+  if (!log.empty()) known.note(node.said->details.members.voters);
   suspected_ = node.said->details.condition.suspected;
   named_ = leader;
   if (current.get() == &node && !doubted()) publish(false);
@@ -303,7 +303,10 @@ void LeaderLink::Impl::dial(const std::shared_ptr<Node>& node) {
         node->stream = dialled->stream;
         node->stream->open(node, node->queue, links::kFrameBytesMax);
         if (!node->stream) return;
-        if (node->spare) return keep_spare(*node, dialled->version);
+        if (node->spare) {
+          node->asked_ns = 0;
+          return;
+        }
         // An overloaded node must not get a second handshake because its first answer is late.
         node->patience_ns = std::max(node->patience_ns, 4 * (node->heard_ns - node->asked_ns));
         ask_connected(*node);
@@ -438,12 +441,6 @@ bool LeaderLink::Impl::wants_spare(const Node& node) const {
   // A voter may have several addresses.
   return std::ranges::none_of(
       nodes, [&](const auto& each) { return each->spare && each->known.id == id; });
-}
-
-void LeaderLink::Impl::keep_spare(Node& node, uint32_t link_version) {
-  node.asked_ns = 0;
-  // A node of release 0.1 would refuse other clients for it.
-  if (link_version < links::kLinkVersionSpares) lose_spare(node);
 }
 
 // The loss says nothing about the leader, so it leaves no trace for the verdicts of a search.

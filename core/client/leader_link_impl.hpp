@@ -21,7 +21,7 @@ class LeaderLink::Impl {
   static constexpr uint64_t kSilenceNs = 250'000'000;
   static constexpr uint64_t kSilenceMaxNs = 2'000'000'000;
   // The second connection replaces the first after this silence. The time doubles until a request
-  // gets through, because a node of an older release is silent while a large one arrives.
+  // gets through, because each replacement makes a large request begin anew.
   static constexpr uint64_t kReplaceNs = 3 * kSilenceNs;
   // A search takes this long before it accepts a follower, or the refusal of a node.
   static constexpr uint64_t kSearchNs = 300'000'000;
@@ -123,7 +123,6 @@ class LeaderLink::Impl {
   void dial(const std::shared_ptr<Node>& node);
   void tend_spares(uint64_t now_ns);
   bool wants_spare(const Node& node) const;
-  static void keep_spare(Node& node, uint32_t link_version);
   static void lose_spare(Node& node);
   void on_frame(Node& node, const std::string& frame);
   void on_opened(Node& node, protocol::LogOpened opened);

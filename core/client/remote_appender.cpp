@@ -10,14 +10,6 @@ namespace {
 
 constexpr uint64_t kReopenPauseNs = 50'000'000;
 
-// A node of release 0.1.0 takes each payload as a field of its own.
-void unpack(protocol::Append& message, std::string_view packed) {
-  size_t at = 0;
-  for (const uint32_t length : message.lengths)
-    message.payloads.emplace_back(packed.substr(std::exchange(at, at + length), length));
-  message.lengths.clear();
-}
-
 }  // namespace
 
 RemoteAppender::RemoteAppender(engine::RemoteLog& log, const AppenderOptions& options)
@@ -84,25 +76,9 @@ void RemoteAppender::send() {
   while (auto message = window_.next_message(packed)) {
     message->client = client_;
     message->incarnation = incarnation_;
-    const uint64_t first =
-        std::exchange(message->first_sequence, message->first_sequence - skipped_);
-    if (limits_.details.known) {
-      message->packed = packed;
-      link_->send(std::move(*message));
-      continue;
-    }
-    unpack(*message, packed);
-    if (message->name.empty() && message->view == View{}) {
-      link_->send(std::move(*message));
-      continue;
-    }
-    // That node would ignore the name or the view.
-    refused_ = {Code::unsupported,
-                formatted("log '{}': replica {} leads, and its release takes no appends with a "
-                          "name or a view from clients; upgrade it",
-                          log_.name(), link_->node())};
-    for (size_t i = 0; i < message->payloads.size(); ++i)
-      window_.answer({first + i, Code::unsupported, {}, {}}, limits_.term);
+    message->first_sequence -= skipped_;
+    message->packed = packed;
+    link_->send(std::move(*message));
   }
 }
 
@@ -283,11 +259,9 @@ Code RemoteAppender::admit(AppendWindow::Payloads payloads) const {
     bytes += log::entry_bytes(payload.size());
   }
   if (payloads.size() == 1) return Code::ok;
-  const uint64_t bytes_max =
-      limits_.details.known ? limits_.details.batch_bytes_max : limits_.entry_bytes_max;
   const bool fits =
       payloads.size() <= std::min(engine::kBatchEntriesMax, options_.outstanding_max) &&
-      bytes <= std::min<uint64_t>(bytes_max, protocol::kBatchBytesMax);
+      bytes <= std::min<uint64_t>(limits_.details.batch_bytes_max, protocol::kBatchBytesMax);
   return fits ? Code::ok : Code::too_large;
 }
 

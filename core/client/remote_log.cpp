@@ -245,8 +245,7 @@ Result<Position> RemoteLog::position_at(int64_t wall_ns, uint64_t deadline_ns, b
   for (;; std::this_thread::sleep_for(kChangePause)) {
     const auto before = call<protocol::TailIs>(protocol::Tail{0, 0, 0, wall_ns, ends_span},
                                                client::Needs::any_node, deadline_ns);
-    if (before && before->by_time) return before->position + 1;
-    if (before) return fail(Code::unsupported, "a node cannot read by time: upgrade it");
+    if (before) return before->position + 1;
     if (before.error().code != Code::not_yet || has_passed(deadline_ns))
       return tl::unexpected(before.error());
   }

@@ -2,7 +2,6 @@
 // Subscriptions and events of a client. Each is one request that goes on for ever, and is made
 // again at every new node.
 #include "base/deadline.hpp"
-#include "base/text.hpp"
 #include "core/client/lasting_request.hpp"
 #include "core/log/view_format.hpp"
 
@@ -10,20 +9,12 @@ namespace caisson::engine {
 
 namespace {
 
-tl::unexpected<Error> too_old_for(const std::string& what, ReplicaId node) {
-  return fail(
-      Code::unsupported,
-      formatted("replica {} is of an older release, which sends no {} to clients: upgrade it", node,
-                what));
-}
-
 class RemoteSubscription final : public AnySubscription {
  public:
   RemoteSubscription(RemoteLog& log, Position from, const SubscribeOptions& options)
       : AnySubscription(threads::OneCaller::Check::exact),
         context_(log.context()),
-        request_(log, client::Needs::any_node,
-                 [this](const auto& node) { return request_for(node); }),
+        request_(log, client::Needs::any_node, [this] { return next_read(); }),
         views_(options.views),
         hold_ttl_ns_(std::min(options.hold_ttl_ns, kHoldTtlMaxNs)),
         seen_(options.seen) {
@@ -31,10 +22,10 @@ class RemoteSubscription final : public AnySubscription {
     passed_ = Position{from.value - 1};
   }
 
-  // Returns once the node keeps the entries. An older node does not confirm that.
-  Result<void> begin(bool confirms, uint64_t deadline_ns) {
-    const auto first = fetch(confirms || views_ ? deadline_ns : 0);
-    if (first || (!confirms && first.error().code == Code::timed_out)) return {};
+  // Returns once the node keeps the entries.
+  Result<void> begin(uint64_t deadline_ns) {
+    const auto first = fetch(deadline_ns);
+    if (first) return {};
     return tl::unexpected(request_.explained(first.error()));
   }
 
@@ -90,8 +81,7 @@ class RemoteSubscription final : public AnySubscription {
     request_.link().show_life();
   }
 
-  Result<protocol::RequestBody> request_for(const protocol::LogOpened& node) {
-    if (views_ && !node.details.known) return too_old_for("views", request_.link().node());
+  protocol::Read next_read() const {
     protocol::Read read;
     read.from = page_.next;
     read.follow = read.progress = true;
@@ -125,8 +115,8 @@ class RemoteSubscription final : public AnySubscription {
 class RemoteEvents final : public EventSource {
  public:
   explicit RemoteEvents(RemoteLog& log)
-      : log_(log), request_(log, client::Needs::any_node, [this](const auto& node) {
-          return request_for(node);
+      : log_(log), request_(log, client::Needs::any_node, [this] {
+          return protocol::OpenLog{log_.name(), true};
         }) {}
 
   Result<void> begin() {
@@ -141,11 +131,6 @@ class RemoteEvents final : public EventSource {
  private:
   static constexpr uint64_t kLeaderlessNs = 1'000'000'000;  // longer than a usual failover
   static constexpr uint64_t kEventLookNs = 100'000'000;
-
-  Result<protocol::RequestBody> request_for(const protocol::LogOpened& node) {
-    if (!node.details.known) return too_old_for("events", request_.link().node());
-    return protocol::OpenLog{log_.name(), true};
-  }
 
   // The last word of a node holds only while a node answers.
   LogCondition present() {
@@ -192,7 +177,7 @@ Result<std::unique_ptr<AnySubscription>> RemoteLog::subscribe(Position from,
     if (!now) return tl::unexpected(now.error());
     auto subscription = std::make_unique<RemoteSubscription>(
         *this, from == Position{} ? now->trimmed + 1 : from, options);
-    const auto begun = subscription->begin(now->details.known, deadline_ns);
+    const auto begun = subscription->begin(deadline_ns);
     if (begun) return subscription;
     // The oldest entry may have been trimmed meanwhile.
     if (from != Position{} || begun.error().code != Code::trimmed)

@@ -37,7 +37,7 @@ void fields(Of<PeerStatus> /*type*/, Visit&& field) {
   field("port", &S::port, kAlways, "as configured");
   field("spare", &S::spare, kAlways, "true: it is no founder");
   field("unheard_ms", &S::unheard_ms, kIfSet,
-        "the time since its last report, which comes each second; left out for a node of 0.1.1");
+        "the time since its last report, which comes each second");
   field("suspected_ms", &S::suspected_ms, kIfSet,
         "how long it has been suspected; 0: its heartbeats arrive");
   field("loses_full_frames", &S::loses_full_frames, kIfSet,

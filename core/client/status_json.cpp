@@ -6,7 +6,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "core/catalogue/catalogue.hpp"
 #include "core/client/status_shapes.hpp"
 
 namespace caisson::client {
@@ -15,8 +14,6 @@ namespace status_table {
 namespace {
 
 using Json = nlohmann::json;
-
-constexpr const char* kStandIn = "stand_in";
 
 template <class T>
 bool is_set(const T& value) {
@@ -82,22 +79,11 @@ std::string text_of(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-Json stand_in_for(const catalogue::Log& log) {
-  monitoring::LogStatus closed;
-  closed.name = log.name;
-  closed.id = log.id;
-  closed.role = "closed";
-  closed.ring_bytes = log.settings.ring_bytes;
-  closed.entry_bytes_max = log.entry_bytes_max;
-  Json json = encoded(closed);
-  json[kStandIn] = true;
-  return json;
-}
-
+// A node of 0.2.0 lists a stand-in for each log of the cluster that it lacks.
 Json without_stand_ins(Json answer) {
   if (answer.contains("logs") && answer["logs"].is_array()) {
     std::erase_if(answer["logs"].get_ref<Json::array_t&>(),
-                  [](const Json& log) { return log.contains(kStandIn); });
+                  [](const Json& log) { return log.contains("stand_in"); });
   }
   return answer;
 }
@@ -127,24 +113,6 @@ Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json) try
   return status;
 } catch (const std::exception& error) {
   return status_table::unknown_form("a mirror", error);
-}
-
-std::string answer_of(const monitoring::NodeStatus& status, const catalogue::Catalogue& catalogue) {
-  if (catalogue.version == 0) return json_of(status);
-  auto answer = status_table::encoded(status);
-  auto& logs = answer["logs"];
-  const auto cover = [&](const catalogue::Log& log) {
-    if (std::ranges::count(status.logs, log.name, &monitoring::LogStatus::name) != 0) return;
-    logs.insert(log.name == catalogue.usual_log ? logs.begin() : logs.end(),
-                status_table::stand_in_for(log));
-  };
-  const catalogue::Log* const usual = catalogue.log(catalogue.usual_log);
-  if (!catalogue.usual_log.empty())
-    cover(usual != nullptr ? *usual : catalogue::Log{.name = catalogue.usual_log});
-  for (const catalogue::Log& log : catalogue.logs) {
-    if (log.phase == LogPhase::ready && &log != usual) cover(log);
-  }
-  return status_table::text_of(answer);
 }
 
 nlohmann::json parse_answer(std::string_view json) {

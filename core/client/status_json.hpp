@@ -8,10 +8,6 @@
 
 #include "caisson/mirror_status.hpp"
 
-namespace caisson::catalogue {
-struct Catalogue;
-}
-
 namespace caisson::client {
 
 std::string json_of(const monitoring::NodeStatus& status);
@@ -19,14 +15,11 @@ std::string json_of(const monitoring::LogStatus& status);
 std::string json_of(const monitoring::Health& health);
 std::string json_of(const monitoring::MirrorStatus& status);
 
-// The answer to a client. Commands of 0.1.2 take its logs for those of the cluster, and without
-// --log they use the first. So a closed stand-in takes the place of each log that the node lacks.
-std::string answer_of(const monitoring::NodeStatus& status, const catalogue::Catalogue& catalogue);
-// Without the stand-ins. A text that is no JSON gives a discarded value.
+// The answer of a node, with only its own logs. A text that is no JSON gives a discarded value.
 nlohmann::json parse_answer(std::string_view json);
 
-// The answer of a node of any release. A field that it lacks stays empty, and an unknown one is
-// ignored. invalid: this is no status.
+// The answer of a node. A field that it lacks stays empty, and an unknown one is ignored.
+// invalid: this is no status.
 Result<monitoring::NodeStatus> decode_status(std::string_view json);
 Result<monitoring::MirrorStatus> decode_mirror_status(std::string_view json);  // the same
 // The part of that answer about one log, with all its fields; "{}": there is none.

@@ -197,7 +197,7 @@ std::string to_toml(const EngineOptions& options) {
   keys::write(out, "[tls]", keys::of_tls, options.tls);
   for (const LogOptions& log : options.logs) keys::write(out, "[[log]]", keys::of_log, log);
   keys::write(out, "[poller]", keys::of_poller, options);
-  // Release 0.1.0 does not know this table.
+  // Users append this table to a file that lacks it, and TOML refuses a second one.
   if (options.server.enabled || options.server.clients_max != ServerOptions{}.clients_max)
     keys::write(out, "[server]", keys::of_server, options.server);
   if (options.metrics.port != 0) keys::write(out, "[metrics]", keys::of_metrics, options.metrics);

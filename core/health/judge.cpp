@@ -150,7 +150,7 @@ class LogJudge {
     std::map<std::string, ReplicaSet> keepers;
     for (const Report& report : evidence_.reports) {
       const LogReport* const log = report.log(log_.name);
-      if (log != nullptr && !log->retention.empty() && log_.voters.has(report.replica))
+      if (log != nullptr && log_.voters.has(report.replica))
         keepers[log->retention].add(report.replica);
     }
     if (keepers.size() < 2) return;

@@ -14,7 +14,7 @@ struct Evidence {
   std::vector<Report> reports;    // one for each node at most
   // The nodes that the command line has asked in vain, each with the error.
   std::map<ReplicaId, std::string> unanswered{};
-  // They give no reports, and need not: nodes of 0.1.1, or embedded ones that serve no clients.
+  // They give no reports, and need not: embedded nodes that serve no clients.
   ReplicaSet mute{};
   // The own troubles of nodes without a report, as other nodes have heard them.
   std::vector<Trouble> hearsay{};

@@ -20,7 +20,7 @@ inline constexpr uint64_t kLatelyMs = 2'000;
 // How the reporting node sees another one.
 struct PeerReport {
   ReplicaId id;
-  bool unheard = false;     // its reports have stopped, or the link to a node of 0.1.1 is down
+  bool unheard = false;     // its reports have stopped
   bool beats = false;       // its heartbeats arrive now
   bool beats_lost = false;  // they have stopped for longer than a busy machine explains
   bool loses_full_frames = false;
@@ -53,7 +53,7 @@ struct LogReport {
   ReplicaSet diverged{};  // also while they do not run
   std::string holder_cure{};
 
-  std::string retention{};  // from each node; empty: one up to 0.1.2
+  std::string retention{};  // from each node
   bool operator==(const LogReport&) const = default;
 };
 
@@ -74,7 +74,6 @@ struct Report {
 // stopping a node.
 enum class InStep : uint8_t { lately, now };
 
-// Also takes the status of an earlier release.
 Report report_of(const monitoring::NodeStatus& status, InStep in_step = InStep::lately);
 
 // own_troubles.cpp

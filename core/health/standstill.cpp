@@ -18,9 +18,7 @@ const LogReport* newest_lead(const Evidence& evidence, const std::string& log) {
 bool Standstill::look(const Evidence& evidence, ReplicaId self, const std::string& log,
                       Position committed, uint64_t now_ms) {
   const LogReport* const lead = newest_lead(evidence, log);
-  // A leader of 0.1.1 sends no reports.
-  const bool in_step =
-      lead != nullptr ? lead->leader == self || lead->in_step.has(self) : !evidence.mute.empty();
+  const bool in_step = lead != nullptr && (lead->leader == self || lead->in_step.has(self));
   if (std::exchange(committed_, committed) != committed || in_step) since_ms_ = now_ms;
   return now_ms - since_ms_ >= kLatelyMs;
 }

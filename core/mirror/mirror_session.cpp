@@ -71,7 +71,6 @@ void MirrorSession::handle(uint64_t id, const protocol::OpenLog& request) {
                              .term = newest.term,
                              .committed = newest.position,
                              .trimmed = log->trimmed()};
-  opened.details.known = true;
   opened.details.condition.leader = log->news().leader;
   caller_.reply(id, std::move(opened));
 }

@@ -21,13 +21,6 @@ constexpr uint64_t kLongPauseNs = 1'000'000;
 // A part of a request's outcomes waits so long for the rest, because each reply wakes the client.
 constexpr uint64_t kGatherAppendsNs = 100'000;
 
-void pack(protocol::Append& request) {
-  for (const std::string& payload : std::exchange(request.payloads, {})) {
-    request.lengths.push_back(static_cast<uint32_t>(payload.size()));
-    request.packed += payload;
-  }
-}
-
 uint64_t lane_bytes_of(const protocol::Append& request) {
   uint64_t bytes = 0;
   for (const uint32_t length : request.lengths) bytes += engine::Lane::ring_bytes_of(length);
@@ -76,7 +69,6 @@ void AppendService::take(const std::shared_ptr<NodeCaller>& caller, uint64_t id,
   if (stopped_) return;
   engine::LogImpl* const log = caller->find_log(id, request.log, Right::append);
   if (log == nullptr) return caller->release(held_bytes);
-  pack(request);
   request.atomic = request.atomic && request.lengths.size() > 1;
   if (std::string excess = excess_of(request, *log); !excess.empty()) {
     caller->fail(id, Code::too_large, std::move(excess));
@@ -267,7 +259,6 @@ void AppendService::answer(uint64_t serial, const engine::LogImpl& log) {
   if (failed != outcomes.end()) {
     const protocol::AppendOutcome first = *failed;
     result.hint = caller.hint_of(log);
-    if (first.code == Code::unsupported) result.message = log.why_refused(first.code);
     // The entries of a batch share their fate.
     for (protocol::AppendOutcome& each : outcomes) {
       if (pending.atomic) each = {each.sequence, first.code, {}, first.term};

@@ -2,7 +2,6 @@
 #include "core/server/node_server.hpp"
 
 #include "core/client/status_json.hpp"
-#include "core/engine/catalogue/steward.hpp"
 #include "core/server/node_server_session.hpp"
 
 namespace caisson::server {
@@ -15,8 +14,7 @@ NodeServer::NodeServer(engine::EngineImpl& engine)
                                                 [&engine] { return engine.pollers_silent(); }})),
       appends_(std::make_shared<AppendService>(engine)),
       status_(
-          engine.crew(),
-          [&engine] { return client::answer_of(engine.status(), *engine.steward().catalogue()); },
+          engine.crew(), [&engine] { return client::json_of(engine.status()); },
           [this] { server_->ring(); }) {}
 
 Result<std::unique_ptr<NodeServer>> NodeServer::start(Engine& engine) {

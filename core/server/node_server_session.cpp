@@ -81,9 +81,8 @@ protocol::LogOpened ServerSession::describe(const engine::LogImpl& log) const {
       leadership.is_self && newest.term > leadership.term) {
     leadership = {newest.leader, newest.term, false};
   }
-  protocol::LogDetails details{
-      true, batch_bytes_max(log),      log.marks(), log.members(), log.standbys(),
-      {},   log.conditions().present()};
+  protocol::LogDetails details{batch_bytes_max(log), log.marks(), log.members(),
+                               log.standbys(),       {},          log.conditions().present()};
   for (const PeerOptions& peer : engine_.peers())
     details.nodes.push_back({peer.id, {}, peer.host, peer.port});
   return {log.options().id, log.entry_bytes_max(),   kOutstandingMax, leadership.leader,
@@ -301,8 +300,7 @@ void ServerSession::handle(uint64_t id, const protocol::Status& request) {
     return caller_->reply(id, protocol::StatusIs{catalogue::encode(answer)});
   }
   if (engine_.options().inline_poller)
-    return caller_->reply(id, protocol::StatusIs{client::answer_of(
-                                  engine_.status(), *engine_.steward().catalogue())});
+    return caller_->reply(id, protocol::StatusIs{client::json_of(engine_.status())});
   if (!crowded(id)) statuses_.push_back({id, status_.ask()});
 }
 

@@ -58,8 +58,7 @@ void Session::read_archives() {
         log->readable() == Code::ok ? log->position_at(asked.wall_ns.value_or(0), asked.ends_span)
                                     : fail(log->readable(), log->why_unreadable({}));
     if (first) {
-      client_->reply(id,
-                     protocol::TailIs{asked.log, Position{first->value - 1}, term, false, true});
+      client_->reply(id, protocol::TailIs{asked.log, Position{first->value - 1}, term, false});
     } else {
       client_->fail(id, first.error().code, first.error().message);
     }

@@ -63,8 +63,6 @@ Pause pause_for(const IdleRules& rules, const IdleState& state) {
   // A leader that misses a peer needs frequent turns to notice that its quorum is lost.
   if (state.asleep_ns < kDeepAfterNs || state.suspects)
     return sleep(sleep_ns(rules), WokenBy::any_news);
-  // Each wake-up is a whole turn there, because a leader of release 0.1.1 wakes no follower.
-  if (rules.events) return sleep(deep_heartbeat_ns(rules), WokenBy::any_news);
   return {Pause::Kind::sleep, kDeepSleepNs, deep_heartbeat_ns(rules), WokenBy::any_news};
 }
 

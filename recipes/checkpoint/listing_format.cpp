@@ -22,13 +22,6 @@ bool Listing::has(std::string_view name) const {
   return std::ranges::any_of(files, [&](const auto& each) { return each.second.name == name; });
 }
 
-Listing without_checksums(Listing listing) {
-  listing.term = {};
-  listing.has_checksums = false;
-  for (auto& [id, file] : listing.files) file.checksum = 0;
-  return listing;
-}
-
 uint32_t extend_checksum(uint32_t checksum, std::string_view bytes) {
   uint32_t crc = ~checksum;
   for (size_t at = 0; at < bytes.size(); at += INT_MAX) {

@@ -85,8 +85,6 @@ struct Listing {
   bool has(std::string_view name) const;
 };
 
-// The listing in version 1, which replicas of every release read.
-Listing without_checksums(Listing listing);
 // Continues the CRC-32C `checksum` of earlier bytes. That of no bytes is 0.
 uint32_t extend_checksum(uint32_t checksum, std::string_view bytes);
 

@@ -66,8 +66,7 @@ Result<StateSnapshot> Transfer::begin_reading(Position wanted, uint64_t identity
   }
   if (const auto damage = store_->damage()) return tl::unexpected(*damage);
   sent_.clear();
-  const std::string encoded =
-      encode_listing(of_snapshots() ? *listing : without_checksums(*listing));
+  const std::string encoded = encode_listing(*listing);
   const uint64_t listing_bytes = encoded.size();
   outgoing_head_.assign(reinterpret_cast<const char*>(&listing_bytes), sizeof listing_bytes);
   outgoing_head_ += encoded;
@@ -190,6 +189,7 @@ Result<void> Transfer::finish() {
     return bad_checkpoint(Code::damaged, "is not as long as its list of files says");
   }
   for (auto& [id, listed] : incoming_->files) {
+    // A replica of 0.2.0 sends the listing of a RocksDB without checksums.
     if (!incoming_->has_checksums) listed.checksum = checksums_[id];
     if (listed.checksum != checksums_[id])
       return bad_checkpoint(Code::damaged, "does not match the checksum of " + listed.name);

@@ -2,8 +2,6 @@
 // A client changes the logs and the rights of engines that run.
 #include <gmock/gmock.h>
 
-#include <nlohmann/json.hpp>
-
 #include "core/client/catalogue_calls.hpp"
 #include "core/engine/backup/engine_rescue.hpp"
 #include "core/engine/catalogue/log_files.hpp"
@@ -136,24 +134,6 @@ TEST_P(Catalogue_R52, LogOnOneNodeIsFoundThroughAnotherAndStartsWithoutAMajority
   cluster_.open(1);  // it has no log
   must(client_->restore_log("main"));
   EXPECT_TRUE(holds(1, "main", {"first"}));
-}
-
-TEST_P(Catalogue_R52, OlderCommandsFindEachLogAndKeepToTheFirst) {
-  must(client_->create_log("here", kSmall));
-  must(client_->create_log("there", {.ring_bytes = 1 << 20, .nodes = just(ReplicaId{2})}));
-  must(client_->remove_log("main", true));
-  client::ClientContext context(client_of(cluster_, "boss", {1}));
-  engine::RemoteLog node(context, "");
-  ASSERT_TRUE(cluster_.until([&] {
-    const auto own = must(node.node_status()).logs;
-    return own.size() == 1 && own[0].name == "here";
-  }));
-  const auto said = node.call<client::protocol::StatusIs>(
-      client::protocol::Status{}, client::Needs::any_node, node.usual_deadline_ns());
-  const auto answer = nlohmann::json::parse(must(said).json);
-  Texts names;
-  for (const auto& log : answer.at("logs")) names.push_back(log.at("name"));
-  EXPECT_EQ(names, (Texts{"main", "here", "there"}));
 }
 
 TEST_P(Catalogue_R52, RingGrowsUnderAStreamAndAReaderAlsoAtANodeThatWasAway) {

@@ -16,7 +16,6 @@ class ScriptedNode : public testing::Test, private links::LinksHandler {
   std::function<Code(size_t n)> answer = [](size_t) { return Code::ok; };
   std::function<Term(size_t connection)> term = [](size_t) { return Term{257}; };
   uint64_t resumes_after = 0;
-  bool old_release = false;
   std::string suffix;  // of every reply
 
   Result<Log*> connect() {
@@ -53,11 +52,8 @@ class ScriptedNode : public testing::Test, private links::LinksHandler {
   std::optional<protocol::ReplyBody> reply_to(const protocol::RequestBody& request,
                                               links::ClientChannel& channel) {
     const Term now = term(hang_ups_);
-    if (std::holds_alternative<protocol::OpenLog>(request)) {
-      protocol::LogOpened opened{1, 1000, 4096, replica(1), now, {}, {}};
-      opened.details.known = !old_release;
-      return opened;
-    }
+    if (std::holds_alternative<protocol::OpenLog>(request))
+      return protocol::LogOpened{1, 1000, 4096, replica(1), now, {}, {}};
     if (const auto* const open = std::get_if<protocol::OpenStream>(&request)) {
       protocol::StreamOpened opened{
           1, open->client, ++incarnation_, open->resume ? resumes_after : 0, {}};
@@ -70,7 +66,7 @@ class ScriptedNode : public testing::Test, private links::LinksHandler {
     const auto* const append = std::get_if<protocol::Append>(&request);
     if (append == nullptr) return protocol::Done{1, Code::ok};
     protocol::AppendResult result{1, append->client, append->incarnation, {}, {}};
-    for (size_t i = 0; i < (old_release ? append->payloads.size() : append->lengths.size()); ++i) {
+    for (size_t i = 0; i < append->lengths.size(); ++i) {
       const uint64_t sequence = append->first_sequence + i;
       arrived_.push_back(std::to_string(append->incarnation) + "." + std::to_string(sequence));
       const Code code = answer(arrived_.size());
@@ -186,17 +182,6 @@ TEST_F(ScriptedNode, NoMoreAppendsAreSentThanTheLogRecognises) {
   await_completions(*appender, 1023);
   EXPECT_EQ(appender->flush(kSecondNs / 5), Code::timed_out);
   EXPECT_EQ(arrived().size(), 1024U);
-}
-
-TEST_F(ScriptedNode, OlderReleaseTakesPlainAppendsAndIsNamedForTheRest) {
-  old_release = true;
-  Log& log = *must(connect());
-  const auto appender = must(log.appender());
-  EXPECT_EQ(appender->append(bytes_of("x"), {.name = "n"}).code, Code::unsupported);
-  EXPECT_THAT(appender->explain(Code::unsupported), HasSubstr("replica 1"));
-  EXPECT_EQ(appender->append(bytes_of("x")).code, Code::ok);
-  expect_error(log.events(), Code::unsupported, "upgrade it");
-  EXPECT_THAT(arrived(), ElementsAre("1.1"));
 }
 
 TEST_F(ScriptedNode, NewerProtocolIsATypedError) {

@@ -97,7 +97,8 @@ TEST_F(Server, AnAtomicAppendIsOneRun) {
   EXPECT_EQ(outcomes(connection, 3).at(1).position, done.at(1).position);
   EXPECT_EQ(cluster->contents(leader), (std::vector<std::string>{"x", "y", "z"}));
   request.first_sequence = 4;
-  request.payloads.assign(300, "x");
+  request.lengths.assign(300, 1);
+  request.packed.assign(300, 'x');
   EXPECT_EQ(connection.ask<protocol::Failed>(request).code, Code::too_large);
 }
 

@@ -101,13 +101,17 @@ class ServerFixture : public testing::Test {
     ASSERT_TRUE(server) << server.error().message;
     servers[static_cast<size_t>(id - 1)] = std::move(*server);
   }
-  protocol::Append append(uint32_t incarnation, uint64_t first, std::vector<std::string> payloads) {
+  protocol::Append append(uint32_t incarnation, uint64_t first,
+                          const std::vector<std::string>& payloads) {
     protocol::Append request;
     request.log = 1;
     request.client = 77;
     request.incarnation = incarnation;
     request.first_sequence = first;
-    request.payloads = std::move(payloads);
+    for (const std::string& payload : payloads) {
+      request.lengths.push_back(static_cast<uint32_t>(payload.size()));
+      request.packed += payload;
+    }
     return request;
   }
   // Outcomes by sequence of `count` entries.

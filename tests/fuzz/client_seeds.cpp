@@ -11,9 +11,9 @@ void client_seeds(const AddSeed& add) {
   append.client = 42;
   append.incarnation = 1;
   append.first_sequence = 7;
-  append.payloads = {"one", "", "three"};
+  append.lengths = {3, 0, 5};
+  append.packed = "onethree";
   protocol::Append named = append;
-  named.payloads.clear();
   named.lengths = {3};
   named.packed = "one";
   named.name = "order";
@@ -52,14 +52,8 @@ void client_seeds(const AddSeed& add) {
       protocol::OrphanEntries{
           1, 2, {orphan}, {Position{4}, Offset{768}, Term{257}, 98}, true, false},
       protocol::LogOpened{1, 1 << 20, 1024, ReplicaId{1}, Term{257}, Position{9}, Position{2}},
-      protocol::LogOpened{1,
-                          9,
-                          1024,
-                          ReplicaId{1},
-                          Term{257},
-                          {},
-                          {},
-                          {true, 9, {}, {}, {StandbyLag{}}, {hint}, {}}},
+      protocol::LogOpened{
+          1, 9, 1024, ReplicaId{1}, Term{257}, {}, {}, {9, {}, {}, {StandbyLag{}}, {hint}, {}}},
       protocol::StreamOpened{1, 42, 3, 99, {{2, 80, 90, Position{8}}}},
       protocol::AppendResult{1, 42, 3, {{7, Code::ok, Position{10}, Term{257}}}, hint},
       protocol::AppendResult{1, 42, 3, {{7, Code::ok, Position{10}, Term{257}}}, {}},

@@ -256,8 +256,6 @@ TEST(Health_R70, ReplicaStandsStillOnlyWithoutItsLeadersWordAndWithoutNewEntries
   EXPECT_FALSE(look(6));
   three.kill(1);
   EXPECT_TRUE(look(6));
-  three.evidence.mute = just(node(1));
-  EXPECT_FALSE(look(6));
 }
 
 }  // namespace

@@ -114,6 +114,32 @@ TEST_F(RocksStore, TransferDeliversItsCheckpointWhileTheSourceGoesOn) {
   EXPECT_TRUE(is(error_of(source.begin_reading({}, snapshot.identity)), Code::not_found));
 }
 
+// A replica of 0.2.0 sends its listing in version 1.
+TEST_F(RocksStore, TransferCarriesChecksumsAndAlsoTakesAListingWithoutThem) {
+  const recipes::Listing saved = *store->checkpoint();
+  Transfer source(store);
+  StateSnapshot snapshot = source.begin_reading({}, 0).value();
+  std::string sent(snapshot.bytes, '\0');
+  ASSERT_EQ(source.read(0, std::as_writable_bytes(std::span(sent))).value(), sent.size());
+  const auto receive = [&](const std::string& name, const std::string& bytes) {
+    Transfer target(open(name).value());
+    snapshot.bytes = bytes.size();
+    return target.begin_writing(snapshot)
+        .and_then([&] { return target.write(0, std::as_bytes(std::span(bytes))); })
+        .and_then([&] { return target.finish(); });
+  };
+
+  std::string changed = sent;
+  ++changed.back();
+  EXPECT_TRUE(is(error_of(receive("changed", changed)), Code::damaged, "checksum"));
+
+  const std::string bare = encode_listing(without_checksums(saved));
+  const uint64_t bare_bytes = bare.size();
+  const std::string length(reinterpret_cast<const char*>(&bare_bytes), sizeof bare_bytes);
+  ASSERT_OK(receive("bare", length + bare + sent.substr(sent.size() - saved.bytes())));
+  EXPECT_EQ(recipes::read_listing(scratch / "bare").value().files, saved.files);
+}
+
 TEST_F(RocksStore, DamagedFileIsNeitherOpenedNorSentNorCopied) {
   for (const char* const id : {"11", "12"}) {
     const std::string path = scratch / "a/files/" + id;

@@ -83,4 +83,12 @@ struct Entries {
   std::string payload;
 };
 
+// The listing in version 1.
+inline recipes::Listing without_checksums(recipes::Listing listing) {
+  listing.term = {};
+  listing.has_checksums = false;
+  for (auto& [id, file] : listing.files) file.checksum = 0;
+  return listing;
+}
+
 }  // namespace caisson::rocks_test

@@ -44,7 +44,11 @@ Append any_append() {
       *rc::gen::element(Durability::volatile_, Durability::local, Durability::replicated,
                         Durability::persisted, Durability::all);
   const int count = *rc::gen::inRange(1, 20);
-  for (int i = 0; i < count; ++i) append.payloads.push_back(any_text(100));
+  for (int i = 0; i < count; ++i) {
+    const std::string payload = any_text(100);
+    append.lengths.push_back(static_cast<uint32_t>(payload.size()));
+    append.packed += payload;
+  }
   return append;
 }
 
@@ -216,10 +220,6 @@ RC_GTEST_PROP(ClientProtocol, MutatedRepliesAreRefusedOrAreOtherValidOnes, ()) {
 
 Request usual_request() {
   Append append = any_append();
-  for (const std::string& payload : std::exchange(append.payloads, {})) {
-    append.lengths.push_back(static_cast<uint32_t>(payload.size()));
-    append.packed += payload;
-  }
   append.view = View{wide()};
   if (append.lengths.size() == 1) append.name = any_text(60);
   return {wide(), append};
@@ -260,7 +260,8 @@ Append plain_append() {
   append.log = 1;
   append.client = 9;
   append.first_sequence = 1;
-  append.payloads = {"a", "", "c"};
+  append.lengths = {1, 0, 1};
+  append.packed = "ac";
   return append;
 }
 
@@ -317,16 +318,36 @@ TEST(ClientProtocol, RefusesAppendsOutOfRange) {
         plain_append(), [change](pb::Request& raw) { change(*raw.mutable_append()); }, named);
   };
   refused([](pb::Append& raw) { raw.set_client(0); }, "client");
-  refused([](pb::Append& raw) { raw.clear_payloads(); }, "payloads");
+  refused([](pb::Append& raw) { raw.clear_lengths(); }, "lengths");
+  refused(
+      [](pb::Append& raw) {
+        raw.clear_lengths();
+        raw.clear_packed();
+      },
+      "not 1 to 8192 payloads");
   refused([](pb::Append& raw) { raw.set_first_sequence(0); }, "first_sequence");
   refused([](pb::Append& raw) { raw.set_first_sequence(~uint64_t{0} - 1); }, "first_sequence");
   refused([](pb::Append& raw) { raw.set_durability(5); }, "durability");
-  refused([](pb::Append& raw) { raw.add_payloads(std::string(kBatchBytesMax - 1, 'x')); }, "1 MiB");
   refused(
       [](pb::Append& raw) {
-        while (raw.payloads_size() <= static_cast<int>(kBatchEntriesMax)) raw.add_payloads("");
+        raw.add_lengths(kBatchBytesMax - 1);
+        raw.mutable_packed()->append(kBatchBytesMax - 1, 'x');
+      },
+      "1 MiB");
+  refused(
+      [](pb::Append& raw) {
+        while (raw.lengths_size() <= static_cast<int>(kBatchEntriesMax)) raw.add_lengths(0);
       },
       "8192");
+}
+
+// A client of 0.2.0 takes a node that leaves out one of these fields for a node of 0.1.
+TEST(ClientProtocol, RepliesHaveTheFieldsThatTheLastReleaseRequires) {
+  pb::Reply raw;
+  ASSERT_TRUE(raw.ParseFromString(encode(Reply{1, TailIs{}})));
+  EXPECT_TRUE(raw.tail_is().by_time());
+  ASSERT_TRUE(raw.ParseFromString(encode(Reply{1, LogOpened{}})));
+  EXPECT_TRUE(raw.log_opened().has_details());
 }
 
 TEST(ClientProtocol, RefusesApologiesOutOfRange) {
@@ -423,7 +444,8 @@ TEST(ClientProtocol, RefusesOtherRepliesOutOfRange) {
 
 TEST(ClientProtocol, TheFullestMessagesFitIntoAFrame) {
   Append append = plain_append();
-  append.payloads.assign(kBatchEntriesMax, std::string(kBatchBytesMax / kBatchEntriesMax, 'x'));
+  append.lengths.assign(kBatchEntriesMax, kBatchBytesMax / kBatchEntriesMax);
+  append.packed.assign(kBatchBytesMax, 'x');
   EXPECT_LE(encode(Request{~uint64_t{0}, append}).size(), links::kFrameBytesMax);
   AppendResult result;
   result.hint.host = std::string(255, 'x');

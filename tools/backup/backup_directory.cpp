@@ -20,8 +20,6 @@ namespace {
 using engine::BackupReport;
 
 constexpr int kBackupFormat = 2;
-// Earlier releases read a backup without an archive. One with an archive they have to refuse.
-constexpr int kFormatWithoutArchives = 1;
 
 // A row of backup.json. The rows must never change their form, because `verify` compares them.
 // Further facts are in the copy itself.
@@ -205,7 +203,7 @@ bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint)
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
                                const std::vector<BackedUpLog>& logs) {
-  Json whole{{"format", kFormatWithoutArchives},
+  Json whole{{"format", kBackupFormat},
              {"logs", Json::array()},
              {"cut", true},
              {"rocksdb", Json::array()}};
@@ -215,7 +213,6 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
     if (log.from_archive) whole["from_archive"].push_back(log.name);
     if (log.checkpoint) whole[word_of(log.checkpoint->kind)].push_back(log.name);
     if (!log.archive) continue;
-    whole["format"] = kBackupFormat;
     whole["archives"][log.name] = log.archive->before().position.value;
   }
   if (engine::may_exist(engine::record_path(backup))) whole["catalogue"] = true;

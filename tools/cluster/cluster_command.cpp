@@ -496,8 +496,7 @@ Exit run_kill(const KillOptions& options, bool json) {
   if (signal == SIGKILL && !wait_gone(*process, kKilledTimeoutMs)) {
     return report({Code::timed_out, formatted("process {} is still there", process->pid)}, json);
   }
-  // `cluster start` cannot see that a node of 0.1.0 is ending, because that takes its signal at
-  // once.
+  // The next command of a script may need the files and the port of the node.
   if (signal == SIGTERM && !stopped(*process)) (void)wait_gone(*process, kKilledTimeoutMs);
   if (json) {
     print_json(

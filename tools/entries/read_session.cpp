@@ -67,9 +67,6 @@ Result<void> ReadSession::begin() {
                 formatted("position {} is trimmed; the first one that the log holds is {}", next_,
                           now->log.trimmed.value + 1));
   }
-  // A node of an older version ignores `path`, and its answer lacks `linearizable`.
-  if (path && !tail->linearizable)
-    return fail(Code::unsupported, client_.who() + " has no linearizable reads: upgrade it");
   if (options_.history && tail->linearizable) options_.history->read(tail->position, since_ns);
   limit_ = options_.follow ? options_.to : std::min(options_.to, tail->position);
   return apply_times();
@@ -118,7 +115,7 @@ Result<void> ReadSession::confirm_seen() {
 }
 
 Result<void> ReadSession::deliver(const TakeEntry& take, const Pause& pause) {
-  client::LastingRequest request(client_.log(), client::Needs::leader, [&](const auto& /*node*/) {
+  client::LastingRequest request(client_.log(), client::Needs::leader, [&] {
     protocol::Read read;
     read.from = next_;
     read.to = limit_.value == UINT64_MAX ? Position{} : limit_;

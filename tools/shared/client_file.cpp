@@ -19,12 +19,6 @@ namespace {
 Result<void> take_shape(engine::RemoteLog& nodes, Cluster& cluster) {
   const auto status = nodes.node_status();
   if (!status) return tl::unexpected(status.error());
-  if (status->peers.empty()) {
-    return fail(Code::wrong_version,
-                formatted("replica {} is of an older release, which does not name the other nodes: "
-                          "upgrade it, or use the file of a node",
-                          status->replica));
-  }
   cluster.fabric = config::fabric_named(status->fabric).value_or(cluster.fabric);
   cluster.persistence =
       config::persistence_named(status->persistence).value_or(cluster.persistence);

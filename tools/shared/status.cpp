@@ -9,7 +9,6 @@
 
 #include "base/text.hpp"
 #include "core/config/address.hpp"
-#include "core/replication/leader/ring_room.hpp"
 #include "tools/shared/advice.hpp"
 #include "tools/shared/certificates.hpp"
 #include "tools/shared/health.hpp"
@@ -295,12 +294,9 @@ std::string archive_advice(const Cluster& cluster, const std::string& log) {
 
 namespace {
 
-// As `room_bytes`, which a node of an older release does not report. Padding and the headers of
-// entries take a little more.
+// Only a leader reports its room. Padding and the headers of entries take a little more.
 bool has_room(const LogStatus& status, uint64_t payload_bytes) {
-  const uint64_t reserve_bytes =
-      replication::headroom_bytes(status.ring_bytes, status.has_names) + (32 << 10);
-  return status.ring_bytes >= status.used_bytes + payload_bytes + reserve_bytes;
+  return !status.room_bytes || *status.room_bytes >= payload_bytes + (32 << 10);
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ enum class Kind : uint8_t {
   ask,       // asks for a `standing`; `sequence` is a nonce
   standing,  // promise and cell, under the nonce of the question; 0: no poller waits for them
   // `at` is the number of the newest beat that the sender has received, and `sequence` that of the
-  // newest full-sized one; 0 from release 0.1.1.
+  // newest full-sized one.
   beat,
 };
 

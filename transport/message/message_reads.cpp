@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // As initiator: asks peers for their ring, their promise and their cell.
+#include "base/invariant.hpp"
 #include "transport/message/message_endpoint.hpp"
 
 namespace caisson::transport::message {
@@ -10,8 +11,8 @@ namespace {
 // one.
 constexpr uint64_t kPatienceRoundTrips = 20;
 constexpr uint64_t kQuestionsPerRoundTrip = 4;
-// On an ordered carrier, a target sends each change of its cell. Up to release 0.1.2 it stops when
-// it promises a later term, which a leader that was removed may learn in no other way.
+// On an ordered carrier, a target sends each change of its cell. It sends them only to its last
+// writer, so a leader that was removed may learn of a later term in no other way.
 constexpr uint64_t kAskAgainNs = 60'000'000'000;
 
 Standing standing_in(const StandingPart& said) {
@@ -31,6 +32,8 @@ bool MessageEndpoint::ask(Peer& peer, Kind kind, Offset at, std::span<std::byte>
     return false;
   }
   const size_t frames = (into.size() - 1) / peer.connection.piece_bytes() + 1;
+  CAISSON_INVARIANT(frames <= kReadPieces, "each piece of an answer has its bit in the question");
+  CAISSON_INVARIANT(question_.wanted == 0, "a poller waits for one answer at a time (P19)");
   question_ = {&peer,    kind == Kind::read ? Kind::data : Kind::standing,
                ++nonce_, static_cast<uint32_t>((uint64_t{1} << frames) - 1),
                at,       into};

@@ -105,8 +105,7 @@ struct Access {
   // takes for a repetition without looking at it, and packets of an old connection may reach a new
   // one with the same number.
   uint64_t granted;
-  // A sleep_note() while the target's poller sleeps. In releases up to 0.1.1 these bytes are
-  // padding.
+  // A sleep_note() while the target's poller sleeps.
   uint64_t asleep;
 };
 inline constexpr uint64_t kSleepTag = 0x70656c73;  // "slep"
