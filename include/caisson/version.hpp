@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Of these headers. #if CAISSON_VERSION_NUMBER >= 101 asks for 0.1.1 or later.
+// Of these headers. #if CAISSON_VERSION_NUMBER >= 200 asks for 0.2.0 or later.
 #pragma once
 
 #define CAISSON_VERSION "0.3.0"
