@@ -4,7 +4,9 @@ if(CAISSON_CLIENT_ONLY)
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
-caisson_add_library(caisson_pmem SOURCES ${sources} PUBLIC caisson_base PRIVATE PkgConfig::libisal)
+caisson_add_library(caisson_pmem SOURCES ${sources}
+  HOT ab_slots disk_file disk_region file_region peer_mapping persist poison_guard ring_mapping
+  PUBLIC caisson_base PRIVATE PkgConfig::libisal)
 if(CAISSON_WITH_PMDK)
   target_link_libraries(caisson_pmem PRIVATE PkgConfig::libpmem2)
 endif()

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The program caisson, and the code that it shares with caisson-bench. Commands run once, so they are not compiled for
-# speed. They are compiled in large units, because most of the time goes into the templates of CLI11 and JSON, once for
-# each unit.
+# The program caisson, and the code that it shares with caisson-bench.
 file(GLOB shared CONFIGURE_DEPENDS shared/*.cpp)
 file(GLOB_RECURSE commands CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
 list(FILTER commands EXCLUDE REGEX "^(shared/|main\\.cpp$|processor\\.cpp$)")
@@ -14,10 +12,7 @@ caisson_add_library(caisson_shared SOURCES ${shared}
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.71)
 caisson_add_library(caisson_tools SOURCES ${commands} PUBLIC caisson_shared caisson_rocksdb_rules
   PRIVATE PkgConfig::libmicrohttpd)
-caisson_large_units(64 caisson_shared caisson_tools)
-foreach(library caisson_shared caisson_tools)
-  target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1>)
-endforeach()
+caisson_cold(caisson_shared caisson_tools)
 
 # processor.cpp reports a processor that cannot run the rest of a program, so it must run there itself.
 add_library(caisson_processor OBJECT processor.cpp)

@@ -33,6 +33,7 @@ target_compile_definitions(caisson_message_fabric PRIVATE ${library_directory})
 if(libdpdk_FOUND)
   file(GLOB module_sources CONFIGURE_DEPENDS dpdk/*.cpp dpdk/module/*.cpp)
   add_library(caisson_dpdk MODULE ${module_sources})
+  caisson_large_units(64 caisson_dpdk)
   target_compile_definitions(caisson_dpdk PRIVATE ${library_directory})
   target_link_libraries(caisson_dpdk PRIVATE caisson_flags caisson_runtime tl::expected PkgConfig::libdpdk)
   set_target_properties(caisson_dpdk PROPERTIES OUTPUT_NAME caisson-dpdk CXX_VISIBILITY_PRESET hidden CXX_EXTENSIONS ON

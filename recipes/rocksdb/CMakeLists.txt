@@ -17,6 +17,7 @@ endif()
 add_library(caisson_rocksdb STATIC applier.cpp database.cpp file_system.cpp guard.cpp
   guarded_db.cpp import.cpp info_log.cpp managed_deletions.cpp process.cpp rocksdb.cpp stall.cpp
   writer.cpp $<TARGET_OBJECTS:caisson_rocksdb_rules>)
+caisson_large_units(64 caisson_rocksdb)
 add_library(caisson::rocksdb ALIAS caisson_rocksdb)
 target_link_libraries(caisson_rocksdb PUBLIC caisson PkgConfig::librocksdb PRIVATE $<BUILD_INTERFACE:caisson_flags>)
 target_compile_options(caisson_rocksdb PRIVATE $<$<CONFIG:Release>:-O2> -fno-semantic-interposition)

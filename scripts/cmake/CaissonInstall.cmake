@@ -33,6 +33,7 @@ file(GLOB c_sources CONFIGURE_DEPENDS core/c/*.cpp)
 list(FILTER c_sources EXCLUDE REGEX "/c_engine\\.cpp$")
 add_library(caisson_c_calls OBJECT EXCLUDE_FROM_ALL ${c_sources})
 target_link_libraries(caisson_c_calls PRIVATE caisson_flags tl::expected)
+caisson_cold(caisson_c_calls)  # each function only hands its arguments on
 
 # caisson_add_c_library(<target> <name in caisson::> <file> <archive> <source>…)
 # It exports only the functions of the C headers. It is never unloaded, because its threads and handlers stay.
