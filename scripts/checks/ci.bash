@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash disable=SC2154
-# scripts/check-all --ci: the short form of the steps, side by side where that saves time. It has 60 minutes on two
-# cores. Only mutants give way if it is late. The summary of the tests ends the output.
-minutes=60
+# scripts/check-all --ci: the checks of every change, and then the occasional ones that scripts/checks/choose names.
+# The summaries of the tests end the output.
 
 logs=$(mktemp -d)
 declare -A beside=()
@@ -38,17 +37,16 @@ finish() {
   return "$status"
 }
 
-# Each sanitizer needs a build of its own, so there is time for one of four turns. The release build replays the fuzzers'
-# seeds in every turn.
-turn=$((${CAISSON_TURN:-$commits} % 4)) sanitizer=asan-ubsan share=()
-case $turn in
+turn=${CAISSON_TURN:-$commits}
+
+# Each sanitizer needs a build of its own, so a run has time for one of four.
+sanitizer=asan-ubsan share=()
+case $((turn % 4)) in
   0) areas=("${areas_without_threads[@]}" recipes rocksdb) ;;
   1) sanitizer=tsan areas=("${areas_with_threads[@]}" recipes) ;;
   2) areas=("${areas_with_threads[@]}") ;;
-  3) areas=(simulator) share=(-I "$((commits % 3 + 1)),,3") ;;
+  3) areas=(simulator) share=(-I "$((turn % 3 + 1)),,3") ;;
 esac
-targets=(own_network "${areas[@]/#/test_}")
-[[ $sanitizer == tsan ]] || targets+=(fuzzers)
 # Under a sanitizer, the tests that kill processes take minutes.
 sanitized_tests() {
   finish sanitizer
@@ -56,91 +54,104 @@ sanitized_tests() {
     -E "$only_in_release|^recipes/Killed|^rocksdb/RocksKills"
 }
 
-# Each turn also builds for one other system (tests/systems).
-case $turn in
-  0) system=(clang-22) ;;
-  2) system=(newest-gcc --client) ;;
-  *) system=(aarch64) ;;
-esac
-# A download that fails or stalls says nothing about the change. The full check accepts no such gap.
-unfetched=''
-fetch_system() {
-  local status=0
-  timeout 180 tests/systems/fetch "${system[0]}" </dev/null || status=$?
-  ((status == 77 || status == 124)) || return "$status"
-  unfetched="SKIPPED: ${system[0]}, whose packages could not be downloaded. Run scripts/check-all ${system[0]}"
-}
-start_system() { [[ -n $unfetched ]] || start system tests/systems/build "${system[@]}"; }
-other_system() {
-  if [[ -n $unfetched ]]; then echo "$unfetched" && return; fi
-  finish system
-  sync  # or elections would wait for the files of the build
-  build/tests/own_network tests/systems/client "${system[0]}"
-  [[ ${system[0]} != clang-22 ]] || build/tests/own_network tests/systems/engine clang-22
-}
-
-release_tests() { scripts/test --quiet | tee "$logs/release"; }
-
-# Elections wait for the disk, so nothing else may write meanwhile.
-# The handshakes of a thousand clients may take minutes, so they belong to the turn with the shortest sanitized tests.
-tests_as_init() {
-  local crowd='^recipes/Claims_S22'
-  scripts/test --quiet --setup init -- -I "$((turn + 1)),,4" -E "$crowd"
-  ((turn != 3)) || CAISSON_TEST_SLOWNESS=2 scripts/test --quiet --setup init -- -R "$crowd"
-}
-
-# Their test runs clusters with the default time limits, which keep no leader in the time that other checks leave.
-installed_packages() {
-  finish packages
-  scripts/package/test "$logs/debs"
-  sync  # or the disk would still be busy with its tree during the tests on disks
-}
+# NAME OPTION…: runs scripts/test, and keeps its output for the summary.
+suite() { scripts/test --quiet "${@:2}" | tee "$logs/$1"; }
 
 small_quickstart() {
   git ls-files -z '*.md' | xargs -0 cat >"$logs/manual"
   scripts/quickstart --rdma "$logs/manual"
 }
 
-# A mutant that begins in time may take some minutes.
 mutants() {
   local chosen
   chosen=$(tests/mutants/choose "$commits")
   # shellcheck disable=SC2086
-  tests/mutants/run --seconds $(((minutes - 4) * 60 - SECONDS)) $chosen
+  tests/mutants/run $chosen
 }
 
-# No package is installed later, while other programs run. The turn without fuzzers builds the loads of other logs.
-uses=(--packages --tidy --machines-with-faults --machines-with-sshd --cross)
-[[ $sanitizer != tsan ]] || uses+=(--peers)
-check 'set up' scripts/setup "${uses[@]}"
-check "packages of ${system[0]}" fetch_system
-base=$(scripts/changes --base)
-echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
-check 'build' scripts/build release
-start sanitizer scripts/build "$sanitizer" "${targets[@]}"
-start models tests/model/run --ci
-start tidy scripts/tidy --turn "$commits"
-[[ $sanitizer != tsan ]] || start peers bench/peers/build build-peers
-check 'tests in release' release_tests
-start_system
-check 'RDMA on three virtual machines' small_quickstart
-check 'bench qualify over ssh and SoftRoCE' scripts/guest/qualify
+# ---- The occasional checks. Each installs what it needs, and nothing runs beside it ----
+left_out=()
+
+occasional_models() { tests/model/run --ci; }
+
+occasional_peers() {
+  bench/peers/build build-peers
+  scripts/build release micro_benchmarks
+}
+
+occasional_fuzzers() { scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"; }
+
+occasional_packages() {
+  scripts/setup --packages
+  DPKG_DEB_COMPRESSOR_LEVEL=0 scripts/package/build "$logs/debs"
+  scripts/package/test "$logs/debs"
+}
+
+occasional_qualify() { scripts/guest/qualify; }
+
 # The release build runs the other kinds of the conformance suite on the mock adapter.
-check 'fabric and engine on SoftRoCE' with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' \
-  '*Failover*:Mirrors_R57.WithAdapters*'
+occasional_adapter() {
+  with_adapter '*/verbs:*/verbs_target_flush:Verbs*:TermsOnVerbs*' '*Failover*:Mirrors_R57.WithAdapters*'
+}
+
+# The handshakes of a thousand clients may take minutes, so they belong to one of the quarters.
+occasional_init_setup() {
+  local crowd='^recipes/Claims_S22' quarter=$((turn / 8 % 4))
+  scripts/test --quiet --all --setup init -- -I "$((quarter + 1)),,4" -E "$crowd"
+  ((quarter != 3)) || CAISSON_TEST_SLOWNESS=2 scripts/test --quiet --all --setup init -- -R "$crowd"
+}
+
+occasional_system() {
+  local status=0 systems=(clang-22 aarch64 'newest-gcc --client') system
+  read -ra system <<<"${systems[turn % 3]}"
+  scripts/setup --cross
+  # A download that fails or stalls says nothing about the change. The full check accepts no such gap.
+  timeout 180 tests/systems/fetch "${system[0]}" </dev/null || status=$?
+  if ((status == 77 || status == 124)); then
+    left_out+=("${system[0]}, whose packages could not be downloaded")
+    return
+  fi
+  ((status == 0)) || return "$status"
+  tests/systems/build "${system[@]}"
+  sync  # or elections would wait for the files of the build
+  build/tests/own_network tests/systems/client "${system[0]}"
+  [[ ${system[0]} != clang-22 ]] || build/tests/own_network tests/systems/engine clang-22
+}
+
+# A run has 90 minutes, and on a slow machine one of these checks may take 12.
+last_start_s=$((75 * 60))
+occasional_checks() {
+  local name
+  for name in $occasional; do
+    if ((SECONDS > last_start_s)); then
+      left_out+=("$name, for want of time")
+    else
+      sync  # or elections would wait for the files of the last check
+      check "$name" "occasional_${name//-/_}"
+    fi
+  done
+}
+
+check 'set up' scripts/setup --tidy --machines-with-faults --machines-with-sshd
+base=$(scripts/changes --base)
+occasional=$(scripts/checks/choose "$turn")
+echo "The change: $(git rev-list --count "$base..HEAD") commits and $(scripts/changes | wc -l) files since ${base:0:8} (.ci/base)"
+echo "The occasional checks: ${occasional//$'\n'/ }"
+check 'build for the quick suite' scripts/build release quick_tests
+start sanitizer scripts/build "$sanitizer" own_network "${areas[@]/#/test_}"
+start tidy scripts/tidy --turn "$commits"
+check 'the quick suite' suite quick
+check 'the rest of the build' scripts/build release
+check 'the slow tests' suite slow --slow
+check 'RDMA on three virtual machines' small_quickstart
 check 'campaign' campaign 1 250 100 100
 check "the operator's campaign" operations --minutes 3 --steps 3
-# The packages configure the release build, so nothing else may build there meanwhile.
-DPKG_DEB_COMPRESSOR_LEVEL=0 start packages scripts/package/build "$logs/debs"
-check 'models' finish models
 check "tests under $sanitizer" sanitized_tests
-[[ $sanitizer == tsan ]] || check 'every fuzzer' scripts/fuzz "${CAISSON_FUZZ_SECONDS:-10}"
-[[ $sanitizer != tsan ]] || check 'the loads of other logs' finish peers
-check 'packages' installed_packages
 check 'clang-tidy' finish tidy
-check "on ${system[*]}" other_system
-check 'tests on TCP, TLS, disks and archives' tests_as_init
 check 'mutants' mutants
-[[ -z $unfetched ]] || echo "$unfetched"
-printf '\n== the tests in release, at the end of %d s\n' "$SECONDS"
-sed -n '/^[0-9]*% tests passed/,$p' "$logs/release"
+occasional_checks
+((${#left_out[@]} == 0)) || printf 'SKIPPED: %s. scripts/check-all has its step\n' "${left_out[@]}"
+for tests in slow quick; do
+  printf '\n== the %s tests, at the end of %d s\n' "$tests" "$SECONDS"
+  sed -n '/^The quick suite has left out/q; /^[0-9]*% tests passed/,$p' "$logs/$tests"
+done

@@ -75,16 +75,14 @@ python_benchmarks() (
   bench/changes --dir /var/tmp --only create,grow,resize
 )
 
-# With the first release, the counts only have to build and run.
 micro_benchmarks() {
   scripts/setup --counts
   bench/micro/compare
   bench/micro/compare --counts
-  bench/micro/compare --counts --slower 9999 460d687
 }
 
-step tests 'every test, in a release build' 'scripts/test --quiet'
-step init-setup 'the suites on TCP, TLS, disks and archives' 'scripts/test --quiet --setup init'
+step tests 'every test, in a release build' 'scripts/test --quiet --all'
+step init-setup 'the suites on TCP, TLS, disks and archives' 'scripts/test --quiet --all --setup init'
 step quickstart 'the main job on this machine' 'scripts/build release caisson_cli; scripts/quickstart'
 step quickstart-rdma 'the main job over RDMA, on three virtual machines' 'scripts/build release caisson_cli; scripts/quickstart --rdma'
 step format 'the formatter changes nothing' 'scripts/setup; scripts/format --check'
@@ -113,7 +111,6 @@ step health 'the health under faults, on TCP and DPDK' \
   'scripts/build release caisson_cli caisson_dpdk; tests/health/faults tcp; tests/health/faults dpdk'
 step operations "the operator's campaign, for two hours" 'tests/operations/check; operations --minutes 120'
 
-step first-release 'a node of the first release' tests/released/mixed
 step last-release 'nodes of the last release, and a rolling upgrade' \
   'tests/released/neighbours; tests/released/rolling; tests/released/catalogue'
 step last-release-rdma 'idle nodes of the last release over RDMA' tests/released/neighbours-rdma
