@@ -16,14 +16,4 @@ void learn(log::Remembered& known, const control::Message& message) {
   known.learn({id, reply->incarnation, reply->promised, reply->committed});
 }
 
-void learn(ReplicaSet& reads_names, ReplicaId from, const control::Message& message) {
-  std::visit(
-      [&](const auto& said) {
-        if constexpr (requires { said.reads_names; }) {
-          reads_names = said.reads_names ? reads_names | just(from) : reads_names - just(from);
-        }
-      },
-      message);
-}
-
 }  // namespace caisson::replication

@@ -10,7 +10,4 @@ namespace caisson::replication {
 // `known` describes the sender of the message. The values in the message are persistent there.
 void learn(log::Remembered& known, const control::Message& message);
 
-// Notes whether the sender reads named requests, if its message says so.
-void learn(ReplicaSet& reads_names, ReplicaId from, const control::Message& message);
-
 }  // namespace caisson::replication

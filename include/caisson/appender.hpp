@@ -34,8 +34,7 @@ struct AppendOptions {
   // While the log remembers the name (LogOptions::name_entries), another append with it completes
   // with the position of the first one, through any stream. Readers see the payload once. The
   // completion may also be identity_reused: the first one has other bytes · no_space: the table of
-  // names is full · unsupported: the log has no name yet, and a member is down or of an older
-  // release; Appender::explain() names it. A batch or a claim with a name is `unsupported`, too.
+  // names is full. A batch or a claim with a name is `unsupported`.
   std::string_view name{};
 };
 

@@ -137,7 +137,6 @@ class Log {
   //  - exists: a voter cannot become a learner, or the voter to be replaced still has its region.
   //  - invalid: no voter would be left, or a standby is not a learner.
   //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show more.
-  //  - wrong_version: the log has named requests, which the node to be added cannot read.
   //  - wrong_view.
   [[nodiscard]] Code change_members(const MemberChange& change, uint64_t timeout_ns);
 

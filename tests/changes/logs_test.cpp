@@ -58,13 +58,7 @@ TEST_P(Logs_R52, LogComesAndGoesMoreOftenThanThereArePlaces) {
 TEST_P(Logs_R52, FirstNamedRequestNeedsNoWordOfAMemberThatIsDown) {
   ASSERT_TRUE(cluster_.spreads("before"));
   for (int id = 1; id <= 3; ++id) cluster_.close(id);
-  for (int id = 1; id <= 2; ++id) {
-    ASSERT_NO_FATAL_FAILURE(cluster_.open(id));
-    cluster_.node(id).assume_names_read();
-    if (GetParam()) continue;
-    must(cluster_.node(id).remove_log("main", Leaving::at_once));
-    must(cluster_.node(id).add_log(cluster_.options(id).logs[0]));
-  }
+  for (int id = 1; id <= 2; ++id) ASSERT_NO_FATAL_FAILURE(cluster_.open(id));
   int leader = 0;
   const auto appender = cluster_.appender_at_leader(leader);
   EXPECT_EQ(appender->append(bytes_of("x"), {.timeout_ns = 10 * kSecondNs, .name = "order"}).code,

@@ -209,46 +209,20 @@ TEST(Names_R49, DefaultNeverFillsTheTableAndAFullRingCanBeTrimmed) {
   expect_sound(conclude(world), 1);
 }
 
-TEST(Names_R49, NoNameReachesANodeThatCannotReadIt) {
-  WorldOptions options = world_of_names(1);
-  options.spares = 1;
-  World world(options);
+TEST(Names_R49, FirstNameIsAcceptedWhileAMemberIsDown) {
+  World world(world_of_names(1));
   Script script(world);
-  const uint8_t leader = script.await_service();
-  const auto follower = static_cast<uint8_t>(leader % 3 + 1);
-  const auto restart = [&](uint8_t id, bool old) {
-    world.kill(id);
-    world.machine(id).old_release = old;
-    world.start(id);
-    world.run_for(10 * kMs);
-  };
-  NamedStream stream(world, 7);
-  restart(follower, true);
-  require_of_names(world, stream.ask("a").code == Code::unsupported,
-                   "a name is written to an old member");
-  EXPECT_EQ(world.machine(leader).replica->status().without_names, just(ReplicaId{follower}));
-  restart(follower, false);
-  EXPECT_EQ(stream.ask("a").code, Code::ok);
-  restart(4, true);
-  require_of_names(world, world.change({.learn = just(ReplicaId{4})}) == Code::wrong_version,
-                   "an old node is admitted");
-  restart(follower, true);
-  const Position later = stream.ask("b").position;
-  world.run_for(kMs);
-  require_of_names(world, script.tail_position(follower) < later, "an old node is written to");
-  // The third voter has no quorum without the old node, and must not promise it anything either.
-  const auto third = static_cast<uint8_t>(follower % 3 + 1);
-  world.kill(leader);
-  require_of_names(world,
-                   !world.run_until(
-                       [&] {
-                         const auto status = world.machine(third).replica->status();
-                         return status.promised.value % 256 == follower ||
-                                status.role == replication::Role::attaching;
-                       },
-                       20 * kMs),
-                   "an old node takes part in an election");
-  restart(follower, false);
+  const uint8_t absent = script.await_service();
+  // After a restart, the other two have never heard from the absent one.
+  for (const uint8_t id : world.ids()) world.kill(id);
+  for (const uint8_t id : script.others(absent)) world.start(id);
+  script.await_service();
+  const auto first = NamedStream(world, 7).ask("order");
+  EXPECT_EQ(first.code, Code::ok);
+  world.start(absent);
+  EXPECT_TRUE(
+      world.run_until([&] { return script.tail_position(absent) >= first.position; }, 60 * kMs));
+  EXPECT_EQ(NamedStream(world, 8).ask("order").position, first.position);
   expect_sound(conclude(world), 1);
 }
 

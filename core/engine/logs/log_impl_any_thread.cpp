@@ -52,7 +52,7 @@ Leadership LogImpl::leadership(Term led, const replication::ReplicaStatus& now) 
 }
 
 std::string LogImpl::why_refused(Code code) const {
-  return client::why_refused(name(), code, entry_bytes_max(), published().without_names);
+  return client::why_refused(name(), code, entry_bytes_max());
 }
 
 Marks LogImpl::marks() const { return completed(replica_status().marks); }

@@ -22,43 +22,9 @@ SingleAppend at_least_persisted(SingleAppend s) {
 
 }  // namespace
 
-// A node takes an entry of an unknown kind for the end of its log. So the first name is written
-// only after every member has said that it reads names. From then on no other node is admitted or
-// attached, and later leaders need not ask again.
-ReplicaSet without_names(const Context& c) {
-  if (c.state.names().used()) return {};
-  return (c.membership().members() | c.state.possible_voters()) - c.reads_names -
-         just(c.options.self);
-}
-
-// A node that was taken back to a release without names must neither lead nor vote. A leader still
-// takes its reply, to report it.
-bool heeds(const Context& c, bool leading, ReplicaId from, const control::Message& message) {
-  if (!c.state.names().used() || c.reads_names.has(from)) return true;
-  return !std::holds_alternative<control::Seal>(message) &&
-         (leading || !std::holds_alternative<control::SealReply>(message));
-}
-
-NamedRequests::NamedRequests(Context& context, Term term, AppendQueue& queue,
-                             const Followers& followers, RingRoom& room, Writer& writer,
-                             Appends& appends, uint64_t now_ns)
-    : c_(context),
-      term_(term),
-      queue_(queue),
-      followers_(followers),
-      room_(room),
-      writer_(writer),
-      appends_(appends),
-      begun_ns_(now_ns) {}
-
-Code NamedRequests::expect_names_readable() const {
-  const ReplicaSet missing = without_names(c_);
-  if (missing.empty()) return Code::ok;
-  // A member may not have answered this leader's seal yet.
-  const bool early = (missing & followers_.attached()).empty() &&
-                     followers_.looked_ns() < begun_ns_ + c_.options.quorum_patience_ns;
-  return early ? Code::again : Code::unsupported;
-}
+NamedRequests::NamedRequests(Context& context, Term term, AppendQueue& queue, RingRoom& room,
+                             Writer& writer, Appends& appends)
+    : c_(context), term_(term), queue_(queue), room_(room), writer_(writer), appends_(appends) {}
 
 // The answer that the named request at `at` got, or will get. Empty: it is trimmed and forgotten.
 std::optional<Token> NamedRequests::answer_at(Position at, std::string_view name) {
@@ -95,7 +61,6 @@ Code NamedRequests::retry(const SingleAppend& s, std::string_view name, uint32_t
 
 Code NamedRequests::write_first(const SingleAppend& s, std::string_view name) {
   const log::Cursor& tail = c_.state.tail();
-  if (const Code code = expect_names_readable(); code != Code::ok) return code;
   c_.state.names().forget(c_.state.committed());
   if (c_.state.names().count(tail.position) >= log::names_max(c_.state.ring().bytes()))
     return Code::no_space;

@@ -9,27 +9,20 @@
 #include <string_view>
 
 #include "core/replication/leader/appends.hpp"
-#include "core/replication/leader/followers.hpp"
 #include "core/replication/leader/ring_room.hpp"
 #include "core/replication/leader/writer.hpp"
 
 namespace caisson::replication {
 
-// The members that have not said that they read named requests; none once the log has had one.
-ReplicaSet without_names(const Context& context);
-// False: the message comes from a node that cannot read this log, and is ignored.
-bool heeds(const Context& context, bool leading, ReplicaId from, const control::Message& message);
-
 class NamedRequests {
  public:
-  NamedRequests(Context& context, Term term, AppendQueue& queue, const Followers& followers,
-                RingRoom& room, Writer& writer, Appends& appends, uint64_t now_ns);
+  NamedRequests(Context& context, Term term, AppendQueue& queue, RingRoom& room, Writer& writer,
+                Appends& appends);
 
   // Codes as for Replica::submit(). Only for a leader that serves.
   [[nodiscard]] Code submit(const SingleAppend& append, std::string_view name);
 
  private:
-  Code expect_names_readable() const;
   std::optional<Token> answer_at(Position at, std::string_view name);
   Code retry(const SingleAppend& append, std::string_view name, uint32_t crc);
   Code write_first(const SingleAppend& append, std::string_view name);
@@ -37,11 +30,9 @@ class NamedRequests {
   Context& c_;
   const Term term_;
   AppendQueue& queue_;
-  const Followers& followers_;
   RingRoom& room_;
   Writer& writer_;
   Appends& appends_;
-  const uint64_t begun_ns_;  // of the term
 };
 
 }  // namespace caisson::replication
