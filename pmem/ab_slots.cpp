@@ -5,6 +5,7 @@
 #include <cstring>
 #include <string>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "pmem/checksum.hpp"
 
@@ -55,6 +56,8 @@ Result<SlotView> AbSlots::read(const SlotMedium& medium) const {
 
 void AbSlots::write_one(SlotMedium& medium, unsigned index, uint64_t generation,
                         std::span<const std::byte> payload) const {
+  CAISSON_INVARIANT(payload.size() <= payload_bytes_max(),
+                    "a payload never reaches into the other slot");
   const uint64_t at = at_ + index * slot_bytes_;
   SlotHeader header{};
   header.generation = generation;

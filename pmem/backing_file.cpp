@@ -22,6 +22,7 @@
 
 #include "base/errors.hpp"
 #include "base/files.hpp"
+#include "base/invariant.hpp"
 #include "base/parts.hpp"
 #include "base/shell_word.hpp"
 #include "base/text.hpp"
@@ -377,6 +378,7 @@ std::span<const std::byte> HeaderMapping::bytes(uint64_t at, uint64_t n) const {
 }
 
 void HeaderMapping::store(uint64_t at, const void* source, size_t n) {
+  CAISSON_INVARIANT(at <= bytes_ && n <= bytes_ - at, "a store lies within its mapping");
   std::byte* to = data_ + at;
   if (n == sizeof(uint64_t) && at % sizeof(uint64_t) == 0) {
     // The generation of a slot is written by one store, so that it is never torn.
@@ -390,6 +392,7 @@ void HeaderMapping::store(uint64_t at, const void* source, size_t n) {
 }
 
 void HeaderMapping::persist(uint64_t at, uint64_t n) {
+  CAISSON_INVARIANT(at <= bytes_ && n <= bytes_ - at, "persisted bytes lie within their mapping");
   kernels_.flush_lines(data_ + at, n);
   store_fence();
   const uint64_t page = at / kPageBytes * kPageBytes;

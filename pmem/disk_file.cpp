@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/clock.hpp"
+#include "base/invariant.hpp"
 #include "base/unheld_read.hpp"
 
 namespace caisson::pmem {
@@ -173,6 +174,7 @@ void DiskFile::look_at_size() {
 }
 
 void DiskFile::begin_flush(std::span<const Write> writes) {
+  CAISSON_INVARIANT(!busy(), "a disk has one flush under way at a time");
   looked_ns_ = monotonic_ns();
   taken_ns_ = 0;
   {
@@ -268,7 +270,10 @@ int DiskFile::flush_whole_file(std::span<const Write> writes) {
   int error = reach_end && cut_short() ? write_anew() : 0;
   if (error == 0) error = write_and_flush(writes);
   for (const Write& write : writes) {
-    if (write.at < front_.size()) std::ranges::copy(write.bytes, &front_[write.at]);
+    if (write.at >= front_.size()) continue;
+    CAISSON_INVARIANT(write.at + write.bytes.size() <= front_.size(),
+                      "a write of the front ends before the salvage area");
+    std::ranges::copy(write.bytes, &front_[write.at]);
   }
   return error == 0 && cut_short() ? write_anew() : error;
 }

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "pmem/region_format.hpp"
 
 namespace caisson::pmem {
@@ -38,6 +39,7 @@ std::span<std::byte> DiskRegion::Front::block(size_t index) {
 
 // A flush reads the ring itself, so a store could overtake a barrier. Elections avoid this wait.
 void DiskRegion::store_ring(Offset at, const void* source, size_t n) {
+  CAISSON_INVARIANT(n <= geometry().ring_bytes, "a store is no longer than the ring");
   if (steps_done_ < guarded_step_) [[unlikely]]
     (void)await_idle();
   std::memcpy(ring_.data() + (at.value & (geometry().ring_bytes - 1)), source, n);
@@ -72,6 +74,7 @@ uint64_t DiskRegion::begin_persist() {
 }
 
 bool DiskRegion::persisted(uint64_t step) {
+  CAISSON_INVARIANT(step <= steps_begun_, "only a step that has begun is awaited");
   advance();
   return steps_done_ >= step;
 }
@@ -109,6 +112,7 @@ Code DiskRegion::compare_with_disk(Offset at, uint64_t n) {
   advance();
   if (flushing_ && !comparing_) return Code::again;
   const uint64_t skipped = at.value % kBlockBytes;
+  CAISSON_INVARIANT(skipped + n <= kComparedBytesMax, "compared bytes fit into their buffer");
   const int error = disk_->try_read(place_of(at) - skipped,
                                     compared_.bytes().first(round_up(skipped + n, kBlockBytes)));
   comparing_ = error == EINPROGRESS;
@@ -136,6 +140,8 @@ void DiskRegion::advance() {
     if (!queued_.front().superblock.empty()) spare_superblock_.swap(queued_.front().superblock);
     if (queued_.size() == 1) disk_->note_salvage_ahead(false);
   }
+  CAISSON_INVARIANT(steps_done_ <= steps_begun_, "a step is complete only after it has begun (P9)");
+  CAISSON_INVARIANT(barriers_ <= queued_.size(), "each barrier belongs to a queued write");
   const bool rides = rides_ && queued_.size() == 1 && !queued_.front().superblock.empty();
   if (steps_done_ != steps_begun_ || (!queued_.empty() && !rides)) begin_flush();
 }
@@ -147,6 +153,9 @@ uint64_t DiskRegion::last_free_step() const {
 
 // Each flush has one slot at most, because two could both tear.
 void DiskRegion::add_queued(const Queued& queued) {
+  CAISSON_INVARIANT(queued.flushes != 0, "a queued write gets only the flushes that it needs");
+  CAISSON_INVARIANT(dirty_.empty() || dirty_.front().step > queued.step,
+                    "a superblock goes to the disk only after the entries before it (P24)");
   if (!queued.salvage.bytes().empty())
     return add_write(layout_.salvage_at + queued.salvage_at, queued.salvage.bytes());
   (void)kSuperblock.write(front_, queued.superblock, Slots::one);  // its size was checked
@@ -154,6 +163,7 @@ void DiskRegion::add_queued(const Queued& queued) {
 }
 
 void DiskRegion::begin_flush() {
+  CAISSON_INVARIANT(!flushing_, "the writes of a flush stay as they are until it has ended");
   writes_.clear();
   // A superblock names only bytes that an earlier flush has covered.
   with_queued_ = !queued_.empty() && steps_done_ >= queued_.front().step;
@@ -191,6 +201,8 @@ void DiskRegion::add_ring_blocks(uint64_t begin, uint64_t end, size_t copy) {
 }
 
 void DiskRegion::add_write(uint64_t at, std::span<const std::byte> bytes) {
+  CAISSON_INVARIANT(at % kBlockBytes == 0 && bytes.size() % kBlockBytes == 0,
+                    "a disk is written in whole blocks");
   Disk::Write* const last = writes_.empty() ? nullptr : &writes_.back();
   const size_t before = last != nullptr ? last->bytes.size() : 0;
   if (last != nullptr && last->at + before == at && last->bytes.data() + before == bytes.data()) {
@@ -263,6 +275,8 @@ Code DiskRegion::await_superblock() { return wait_or_bar(); }
 std::span<const std::byte> DiskRegion::salvage() const { return salvage_.bytes(); }
 
 void DiskRegion::store_salvage(uint64_t at, const void* source, size_t n) {
+  CAISSON_INVARIANT(at <= geometry().salvage_bytes && n <= geometry().salvage_bytes - at,
+                    "orphans lie within the salvage area (P15)");
   disk_->note_salvage_ahead(true);
   std::memcpy(salvage_.bytes().data() + at, source, n);
 }

@@ -6,14 +6,15 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "pmem/presence.hpp"
 
 namespace caisson::pmem {
 void FileRegion::store_ring(Offset at, const void* source, size_t n) {
-  assert(writable_ && n <= geometry_.ring_bytes);
+  CAISSON_INVARIANT(writable_, "only the owner of a region stores to its ring (P7)");
+  CAISSON_INVARIANT(n <= geometry_.ring_bytes, "a store is no longer than the ring");
   kernels_.copy(ring_at(at), source, n);
   unfenced_ = true;
 }
@@ -53,7 +54,9 @@ std::span<const std::byte> FileRegion::salvage() const {
 }
 
 void FileRegion::store_salvage(uint64_t at, const void* source, size_t n) {
-  assert(writable_ && at <= geometry_.salvage_bytes && n <= geometry_.salvage_bytes - at);
+  CAISSON_INVARIANT(writable_, "only the owner of a region keeps orphans there (P7)");
+  CAISSON_INVARIANT(at <= geometry_.salvage_bytes && n <= geometry_.salvage_bytes - at,
+                    "orphans lie within the salvage area (P15)");
   kernels_.copy(header_.data() + layout_->salvage_at + at, source, n);
 }
 
@@ -109,6 +112,9 @@ Code FileRegion::map_again(RingMapping& mapping) const {
 }
 
 Code FileRegion::write_manifest() {
+  CAISSON_INVARIANT(writable_, "only the owner of a region writes its manifest (P7)");
+  CAISSON_INVARIANT(manifest_.tainted.size() <= kTaintedSlotsMax,
+                    "a manifest lists no more tainted slots than the next start reads (P5)");
   encode_manifest(manifest_, manifest_payload_);
   const AbSlots slots(SlotKind::manifest, kManifestAt, layout_->manifest_slot_bytes);
   const auto written = slots.write(header_, manifest_payload_, Slots::one);
@@ -136,6 +142,9 @@ Code FileRegion::rehome(std::span<const uint32_t> segments,
   fresh.reserve(segments.size());
   for (const uint32_t segment : segments) {
     fresh.push_back(prepared_->take_any());
+    CAISSON_INVARIANT(fresh.back().first != nullptr, "each moved segment has a prepared slot (P5)");
+    CAISSON_INVARIANT(fresh.back().slot != manifest_.slot_of_segment[segment],
+                      "a moved segment leaves its old writer's slot (P5)");
     kernels_.copy(fresh.back().first, ring_.data() + segment * geometry_.segment_bytes,
                   geometry_.segment_bytes);
   }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/chance.hpp"
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "pmem/checksum.hpp"
 #include "pmem/file_region.hpp"
@@ -372,6 +373,8 @@ void FileRegion::forget_the_gone(const ProcessIdentity& before, const ProcessIde
 }
 
 void FileRegion::take_ownership() {
+  CAISSON_INVARIANT(persistence_ != Persistence::none,
+                    "a region is written only with a declared persistence (P22)");
   const ProcessIdentity before = recorded_owner(file_);
   OwnerRecord record{};
   record.process = this_process();

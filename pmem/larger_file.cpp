@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/unheld_read.hpp"
 
 namespace caisson::pmem {
@@ -161,6 +162,7 @@ Result<void> LargerFile::write_front(const FileRegion& old,
 }
 
 Result<void> LargerFile::replace(const FileRegion& old, std::span<const std::byte> superblock) {
+  CAISSON_INVARIANT(copied_, "a file takes a region's place only with a copy of its ring");
   if (struct stat info{}; ::fstat(old.fd(), &info) == 0) (void)::fchmod(file_.fd(), info.st_mode);
   if (auto written = write_front(old, superblock); !written) return written;
   if (auto flushed = flush(); !flushed) return flushed;

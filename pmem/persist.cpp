@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/invariant.hpp"
+
 namespace caisson::pmem {
 namespace {
 
@@ -151,6 +153,7 @@ void unaligned_fan(std::byte* const* to, size_t count, const std::byte* from, si
   if (head > 0) partial<kFlush>(to, count, 0, from, head);
   const size_t whole = (n - head) & ~(kCacheLineBytes - 1);
   if (whole > 0) {
+    CAISSON_INVARIANT(count <= kFanMax, "a copy has at most one destination for each replica");
     std::byte* shifted[kFanMax];
     for (size_t i = 0; i < count; ++i) shifted[i] = to[i] + head;
     whole_lines<Isa, kFlush>(shifted, count, from + head, whole);

@@ -13,6 +13,8 @@
 #include <mutex>
 #include <utility>
 
+#include "base/invariant.hpp"
+
 namespace caisson::pmem {
 namespace {
 
@@ -145,6 +147,8 @@ Code GuardedRange::guard(const void* begin, uint64_t n, PoisonMark& mark) {
   if (slot == kGuardedRangesMax) return Code::too_large;
   Range& range = all.ranges[slot];
   const auto address = reinterpret_cast<uintptr_t>(begin);
+  CAISSON_INVARIANT(address != 0 && address % kSmallestPoison == 0,
+                    "a guarded range begins with a whole page");
   range.end.store(address + n, std::memory_order_relaxed);
   range.mark.store(&mark, std::memory_order_relaxed);
   range.begin.store(address, std::memory_order_release);

@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/invariant.hpp"
+
 namespace caisson::pmem {
 namespace {
 
@@ -74,6 +76,7 @@ void PreparedSlots::unmap(Prepared& prepared) {
 }
 
 Code PreparedSlots::prepare(uint32_t slot) {
+  CAISSON_INVARIANT(!holds(slot), "a free slot is handed out once (P5)");
   Prepared prepared{slot, map_range(file_, nullptr, slot, 1), nullptr, {}, {}};
   if (prepared.first == nullptr) return Code::io;
   prepared.second = map_range(file_, nullptr, slot, 1);
@@ -175,6 +178,8 @@ void RingMapping::unmap() {
 }
 
 Code RingMapping::remap(uint32_t segment, const PreparedSlots::Prepared& prepared) {
+  CAISSON_INVARIANT(mapped() && segment < ring_bytes_ / file_.segment_bytes,
+                    "a slot is moved only to addresses of the ring");
   const uint64_t n = file_.segment_bytes;
   std::byte* first = data_ + segment * n;
   // Moves the page tables, too. A fault of another thread waits until the move is complete.
@@ -186,6 +191,8 @@ Code RingMapping::remap(uint32_t segment, const PreparedSlots::Prepared& prepare
 }
 
 Code RingMapping::remap(uint32_t segment, uint32_t slot) {
+  CAISSON_INVARIANT(mapped() && segment < ring_bytes_ / file_.segment_bytes,
+                    "a slot is mapped only at addresses of the ring");
   const uint64_t n = file_.segment_bytes;
   std::byte* first = data_ + segment * n;
   for (std::byte* mirror : {first, first + ring_bytes_}) {

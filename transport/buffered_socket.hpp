@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/crew.hpp"
+#include "base/invariant.hpp"
 #include "transport/open_socket.hpp"
 
 namespace caisson::transport {
@@ -51,7 +52,10 @@ class BufferedSocket {
   // True: bytes have arrived. The result of input() is valid until the next call.
   bool read();
   std::span<const std::byte> input() const { return {input_.data() + begin_, end_ - begin_}; }
-  void consume(size_t bytes) { begin_ += bytes; }
+  void consume(size_t bytes) {
+    CAISSON_INVARIANT(bytes <= end_ - begin_, "only bytes that have arrived are consumed");
+    begin_ += bytes;
+  }
 
  private:
   std::span<std::byte> room_for(size_t bytes);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 
 namespace caisson::log {
@@ -68,6 +69,7 @@ void LogState::remember(Position p, Offset start) {
 
 void LogState::publish_trim() {
   const uint64_t turn = trim_turn_.load(std::memory_order_relaxed);
+  CAISSON_INVARIANT(turn % 2 == 0, "one thread at a time publishes the trim point");
   trim_turn_.store(turn + 1, std::memory_order_release);
   std::atomic_thread_fence(std::memory_order_release);
   trim_words_[0].store(trim_.end.value, std::memory_order_relaxed);
@@ -90,6 +92,8 @@ Cursor LogState::published_trim() const {
 }
 
 void LogState::extend_copy(const EntryHeader& header, const Cursor& next) {
+  CAISSON_INVARIANT(next.position == tail_.position + 1, "entries join a copy one after the other");
+  CAISSON_INVARIANT(next.end <= window_end(), "a copied entry takes only free room of the ring");
   if (header.kind == static_cast<uint8_t>(Kind::noop)) open_noop(header);
   if (next.position.value % kIndexStride == 0) remember(next.position, tail_.end);
   tail_ = next;
@@ -190,6 +194,8 @@ ReplicaSet LogState::possible_voters() const {
 }
 
 void LogState::truncate(const Cursor& keep) {
+  CAISSON_INVARIANT(keep.position >= committed(), "no committed entry is cut off (P13)");
+  CAISSON_INVARIANT(keep.position <= tail_.position, "a cut never makes the log longer");
   tail_ = batch_tail_ = keep;
   while (views_.size() > 1 && views_.back().first > keep.position) views_.pop_back();
   if (checkpoint_pending() && pending_last_ > keep.position) {
@@ -204,6 +210,7 @@ void LogState::truncate(const Cursor& keep) {
 
 void LogState::commit(Position p, Offset end) {
   if (p.value <= committed_.load(std::memory_order_relaxed)) return;
+  CAISSON_INVARIANT(p <= tail_.position, "a commit never passes the tail");
   bounds_.committed_end.store(end.value, std::memory_order_release);
   committed_.store(p.value, std::memory_order_release);
   if (p >= pending_last_) [[unlikely]]

@@ -5,6 +5,7 @@
 
 #include <cstring>
 
+#include "base/invariant.hpp"
 #include "core/log/checkpoint_format.hpp"
 
 namespace caisson::log {
@@ -104,6 +105,7 @@ void NameTable::forget(Position committed) {
 }
 
 void NameTable::rollback(Position tail) {
+  CAISSON_INVARIANT(by_name_.size() == by_end_.size(), "both indexes hold the same names");
   if (used_from_ > tail) used_from_ = kNever;
   if (latest_ <= tail) return;
   latest_ = tail;
@@ -123,6 +125,7 @@ std::vector<std::vector<std::byte>> NameTable::carry(Position tail,
   std::vector<std::vector<std::byte>> parts;
   if (!used()) return parts;
   CheckpointHeader header{};
+  CAISSON_INVARIANT(last.size() >= sizeof header, "the names follow a whole part with streams");
   std::memcpy(&header, last.data(), sizeof header);
   header.streams = 0;
   const auto open_part = [&] {

@@ -5,10 +5,10 @@
 #pragma once
 
 #include <algorithm>
-#include <cassert>
 #include <cstring>
 #include <span>
 
+#include "base/invariant.hpp"
 #include "core/log/log_state.hpp"
 
 namespace caisson::log {
@@ -36,8 +36,7 @@ class RunWriter {
         end_(state.tail_.end.value),
         chain_(state.tail_.chain) {
     const bool known = stream_.turn_to(next.client, next.incarnation);
-    assert(known);
-    (void)known;
+    CAISSON_INVARIANT(known, "a run continues the latest incarnation of a known stream (P20)");
   }
 
   // Writes the next entry to `to`, which has room for entry_bytes(payload.size()), a multiple

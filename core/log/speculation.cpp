@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::log {
 
 // True if the log still has all delivered entries. The last one is enough to look at: term and
@@ -10,6 +12,7 @@ namespace caisson::log {
 bool Speculation::stands(const LogState& log) const {
   const Position last = before_.position;
   if (last <= certain_) return true;
+  CAISSON_INVARIANT(!terms_.empty(), "the term of each uncertain delivery is noted (P14)");
   return last <= log.batch_tail().position && log.term_at(last) == terms_.back().term;
 }
 
@@ -34,6 +37,7 @@ Code Speculation::go_back(const LogState& log) {
     terms_.pop_back();
     end = Position{run.first.value - 1};
   }
+  CAISSON_INVARIANT(common <= before_.position, "a revocation skips no entry");
   before_.position = common;
   found_ = false;
   return Code::revoked;

@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 #include <tuple>
 
+#include "base/invariant.hpp"
 #include "core/log/anonymous_client.hpp"
 
 namespace caisson::log {
@@ -30,7 +32,9 @@ bool take(std::span<const std::byte>& in, T& out) {
 }  // namespace
 
 StreamTable::StreamTable(uint32_t streams_max, uint32_t window)
-    : streams_max_(streams_max), mask_(window - 1) {}
+    : streams_max_(streams_max), mask_(window - 1) {
+  CAISSON_INVARIANT(std::has_single_bit(window), "the window of a stream is a power of two");
+}
 
 StreamTable::Entry* StreamTable::find_entry(uint64_t client) const {
   const auto found = streams_.find(client);
@@ -263,6 +267,8 @@ size_t StreamTable::carry(Position committed, size_t part_bytes_max, size_t byte
   size_t left_out = 0;
   for (const auto& each : latest) {
     if (each.kept) continue;
+    CAISSON_INVARIANT(each.last <= committed,
+                      "a checkpoint forgets no stream with uncommitted entries (P20)");
     ++left_out;
     header.floor = std::max(header.floor, streams_.at(each.client).now.stream.incarnation);
     forgets_named |= !is_anonymous(each.client);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "caisson/types.hpp"
 #include "core/log/checkpoint_format.hpp"
 #include "core/log/entry_format.hpp"
@@ -77,6 +78,7 @@ class StreamTable {
   // table could then not roll back to that entry, so the appender waits (P25). Precondition: the
   // window has more slots than `entries`.
   bool window_full(uint64_t client, Position committed, uint64_t entries) const {
+    CAISSON_INVARIANT(entries <= mask_, "a window has more slots than one batch has entries (P25)");
     Entry* const entry = lookup(client);
     return entry != nullptr && entry->count + entries > mask_ &&
            slot(*entry, entry->count + entries - mask_).position > committed.value;

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "core/log/ring.hpp"
 #include "core/log/time_mark_format.hpp"
 
@@ -20,6 +21,8 @@ class TimeMarks {
  public:
   // ---- Owner thread ----
   void take(const PlacedMark& placed) {
+    CAISSON_INVARIANT(pending_.empty() || pending_.back().position < placed.position,
+                      "time marks are taken in the order of the log");
     if (placed.position > committed_.position) pending_.push_back(placed);
   }
   void commit(Position p) {

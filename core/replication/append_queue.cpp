@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -30,6 +32,7 @@ void AppendQueue::push_duplicate(Durability level, uint64_t tag, const Token& or
 
 inline void AppendQueue::drop(Fifo& fifo, uint64_t count) {
   Waiting& first = fifo.slots[fifo.head & mask_];
+  CAISSON_INVARIANT(count <= waiting_, "each append is resolved once");
   waiting_ -= count;
   if (count == first.count) {
     ++fifo.head;

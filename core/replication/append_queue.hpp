@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "base/plain_array.hpp"
 #include "core/log/log_state.hpp"
 #include "core/replication/replica.hpp"
@@ -45,6 +46,8 @@ class AppendQueue {
       ++last.count;
       return;
     }
+    CAISSON_INVARIANT(fifo.tail - fifo.head <= mask_,
+                      "an append takes no slot in which another one waits");
     fifo.slots[fifo.tail++ & mask_] = {tag, position.value, end.value};
   }
 

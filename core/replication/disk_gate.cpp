@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/replication/disk_gate.hpp"
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -30,6 +32,7 @@ void DiskGate::drop_all() {
 }
 
 DiskGate::Messages DiskGate::open() {
+  CAISSON_INVARIANT(!region_.behind(), "messages leave only once the disk has caught up (P2)");
   shut_ = false;
   for (const auto& [to, message] : std::exchange(leaving_, {})) outbox_.send(to, message);
   return std::exchange(arrived_, {});

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -71,6 +73,8 @@ class Headers {
       begin_ = at;
       end_ = at + bytes;
     }
+    CAISSON_INVARIANT(at >= begin_ && at + sizeof header <= end_,
+                      "a header lies within the copied bytes");
     header = log::load_header(copy_.data() + (at - begin_));
     return Code::ok;
   }
@@ -111,6 +115,10 @@ tl::expected<Position, Code> reach(const Context& c, ReplicaId id, Term term) {
 }  // namespace
 
 Proof prove_leading(const Context& c, Term term, uint64_t round) {
+  CAISSON_INVARIANT(c.durable.superblock().promised == term,
+                    "a leader proves only the term that it has promised (P19)");
+  CAISSON_INVARIANT(c.state.term_at(c.state.committed()) == term,
+                    "a leader serves reads only after its term-start entry has committed (P19)");
   const Code code = unsealed(c, words(c, round), term, {~uint64_t{0}}, Offset{UINT64_MAX}, false);
   return {code, c.state.committed()};
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "core/replication/proof.hpp"
 
 namespace caisson::replication {
@@ -80,6 +81,7 @@ void Reads::follow_entry() {
   const bool ours = leader_ && leader_->serving() && leader_->term() == entry_term_;
   if (ours && c_.state.committed() < entry_at_) return;
   if (ours) {
+    CAISSON_INVARIANT(done_ < begun_, "an entry for readers answers them once");
     done_ = begun_;
     done_at_ = entry_at_;
   }

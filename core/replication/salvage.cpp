@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "core/log/entry_format.hpp"
 
@@ -160,6 +161,8 @@ Result<uint64_t> SalvageArea::keep(const log::Ring& ring, const log::Cursor& kee
   for (size_t i = 0; i < runs.size(); ++i) {
     const Run& run = runs[i];
     const uint64_t bytes = run.end - run.before.end;
+    CAISSON_INVARIANT(run.at >= directory_bytes(region_.salvage().size()),
+                      "orphans never overwrite the directory of their area (P15)");
     region_.store_salvage(run.at, ring.at(run.before.end), bytes);
     Code code = region_.persist_salvage(run.at, bytes);
     if (code == Code::ok)
@@ -175,6 +178,8 @@ Result<uint64_t> SalvageArea::keep(const log::Ring& ring, const log::Cursor& kee
 
 // Stores the fields first, and then the word that makes them count.
 Code SalvageArea::store(uint32_t index, SalvageSlot slot) {
+  CAISSON_INVARIANT(index < slots_of(region_.salvage().size()),
+                    "a slot never overwrites orphans (P15)");
   const uint64_t at = index * sizeof slot;
   region_.store_salvage(at, &slot, sizeof slot);
   if (const Code code = region_.persist_salvage(at, sizeof slot); code != Code::ok) return code;

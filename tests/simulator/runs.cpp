@@ -2,10 +2,12 @@
 #include "tests/simulator/runs.hpp"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -36,6 +38,27 @@ std::string commit() {
   while (!text.empty() && text.back() == '\n') text.pop_back();
   return text.empty() ? "unknown" : text;
 }
+
+// A broken invariant of the product ends the process, so a handler has to name the seed.
+class SeedAtAbort {
+ public:
+  explicit SeedAtAbort(uint64_t seed) {
+    line() = "  again: CAISSON_SEEDS=" + std::to_string(seed) + "\n";
+    before_ = std::signal(SIGABRT, [](int) {
+      [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, line().data(), line().size());
+    });
+  }
+  ~SeedAtAbort() { (void)std::signal(SIGABRT, before_); }
+  SeedAtAbort(const SeedAtAbort&) = delete;
+  SeedAtAbort& operator=(const SeedAtAbort&) = delete;
+
+ private:
+  static std::string& line() {
+    static std::string text;
+    return text;
+  }
+  void (*before_)(int) = nullptr;
+};
 
 // The first bad seed is enough to look at, unless CAISSON_INVARIANTS names those that are sought.
 bool ends_the_search(const Outcome& outcome) {
@@ -155,6 +178,7 @@ Outcome over_seeds(uint64_t first, uint64_t count, const std::function<Outcome(u
   Outcome sum;
   int64_t told_s = 0;
   for (uint64_t seed = range.first; seed <= range.last; ++seed) {
+    const SeedAtAbort named(seed);
     const Outcome one = run(seed);
     expect_sound(one, seed);
     add(sum, one);

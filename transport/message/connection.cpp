@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/message/connection.hpp"
 
+#include "base/invariant.hpp"
+
 namespace caisson::transport::message {
 
 namespace {
@@ -58,6 +60,7 @@ Code Connection::meet(Bytes introduction) {
 uint64_t Connection::send(Authenticator& key, Header header, Bytes part, Bytes rest) {
   if (theirs_.instance == 0) return 0;
   const size_t bytes = kOverheadBytes + part.size() + rest.size();
+  CAISSON_INVARIANT(bytes <= ours_.frame_bytes_max, "a frame fits into its carrier");
   std::byte* const frame = dispatcher_.carrier().reserve({peer_, theirs_.address}, bytes);
   if (frame == nullptr) return 0;
   number_ = std::max(number_ + 1, dispatcher_.now_ns());

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "base/invariant.hpp"
+
 namespace caisson::transport::message {
 
 namespace {
@@ -44,6 +46,7 @@ uint32_t Dispatcher::serve() {
   for (int bursts = 0; ordered ? received_bytes < kOrderedBytesMax : bursts < kBurstsMax;
        ++bursts) {
     const size_t count = carrier_.receive(burst_);
+    CAISSON_INVARIANT(count <= kBurstFrames, "a carrier delivers one burst at a time");
     if (count == 0) break;
     look_at_clock();
     std::array<Channel*, kBurstFrames> busy;

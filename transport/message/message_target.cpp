@@ -2,6 +2,7 @@
 // As target: grants and revokes, stores and persists writes, and answers questions.
 #include <string>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "transport/message/message_endpoint.hpp"
 
@@ -105,6 +106,8 @@ void MessageEndpoint::end_burst() {
 bool MessageEndpoint::answer_persisted() {
   const Arrived* const persisted = in_.steps.poll(region_);
   if (persisted == nullptr) return false;
+  CAISSON_INVARIANT(in_.writer != nullptr,
+                    "writes are acknowledged only while their grant is open (P6)");
   const bool ordered = in_.writer->connection.ordered();
   in_.writer->connection.send(grant_key_,
                               {.kind = Kind::persisted,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // As initiator: sends pieces of our own ring to the peers that have granted.
+#include "base/invariant.hpp"
 #include "transport/message/message_endpoint.hpp"
 #include "transport/message/send_cursor.hpp"
 #include "transport/message/send_window.hpp"
@@ -146,6 +147,8 @@ size_t MessageEndpoint::poll(std::span<Completion> out) {
       return detach(id);
     }
     if (to.flow->persisted() == to.reported) return;
+    CAISSON_INVARIANT(to.flow->persisted() > to.reported,
+                      "a target's persisted offset only rises (P9)");
     to.reported = to.flow->persisted();
     out[n++] = {id, Code::ok, to.reported, to.reported};
   });

@@ -3,6 +3,7 @@
 // and acknowledges the unbroken prefix (P9).
 #pragma once
 
+#include "base/invariant.hpp"
 #include "transport/message/frame_format.hpp"
 
 namespace caisson::transport::message {
@@ -15,6 +16,8 @@ class ReceiveWindow {
     if (sequence - expected_ >= kWindowFrames || arrivals_.has(sequence)) return false;
     arrivals_.flip(sequence);
     for (++early_; arrivals_.has(expected_); --early_) arrivals_.flip(expected_++);
+    CAISSON_INVARIANT(early_ < kWindowFrames,
+                      "the writes after a missing one fit into the window (P9)");
     return true;
   }
   // Every write below this one has arrived.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "transport/message/send_cursor.hpp"
 
+#include "base/invariant.hpp"
+
 namespace caisson::transport::message {
 
 namespace {
@@ -43,6 +45,8 @@ SendFlow::Write* SendCursor::next(uint64_t now_ns) {
 }
 
 void SendCursor::sent(Write& write, uint64_t /*number*/) {
+  CAISSON_INVARIANT(write.at == cut_, "each write begins where the one before has ended (P9)");
+  CAISSON_INVARIANT(write.bytes <= end_ - cut_, "only bytes that were handed over are sent");
   used_ = connection_.stream();
   cut_ = cut_ + write.bytes;
   ++sequence_;
@@ -52,6 +56,7 @@ void SendCursor::sent(Write& write, uint64_t /*number*/) {
 }
 
 void SendCursor::on_answer(const Header& answer, const Arrivals* /*later*/, uint64_t /*now_ns*/) {
+  CAISSON_INVARIANT(persisted_ <= cut_, "only bytes that were sent count as persisted (P9)");
   persisted_ = std::clamp(Offset{answer.at}, persisted_, cut_);
 }
 

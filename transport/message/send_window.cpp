@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::transport::message {
 
 namespace {
@@ -20,6 +22,8 @@ void SendWindow::send_commit_after(uint64_t at_ns) {
 
 void SendWindow::move(Write& write, Write::State to) {
   if (write.state == Write::State::answered) return;
+  CAISSON_INVARIANT((write.state == Write::State::waiting ? waiting_ : in_flight_) != 0,
+                    "each open write is counted in its state");
   --(write.state == Write::State::waiting ? waiting_ : in_flight_);
   write.state = to;
   if (to != Write::State::answered) {
@@ -40,6 +44,7 @@ SendWindow::Write* SendWindow::cut(uint64_t now_ns) {
   if (with_commit) commit_at_ns_ = kNoTime;
   // The answer to a new write shows losses just as that to a probe does (RFC 8985, 7.2).
   probe_at_ns_ = now_ns + pacer_.probe_after_ns(probes_);
+  CAISSON_INVARIANT(waiting_ + in_flight_ <= next_ - first_, "every open write lies in the window");
   Write& write = at(next_);
   write = {next_++, cut_, 0, static_cast<uint32_t>(bytes), with_commit, Write::State::waiting};
   cut_ = cut_ + bytes;
@@ -51,6 +56,7 @@ SendWindow::Write* SendWindow::cut(uint64_t now_ns) {
 SendWindow::Write* SendWindow::next(uint64_t now_ns) {
   if (now_ns >= loss_at_ns_) find_losses(now_ns);
   if (now_ns >= probe_at_ns_) {
+    CAISSON_INVARIANT(first_ != next_, "a probe repeats only a write that has no answer");
     // A probe repeats the oldest write. Its answer shows which others are lost.
     probe_at_ns_ = now_ns + pacer_.probe_after_ns(++probes_);
     return &at(first_);
@@ -59,6 +65,7 @@ SendWindow::Write* SendWindow::next(uint64_t now_ns) {
   if (waiting_ == 0) return cut(now_ns);
   uint64_t sequence = first_;
   while (at(sequence).state != Write::State::waiting) ++sequence;
+  CAISSON_INVARIANT(sequence < next_, "only a write of the window is sent again");
   return &at(sequence);
 }
 
@@ -77,6 +84,7 @@ void SendWindow::on_answer(const Header& answer, const Arrivals* later, uint64_t
   for (uint64_t sequence = first_ + 1; later != nullptr && sequence < next_; ++sequence) {
     if (later->has(sequence)) move(at(sequence), Write::State::answered);
   }
+  CAISSON_INVARIANT(persisted_ <= cut_, "only bytes that were sent count as persisted (P9)");
   const uint32_t answered = open_before - waiting_ - in_flight_;
   if (answer.at > arrived_) {
     arrived_ = answer.at;

@@ -7,10 +7,10 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cassert>
 #include <cstring>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "pmem/presence.hpp"
 #include "transport/shm/asymmetric_fence.hpp"
@@ -84,6 +84,8 @@ void BasicShmEndpoint<Probe>::place(ReplicaSet targets, bool own, uint64_t at,
 template <class Probe>
 void BasicShmEndpoint<Probe>::place_with_allowances(ReplicaSet targets, bool own, uint64_t at,
                                                     const std::byte* from, size_t n) {
+  CAISSON_INVARIANT((live_ - attached_).empty(),
+                    "a writer stores only to targets whose grant it holds (P1)");
   while (n > 0) {
     const uint64_t segment_left = segment_bytes_ - at % segment_bytes_;
     const size_t piece = std::min<uint64_t>(n, segment_left);
@@ -107,6 +109,8 @@ bool BasicShmEndpoint<Probe>::publish_allowance(Target& target, uint64_t at) {
   // because a revocation no longer moves that segment afterwards.
   fence_stores();
   probe_.at(ProbePoint::before_allowance);
+  CAISSON_INVARIANT(!names_thread_ || storing_serial_ == thread_serial(),
+                    "an allowance names the thread that stores under it (P5)");
   const Allowance allowance{static_cast<uint32_t>((at & ring_mask_) / segment_bytes_), 1};
   // The thread is stored first, so that a process that reads the allowance also reads its thread,
   // or a later one. A target that reads an ended thread has no processor fenced, so a new thread
@@ -165,6 +169,7 @@ void BasicShmEndpoint<Probe>::fan_out_own(ReplicaSet targets, Offset at, size_t 
 
 template <class Probe>
 void BasicShmEndpoint<Probe>::write(ReplicaId target, Offset at, size_t n) {
+  CAISSON_INVARIANT(n <= ring_mask_ + 1, "a catch-up copies no more than the ring holds");
   ReplicaSet one;
   one.add(target);
   place(one, false, at.value, own_ring_ + (at.value & ring_mask_), n);
@@ -196,6 +201,7 @@ size_t BasicShmEndpoint<Probe>::poll(std::span<Completion> out) {
     }
     if (target.handed == target.reported) continue;
     probe_.at(ProbePoint::before_count);
+    CAISSON_INVARIANT(!stored_, "bytes count only after the fence that covers them (P6)");
     target.reported = target.handed;
     out[n++] = {id, Code::ok, Offset{target.reported}, Offset{target.reported}};
   }
@@ -403,8 +409,7 @@ void BasicShmEndpoint<Probe>::write_commit_cell(ReplicaSet targets, const Commit
 
 template <class Probe>
 std::byte* BasicShmEndpoint<Probe>::claim(Offset at, size_t n) {
-  assert(n <= ring_mask_ + 1);
-  (void)n;
+  CAISSON_INVARIANT(n <= ring_mask_ + 1, "a claim is no longer than the ring");
   return claims_.lend(at);
 }
 

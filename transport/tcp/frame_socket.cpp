@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "pmem/checksum.hpp"
 #include "transport/message/frame_format.hpp"
 
@@ -36,6 +37,8 @@ std::byte* FrameSocket::reserve(size_t frame_bytes) {
   const size_t bytes = sizeof(Prefix) + frame_bytes;
   if (reserved_bytes_ + bytes > frames_.size()) seal();
   if (over()) return nullptr;
+  CAISSON_INVARIANT(reserved_bytes_ + bytes <= frames_.size(),
+                    "a frame fits into the buffer of its socket");
   const Prefix prefix{static_cast<uint32_t>(frame_bytes), 0};
   std::byte* const at = &frames_[reserved_bytes_];
   std::memcpy(at, &prefix, sizeof prefix);

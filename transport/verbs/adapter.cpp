@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.hpp"
+#include "base/invariant.hpp"
 
 namespace caisson::transport::verbs {
 
@@ -57,6 +58,7 @@ void Adapter::move_users(Seat& seat) {
   seat.due.store(false, std::memory_order_relaxed);
   const std::shared_ptr<Device> device = device_;
   lock.unlock();
+  CAISSON_INVARIANT(seat.on_device <= seat.users.size(), "only known users are on the device");
   Result<void> resumed;
   while (device == nullptr && seat.on_device > 0) seat.users[--seat.on_device]->leave_device();
   while (device != nullptr && resumed && seat.on_device < seat.users.size()) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 
 namespace caisson::transport::verbs {
@@ -124,6 +125,7 @@ Code QueuePair::listen(const Remote& remote, uint32_t psn, unsigned access) {
 }
 
 Code QueuePair::speak(uint32_t psn) {
+  CAISSON_INVARIANT(used_, "a half sends only after it has listened");
   ibv_qp_attr attributes{};
   attributes.qp_state = IBV_QPS_RTS;
   attributes.sq_psn = psn & kPsnMask;

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/invariant.hpp"
 #include "transport/verbs/verbs_format.hpp"
 
 namespace caisson::transport::verbs {
@@ -70,6 +71,7 @@ class Requests {
 
   void add(ibv_wr_opcode opcode, const void* local, uint32_t bytes, uint32_t key,
            RemoteMemory remote, unsigned flags) {
+    CAISSON_INVARIANT(count_ < kMax, "a batch fits into its list of requests");
     pieces_[count_] = {reinterpret_cast<uint64_t>(local), bytes, key};
     ibv_send_wr& request = each_[count_++];
     request.wr_id = id_;

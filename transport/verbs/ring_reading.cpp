@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/chance.hpp"
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 
 namespace caisson::transport::verbs {
@@ -193,6 +194,8 @@ Result<void> RingReading::read_cell() {
 }
 
 Result<void> RingReading::begin(Offset at, size_t n) {
+  CAISSON_INVARIANT(n <= buffer_.size() - cell_bytes_,
+                    "the adapter reads no more than its buffer takes");
   if (n == 0) return read_cell();
   reads_ring_ = true;
   const uint64_t in_ring = at.value & (ring_bytes_ - 1);

@@ -3,13 +3,13 @@
 #include "transport/verbs/verbs_endpoint.hpp"
 
 #include <bit>
-#include <cassert>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "base/chance.hpp"
 #include "base/clock.hpp"
+#include "base/invariant.hpp"
 #include "base/text.hpp"
 #include "transport/verbs/reading.hpp"
 #include "transport/verbs/verbs_endpoint_impl.hpp"
@@ -432,6 +432,8 @@ Code VerbsEndpoint::close_grant() {
 
 // All bytes that may not be persistent yet lie in the window that the writer has announced.
 Code VerbsEndpoint::persist_what_was_written() {
+  CAISSON_INVARIANT(writer_ == ReplicaId{} || peer_of(writer_)->in.get() == nullptr,
+                    "the ring is persisted only after its writer's connection is closed (P2)");
   uint64_t generation = 0;
   Offset low, high;
   const WindowCell& cell = memory_->slots[writer_.value].window;
@@ -506,6 +508,8 @@ Result<Grant> VerbsEndpoint::grant(ReplicaId writer, Term term) {
   if (code != Code::ok) {
     return fail(code, formatted("{} cannot listen to replica {}", device_->name(), writer));
   }
+  CAISSON_INVARIANT(peer->in.get() == nullptr,
+                    "a writer gets a new connection only after its old one is closed (P4)");
   peer->in = std::move(*in);
   // The window is empty until the writer announces one.
   memory_->slots[writer.value] = {{}, window_cell(generation_, Offset{0}, Offset{0})};

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/clock.hpp"
+#include "base/invariant.hpp"
 #include "pmem/persist.hpp"
 #include "transport/verbs/requests.hpp"
 #include "transport/verbs/verbs_endpoint.hpp"
@@ -137,6 +138,9 @@ inline bool VerbsEndpoint::submit(Peer& peer) {
   Outgoing& out = peer.out;
   ibv_qp& pair = *out.pair.get();
   out.loose += out.requests.count();
+  CAISSON_INVARIANT(!out.fenced, "nothing is posted under a grant that has ended (P6)");
+  CAISSON_INVARIANT(out.in_flight + out.loose <= options_.queue_depth,
+                    "work requests fit into their send queue");
   // The slower follower may still have the batch before under way.
   const bool singly = options_.post_singly && out.count <= 1;
   if (out.grant.method == Method::flush ? out.requests.post_flushing(pair)

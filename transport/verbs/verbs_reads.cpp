@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/clock.hpp"
+#include "base/invariant.hpp"
 #include "transport/verbs/verbs_endpoint_impl.hpp"
 
 namespace caisson::transport::verbs {
@@ -27,6 +28,8 @@ bool VerbsEndpoint::reachable(ReplicaId id) const {
 // False: the read cannot be posted.
 bool VerbsEndpoint::start_read(Peer& peer, const RemoteMemory& from, uint64_t at, uint64_t to,
                                size_t n, bool waited) const {
+  CAISSON_INVARIANT(!waited || !peer.waited_under_way,
+                    "a late read never fills the buffer of another one (P19)");
   ibv_sge piece{to, static_cast<uint32_t>(n), peer.own->lkey};
   ibv_send_wr request{};
   request.wr_id = work_id(peer.id, static_cast<uint16_t>(peer.handshake.session()),

@@ -2,6 +2,7 @@
 // As initiator: writes batches of our own ring into the rings of the peers that have granted.
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "transport/verbs/verbs_endpoint_impl.hpp"
 
 namespace caisson::transport::verbs {
@@ -102,6 +103,7 @@ bool VerbsEndpoint::has_room(const Outgoing& out) const {
 // Makes a batch of the work requests that belong to none yet. The completion of the last one covers
 // them all.
 void VerbsEndpoint::close_batch(Outgoing& out, uint64_t end) {
+  CAISSON_INVARIANT(out.count < kBatchesMax, "a batch under way keeps its record");
   out.ends[out.number % kBatchesMax] = end;
   out.batches[(out.first + out.count++) % kBatchesMax] = {end, out.loose, out.number};
   out.in_flight += out.loose;
@@ -132,6 +134,8 @@ void VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
   requests.begin(work_id(peer.id, out.epoch, number));
   if (end > out.allowed) [[unlikely]]
     announce_window(out, end);
+  CAISSON_INVARIANT(end <= out.allowed,
+                    "a batch lies in the window that a revocation persists (P2)");
   const uint32_t data = requests.count();
   for (uint64_t at = out.posted; at < end;) {
     const uint64_t ring_at = at & (ring_bytes_ - 1);
@@ -220,9 +224,11 @@ void VerbsEndpoint::reap(Peer& peer, const ibv_wc& wc) {
     if (static_cast<int32_t>(number - batch.number) < 0) break;
     out.first = (out.first + 1) % kBatchesMax;
     --out.count;
+    CAISSON_INVARIANT(batch.works <= out.in_flight, "each work request completes once");
     out.in_flight -= batch.works;
     const Access& access = peer.fetched->access[batch.number % kBatchesMax];
     if (access.granted != out.generation) return lose(out, IBV_WC_REM_ACCESS_ERR);
+    CAISSON_INVARIANT(batch.end >= out.done, "batches complete in the order of the ring (P9)");
     out.done = batch.end;
     if (is_sleep_note(access.asleep)) [[unlikely]]
       wake(peer, access.asleep);
@@ -267,6 +273,10 @@ size_t VerbsEndpoint::poll(std::span<Completion> out) {
     // The ring of a disk ends with its process, so a byte is placed only once it is flushed.
     const uint64_t placed = persistence_ == Persistence::disk ? persisted : to.done;
     if (placed == to.reported && persisted == to.reported_persisted) return;
+    CAISSON_INVARIANT(persisted >= to.reported_persisted,
+                      "a target's persisted offset never falls (P9)");
+    CAISSON_INVARIANT(persisted <= placed && placed <= to.posted,
+                      "bytes are posted, placed and persisted in this order");
     to.reported = placed;
     to.reported_persisted = persisted;
     out[n++] = {id, Code::ok, Offset{to.reported}, Offset{persisted}};

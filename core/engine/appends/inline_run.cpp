@@ -2,8 +2,9 @@
 #include "core/engine/appends/inline_run.hpp"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
+
+#include "base/invariant.hpp"
 
 namespace caisson::engine {
 
@@ -19,9 +20,10 @@ void InlineRun::begin(Lane& lane, const EntryIdentity& next, uint32_t entries_ma
 void InlineRun::submit() {
   const uint32_t count = std::exchange(count_, 0);
   if (count == 0) return;
-  [[maybe_unused]] const replication::Taken taken =
+  const replication::Taken taken =
       replica_.submit({identity_, std::span(payloads_).first(count), lane_->tag_of(ticket_)});
-  assert(taken.count == count && "the replica was changed while a run was open");
+  CAISSON_INVARIANT(taken.count == count,
+                    "a replica takes all entries for which it has promised room");
   used_ = 0;
   ticket_ += count;
   identity_.sequence += count;

@@ -7,13 +7,14 @@
 #include "core/replication/leader/commit_counter.hpp"
 #include "core/replication/leader/copier.hpp"
 #include "core/replication/leader/followers.hpp"
+#include "core/replication/leader/writer.hpp"
 
 namespace caisson::replication {
 
 class Attacher {
  public:
   Attacher(Context& context, Term term, uint64_t nonce, Followers& followers,
-           CommitCounter& counter, Copier& copier);
+           CommitCounter& counter, const Writer& writer, Copier& copier);
 
   // The adopted log came from `from`, which is attached already at the tail of that log.
   void take_over(ReplicaId from, const control::SealReply& reply, uint64_t now_ns);
@@ -37,6 +38,7 @@ class Attacher {
   const uint64_t nonce_;
   Followers& followers_;
   CommitCounter& counter_;
+  const Writer& writer_;
   Copier& copier_;
 };
 

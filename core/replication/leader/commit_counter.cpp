@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 CommitCounter::CommitCounter(Context& context, Term term, Followers& followers,
@@ -22,6 +24,9 @@ void CommitCounter::follow_view() {
   outgoing_ = view.outgoing;
   commit_voters_ = view.quorum.commits(static_cast<uint32_t>(voters_.count()));
   commit_outgoing_ = view.quorum.commits(static_cast<uint32_t>(outgoing_.count()));
+  const auto voters = static_cast<uint32_t>(voters_.count());
+  CAISSON_INVARIANT(commit_voters_ + view.quorum.elects(voters) > voters,
+                    "every quorum that commits meets every quorum that elects");
 }
 
 log::Cursor CommitCounter::last_handed() const {
@@ -53,6 +58,15 @@ Offset CommitCounter::reached_by_quorum(Mark mark, Offset own) const {
   return std::min(reached, reached_by(outgoing_, commit_outgoing_, mark, own));
 }
 
+// The voters that have persisted the log up to `end`.
+ReplicaSet CommitCounter::holders_of(Offset end) const {
+  ReplicaSet holders;
+  for_each(voters_ | outgoing_, [&](ReplicaId id) {
+    if ((id == c_.options.self ? own_persisted_ : followers_[id].persisted) >= end) holders.add(id);
+  });
+  return holders;
+}
+
 uint32_t CommitCounter::take_completions(uint64_t now_ns) {
   const size_t taken = c_.endpoint.poll(completions_);
   for (const transport::Completion& done : std::span(completions_).first(taken)) {
@@ -74,6 +88,7 @@ uint32_t CommitCounter::take_completions(uint64_t now_ns) {
     FollowerState& peer = followers_[done.target];
     peer.placed = std::max(peer.placed, done.placed_through);
     peer.persisted = std::max(peer.persisted, done.persisted_through);
+    peer.expect_offsets_in_order();
   }
   if (taken > 0) count();
   return static_cast<uint32_t>(taken);
@@ -95,6 +110,10 @@ void CommitCounter::count() {
     // The first batch of a term ends after its term-start entry, so older entries are never counted
     // alone (P8, H6).
     const BatchEnd& last = batch(committed_ - 1);
+    CAISSON_INVARIANT(everywhere || c_.membership().commits(holders_of(last.end)),
+                      "an entry commits only once a quorum of the view has persisted it (P8)");
+    CAISSON_INVARIANT(last.position > committed_cursor_.position,
+                      "a leader's commit mark only rises");
     committed_cursor_.position = last.position;  // field by field, as in note_handed()
     committed_cursor_.end = last.end;
     committed_cursor_.term = term_;

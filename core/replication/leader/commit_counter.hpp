@@ -5,6 +5,7 @@
 #include <array>
 #include <span>
 
+#include "base/invariant.hpp"
 #include "core/replication/append_queue.hpp"
 #include "core/replication/leader/followers.hpp"
 
@@ -30,6 +31,9 @@ class CommitCounter {
   // The log was handed to the fabric up to its tail, which is the end of a batch.
   void note_handed() {
     const log::Cursor& tail = c_.state.tail();
+    CAISSON_INVARIANT(!full(), "an uncommitted batch keeps its record");
+    CAISSON_INVARIANT(tail.term == term_,
+                      "entries of older terms are counted only with one of this term (P8)");
     // Field by field. The compiler would build the whole on the stack and read it in larger pieces,
     // which waits for the stores to the rings.
     BatchEnd& last = batch(handed_++);
@@ -64,6 +68,7 @@ class CommitCounter {
   BatchEnd& batch(uint64_t number) const { return batches_[number & (batches_.size() - 1)]; }
   Offset reached_by(ReplicaSet set, uint32_t count, Mark mark, Offset own) const;
   Offset reached_by_quorum(Mark mark, Offset own) const;
+  ReplicaSet holders_of(Offset end) const;
 
   Context& c_;
   const Term term_;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/replication/leader/commit_teller.hpp"
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 CommitTeller::CommitTeller(Context& context, Term term, Followers& followers,
@@ -37,6 +39,12 @@ uint32_t CommitTeller::poll(uint64_t now_ns) {
   bool known = carried || up_to_date();
   for_each(listeners, [&](ReplicaId id) { known = known && followers_[id].told_commit; });
   if (known) return 0;
+  CAISSON_INVARIANT(committed.position >= told_committed_ && trim_to >= told_trim_,
+                    "the marks that followers are told never fall");
+  CAISSON_INVARIANT(committed.position.value == 0 || committed.term == term_,
+                    "a commit cell names only an entry of the leader's term (P11)");
+  CAISSON_INVARIANT(trim_to <= c_.state.trimmed(),
+                    "followers trim only after their leader has (P13)");
   c_.endpoint.write_commit_cell(listeners, {term_, committed.position, committed.chain, trim_to});
   told_committed_ = committed.position;
   told_trim_ = trim_to;

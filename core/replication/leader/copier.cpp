@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -39,10 +41,17 @@ void Copier::begin(ReplicaId id, uint64_t now_ns) {
 // The follower already got all bytes up to the last batch that was handed to the fabric, so
 // verifying begins after that batch.
 void Copier::take_out_of_step(ReplicaId id) {
+  CAISSON_INVARIANT(followers_.in_step().has(id),
+                    "a follower that is being caught up keeps its verified cursor (P12)");
   FollowerState& peer = followers_[id];
   followers_.take_out_of_step(id);
   if (c_.options.far.has(id)) keep_up(id);
-  peer.verified = followers_.trailing().has(id) ? counter_.committed() : counter_.last_handed();
+  // Before the first commit, a trailing follower has got nothing since it was last verified.
+  if (!followers_.trailing().has(id)) {
+    peer.verified = counter_.last_handed();
+  } else if (counter_.serving()) {
+    peer.verified = counter_.committed();
+  }
   peer.caught_from = peer.posted;
   room_.forget();
 }
@@ -106,7 +115,7 @@ Offset Copier::verify(FollowerState& peer, Offset end, uint64_t now_ns) {
     if (next.reason == log::Break::none) {
       peer.verified = next.next;
     } else if (!repair(peer.verified, now_ns)) {
-      return peer.verified.end;
+      return std::max(peer.verified.end, peer.posted);  // the fault may lie in bytes that have left
     }
   }
   return end;
@@ -124,6 +133,9 @@ Offset Copier::room_for_copies(ReplicaId id) const {
 }
 
 uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
+  CAISSON_INVARIANT(
+      followers_.attached(id) && !followers_.in_step().has(id),
+      "a follower gets either copies or new entries, so that its ring has no hole (P9)");
   FollowerState& peer = followers_[id];
   // Trims do not wait for a replica without a vote, so the entries that it lacks may be gone.
   if (peer.posted < c_.state.trim_cursor().end) {
@@ -142,9 +154,13 @@ uint32_t Copier::copy(ReplicaId id, uint64_t now_ns) {
     peer.needs_repair = bytes == 0;
   }
   if (bytes > 0) {
+    CAISSON_INVARIANT(bytes <= wanted, "a copy takes only free room of a follower's ring");
+    CAISSON_INVARIANT(peer.posted + bytes <= peer.verified.end,
+                      "only verified bytes are copied (P12)");
     c_.endpoint.write(id, peer.posted, bytes);
     peer.posted = peer.posted + bytes;
     c_.endpoint.complete_through(just(id), false, peer.posted);
+    peer.expect_offsets_in_order();
   }
   const bool has_room = !trails || writer_.fanned_end() <= followers_.room_of(id);
   if (peer.posted >= last && has_room && !writer_.has_staged()) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
 #include "core/replication/leader/far_standby.hpp"
 
 namespace caisson::replication {
@@ -106,6 +107,7 @@ void Followers::release_departed(Position told, uint64_t now_ns) {
     (*this)[id] = {};
   });
   all_ = all_ - departed_;
+  CAISSON_INVARIANT((in_step_ - all_).empty(), "a released replica gets no more entries");
   departed_ = {};
   departed_ns_ = 0;
 }

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "caisson/types.hpp"
 
 namespace caisson::replication {
@@ -31,6 +32,7 @@ class Milestones {
   // before. Leaving a point out costs precision and nothing else.
   void note(const Milestone& at, bool wanted) {
     Milestone& last = kept_.back();
+    CAISSON_INVARIANT(at.end >= last.end, "a leader's log only grows");
     if (at.end == last.end && last.position.value != 0) {
       last.ns = at.ns;
     } else if (wanted && kept_.size() < kKeptMax) {

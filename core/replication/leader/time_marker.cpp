@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -51,6 +53,7 @@ void TimeMarker::ride(uint64_t now_ns) {
 }
 
 uint32_t TimeMarker::mark_trim(Position p, uint64_t now_ns) {
+  CAISSON_INVARIANT(p <= c_.state.committed(), "a time mark drops only committed entries");
   return write(p, room_.headroom_bytes() - kForTrimMarksBytes, now_ns);
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 Trimmer::Trimmer(Context& context, Term term, Follower& own, const Followers& followers,
@@ -48,6 +50,8 @@ Trimmer::Holder Trimmer::holder(Position own, ReplicaSet left_out) const {
 }
 
 Code Trimmer::write_checkpoint() {
+  CAISSON_INVARIANT(!c_.state.checkpoint_pending(),
+                    "a checkpoint is written only after the one before has committed");
   const log::StreamTable& streams = c_.state.streams();
   constexpr size_t kPartBytesMax = size_t{32} * 1024;
   const size_t part_bytes = std::min<size_t>(kPartBytesMax, c_.options.entry_bytes_max);
@@ -101,6 +105,8 @@ Code Trimmer::trim(Position p, ReplicaId* held_by) {
 }
 
 Code Trimmer::trim_through(Position p) {
+  CAISSON_INVARIANT(c_.state.streams().empty() || p < c_.state.checkpoint(),
+                    "the entries of streams are trimmed only before a committed checkpoint (P20)");
   const Code code = own_.trim(p, Follower::Wait::never);
   trim_to_ = std::max(trim_to_, c_.state.trimmed());
   return code == Code::again ? after_saving(p) : code;

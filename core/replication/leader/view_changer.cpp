@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 namespace {
@@ -62,6 +64,11 @@ Code ViewChanger::append_view(log::Membership next) {
 }
 
 Code ViewChanger::put_view(const log::Membership& next) {
+  CAISSON_INVARIANT(may_change(),
+                    "a view is appended only after the one before has committed (P18)");
+  CAISSON_INVARIANT(
+      next.voters == c_.membership().voters || next.outgoing == c_.membership().voters,
+      "the voters change only by way of a joint view (P18)");
   if (!consistent(next)) return Code::invalid;
   const Code code = writer_.write_own(log::Kind::view, log::encode_view(next));
   if (code != Code::ok) return code;
@@ -165,8 +172,6 @@ Code ViewChanger::change(const MemberChange& change) {
     if (now.members().has(id) && there) return;
     // A replica is admitted only after its `Hello`, because the region id in it counts from now on.
     if (births_[id.value] == 0) code = Code::not_found;
-    if (code == Code::ok && c_.state.names().used() && !c_.reads_names.has(id))
-      code = Code::wrong_version;
     next.births[id.value] = births_[id.value];
   });
   if (code != Code::ok) return code;
@@ -211,7 +216,6 @@ uint32_t ViewChanger::follow_admission(ReplicaId id) {
   }
   const bool announced = !attached && has_new_region(id) && births_[id.value] != 0;
   if (!announced || now.joint() || !may_change()) return 0;
-  if (c_.state.names().used() && !c_.reads_names.has(id)) return 0;
   log::Membership next = now;
   next.births[id.value] = births_[id.value];
   if (append_view(next) != Code::ok) return 0;

@@ -5,6 +5,8 @@
 #include <array>
 #include <cstring>
 
+#include "base/invariant.hpp"
+
 namespace caisson::replication {
 
 Writer::Writer(Context& context, Term term, Followers& followers, CommitCounter& counter,
@@ -46,6 +48,13 @@ inline void Writer::join(const log::EntryHeader& header, uint32_t payload_crc) {
 }
 
 void Writer::write(log::Kind kind, const EntryIdentity& identity, Payload payload, bool batch_end) {
+  CAISSON_INVARIANT(!claim_open(),
+                    "no entry is written to bytes that are lent to an application (P1)");
+  CAISSON_INVARIANT(kind == log::Kind::term_start || counter_.serving(),
+                    "a leader appends only after its term-start entry has committed (P8)");
+  CAISSON_INVARIANT(kind != log::Kind::data || identity.client == 0 ||
+                        c_.state.streams().is_next(identity) || identity.sequence == 1,
+                    "a retry is never appended again (P20)");
   log::EntryHeader header = next_header(kind, identity, payload.size(), batch_end);
   if (payload.size() > kStagedPayloadMax) {
     fan_staging();
@@ -82,6 +91,9 @@ Code Writer::write_own(log::Kind kind, Payloads parts) {
 
 // Writes a payload from the caller's memory to the rings, and returns its checksum.
 uint32_t Writer::stream_out(Offset at, Payload payload) {
+  CAISSON_INVARIANT(at + payload.size() <= c_.state.window_end(),
+                    "a large entry takes only free room of the ring");
+  CAISSON_INVARIANT(staged_ == 0, "bytes reach the rings in the order of the log (P9)");
   // The checksum of a piece is computed while the one before drains.
   constexpr size_t kPieceBytes = 1024;
   const ReplicaSet in_step = followers_.in_step();
@@ -113,6 +125,7 @@ void Writer::finish(log::EntryHeader& header, uint32_t payload_crc) {
 }
 
 void Writer::write_large_in_run(Payload payload, bool batch_end) {
+  CAISSON_INVARIANT(run_left_ != 0, "a run has only entries that can be rolled back (P25)");
   fan_staging();
   const Offset at = fanned_end_;
   const uint32_t crc = stream_out(at + log::kHeaderBytes, payload);
@@ -128,6 +141,9 @@ void Writer::write_large_in_run(Payload payload, bool batch_end) {
 // ---- Claims ----
 
 Result<Claim> Writer::open_claim(uint32_t payload_bytes, uint64_t now_ns) {
+  CAISSON_INVARIANT(!claim_open(), "one claim is open at a time (P1)");
+  CAISSON_INVARIANT(c_.state.tail().end + log::entry_bytes(payload_bytes) <= c_.state.window_end(),
+                    "only free room of the ring is lent");
   fan_staging();
   std::byte* const payload =
       c_.endpoint.claim(fanned_end_ + log::kHeaderBytes, log::padded(payload_bytes));
@@ -138,6 +154,10 @@ Result<Claim> Writer::open_claim(uint32_t payload_bytes, uint64_t now_ns) {
 }
 
 void Writer::write_claimed(const EntryIdentity& identity, uint64_t payload_bytes) {
+  CAISSON_INVARIANT(claim_open() && payload_bytes <= claim_.payload_bytes,
+                    "a claimed entry has only bytes that are still lent (P1)");
+  CAISSON_INVARIANT(fanned_end_ == c_.state.tail().end,
+                    "a claimed entry follows the tail directly");
   claim_ = {};
   const Offset at = fanned_end_ + log::kHeaderBytes;
   const uint64_t padded = log::padded(payload_bytes);

@@ -5,6 +5,7 @@
 
 #include <span>
 
+#include "base/invariant.hpp"
 #include "core/log/run_writer.hpp"
 #include "core/replication/append_queue.hpp"
 #include "core/replication/leader/commit_counter.hpp"
@@ -44,6 +45,8 @@ class Writer {
   // a header stays in registers: reading it from memory in larger pieces than it was written in
   // would wait for the store buffer.
   [[gnu::always_inline]] void write_run(const Payloads& payloads, bool each_ends, bool last_ends) {
+    CAISSON_INVARIANT(payloads.size() <= run_left_,
+                      "a run has only entries that can be rolled back (P25)");
     log::RunWriter run(c_.state, view_, run_next_);
     for (const auto& payload : payloads) {
       run.write(staging_ + staged_, payload,
@@ -70,6 +73,8 @@ class Writer {
   // Moves the staged entries to the rings.
   void fan_staging() {
     if (staged_ == 0) return;
+    CAISSON_INVARIANT(fanned_end_ + staged_ <= c_.state.window_end(),
+                      "entries take only free room of the ring");
     c_.endpoint.fan_out(followers_.in_step(), fanned_end_, staging_, staged_);
     fanned_end_ = fanned_end_ + staged_;
     staged_ = 0;
@@ -79,9 +84,14 @@ class Writer {
     fan_staging();
     if (fanned_end_ == counter_.handed_end() || c_.state.tail() != c_.state.batch_tail()) return;
     if (counter_.full()) return;
+    CAISSON_INVARIANT(fanned_end_ == c_.state.tail().end,
+                      "a batch is counted only once all its bytes are in the rings (P10)");
     const ReplicaSet in_step = followers_.in_step() - followers_.trailing();
     c_.endpoint.complete_through(in_step, true, fanned_end_);
-    for_each(in_step, [&](ReplicaId id) { followers_[id].posted = fanned_end_; });
+    for_each(in_step, [&](ReplicaId id) {
+      CAISSON_INVARIANT(followers_[id].posted <= fanned_end_, "the posted offset never falls");
+      followers_[id].posted = fanned_end_;
+    });
     counter_.note_handed();
   }
   void stream() {
