@@ -27,7 +27,8 @@ void rocksdb_seeds(const AddSeed& add) {
       {{Position{2}, {"CURRENT", 16, 77}}, {Position{7}, {"000004.log", 0}}},
       term};
   add(encode_listing(listing));
-  add(encode_listing({listing.log, listing.position, {{Position{2}, {"CURRENT", 16}}}, {}, false}));
+  add(recipes::encode_listing(
+      {listing.log, listing.position, {{Position{2}, {"CURRENT", 16}}}, {}, false}));
   recipes::Listing snapshot = listing;
   snapshot.kind = recipes::CheckpointKind::snapshot;
   snapshot.files[Position{UINT64_MAX}] = {"folder/file", 3, 7};
