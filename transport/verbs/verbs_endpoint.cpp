@@ -418,6 +418,7 @@ void VerbsEndpoint::loop_done(const ibv_wc& wc) const {
 
 Code VerbsEndpoint::close_grant() {
   store_word(memory_->told.access.granted, 0);
+  service_.open = false;  // also if the rest fails, because the caller may then drop the half
   if (writer_ == ReplicaId{}) return Code::ok;
   QueuePair& in = peer_of(writer_)->in;
   if (in.get() == nullptr) return Code::ok;  // an earlier call closed it, and failed later
