@@ -19,13 +19,6 @@ fails() {
 echo '== the page is up to date'
 scripts/reference --check
 
-echo '== the check finds a stale block and leaves it; without --check the script repairs it'
-sed -E 's/\[--timeout [0-9]+\]/[--timeout 999]/' docs/reference/cli.md >"$work/page"
-fails 'is stale' --page "$work/page"
-grep -qF '[--timeout 999]' "$work/page"
-scripts/reference --page "$work/page"
-cmp docs/reference/cli.md "$work/page"
-
 # The rest uses a small program, whose help is in files.
 cat >"$work/program" <<'E'
 #!/bin/sh
@@ -91,6 +84,13 @@ for layout in 2.1 2.4; do
   scripts/reference "${small[@]}"
   diff "$work/expected" "$work/page"
 done
+
+echo '== the check finds a stale block and leaves it; without --check the script repairs it'
+sed 's/--timeout 60/--timeout 999/' "$work/expected" >"$work/page"
+fails 'is stale' "${small[@]}"
+grep -qF '[--timeout 999]' "$work/page"
+scripts/reference "${small[@]}"
+cmp "$work/expected" "$work/page"
 
 # TEXT PAGE-EDIT HELP-EDIT: the check fails after these edits by sed.
 fails_after() {

@@ -4,12 +4,12 @@
 source "$(dirname "$0")/lint.bash"
 
 check() {
-  local path
-  while IFS= read -r path; do
-    # Joins the parts of each literal. The examples of --help begin with two blanks.
-    grep -v '^ *//' "$path" | tr '\n' ' ' | sed 's/" *"//g' |
-      grep -oP '(?<!\\n  |"  |\| )caisson (trim|read)\b(?! --log ).{0,20}' | sed "s|^|$path: add --log to: |" || true
-  done < <(files_with '^(core|pmem|recipes|tools)/.*\.(cpp|hpp)$' '\b(trim|read)\b')
+  # Makes one line of each file, and joins the parts of each literal. The examples of --help begin with two blanks.
+  # shellcheck disable=SC2016
+  files_with '^(core|pmem|recipes|tools)/.*\.(cpp|hpp)$' '\b(trim|read)\b' |
+    xargs -r -d '\n' awk 'FNR == 1 { printf "\n%s:", FILENAME } !/^ *\/\// { printf "%s ", $0 }' | sed 's/" *"//g' |
+    grep -oP '^[^:]+:|(?<!\\n  |"  |\| )caisson (trim|read)\b(?! --log ).{0,20}' |
+    awk '/^caisson / { print path " add --log to: " $0; next } { path = $0 }' || true
 }
 
 clean

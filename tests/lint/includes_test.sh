@@ -3,74 +3,76 @@
 # Includes point downward only, and are written from the root of the tree.
 source "$(dirname "$0")/lint.bash"
 
-# allowed PATH: a regular expression of what this file may include.
+# allowed PATH: sets `may` to a regular expression of what this file may include.
 allowed() {
   case $1 in
-    include/caisson/*) echo '^caisson/' ;;
-    base/*) echo '^(caisson|base)/' ;;
-    pmem/*) echo '^(caisson|base|pmem)/' ;;
-    transport/dpdk/*) echo '^((caisson|base|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
-    transport/tcp/*) echo '^((caisson|base|pmem)/|transport/([^/]+$|tcp/|message/(carrier|frame_format).hpp$))' ;;
+    include/caisson/*) may='^caisson/' ;;
+    base/*) may='^(caisson|base)/' ;;
+    pmem/*) may='^(caisson|base|pmem)/' ;;
+    transport/dpdk/*) may='^((caisson|base|pmem)/|transport/([^/]+$|dpdk/|message/carrier.hpp$))' ;;
+    transport/tcp/*) may='^((caisson|base|pmem)/|transport/([^/]+$|tcp/|message/(carrier|frame_format).hpp$))' ;;
     transport/shm/* | transport/verbs/* | transport/message/*)
       local fabric=${1#transport/}
-      echo "^((caisson|base|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
-    transport/*) echo '^((caisson|base|pmem)/|transport/[^/]+$)' ;;
-    core/log/*) echo '^((caisson|base|pmem|core/log)/|transport/[^/]+$)' ;;
-    core/control/*) echo '^((caisson|base|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
+      may="^((caisson|base|pmem)/|transport/([^/]+$|${fabric%%/*}/))" ;;
+    transport/*) may='^((caisson|base|pmem)/|transport/[^/]+$)' ;;
+    core/log/*) may='^((caisson|base|pmem|core/log)/|transport/[^/]+$)' ;;
+    core/control/*) may='^((caisson|base|pmem|core/log|core/control)/|transport/[^/]+$)' ;;
     core/replication/*)
-      echo '^((caisson|base|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
+      may='^((caisson|base|pmem|core/log|core/replication|core/control)/|transport/[^/]+$)' ;;
     core/archive/* | core/health/* | core/config/* | core/threads/*)
       local folder=${1#core/}
-      echo "^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
-    core/feed/*) echo '^(caisson|base|core/(log|control|archive|feed))/|^core/config/bans.hpp$' ;;
-    core/catalogue/*) echo '^(caisson|base|core/(control|config|catalogue))/' ;;
+      may="^((caisson|base|pmem|core/log|core/replication|core/control|core/${folder%%/*})/|transport/[^/]+$)" ;;
+    core/feed/*) may='^(caisson|base|core/(log|control|archive|feed))/|^core/config/bans.hpp$' ;;
+    core/catalogue/*) may='^(caisson|base|core/(control|config|catalogue))/' ;;
     core/links/*)
-      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
+      may='^((caisson|base|pmem|core/(log|replication|control|config|threads|links))/|transport/[^/]+$)' ;;
     core/client/*)
-      echo '^((caisson|base|pmem|core/(log|replication|control|config|threads|links|catalogue|client))/|transport/[^/]+$)' ;;
+      may='^((caisson|base|pmem|core/(log|replication|control|config|threads|links|catalogue|client))/|transport/[^/]+$)' ;;
     core/engine/fabrics/*)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
+      may='^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine)|transport/(shm|verbs|message|dpdk|tcp))/|^transport/[^/]+$' ;;
     core/engine/*)
-      echo '^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine))/|^transport/[^/]+$' ;;
-    core/metrics/*) echo '^(caisson|base|core/(health|config|engine|metrics))/' ;;
-    core/server/* | core/mirror/* | core/api/* | core/c/*) echo '^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
-    recipes/checkpoint/*) echo '^(caisson|base|recipes/checkpoint)/' ;;
-    recipes/rocksdb/*) echo '^(caisson|base|recipes/(checkpoint|rocksdb))/' ;;
-    recipes/rules/*) echo '^(caisson|base|recipes/rules)/' ;;
-    recipes/*) echo '^(caisson|base|recipes)/' ;;
-    python/*) echo '^(caisson/[a-z]+\.h$|python/)' ;;  # only the C interface
-    examples/*) echo '^(caisson|examples)/' ;;
-    tools/shared/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared)/' ;;
-    bench/*) echo '^(caisson|base|pmem|core|transport|recipes|tools/shared|bench)/' ;;
-    tools/*) echo '^(caisson|base|pmem|core|transport|recipes|tools)/' ;;
-    tests/simulator/memory/*) echo '^(caisson|base|pmem|tests/simulator/memory)/' ;;
-    tests/simulator/fabric/*) echo '^((caisson|base|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
-    tests/checker/*) echo '^tests/checker/' ;;  # shares no code with what it judges
-    tests/*) echo '^(caisson|base|pmem|core|transport|recipes|tools|bench|tests)/' ;;
-    *) echo '^$' ;;
+      may='^(caisson|base|pmem|core/(log|replication|control|archive|feed|health|config|threads|links|catalogue|client|engine))/|^transport/[^/]+$' ;;
+    core/metrics/*) may='^(caisson|base|core/(health|config|engine|metrics))/' ;;
+    core/server/* | core/mirror/* | core/api/* | core/c/*) may='^(caisson|base|pmem|core)/|^transport/[^/]+$' ;;
+    recipes/checkpoint/*) may='^(caisson|base|recipes/checkpoint)/' ;;
+    recipes/rocksdb/*) may='^(caisson|base|recipes/(checkpoint|rocksdb))/' ;;
+    recipes/rules/*) may='^(caisson|base|recipes/rules)/' ;;
+    recipes/*) may='^(caisson|base|recipes)/' ;;
+    python/*) may='^(caisson/[a-z]+\.h$|python/)' ;;  # only the C interface
+    examples/*) may='^(caisson|examples)/' ;;
+    tools/shared/*) may='^(caisson|base|pmem|core|transport|recipes|tools/shared)/' ;;
+    bench/*) may='^(caisson|base|pmem|core|transport|recipes|tools/shared|bench)/' ;;
+    tools/*) may='^(caisson|base|pmem|core|transport|recipes|tools)/' ;;
+    tests/simulator/memory/*) may='^(caisson|base|pmem|tests/simulator/memory)/' ;;
+    tests/simulator/fabric/*) may='^((caisson|base|pmem|tests/simulator/(fabric|memory)|transport/message)/|transport/[^/]+$)' ;;
+    tests/checker/*) may='^tests/checker/' ;;  # shares no code with what it judges
+    tests/*) may='^(caisson|base|pmem|core|transport|recipes|tools|bench|tests)/' ;;
+    *) may='^$' ;;
   esac
 }
 
+# Prints "path:name" for every quoted include, and for those in angle brackets that name a folder of this tree.
+own_includes() {
+  files '\.(cpp|hpp|h|cc|c)$' | xargs -r -d '\n' grep -HoP \
+    '^\s*#\s*include\s*("\K[^"]*(?=")|<\K(caisson|base|pmem|transport|core|recipes|tools|bench|tests)/[^>]*(?=>))' || true
+}
+
 check() {
-  local path may names name
-  while IFS= read -r path; do
-    may=$(allowed "$path")
-    # Every quoted include, and those in angle brackets that name a folder of this tree.
-    names=$(sed -nE -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*"([^"]*)".*/\1/p' \
-      -e 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*<((caisson|base|pmem|transport|core|recipes|tools|bench|tests)\/[^>]*)>.*/\1/p' "$path")
-    for name in $names; do
-      if [[ ! $name =~ $may ]]; then
-        echo "$path: may not include \"$name\": includes point downward, written from the root"
-      fi
-    done
-    case $path in
-      tests/checker/*)
-        sed -nE 's/^[[:space:]]*#[[:space:]]*include[[:space:]]*<([^>]*)>.*/\1/p' "$path" |
-          grep -vxE 'nlohmann/json\.hpp|CLI/CLI\.hpp|[a-z_]+' |
-          sed "s|^|$path: may not include <|; s|\$|>: the checker needs nothing but the language, JSON and options|" ;;
-    esac
-  done < <(files '\.(cpp|hpp|h|cc|c)$')
-  return 0
+  local path may name
+  local -A passes=()
+  # bash compiles a regular expression at each use, so each name is tried only once in a folder.
+  while IFS=: read -r path name; do
+    [[ -z ${passes[${path%/*}:$name]:-} ]] || continue
+    allowed "$path"
+    if [[ $name =~ $may ]]; then
+      passes[${path%/*}:$name]=1
+    else
+      echo "$path: may not include \"$name\": includes point downward, written from the root"
+    fi
+  done < <(own_includes)
+  files '^tests/checker/.*\.(cpp|hpp|h|cc|c)$' | xargs -r -d '\n' grep -HoP '^\s*#\s*include\s*<\K[^>]*(?=>)' |
+    sed -E -e '\,:(nlohmann/json\.hpp|CLI/CLI\.hpp|[a-z_]+)$,d' \
+      -e 's|:(.*)|: may not include <\1>: the checker needs nothing but the language, JSON and options|' || true
 }
 
 clean

@@ -18,7 +18,7 @@ headings() {
 links() {
   local path target
   files '\.md$' | xargs -r -d '\n' grep -HoE '\]\([^): ]+\)' | sed -E 's/:\]\((.*)\)$/ \1/' | while read -r path target; do
-    if [[ $target == \#* ]]; then echo "$path $path$target"; else echo "$path $(dirname "$path")/$target"; fi
+    if [[ $target == \#* ]]; then echo "$path $path$target"; else echo "$path ${path%"${path##*/}"}$target"; fi
   done | sed -E 's| \./| |; :up; s|([ /])[^ /.]+/\.\./|\1|; t up'
   files '.' | grep -vE '\.md$|^tests/(lint|released/[0-9a-f]{7})/' |
     xargs -r -d '\n' grep -IHoE '\bdocs/[a-z]+/[a-z-]+\.md(#[a-z0-9_-]+)?' | tr ':' ' '

@@ -9,16 +9,32 @@ table=tests/mutants/table.txt
 # FILTER TESTS: a pattern of the gtest filter matches one of these lines. The sources do not have the parts that gtest
 # adds to the name of a test with parameters, so a pattern loses its prefix, and all behind the first * of the name.
 matches_one() {
-  grep -qxEf <(tr ':' '\n' <<<"${1%%:-*}" | sed -E 's|.*/||; s|(\.[^*]*\*).*|\1|; s|\.|\\.|; s|\*|.*|g') <<<"$2"
+  local pattern expression=''
+  local -a patterns
+  IFS=: read -ra patterns <<<"${1%%:-*}"
+  for pattern in "${patterns[@]##*/}"; do
+    [[ ! $pattern =~ ^[^.]*\.[^*]*\* ]] || pattern=${BASH_REMATCH[0]}
+    pattern=${pattern/./\\.}
+    expression+="|${pattern//\*/[[:graph:]]*}"
+  done
+  [[ $'\n'$2$'\n' =~ $'\n'(${expression#|})$'\n' ]]
+}
+
+# Each patch has a hunk, and applies. One run of patch for all of them takes a fraction of the time.
+all_apply() {
+  [[ -z $(grep -L '^@@ ' tests/mutants/*.patch) ]] && cat tests/mutants/*.patch | patch -s -f -p1 --dry-run &>/dev/null
 }
 
 check() {
-  local name filter area patch
+  local name filter area patch in_doubt=0
   local -A tests=() named=()
+  all_apply || in_doubt=1
   while read -r name filter _; do
     patch=tests/mutants/$name.patch
     named[$patch]=1
-    patch -s -f -p1 --dry-run -i "$patch" &>/dev/null || echo "$patch: is missing, or does not apply"
+    if ((in_doubt)) || [[ ! -f $patch ]]; then
+      patch -s -f -p1 --dry-run -i "$patch" &>/dev/null || echo "$patch: is missing, or does not apply"
+    fi
     filter=${filter#mock:} filter=${filter#guest:} area=simulator
     [[ $filter != */* ]] || area=${filter%%/*} filter=${filter#*/}
     [[ -v tests[$area] ]] || tests[$area]=$(tests_in <(cat "tests/$area"/*_test.cpp))

@@ -15,7 +15,7 @@ check() {
   while IFS= read -r path; do
     without_comments "$path" | grep -nE "$pattern" |
       sed "s|^|$path:|; s|$|: the core owns no thread, lock, clock, socket, file or random source|"
-  done < <(files '^(core/(log|replication|control)|recipes/rules)/.*\.(cpp|hpp|h|cc|c)$')
+  done < <(files_with '^(core/(log|replication|control)|recipes/rules)/.*\.(cpp|hpp|h|cc|c)$' "$pattern|/\\*")
   return 0
 }
 
