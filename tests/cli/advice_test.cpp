@@ -6,12 +6,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 
 #include "tools/shared/advice.hpp"
+#include "tools/shared/cluster.hpp"
 #include "tools/shared/exit_codes.hpp"
 #include "tools/shared/memory_trouble.hpp"
+#include "tools/shared/process.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::test {
@@ -296,13 +299,47 @@ TEST(AdviceOfAStandby, ChangesOverWithoutLossWhileThePrimaryRuns) {
   EXPECT_EQ(cluster({"leader", "show", "--json"}).json()["logs"][0]["leader"], 4);
 }
 
-// The cure of one replica would destroy the log if it were followed for all of them. What the
-// replicas say is made up.
-TEST_F(Advice, ReplicaIsMadeAnewOnlyWhileAQuorumIsUnharmed) {
-  const auto cluster = tools::load_cluster(cluster_.directory());
-  ASSERT_TRUE(cluster);
-  leader();
-  const auto sound = reports(*cluster);
+// The reports that the replicas of this cluster would give if all were sound, and replica 1 led.
+std::vector<tools::ReplicaReport> sound_reports(const tools::Cluster& cluster) {
+  tools::LogStatus log;
+  log.name = cluster.logs.front().name;
+  log.leader = ReplicaId{1};
+  log.view = log.members.view = View{1};
+  log.members.settled = true;
+  log.members.commit_quorum = log.members.election_quorum = 2;
+  for (const tools::ClusterReplica& replica : cluster.replicas) {
+    tools::MemberStatus& member = log.members.members.emplace_back();
+    member.replica = replica.id;
+    member.part = "voter";
+  }
+  std::vector<tools::ReplicaReport> all;
+  for (const tools::ClusterReplica& replica : cluster.replicas) {
+    log.leads = replica.id == log.leader;
+    log.role = log.leads ? "leader" : "follower";
+    tools::ReplicaReport& report = all.emplace_back();
+    report.id = replica.id;
+    report.state = "running";
+    report.logs = {log};
+    report.node.replica = replica.id;
+    report.answer = tools::Json::object();
+  }
+  return all;
+}
+
+// The cure of one replica would destroy the log if it were followed for all of them.
+TEST(AdviceOfMadeUpReports, ReplicaIsMadeAnewOnlyWhileAQuorumIsUnharmed) {
+  const Scratch scratch;
+  tools::ClusterShape shape;
+  shape.directory = scratch.path() / "cluster";
+  shape.ring_bytes = 1 << 20;
+  const auto cluster = tools::create_cluster(shape);
+  ASSERT_TRUE(cluster) << cluster.error().message;
+  // The advice ends only a process that runs, so this one stands in for each replica.
+  for (const tools::ClusterReplica& replica : cluster->replicas) {
+    ASSERT_TRUE(
+        tools::write_pid_file(cluster->pid_file(replica.id), tools::identify(::getpid()).value()));
+  }
+  const auto sound = sound_reports(*cluster);
   for (const std::string key : {"forgot", "contradiction", "replaced"}) {
     for (const size_t harmed : {size_t{1}, size_t{2}, size_t{3}}) {
       SCOPED_TRACE(key + std::to_string(harmed));

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "core/log/entry_format.hpp"
 #include "tests/checker/options.hpp"
@@ -30,26 +31,30 @@ std::vector<std::string> violated(const Outcome& outcome) {
 // regions.
 class CheckedRegions : public ::testing::Test {
  protected:
-  void SetUp() override {
-    history_ = replicas_.scratch() / "history.jsonl";
-    ASSERT_EQ(replicas_.append(some_lines(300), {"--history", history_}).exit, 0);
-    ASSERT_EQ(replicas_
+  static void SetUpTestSuite() {
+    const Replicas& replicas = replicas_.emplace();
+    history_ = replicas.scratch() / "history.jsonl";
+    ASSERT_EQ(replicas.append(some_lines(300), {"--history", history_}).exit, 0);
+    ASSERT_EQ(replicas
                   .append(some_lines(20),
                           {"--stream", "s", "--durability", "volatile", "--history", history_})
                   .exit,
               0);
     ASSERT_EQ(
-        replicas_.append(some_lines(50), {"--stream", "s", "--resume", "--history", history_}).exit,
+        replicas.append(some_lines(50), {"--stream", "s", "--resume", "--history", history_}).exit,
         0);
-    last_ = std::stoull(replicas_({"tail"}).output);
+    last_ = std::stoull(replicas({"tail"}).output);
     for (int replica = 1; replica <= 3; ++replica) {
-      (void)replicas_.read(replica, {"--wait-for", std::to_string(last_), "--linearizable", "log",
-                                     "--history", history_});
+      (void)replicas.read(replica, {"--wait-for", std::to_string(last_), "--linearizable", "log",
+                                    "--history", history_});
     }
-    replicas_.stop();
+    replicas.stop();
+  }
+  static void TearDownTestSuite() { replicas_.reset(); }
+  void SetUp() override {
     for (int replica = 1; replica <= 3; ++replica) {
-      files_.push_back((replicas_.scratch() / ("region-" + std::to_string(replica))).string());
-      fs::copy_file(replicas_.region(replica), files_.back());
+      files_.push_back(scratch_ / ("region-" + std::to_string(replica)));
+      fs::copy_file(replicas_->region(replica), files_.back());
     }
   }
 
@@ -60,10 +65,11 @@ class CheckedRegions : public ::testing::Test {
     return check(more);
   }
 
-  Replicas replicas_;
-  std::string history_;
+  static inline std::optional<Replicas> replicas_;
+  static inline std::string history_;
+  static inline uint64_t last_ = 0;
+  const Scratch scratch_;
   std::vector<std::string> files_;
-  uint64_t last_ = 0;
 };
 
 TEST_F(CheckedRegions, RegionsOfRealReplicasAgreeWithTheHistoryOfTheirClients) {
@@ -125,7 +131,7 @@ TEST_F(CheckedRegions, AcknowledgedEntryInTooFewImagesIsNamed) {
   const Json regions = images(files_).json()["regions"];
   uint64_t verified = 0;
   for (const Json& row : regions) verified = std::max(verified, row["verified"].get<uint64_t>());
-  const std::string more = replicas_.scratch() / "more.jsonl";
+  const std::string more = scratch_ / "more.jsonl";
   write_file(more, R"({"process":"client-9.1","op":"append","value":"9.1.1:0123456789abcdef",)"
                    R"("position":)" +
                        std::to_string(verified + 1) +
@@ -162,16 +168,17 @@ TEST_F(CheckedRegions, FileThatIsNoRegionOfThisLogIsRefusedByName) {
   other.stop();
   refused({files_[0], other.region(2).string()}, "it belongs to another log");
   EXPECT_EQ(images({"/nowhere"}).exit, code(Ending::not_found));
-  EXPECT_EQ(images({replicas_.scratch().string()}).exit, code(Ending::io)) << "a directory";
+  EXPECT_EQ(images({scratch_.path().string()}).exit, code(Ending::io)) << "a directory";
 }
 
-TEST_F(CheckedRegions, AHistoryThatCannotBeWrittenIsSaid) {
-  ASSERT_EQ(replicas_({"cluster", "start"}).exit, 0);
-  EXPECT_EQ(replicas_.append("a\n", {"--history", "/nowhere/h"}).exit, code(Ending::not_found));
-  const Outcome full = replicas_.append("a\n", {"--history", "/dev/full"});
+TEST(RecordedHistory, FileThatCannotBeWrittenIsNamed) {
+  const Replicas replicas;
+  ASSERT_EQ(replicas.append("a\n").exit, 0);
+  EXPECT_EQ(replicas.append("a\n", {"--history", "/nowhere/h"}).exit, code(Ending::not_found));
+  const Outcome full = replicas.append("a\n", {"--history", "/dev/full"});
   EXPECT_NE(full.exit, 0);
   EXPECT_THAT(full.errors, HasSubstr("the history '/dev/full' cannot be written"));
-  EXPECT_NE(replicas_({"read", "--history", "/dev/full"}).exit, 0);
+  EXPECT_NE(replicas({"read", "--history", "/dev/full"}).exit, 0);
 }
 
 }  // namespace

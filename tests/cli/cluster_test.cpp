@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <future>
+#include <optional>
 
 #include "tests/cli/region_bytes.hpp"
 #include "tests/support/program.hpp"
@@ -27,8 +28,22 @@ Outcome start_one(const Replicas& replicas, int replica) {
   return replicas({"cluster", "start", "--json", "--replica", std::to_string(replica)});
 }
 
-TEST(Cluster, StatusNamesEveryReplicaAndOneLeader) {
-  const Replicas replicas;
+// These two suites share one cluster each (tests/shared.txt).
+class EmptyCluster : public testing::Test {
+ protected:
+  static void SetUpTestSuite() { shared_.emplace(); }
+  static void TearDownTestSuite() { shared_.reset(); }
+
+  static inline std::optional<Replicas> shared_;
+};
+
+class StoppedCluster : public EmptyCluster {
+ protected:
+  static void SetUpTestSuite() { shared_.emplace().stop(); }
+};
+
+TEST_F(EmptyCluster, StatusNamesEveryReplicaAndOneLeader) {
+  const Replicas& replicas = *shared_;
   const Json status = replicas.status();
   ASSERT_EQ(status["replicas"].size(), 3u);
   int leaders = 0;
@@ -139,9 +154,8 @@ TEST(Cluster, ARegionOfANewerFormatIsRefused) {
   EXPECT_EQ(run({"log", "verify", replicas.region(2).string()}).exit, code(Exit::wrong_version));
 }
 
-TEST(Cluster, APortInUseIsNamed) {
-  const Replicas replicas;
-  replicas.stop();
+TEST_F(StoppedCluster, APortInUseIsNamed) {
+  const Replicas& replicas = *shared_;
   const Json cluster = Json::parse(read_file(replicas.directory() / "cluster.json"));
   const auto port = cluster["replicas"][0]["port"].get<uint16_t>();
   const int fd = socket(AF_INET, SOCK_STREAM, 0);
@@ -159,8 +173,8 @@ TEST(Cluster, APortInUseIsNamed) {
   EXPECT_THAT(refused.errors, HasSubstr(std::to_string(port)));
 }
 
-TEST(Cluster, TwoProcessesNeverRunOneReplica) {
-  const Replicas replicas;
+TEST_F(EmptyCluster, TwoProcessesNeverRunOneReplica) {
+  const Replicas& replicas = *shared_;
   const Outcome second =
       run({"node", "--config", (replicas.directory() / "replica-1" / "node.toml").string()});
   EXPECT_EQ(second.exit, code(Exit::busy)) << second.errors;
@@ -328,8 +342,9 @@ TEST(Cluster, StartSaysThatItsReplicaHasEndedMeanwhile) {
               testing::ContainsRegex("replica 1 (has ended meanwhile|did not become ready)"));
 }
 
-TEST(Cluster, ClientsOfAnotherClusterAreTurnedAway) {
-  const Replicas one, other;
+TEST_F(EmptyCluster, ClientsOfAnotherClusterAreTurnedAway) {
+  const Replicas& one = *shared_;
+  const Replicas other;
   // The address of one, the certificates of the other.
   Json file = Json::parse(read_file(other.directory() / "cluster.json"));
   const Json target = Json::parse(read_file(one.directory() / "cluster.json"));
@@ -342,8 +357,8 @@ TEST(Cluster, ClientsOfAnotherClusterAreTurnedAway) {
   write_file(other.directory() / "cluster.json", read_file(other.scratch() / "saved"));
 }
 
-TEST(Cluster, NumberThatDoesNotFitItsFieldIsRefused) {
-  const Replicas replicas;
+TEST_F(StoppedCluster, NumberThatDoesNotFitItsFieldIsRefused) {
+  const Replicas& replicas = *shared_;
   const fs::path path = replicas.directory() / "cluster.json";
   const std::string sound = read_file(path);
   for (const Json& port : {Json(65'536), Json(-1), Json(1e50), Json(1.5)}) {
@@ -357,9 +372,8 @@ TEST(Cluster, NumberThatDoesNotFitItsFieldIsRefused) {
   write_file(path, sound);
 }
 
-TEST(Cluster, KillWithoutALeaderNamesTheReplicasThatAreMissing) {
-  const Replicas replicas;
-  replicas.stop();
+TEST_F(StoppedCluster, KillWithoutALeaderNamesTheReplicasThatAreMissing) {
+  const Replicas& replicas = *shared_;
   const Outcome refused = replicas({"cluster", "kill", "--replica", "leader"});
   EXPECT_EQ(refused.exit, code(Exit::unreachable));
   EXPECT_THAT(refused.errors, HasSubstr("has no leader now\n  replica 1: "));
@@ -396,9 +410,10 @@ TEST(Cluster, ABadConfigurationIsNamedWithItsKey) {
             code(Exit::not_found));
 }
 
-TEST(Cluster, CertificatesAreMadeAndShown) {
-  const Replicas replicas;
-  const std::string out = (replicas.scratch() / "alice").string();
+TEST_F(StoppedCluster, CertificatesAreMadeAndShown) {
+  const Replicas& replicas = *shared_;
+  const Scratch scratch;
+  const std::string out = scratch / "alice";
   const Arguments make = {
       "cert",  "make",  "--json", "--authority", replicas.directory().string(), "--client",
       "alice", "--out", out};

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/support/program.hpp"
+#include "tools/shared/cluster.hpp"
 #include "tools/shared/exit_codes.hpp"
 
 namespace caisson::test {
@@ -68,12 +69,20 @@ TEST_F(NodeFile, NamesTheClusterToEveryCommand) {
   }
 }
 
-TEST_F(NodeFile, IsNamedWhereADirectoryHoldsNoCluster) {
-  const Outcome nowhere = run({"status", "--dir", replicas_.directory().string()});
+TEST(NodeFileAdvice, IsGivenWhereADirectoryHoldsNoCluster) {
+  const Scratch scratch;
+  tools::ClusterShape shape;
+  shape.directory = scratch.path() / "cluster";
+  shape.ring_bytes = 1 << 20;
+  const auto cluster = tools::create_cluster(shape);
+  ASSERT_TRUE(cluster) << cluster.error().message;
+  fs::remove(shape.directory / "cluster.json");
+  const std::string file = cluster->configuration(ReplicaId{1});
+  const Outcome nowhere = run({"status", "--dir", shape.directory});
   EXPECT_EQ(nowhere.exit, code(Exit::not_found));
   EXPECT_THAT(nowhere.errors, HasSubstr("--config"));
   EXPECT_EQ(run({"status"}).exit, code(Exit::usage));
-  EXPECT_EQ(run({"status", "--dir", "d", "--config", file(1)}).exit, code(Exit::usage));
+  EXPECT_EQ(run({"status", "--dir", "d", "--config", file}).exit, code(Exit::usage));
   EXPECT_EQ(run({"status", "--config", "none.toml"}).exit, code(Exit::not_found));
 }
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 #include <sstream>
 
 #include "core/log/entry_format.hpp"
@@ -23,30 +24,32 @@ Outcome verify(const fs::path& path) { return run({"log", "verify", path.string(
 // One cluster's regions, cleanly stopped, shared by all these tests; each works on a copy.
 class Verify : public ::testing::Test {
  protected:
-  void SetUp() override {
-    ASSERT_EQ(replicas_.append(some_lines(500)).exit, 0);
+  static void SetUpTestSuite() {
+    const Replicas& replicas = replicas_.emplace();
+    ASSERT_EQ(replicas.append(some_lines(500)).exit, 0);
     // Delivered everywhere, so that each replica persists that it is committed.
-    last_ = std::stoull(replicas_({"tail"}).output);
+    last_ = std::stoull(replicas({"tail"}).output);
     for (int replica = 1; replica <= 3; ++replica) {
-      (void)replicas_.read(replica, {"--wait-for", std::to_string(last_)});
+      (void)replicas.read(replica, {"--wait-for", std::to_string(last_)});
     }
-    replicas_.stop();
-    copy_ = replicas_.scratch() / "region";
-    fs::copy_file(replicas_.region(1), copy_);
+    replicas.stop();
   }
+  static void TearDownTestSuite() { replicas_.reset(); }
+  void SetUp() override { fs::copy_file(replicas_->region(1), copy_); }
 
   void flip_in_entry(uint64_t position, uint64_t byte) {
     flip_byte(copy_, file_offset(copy_, entry_offset(copy_, position)) + byte);
   }
 
-  Replicas replicas_;
-  fs::path copy_;
-  uint64_t last_ = 0;
+  static inline std::optional<Replicas> replicas_;
+  static inline uint64_t last_ = 0;
+  const Scratch scratch_;
+  const fs::path copy_ = scratch_.path() / "region";
 };
 
 TEST_F(Verify, StoppedReplicasAreSoundAndAgree) {
   for (int replica = 1; replica <= 3; ++replica) {
-    const Outcome outcome = verify(replicas_.data(replica));
+    const Outcome outcome = verify(replicas_->data(replica));
     EXPECT_EQ(outcome.exit, 0) << outcome.output << outcome.errors;
     EXPECT_EQ(outcome.json()["verdict"], "sound");
     EXPECT_EQ(outcome.json()["replica"], replica);
@@ -57,7 +60,7 @@ TEST_F(Verify, StoppedReplicasAreSoundAndAgree) {
     EXPECT_EQ(outcome.json()["data_entries"], 500);
     EXPECT_EQ(outcome.json()["superblock"]["a"]["valid"], true);
   }
-  EXPECT_THAT(run({"log", "verify", replicas_.data(1).string()}).output,
+  EXPECT_THAT(run({"log", "verify", replicas_->data(1).string()}).output,
               HasSubstr("committed up to"));
 }
 
@@ -72,7 +75,7 @@ TEST_F(Verify, NeverWrites) {
 
 TEST_F(Verify, AFlippedByteInACommittedEntryIsDamageAtItsPosition) {
   for (const uint64_t byte : {uint64_t{0}, uint64_t{9}, uint64_t{40}, uint64_t{63}}) {
-    fs::copy_file(replicas_.region(1), copy_, fs::copy_options::overwrite_existing);
+    fs::copy_file(replicas_->region(1), copy_, fs::copy_options::overwrite_existing);
     flip_in_entry(250, byte);
     const Outcome outcome = verify(copy_);
     EXPECT_EQ(outcome.exit, code(Exit::damaged)) << "byte " << byte << outcome.output;
@@ -97,8 +100,8 @@ TEST_F(Verify, FileThatIsNoRegionIsRefused) {
   EXPECT_NE(verify(copy_).exit, 0);
   write_file(copy_, std::string(1 << 20, 'x'));
   EXPECT_NE(verify(copy_).exit, 0);
-  fs::create_directory(replicas_.scratch() / "empty");
-  EXPECT_EQ(verify(replicas_.scratch() / "empty").exit, code(Exit::amnesia));
+  fs::create_directory(scratch_.path() / "empty");
+  EXPECT_EQ(verify(scratch_.path() / "empty").exit, code(Exit::amnesia));
 }
 
 TEST_F(Verify, ATruncatedFileIsRefused) {
