@@ -84,8 +84,11 @@ Outcome made_anew_at_any_moment(uint64_t seed) {
 }
 
 TEST(Founding, NothingIsLostWheneverARegionIsMadeAnew) {
-  const Outcome sum = over_seeds(1, 300, made_anew_at_any_moment);
-  EXPECT_GT(sum.constructed, 250u);
+  // A seed chooses the moment, so a sanitizer takes every fifth one and not the first few.
+  constexpr uint64_t kStride = kSanitized ? 5 : 1;
+  const Outcome sum = over_seeds(
+      1, 300 / kStride, [](uint64_t seed) { return made_anew_at_any_moment(seed * kStride); });
+  EXPECT_GT(sum.constructed, 250 / kStride);
 }
 
 // One of the founders does not receive the writes of the first leader.

@@ -31,8 +31,12 @@ Outcome reader_holds(uint64_t seed) {
     world.kill(leader);
     world.after(3 * kMs, [&world, leader] { world.start(leader); });
   }
+  // Each trim causes events, so a trim after each event would hardly let the time pass.
+  uint64_t next_trim_ns = 0;
   const bool named = world.run_until(
       [&] {
+        if (world.now() < next_trim_ns) return false;
+        next_trim_ns = world.now() + 20 * kUs;
         const uint8_t id = world.leader();
         if (id == 0 || world.machine(id).replica->log().committed() <= held) return false;
         ReplicaId holder;
