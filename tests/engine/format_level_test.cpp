@@ -134,7 +134,14 @@ TEST(FormatLevel_P28, OlderNodeHoldsTheLevelWhileItRunsAndIsRefusedAfterTheRise)
   cluster.create_all();
   for (int id = 1; id <= 3; ++id) cluster.open(id);
   ASSERT_FALSE(HasFatalFailure());
-  ASSERT_TRUE(rises(cluster, "main") && rises(cluster, "other"));
+  // Until a log has served, it elects no leader without every founder.
+  ASSERT_TRUE(cluster.leader("main") != 0 && cluster.leader("other") != 0);
+  ASSERT_TRUE(cluster.until([&] {
+    return std::ranges::all_of(std::array{1, 2, 3}, [&](int id) {
+      return cluster.log(id, "main").tail() != Position{} &&
+             cluster.log(id, "other").tail() != Position{};
+    });
+  }));
   take_to_the_old_level(cluster);
   links::LinksOptions older = links::links_options(cluster.options(4));
   older.formats = [] { return log::Formats{kLevelOf020, kLevelOf020}; };

@@ -13,7 +13,8 @@ namespace caisson::rocks_test {
 namespace {
 
 // With their table files, so many writes fill the ring more than twice.
-constexpr uint64_t kWritesPerRound = 5000;
+// On disks each write waits for a flush, and a slow disk has under 200 of them in a second.
+uint64_t writes_per_round() { return disks_wanted() ? 1500 : 5000; }
 
 struct RocksKills : testing::Test {
   void SetUp() override {
@@ -52,7 +53,7 @@ struct RocksKills : testing::Test {
     while (!processes.empty()) kill_replica(processes.begin()->first);
   }
   bool writes_go_on() {
-    const uint64_t goal = board->acknowledged + kWritesPerRound;
+    const uint64_t goal = board->acknowledged + writes_per_round();
     return eventually([&] { return board->acknowledged >= goal; });
   }
   static int rounds() {
