@@ -76,7 +76,7 @@ struct SealReply {
   log::Cursor trim;           // the first entry it holds follows this cursor
   Position committed;         // what it knows to be committed
   uint64_t birth = 0;         // of the region that answers; see log::Membership
-  uint64_t region_id = 0;     // its id, even if no view names it yet; 0: an older node
+  uint64_t region_id = 0;     // its id, even if no view names it yet
   log::ViewRun view;          // in force at `tail` (P18)
   std::vector<Epoch> epochs;  // of trim+1 … tail, ascending
   // A grant for the ring after `tail`, given at once if both logs end in the same term, as if it
@@ -85,7 +85,7 @@ struct SealReply {
   std::optional<transport::Grant> grant;
   log::Remembered remembered{};  // what the sender knows of the receiver's region (P27)
   bool archives = false;         // the sender has an archive (R53)
-  std::optional<log::RetentionLimits> retention{};  // nothing: a node up to 0.1.2
+  log::RetentionLimits retention{};
   log::Formats formats{};
 };
 
@@ -140,7 +140,7 @@ struct Succeed {
 };
 
 // A leader or candidate met this higher promise; sent so that it can stop early.
-// If all fields are 0, the sender asks for a `Hello`. Releases up to 0.1.2 ignore that.
+// If all fields are 0, the sender asks for a `Hello`.
 struct Fenced {
   Term promised;
   uint64_t holder = 0;  // not 0: the region that has the receiver's place (P17)

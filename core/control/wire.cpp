@@ -81,7 +81,7 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_code(code_to_wire(message.code));
   out.set_promised(message.promised.value);
   out.set_incarnation(message.incarnation.value);
-  // The releases 0.1.0 and 0.1.1 drop a reply with a value that they do not know.
+  // On the wire, a disk is `adr` together with this flag.
   out.set_on_disk(message.persistence == Persistence::disk);
   out.set_persistence(
       static_cast<uint32_t>(out.on_disk() ? Persistence::adr : message.persistence));
@@ -93,10 +93,8 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_region_id(message.region_id);
   out.set_reads_names(true);
   out.set_archives(message.archives);
-  if (message.retention) {
-    out.mutable_retention()->set_bytes(message.retention->bytes);
-    out.mutable_retention()->set_age_ms(message.retention->age_ms);
-  }
+  out.mutable_retention()->set_bytes(message.retention.bytes);
+  out.mutable_retention()->set_age_ms(message.retention.age_ms);
   put(message.view, *out.mutable_view());
   put_remembered(message.remembered, out);
   for (const Epoch& epoch : message.epochs) {
@@ -281,7 +279,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.birth = in.birth();
   out.region_id = in.region_id();
   out.archives = in.archives();
-  if (in.has_retention()) out.retention = {in.retention().bytes(), in.retention().age_ms()};
+  out.retention = {in.retention().bytes(), in.retention().age_ms()};
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
   out.view = std::move(*view);

@@ -59,8 +59,7 @@ class Election {
   const std::optional<control::SealReply>& reply(ReplicaId id) const { return replies_[id.value]; }
   ReplicaId holder() const { return holder_; }
   // After winning a log that no leader has led before: its first view, with the region ids of the
-  // founders that answered. Nothing for any other log, or if a node runs an older release that does
-  // not send its region id.
+  // founders that answered. Nothing for any other log, or if a reply has no region id.
   std::optional<log::Membership> founders() const;
 
  private:

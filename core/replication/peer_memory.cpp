@@ -7,13 +7,11 @@ namespace caisson::replication {
 
 void learn(log::Remembered& known, const control::Message& message) {
   if (const auto* const hello = std::get_if<control::Hello>(&message)) {
-    const uint64_t id = hello->region_id != 0 ? hello->region_id : hello->birth;
-    known.learn({id, hello->incarnation, hello->promised, {}});
+    known.learn({hello->region_id, hello->incarnation, hello->promised, {}});
   }
   const auto* const reply = std::get_if<control::SealReply>(&message);
   if (reply == nullptr || reply->code == Code::fenced) return;  // such a reply names no region
-  const uint64_t id = reply->region_id != 0 ? reply->region_id : reply->birth;
-  known.learn({id, reply->incarnation, reply->promised, reply->committed});
+  known.learn({reply->region_id, reply->incarnation, reply->promised, reply->committed});
 }
 
 }  // namespace caisson::replication

@@ -424,7 +424,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
   const uint64_t holder = c_.membership().births[from.value];
   if (has_place(from, m)) m.birth = holder;
   // Tells a recreated region that its place belongs to another one, once that is committed.
-  const bool anew = m.birth == 0 && m.region_id != 0 && holder != 0;
+  const bool anew = m.birth == 0 && holder != 0;
   if (anew && c_.state.view_position() <= c_.state.committed()) {
     c_.outbox.send(from, control::Fenced{promised(), holder});
   }

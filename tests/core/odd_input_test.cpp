@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <utility>
 #include <vector>
 
 #include "core/replication/leader/ring_room.hpp"
@@ -166,6 +167,25 @@ TEST(OddInput, FollowerThatNamesAnUnsentEntryIsNotCounted) {
   lone.turn();
   lone.hear(3, lone.answer(2));
   EXPECT_TRUE(lone.peer(3).attached);
+}
+
+TEST(OddInput, GrantOfAnotherRegionThanTheSealedOneIsNotUsed) {
+  LoneReplica lone;
+  follow_through(lone, 2);
+  lone.stand();
+  lone.hear(2, lone.answer());
+  for (int i = 0; i < 2; ++i) lone.turn();
+  ASSERT_EQ(lone->status().role, Role::leader);
+  const auto is_attached_after = [&](uint64_t answer, uint64_t granting_birth) {
+    control::SealReply sealed = lone.answer(answer);
+    const transport::Grant grant = std::exchange(sealed.grant, {}).value();
+    lone.hear(3, sealed);
+    lone.hear(
+        3, control::GrantReply{sealed.term, sealed.nonce, answer, Code::ok, granting_birth, grant});
+    return lone.peer(3).attached;
+  };
+  EXPECT_FALSE(is_attached_after(1, 5));
+  EXPECT_TRUE(is_attached_after(2, 0));
 }
 
 TEST(OddInput, FarLearnerThatFallsBehindBeforeTheFirstCommitIsCaughtUp) {

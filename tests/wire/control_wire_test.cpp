@@ -40,7 +40,7 @@ bool same_grant(const transport::Grant& a, const transport::Grant& b) {
 }
 template <>
 bool same(const SealReply& a, const SealReply& b) {
-  if (a.region_id != b.region_id) return false;
+  if (a.region_id != b.region_id || a.retention != b.retention) return false;
   return a.term == b.term && a.nonce == b.nonce && a.code == b.code && a.promised == b.promised &&
          a.answer == b.answer && a.incarnation == b.incarnation && a.persistence == b.persistence &&
          a.tail == b.tail && a.trim == b.trim && a.committed == b.committed && a.birth == b.birth &&
@@ -183,6 +183,7 @@ SealReply any_seal_reply() {
   reply.view = any_view(Position{wide()});
   reply.epochs = any_epochs();
   reply.remembered = any_remembered();
+  reply.retention = {any(), any()};
   if (*rc::gen::arbitrary<bool>()) reply.grant = any_grant();
   return reply;
 }

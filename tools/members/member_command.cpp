@@ -70,7 +70,6 @@ Error unheard(const Cluster& cluster, const std::string& log, ReplicaId id) {
               (cluster.catalogue != nullptr ? "Start"
                                             : "List it as [[peer]] of every node, and start") +
               " its node:\n" + command_lines({start_command(cluster, id)}) +
-              "  If it runs an older release, upgrade it.\n" +
               "  If it has lost its region, or was a member before, start it with an empty one:\n" +
               command_lines({start_command(cluster, id, Memory::empty)})};
 }

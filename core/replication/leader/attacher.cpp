@@ -78,9 +78,9 @@ void Attacher::on_grant_reply(ReplicaId from, const control::GrantReply& reply, 
   if (reply.term != term_ || reply.nonce != nonce_ || !followers_.all().has(from)) return;
   FollowerState& peer = followers_[from];
   if (peer.phase != FollowerPhase::granting || reply.answer != peer.answer) return;
-  // Two new regions may use the same answer number, so the region id has to match, too. Nodes of
-  // earlier releases do not send it.
-  if (reply.birth != 0 && reply.birth != peer.birth) return;
+  // Two new regions may use the same answer number, so the region has to match, too. A new seal
+  // shows which of them is there now.
+  if (reply.birth != peer.birth) return followers_.unseal(from, now_ns + c_.retry_ns(from));
   // again: the replica's ring has changed since the answer that the request was computed from.
   // not_yet: its fabric does not know ours yet.
   if (reply.code == Code::again || reply.code == Code::not_yet) {

@@ -30,9 +30,8 @@ struct FollowerState {
   FollowerPhase phase = FollowerPhase::unsealed;
   Incarnation incarnation;
   uint64_t birth = 0;      // of the region that replied last
-  uint64_t region_id = 0;  // 0: its node does not send it
-  uint64_t id() const { return region_id != 0 ? region_id : birth; }
-  uint64_t answer = 0;  // names the seal reply from which `divergence` was found
+  uint64_t region_id = 0;  // of that region, even if no view names it yet
+  uint64_t answer = 0;     // names the seal reply from which `divergence` was found
   log::Cursor divergence;
   Offset posted;         // handed to the fabric
   log::Cursor verified;  // during a catch-up: the own copy is verified up to here

@@ -203,7 +203,8 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   // Remembers that the replica's copy counted for this committed position. If its region lacks the
   // entry later, it has no vote (P27).
   log::Remembered& known = c_.remembered[id.value];
-  if (serving() && peer.persisted >= counter_.committed().end && known.region_id == peer.id()) {
+  if (serving() && peer.persisted >= counter_.committed().end &&
+      known.region_id == peer.region_id) {
     known.committed = std::max(known.committed, counter_.committed().position);
   }
   const bool moved = peer.validated_end != peer.looked_end;

@@ -247,8 +247,8 @@ ReplicaSet ViewChanger::holders_of_the_view() const {
 }
 
 // A log that was founded by release 0.1.0 names no regions. This leader names them once every
-// voter is attached and tells its region id, which nodes of that release do not. The view keeps its
-// number, so that appends and reads see no change.
+// voter is attached and has told its region id. The view keeps its number, so that appends and
+// reads see no change.
 uint32_t ViewChanger::name_regions() {
   const log::Membership& now = c_.membership();
   const auto region_id = [&](ReplicaId id) {

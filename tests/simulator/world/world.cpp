@@ -563,9 +563,8 @@ void World::send(ReplicaId from, ReplicaId to, const control::Message& message) 
     ++counters_.messages_lost;
     return;
   }
-  const bool old = machine(from.value).old_release || machine(to.value).old_release;
   control::Envelope envelope{identity_of(options_.seed), from, to, message};
-  if (old) envelope.message = as_of_old(message);
+  if (machine(from.value).old_release) envelope.message = as_of_old(message);
   if (machine(from.value).older_level) envelope.message = without_formats(envelope.message);
   const std::string bytes = control::encode(envelope);
   const int copies = random_.permille(options_.message_twice_permille) ? 2 : 1;
