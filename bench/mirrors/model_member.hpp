@@ -35,6 +35,7 @@ class ModelMember final : public ModelSource {
   void commit();            // all whole batches
   void drop_uncommitted();  // as a deposed leader does
   void tell(bool leads, bool knows_leader);
+  void raise_format_level(uint32_t level) { state_.raise_format_level(level); }
 
   const log::LogState& state() const override { return state_; }
   Result<void> serves() const override { return {}; }

@@ -6,7 +6,9 @@
 #include "core/engine/backup/engine_rescue.hpp"
 #include "core/engine/catalogue/log_files.hpp"
 #include "core/engine/catalogue/node_options.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "tests/changes/changing_cluster.hpp"
+#include "tests/engine/stored_level.hpp"
 
 namespace caisson::engine_test {
 namespace {
@@ -264,6 +266,28 @@ TEST(InlineCatalogue_R52, LogsComeAndGoWhileTheApplicationTurnsThePollers) {
     must(client->remove_log("main"));
   });
   EXPECT_TRUE(cluster.until([&] { return cluster.contents(2, "new") == Texts{"a"}; }));
+}
+
+TEST(CatalogueLevel_P28, LogOnOneNodeWaitsForTheVotersOfTheCatalogue) {
+  ChangingCluster cluster(served_shape(false));
+  ASSERT_NO_FATAL_FAILURE(cluster.start());
+  {
+    const auto client = must(Client::connect(client_of(cluster, "boss")));
+    ASSERT_EQ(append_to(*client, "main", "first"), Code::ok);
+    must(client->create_log("lone", {.ring_bytes = 1 << 20, .nodes = just(ReplicaId{2})}));
+    must(client->remove_log("main"));
+  }
+  for (const int id : {1, 2, 3}) cluster.close(id);
+  write_level(engine::region_path(cluster.home(2), "lone"), kLevelOf020);
+  const auto status = [&] { return must(cluster.log(2, "lone").status()); };
+  for (const int id : {2, 1}) ASSERT_NO_FATAL_FAILURE(cluster.open(id));
+  ASSERT_TRUE(cluster.until([&] {
+    const monitoring::LogStatus now = status();
+    return now.format_level == kOwnLevel || now.format_waits_for == std::vector{ReplicaId{3}};
+  }));
+  EXPECT_EQ(status().format_level, kLevelOf020);
+  ASSERT_NO_FATAL_FAILURE(cluster.open(3));
+  EXPECT_TRUE(cluster.until([&] { return status().format_level == kOwnLevel; }));
 }
 
 TEST(LogFiles_R52, LogThatTheListLacksIsNeverDeleted) {

@@ -2,12 +2,13 @@
 // P28 with real engines: the format level in the files, in the status, on the links and in backups.
 #include <gmock/gmock.h>
 
+#include "core/engine/archive/archive_end.hpp"
 #include "core/engine/backup/engine_backup.hpp"
 #include "core/engine/files/engine_directory.hpp"
 #include "core/links/links.hpp"
-#include "core/log/superblock_format.hpp"
 #include "pmem/file_region.hpp"
 #include "tests/engine/engine_cluster.hpp"
+#include "tests/engine/stored_level.hpp"
 #include "tests/links/cluster_fixture.hpp"
 #include "tests/support/must.hpp"
 
@@ -15,9 +16,6 @@ namespace caisson::engine_test {
 namespace {
 
 using test::must;
-
-constexpr uint32_t kLevelOf020 = log::kFormatLevelMin;
-constexpr uint32_t kOwnLevel = log::kFormatLevelMax;
 
 // Replica 4 is a spare, which has only the first of two logs.
 Shape two_logs_and_a_spare() {
@@ -32,27 +30,15 @@ Shape two_logs_and_a_spare() {
   return shape;
 }
 
-log::Superblock superblock_in(const std::string& file) {
-  const auto region = must(pmem::FileRegion::open_read_only(file));
-  return must(region->read_superblock().and_then(log::decode_superblock));
-}
-
-// A stopped replica of a release at `level` has such files.
-void write_level(const Cluster& cluster, int id, uint32_t level) {
-  for (const LogOptions& each : cluster.options(id).logs) {
-    const std::string file = engine::region_path(cluster.home(id), each.name);
-    log::Superblock superblock = superblock_in(file);
-    superblock.level = level;
-    const auto region = must(pmem::FileRegion::open(file, pmem::PersistenceChoice::emulated, 0));
-    ASSERT_EQ(region->write_superblock(log::encode(superblock), pmem::Region::Slots::both),
-              Code::ok);
-  }
+void write_levels(const Cluster& cluster, int id, uint32_t level) {
+  for (const LogOptions& each : cluster.options(id).logs)
+    write_level(engine::region_path(cluster.home(id), each.name), level);
 }
 
 // The cluster is left stopped, as release 0.2.0 leaves it.
 void take_to_the_old_level(Cluster& cluster) {
   for (int id = 1; id <= cluster.shape().replicas; ++id) cluster.close(id);
-  for (int id = 1; id <= cluster.shape().replicas; ++id) write_level(cluster, id, kLevelOf020);
+  for (int id = 1; id <= cluster.shape().replicas; ++id) write_levels(cluster, id, kLevelOf020);
 }
 
 bool waits_for(Cluster& cluster, std::string_view name, uint8_t id) {
@@ -175,7 +161,7 @@ TEST(FormatLevel_P28, OlderNodeHoldsTheLevelWhileItRunsAndIsRefusedAfterTheRise)
 TEST(FormatLevel_P28, FilesOfALaterLevelAreRefusedAndStayAsTheyAre) {
   Cluster cluster(Shape{.replicas = 1});
   cluster.create_all();
-  write_level(cluster, 1, kOwnLevel + 1);
+  write_levels(cluster, 1, kOwnLevel + 1);
   const auto superblock_bytes = [&] {
     const std::string file = engine::region_path(cluster.home(1), "main");
     return must(must(pmem::FileRegion::open_read_only(file))->read_superblock());
@@ -210,8 +196,26 @@ TEST(FormatLevel_P28, BackupHasTheLevelThatItsReplicaHadAfterTheCopy) {
     return superblock_in(file).level;
   };
   EXPECT_EQ(level_of_backup("before"), kLevelOf020);
-  write_level(led.cluster, 1, kOwnLevel);
+  write_levels(led.cluster, 1, kOwnLevel);
   EXPECT_EQ(level_of_backup("meanwhile"), kOwnLevel);
+}
+
+// An archive does not say at which level its entries were written.
+TEST(FormatLevel_P28, BackupOfAnArchiveAloneHasTheHighestLevel) {
+  Led led(Shape{.replicas = 1, .with_archives = true});
+  ASSERT_NE(led.appender, nullptr);
+  const Completion done = led.appender->append(bytes_of("kept"));
+  ASSERT_EQ(done.code, Code::ok);
+  led.appender.reset();
+  const EngineOptions options = led.cluster.options(1);
+  ASSERT_TRUE(led.cluster.until([&] {
+    const auto end = engine::end_of_archive(options, options.logs[0]);
+    return end && end->superblock.committed >= done.position;
+  }));
+  led.cluster.close(1);
+  const auto draft = must(engine::BackupDraft::copy_archive_end(options, options.logs[0],
+                                                                led.cluster.directory() + "/copy"));
+  EXPECT_EQ(draft->log().superblock.level, kOwnLevel);
 }
 
 }  // namespace
