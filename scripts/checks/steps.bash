@@ -113,6 +113,8 @@ step operations "the operator's campaign, for two hours" 'tests/operations/check
 
 step last-release 'nodes of the last release, and a rolling upgrade' \
   'tests/released/neighbours; tests/released/rolling; tests/released/catalogue'
+step last-release-operations "the operator's campaign beside an upgrade, for half an hour" \
+  'tests/released/operations --seeds "$((commits * 1001))..$((commits * 1001 + 1000))" --minutes 30 --steps 3'
 step last-release-rdma 'idle nodes of the last release over RDMA' tests/released/neighbours-rdma
 step packages 'the packages and FetchContent, in a bare Debian 12' 'scripts/package/test --fetch'
 step service 'the packaged service in a virtual machine' scripts/package/test-service

@@ -55,6 +55,8 @@ class Machine:
         self.disks = (self.disk, self.vault)
         self.service: subprocess.Popen[bytes] | None = None
         self.program: subprocess.Popen[bytes] | None = None  # of the store
+        self.older: Path | None = None  # the program of an older release, for the next start
+        self.runs_older = False
         self.set_clock(0)
         network = self.home.absolute() / "network"
         network.touch()
@@ -101,12 +103,13 @@ class Machine:
     def start(self, *flags: str, log: Path | None = None) -> None:
         assert not self.runs()
         command = ("node",) if self.config.stem == "node" else ("mirror", "run")
+        self.runs_older = self.older is not None
         self.service = spawn(
             *self.inside, "env", f"LD_PRELOAD={FAKETIME}", "FAKETIME_CACHE_DURATION=1",
             f"FAKETIME_TIMESTAMP_FILE={self.home.absolute()}/clock", "NO_FAKE_STAT=1",
             "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_FORCE_MONOTONIC_FIX=0",
-            "caisson", *command, "--config", self.config, *flags, log=log or self.log,
-            output=self.log)
+            self.older or "caisson", *command, "--config", self.config, *flags,
+            log=log or self.log, output=self.log)
 
     def runs(self) -> bool:
         return self.service is not None and self.service.poll() is None

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import catalogue  # noqa: F401 (it adds chores)
 import judge
+import upgrade
 from chores import CHORES
 from cures import insist
 from faults import FAULTS
@@ -98,7 +99,8 @@ def take(world: World, step: Step, result: Result) -> None:
     conclude(world, promise)
 
 
-def run(result: Result, steps: list[Step], directory: Path, examples: Path) -> None:
+def run(result: Result, steps: list[Step], directory: Path, examples: Path,
+        older: Path | None) -> None:
     """Needs a process of its own, because it changes the namespaces."""
     def note_breaches() -> None:
         for breach in world.breaches:
@@ -112,16 +114,21 @@ def run(result: Result, steps: list[Step], directory: Path, examples: Path) -> N
     resource.setrlimit(resource.RLIMIT_CORE, (resource.getrlimit(resource.RLIMIT_CORE)[1],) * 2)
     with_standby = result.seed % 3 == 0 or any(step.chore == "take_over" for step in steps)
     with ExitStack() as stack:
-        world = World(result.seed, with_standby, result.seed % 2 == 0, stack)
+        world = World(result.seed, with_standby, result.seed % 2 == 0, stack, older)
         if result.seed % 3 != 0:
             world.store = Store(examples, ROCKSDB if result.seed % 3 == 1 else SQLITE, world.voters)
         try:
             found(world)
+            if older:
+                upgrade.begin(world)
             for number, step in enumerate(steps):
                 note_breaches()
                 world.chance.seed(f"{result.seed} {number}")
                 result.steps.append(str(step))
                 take(world, step, result)
+            if older:
+                upgrade.finish(world)
+                conclude(world, Promise.SUCCESS)
         except Breach as breach:
             world.breaches.append(breach)
             Path("logs/status").write_text(world.ask("status").output)

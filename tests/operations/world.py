@@ -23,7 +23,8 @@ RETENTION_BYTES = 1 << 20
 
 
 class World:
-    def __init__(self, seed: int, with_standby: bool, with_mirror: bool, stack: ExitStack) -> None:
+    def __init__(self, seed: int, with_standby: bool, with_mirror: bool, stack: ExitStack,
+                 older: Path | None) -> None:
         self.chance = random.Random(seed)
         self.began_s = time.monotonic()
         self.names = itertools.count(1)
@@ -47,7 +48,7 @@ class World:
         quiet = QUIET_LOGS if seed % 8 == 2 else ()
         self.desk = stack.enter_context(closing(Disk(Path("desk"), seed)))  # the operator's
         self.files = self.desk.path / "cluster"
-        must("caisson", "cluster", "init", "--dir", self.files, "m1", "m2", "m3",
+        must(older or "caisson", "cluster", "init", "--dir", self.files, "m1", "m2", "m3",
              "--logs", ",".join(LOGS + quiet), "--ring-bytes", "1MiB", "--data", "disk/data",
              "--archive", "vault/archive", *(("--standby", "m4") if with_standby else ()))
         shutil.copytree(self.files / "client", "client")
@@ -61,6 +62,7 @@ class World:
                  "--archive", "vault/archive")
             self.mirror = machine(5, Path("mirrors/mirror-m5"))
         for node in self.nodes:
+            node.older = older
             if seed % 5 != 0:  # else the whole past lies in segments that no size has finished
                 node.set_key("main", "archive_segment_bytes", "256 KiB")
             node.set_key("main", "catch_up_bytes_per_s", "1 MiB")  # stands for a large archive
