@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::string_view kSegmentEnding = ".segment";
 constexpr size_t kNameDigits = 20;
-constexpr uint64_t kOffsetMax = uint64_t{1} << 62;
 
 uint32_t checksum_of(const LabelLayout& layout) {
   return log::crc32c(log::kCrcSeed, &layout, offsetof(LabelLayout, checksum));
@@ -22,8 +21,8 @@ bool possible(const LabelLayout& label) {
   const StoredCursor& before = label.before;
   const StoredCursor& last = label.last;
   return label.finishes <= 1 && label.points <= kPointsMax && before.end <= last.end &&
-         last.end <= kOffsetMax && (before.end | last.end) % log::kEntryAlignBytes == 0 &&
-         before.position <= last.position && last.position <= kOffsetMax &&
+         last.end <= log::kNumberMax && (before.end | last.end) % log::kEntryAlignBytes == 0 &&
+         before.position <= last.position && last.position <= log::kNumberMax &&
          last.position - before.position <= (last.end - before.end) / log::kHeaderBytes &&
          label.mark_position <= last.position;
 }

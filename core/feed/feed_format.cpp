@@ -16,8 +16,6 @@ namespace {
 constexpr size_t kMessageBytesMax = 1000;
 constexpr size_t kNameBytesMax = 64;
 constexpr size_t kAddressBytesMax = 300;
-// Sums of offsets, positions and times cannot overflow below this.
-constexpr uint64_t kNumberMax = uint64_t{1} << 62;
 constexpr uint64_t kUnheardMsMax = uint64_t{1} << 40;
 
 tl::unexpected<Error> refuse(std::string_view what) {
@@ -48,7 +46,7 @@ void put(const log::Cursor& cursor, pb::Cursor& out) {
 }
 
 bool sound(const pb::Cursor& in) {
-  return in.position() < kNumberMax && in.end() < kNumberMax &&
+  return in.position() < log::kNumberMax && in.end() < log::kNumberMax &&
          in.end() % log::kEntryAlignBytes == 0;
 }
 

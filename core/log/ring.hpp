@@ -29,6 +29,9 @@ struct Cursor {
   bool operator==(const Cursor&) const = default;
 };
 
+// A higher position or offset from outside is refused, so that no sum of them overflows.
+inline constexpr uint64_t kNumberMax = uint64_t{1} << 62;
+
 // The cursor before position 1.
 inline Cursor origin(const LogIdentity& identity) {
   return Cursor{Position{0}, Offset{0}, Term{0}, chain_seed(identity)};

@@ -180,6 +180,8 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
       s.trim.position <= s.validated.position && s.trim.end <= s.validated.end &&
       s.validated.end - s.trim.end <= s.ring_bytes && s.trim.end.value % kEntryAlignBytes == 0 &&
       s.validated.end.value % kEntryAlignBytes == 0 && s.committed <= s.validated.position &&
+      // A log may have grown from a base at the limit.
+      std::max(s.validated.position.value, s.validated.end.value) <= 2 * kNumberMax &&
       s.applied <= s.committed && s.trim.position <= s.applied &&
       unapplied <= (s.applied == s.trim.position ? layout.applied : 0);
   if (!sound) return fail(Code::invalid, "superblock: fields contradict each other");

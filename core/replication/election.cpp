@@ -184,7 +184,8 @@ void Election::on_seal_reply(ReplicaId from, const control::SealReply& reply, ui
   replies_[from.value] = reply;
   // A replica that has found damage since its first answer may now lack acknowledged entries (P16).
   if (reply.code != Code::ok) agreed_.remove(from);
-  if (stage_ == Stage::fetching && from == holder_ && reply.code != Code::ok) {
+  const bool adoptable = reply.code == Code::ok && reply.tail.term < term_;
+  if (stage_ == Stage::fetching && from == holder_ && !adoptable) {
     c_.endpoint.detach(holder_);
     give_up();
   }

@@ -326,7 +326,7 @@ Code Follower::rebase(const control::Rebase& request) {
   const log::Cursor& base = request.base;
   // The next start would refuse a superblock with such a base, or the offsets would overflow.
   const bool possible = base.end.value % log::kEntryAlignBytes == 0 &&
-                        std::max(base.end.value, base.position.value) <= INT64_MAX;
+                        std::max(base.end.value, base.position.value) <= log::kNumberMax;
   if (!possible) return Code::invalid;
   if (base.position <= c_.state.trimmed()) return Code::exists;
   // Entries that are known to be committed here, and lie after the base, are never given up (P13).

@@ -95,6 +95,23 @@ TEST(OddInput, CandidateGivesUpIfTheAdoptedReplicaReportsDamage) {
   EXPECT_EQ(lone->status().role, Role::follower);
 }
 
+TEST(OddInput, CandidateGivesUpIfTheAdoptedReplicaReportsALaterTerm) {
+  LoneReplica lone;
+  follow_through(lone, 2);
+  lone.stand();
+  control::SealReply longer = lone.answer();
+  longer.tail.position = longer.tail.position + 1;
+  longer.tail.end = longer.tail.end + log::kHeaderBytes;
+  longer.grant.reset();
+  lone.hear(2, longer);
+  ASSERT_NE(lone->status().role, Role::follower);
+  ++longer.answer;
+  longer.tail.term = Term{longer.term.value + 1};
+  longer.epochs.push_back({longer.tail.term, longer.tail.position});
+  lone.hear(2, longer);
+  EXPECT_EQ(lone->status().role, Role::follower);
+}
+
 TEST(OddInput, LogThatEndsBeforeItsOwnEntriesIsNotFetched) {
   LoneReplica lone;
   follow_through(lone, 3);

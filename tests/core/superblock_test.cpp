@@ -113,6 +113,12 @@ TEST(Superblock, ForeignShortNewerAndContradictingOnesAreRefused) {
   bad.validated.end = Offset{8192};
   EXPECT_TRUE(refused(bad));
   bad = s;
+  bad.validated.position = Position{UINT64_MAX};
+  EXPECT_TRUE(refused(bad)) << "the next position would be 0";
+  bad = s;
+  bad.trim.end = bad.validated.end = Offset{UINT64_MAX - 63};
+  EXPECT_TRUE(refused(bad));
+  bad = s;
   bad.membership.voters = {1};
   EXPECT_TRUE(refused(bad));
   bad = s;

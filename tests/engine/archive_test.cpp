@@ -2,6 +2,7 @@
 // Readers, trims and retention of logs that are larger than their rings (R53).
 #include <gmock/gmock.h>
 
+#include "core/engine/archive/archive_end.hpp"
 #include "tests/engine/engine_cluster.hpp"
 
 namespace caisson::engine_test {
@@ -137,6 +138,24 @@ TEST_F(Archives_R53, ReaderWaitsWhileALostArchiveIsFetched) {
   append(2 * kLapEntries);
   expect_all(cluster().log(follower()));
   EXPECT_GT(archive_of(follower()).findings, 0U);
+}
+
+TEST_F(Archives_R53, EndThatDoesNotFitIntoTheRingIsRefused) {
+  ASSERT_NO_FATAL_FAILURE(start());
+  append(1);
+  const EngineOptions options = cluster().options(led_->leader);
+  LogOptions log = options.logs[0];
+  ASSERT_TRUE(cluster().until([&] {
+    const auto end = engine::end_of_archive(options, log);
+    return end && end->superblock.committed != Position{};
+  }));
+  led_->appender.reset();
+  cluster().close(led_->leader);
+  log.ring_bytes = 32;  // less than any batch
+  const auto end = engine::end_of_archive(options, log);
+  ASSERT_FALSE(end);
+  EXPECT_EQ(end.error().code, Code::too_large);
+  EXPECT_THAT(end.error().message, testing::HasSubstr("raise ring_bytes"));
 }
 
 TEST_F(Archives_R53, TimesLeadToPositions) {

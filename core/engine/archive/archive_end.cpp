@@ -69,6 +69,12 @@ Result<ArchiveEnd> end_of_archive(const EngineOptions& options, const LogOptions
       archive::StoredArchive::open(log.archive, found.identity, inventory->segments.back().end);
   if (!stored) return tl::unexpected(stored.error());
   if (auto read = find_ring(*stored, found); !read) return tl::unexpected(read.error());
+  if (const uint64_t bytes = found.validated.end - found.trim.end; bytes > log.ring_bytes) {
+    return fail(Code::too_large,
+                formatted("the last batch in the archive of log '{}' has {} bytes, which is more "
+                          "than its ring: raise ring_bytes of that log",
+                          log.name, bytes));
+  }
   found.committed = found.validated.position;
   stored->leave_out_through(found.trim.position);
   return ArchiveEnd{std::move(*stored), found};

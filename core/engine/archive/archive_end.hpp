@@ -13,7 +13,8 @@ struct ArchiveEnd {
   log::Superblock superblock;     // they lie between `trim` and `validated`
 };
 
-// not_found: the archive has no entry · damaged · the errors of take_inventory().
+// not_found: the archive has no entry · damaged · too_large: its last batch does not fit into the
+// ring · the errors of take_inventory().
 Result<ArchiveEnd> end_of_archive(const EngineOptions& options, const LogOptions& log);
 
 }  // namespace caisson::engine
