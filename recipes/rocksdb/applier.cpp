@@ -192,6 +192,8 @@ Result<void> Applier::follow() {
       saved_at = Clock::now();
       unsaved_bytes = 0;
       report(std::nullopt);
+    } else if (!worth_saving && failures_in_a_row_ != 0) {
+      report(std::nullopt);  // A transfer may have left nothing to save.
     }
     untrimmed_bytes += *applied_bytes;
     if (*applied_bytes == 0 || untrimmed_bytes >= unsaved_bytes_max_ / kTrimsPerCheckpoint ||

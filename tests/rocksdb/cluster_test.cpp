@@ -182,6 +182,11 @@ TEST_F(RocksCluster, DatabaseThatCannotBeOpenedNamesTheCause) {
 TEST_F(RocksCluster, ReplicaThatHasLostItsDirectoryFetchesTheFiles) {
   const int id = follower();
   ASSERT_DONE(fill(2));
+  const Position before = log(leader).tail();
+  ASSERT_DONE(db().Put({}, "last", "1"));
+  // The files of the others have every write, so no entry is left to apply after the transfer.
+  const auto has_saved = [&](const auto& one) { return one.second->status().checkpoint > before; };
+  ASSERT_TRUE(eventually([&] { return std::ranges::all_of(replicas, has_saved); }));
   ASSERT_TRUE(eventually([&] { return log(id).marks().trimmed > Position{1}; }));
   replicas.erase(id);
   std::filesystem::remove_all(cluster.files_directory(id));
