@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The public class Log. A call goes to the replica in this process, or over a connection.
+#include "base/deadline.hpp"
 #include "base/text.hpp"
 #include "core/api/guarded.hpp"
 #include "core/api/handle_access.hpp"
+#include "core/client/entry_wait.hpp"
 #include "core/client/remote_log.hpp"
 
 namespace caisson {
@@ -91,6 +93,11 @@ Result<std::unique_ptr<Events>> Log::events() {
 
 Code Log::wait_for(Position position, uint64_t timeout_ns) const {
   return guarded_code(at_log([&](auto& log) { return log.wait_for(position, timeout_ns); }));
+}
+
+Code Log::wait_for(Token entry, uint64_t timeout_ns) const {
+  return guarded_code(
+      at_log([&](auto& log) { return client::await_entry(log, entry, deadline_in(timeout_ns)); }));
 }
 
 Position Log::tail() const {

@@ -29,6 +29,10 @@ auto alone(Impl& impl, const Work& work, const Refusal& refusal = {}) -> decltyp
   return work();
 }
 
+Code or_shortfall(engine::AnyAppender& appender, Code awaited) {
+  return awaited == Code::ok ? appender.shortfall() : awaited;
+}
+
 Completion as_completion(Code code) { return {0, code, {}, {}}; }
 size_t as_none(Code /*code*/) { return 0; }
 tl::unexpected<Error> as_error(Code code) {
@@ -97,11 +101,14 @@ size_t Appender::completions(std::span<Completion> out) {
   return alone(*impl_, work, as_none);
 }
 Code Appender::flush(uint64_t timeout_ns) {
-  return alone(*impl_, [&] { return impl_->flush(timeout_ns); });
+  return alone(*impl_, [&] { return or_shortfall(*impl_, impl_->await_completions(timeout_ns)); });
 }
 Result<Position> Appender::flush_and_check(uint64_t timeout_ns) {
-  if (const Code code = flush(timeout_ns); code != Code::ok)
+  const auto error_of = [&](Code code) {
     return guarded([&]() -> Result<Position> { return fail(code, explain(code)); });
+  };
+  const Code awaited = alone(*impl_, [&] { return impl_->await_completions(timeout_ns); });
+  if (awaited != Code::ok) return error_of(awaited);
   Position last;
   Completion failed;
   std::array<Completion, 128> taken;
@@ -112,14 +119,18 @@ Result<Position> Appender::flush_and_check(uint64_t timeout_ns) {
       if (failed.code == Code::ok && each.code != Code::indefinite) failed = each;
     }
   }
-  if (failed.code == Code::ok) return last;
+  if (failed.code == Code::ok) {
+    // The caller may have taken the completion of a refused append before.
+    const Code earlier = alone(*impl_, [&] { return impl_->shortfall(); });
+    return earlier == Code::ok ? last : error_of(earlier);
+  }
   return guarded([&]() -> Result<Position> {
     return fail(failed.code, formatted("the append with tag {} has failed: {}", failed.tag,
                                        explain(failed.code)));
   });
 }
 Code Appender::make_durable(uint64_t timeout_ns) {
-  return alone(*impl_, [&] { return impl_->make_durable(timeout_ns); });
+  return alone(*impl_, [&] { return or_shortfall(*impl_, impl_->make_durable(timeout_ns)); });
 }
 Code barrier(std::span<Appender* const> appenders, uint64_t timeout_ns) {
   if (appenders.empty()) return Code::ok;

@@ -49,6 +49,11 @@ caisson_code caisson_log_wait_for(caisson_log* log, uint64_t position, uint64_t 
   return call({log},
               [&] { return explained(log, of(log)->wait_for(Position{position}, timeout_ns)); });
 }
+caisson_code caisson_log_wait_for_entry(caisson_log* log, uint64_t term, uint64_t position,
+                                        uint64_t timeout_ns) {
+  const Token entry{Term{term}, Position{position}};
+  return call({log}, [&] { return explained(log, of(log)->wait_for(entry, timeout_ns)); });
+}
 caisson_code caisson_log_leadership(caisson_log* log, caisson_leadership* out) {
   return call({log, out}, [&] {
     return part_of(log, &LogOverview::leadership, &Log::leadership).map([&](const Leadership& now) {

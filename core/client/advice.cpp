@@ -13,8 +13,8 @@ std::string_view advice(Code code) {
     case Code::not_leader:
       return "this replica does not lead; repeat the call at the leader, or through a client";
     case Code::fenced:
-      return "a new leader has taken over, or the claim had expired; open the stream again, with "
-             "AppenderOptions::told if it has appended below `persisted`";
+      return "another leader or writer has taken over, or the claim had expired; stop appending "
+             "here, or make a new claim";
     case Code::closed: return "its engine or client is closed; open a new one";
     case Code::indefinite:
       return "the leader has lost its term, and the outcome of the append is open; wait for the "
@@ -51,7 +51,9 @@ std::string_view advice(Code code) {
     case Code::wrong_version: return "a node is of another release; upgrade the older side";
     case Code::stale_stream: return "this stream was opened again elsewhere; stop using it here";
     case Code::broken_stream:
-      return "an acknowledged append was lost; open the stream again with AppenderOptions::told";
+      return "an earlier append of the stream was refused or lost, so the stream has ended; open "
+             "it "
+             "again, with AppenderOptions::told if it has appended below `persisted`";
     case Code::aged_out:
       return "the stream is new, or the log has forgotten it; open it without `resume`";
     case Code::identity_reused:
@@ -107,9 +109,11 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
       return why + "it holds other bytes under this name; choose another name";
     case Code::stale_stream:
       return why + "this stream was opened again elsewhere; stop using this appender";
-    case Code::broken_stream:
+    case Code::fenced:
       return why +
-             "an acknowledged append was lost; open the stream again with AppenderOptions::told";
+             "another leader or writer has taken over, so this stream has ended, or its claim had "
+             "expired. The log may hold entries that this writer has not seen: stop appending, "
+             "unless you are meant to take over, and then read the log to its end first";
     case Code::aged_out:
       return why + "it has forgotten this stream, which was silent for long; open the stream again";
     case Code::wrong_view: return why + "its members have changed; look at them, and decide again";
@@ -117,7 +121,9 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
       return why + "a standby is as far behind as it may be; see caisson member list";
     case Code::not_appended: return why + "the entry is not in the log; append it again";
     case Code::not_leader:
-      return why + "the lead has moved; open the stream again with AppenderOptions::resume";
+      return why +
+             "the lead has moved, and another writer may have appended since. If this program is "
+             "still the rightful writer, it may open the stream with AppenderOptions::resume";
     case Code::closed:
       return why +
              "its engine or client is closed; open the stream again with AppenderOptions::resume, "

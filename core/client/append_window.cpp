@@ -68,6 +68,11 @@ void AppendWindow::report(Slot& of, Code code, Token token) {
   --unreported_;
 }
 
+void AppendWindow::refuse(Slot& of, Code code) {
+  if (of.report != Report::to_caller && unseen_refusal_ == Code::ok) unseen_refusal_ = code;
+  report(of, code, {});
+}
+
 void AppendWindow::expire(uint64_t now_ns) {
   if (now_ns < deadline_ns_) return;
   deadline_ns_ = kNoDeadline;
@@ -162,7 +167,7 @@ void AppendWindow::answer(const protocol::AppendOutcome& outcome, Term led) {
     }
     report(of, Code::ok, token);
   } else if (outcome.code == Code::aged_out && sequence < doubt_end_) {
-    report(of, Code::not_leader, {});  // the log may have held this entry, and trimmed it
+    refuse(of, Code::not_leader);  // the log may have held this entry, and trimmed it
   } else {
     if (refused_ == 0 || sequence < refused_) {
       refused_ = sequence;
@@ -181,7 +186,7 @@ void AppendWindow::settle(uint64_t last) {
 
 void AppendWindow::refuse_all(Code code, Code doubt) {
   for (uint64_t sequence = first_; sequence != next_; ++sequence) {
-    report(slot(sequence), sequence < doubt_end_ && sequence >= compared_end_ ? doubt : code, {});
+    refuse(slot(sequence), sequence < doubt_end_ && sequence >= compared_end_ ? doubt : code);
     if (sequence == refused_ && slot(sequence).name_bytes != 0) code = Code::not_appended;
   }
   begin_after(first_ - 1);

@@ -59,6 +59,8 @@ class AppendWindow {
   // ---- Refusals ----
   // Not ok: the oldest entry is refused with this code, and every entry that was sent is answered.
   Code refusal() const { return unanswered_ == 0 && refused_ == first_ ? refusal_ : Code::ok; }
+  // The first code other than ok with which an append has ended while no call waited for it.
+  Code unseen_refusal() const { return unseen_refusal_; }
   // True if an earlier connection may have put the oldest entry into the log, or still may.
   bool in_doubt() const { return first_ < doubt_end_; }
   // A new incarnation has shut out the earlier connections. The log holds the stream through
@@ -85,6 +87,7 @@ class AppendWindow {
   const Slot& slot(uint64_t sequence) const { return slots_[sequence & (slots_.size() - 1)]; }
   uint64_t message_end() const;
   void report(Slot& of, Code code, Token token);
+  void refuse(Slot& of, Code code);
   void drop_resolved();
 
   const uint32_t entries_max_;
@@ -100,6 +103,7 @@ class AppendWindow {
   uint64_t refused_ = 0;  // the oldest one that this connection has refused; 0: none
   uint64_t acknowledged_ = 0;
   Code refusal_ = Code::ok;
+  Code unseen_refusal_ = Code::ok;
   uint64_t unanswered_ = 0;
   uint64_t unreported_ = 0;
   uint64_t sent_again_ = 0;

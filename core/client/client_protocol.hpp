@@ -261,7 +261,10 @@ struct Waited {
   uint64_t log = 0;
   Code code = Code::ok;  // ok · timed_out
   Position committed;
-  Term term{};  // of the entry that was waited for; 0: not known
+  // The committed entry that lies nearest to the position that was waited for. Term 0: it is not
+  // known. Position 0: it lies at that very position.
+  Term term{};
+  Position position{};
   bool operator==(const Waited&) const = default;
 };
 struct TailIs {

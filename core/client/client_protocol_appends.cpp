@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "core/client/client_protocol_pb.hpp"
 #include "core/links/links.hpp"
@@ -31,11 +32,14 @@ struct FieldWriter {
   uint8_t* at = nullptr;
 };
 
-// Protobuf leaves out a field that is 0 or empty.
-void put_number(auto& out, int field, uint64_t value) {
-  if (value == 0) return;
+void put_present_number(auto& out, int field, uint64_t value) {
   out.varint(number_tag(field));
   out.varint(value);
+}
+
+// Protobuf leaves out a field that is 0 or empty, unless it is `optional`.
+void put_number(auto& out, int field, uint64_t value) {
+  if (value != 0) put_present_number(out, field, value);
 }
 
 void put_head(auto& out, int field, size_t size) {
@@ -96,6 +100,9 @@ class FieldReader {
   }
   uint64_t number(int field, uint64_t most = UINT64_MAX) {
     return take(number_tag(field)) ? varint(most) : 0;
+  }
+  uint64_t present_number(int field, uint64_t most) {
+    return take(number_tag(field)) ? varint(most) : give_up();
   }
   std::span<const std::byte> bytes(int field) {
     const uint64_t size = take(bytes_tag(field)) ? varint() : 0;
@@ -159,7 +166,7 @@ std::optional<std::string> encode_usual(const Request& request) {
     put_number(out, Field::kClientFieldNumber, append->client);
     put_number(out, Field::kIncarnationFieldNumber, append->incarnation);
     put_number(out, Field::kFirstSequenceFieldNumber, append->first_sequence);
-    put_number(out, Field::kDurabilityFieldNumber, static_cast<uint32_t>(append->durability));
+    put_present_number(out, Field::kDurabilityFieldNumber, std::to_underlying(append->durability));
     put_number(out, Field::kTimeoutUsFieldNumber, append->timeout_us);
     put_number(out, Field::kAtomicFieldNumber, append->atomic ? 1 : 0);
     put_head(out, Field::kLengthsFieldNumber, lengths.size);
@@ -180,7 +187,7 @@ std::optional<Request> decode_usual_request(std::span<const std::byte> bytes) {
   append.incarnation = static_cast<uint32_t>(in.number(Field::kIncarnationFieldNumber, UINT32_MAX));
   append.first_sequence = in.number(Field::kFirstSequenceFieldNumber);
   append.durability = static_cast<Durability>(
-      in.number(Field::kDurabilityFieldNumber, static_cast<uint64_t>(Durability::all)));
+      in.present_number(Field::kDurabilityFieldNumber, std::to_underlying(Durability::all)));
   append.timeout_us = in.number(Field::kTimeoutUsFieldNumber);
   append.atomic = in.number(Field::kAtomicFieldNumber) != 0;
   const auto list = in.bytes(Field::kLengthsFieldNumber);

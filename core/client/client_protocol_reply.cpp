@@ -157,6 +157,7 @@ void put(const Trimmed& body, pb::Reply& out) {
 void put(const Waited& body, pb::Reply& out) {
   pb::Waited& to = *out.mutable_waited();
   to.set_term(body.term.value);
+  to.set_position(body.position.value);
   to.set_log(body.log);
   to.set_code(control::code_to_wire(body.code));
   to.set_committed(body.committed.value);
@@ -271,7 +272,8 @@ Result<ReplyBody> get(const pb::Done& in) {
 Result<ReplyBody> get(const pb::Waited& in) {
   const auto code = control::code_from_wire(in.code());
   if (!code) return refuse("Waited.code is unknown");
-  return ReplyBody{Waited{in.log(), *code, Position{in.committed()}, Term{in.term()}}};
+  return ReplyBody{
+      Waited{in.log(), *code, Position{in.committed()}, Term{in.term()}, Position{in.position()}}};
 }
 
 Result<ReplyBody> get(const pb::OrphanRecords& in) {

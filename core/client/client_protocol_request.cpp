@@ -165,7 +165,7 @@ Result<RequestBody> get(pb::Append& in) {
   out.client = in.client();
   out.incarnation = in.incarnation();
   out.first_sequence = in.first_sequence();
-  out.durability = static_cast<Durability>(in.durability());
+  if (in.has_durability()) out.durability = static_cast<Durability>(in.durability());
   out.timeout_us = in.timeout_us();
   out.atomic = in.atomic();
   out.lengths.assign(in.lengths().begin(), in.lengths().end());

@@ -44,7 +44,11 @@ class AnyAppender {
   virtual Completion append(std::span<const std::byte> payload, const AppendOptions& options) = 0;
   virtual size_t completions(std::span<Completion> out) = 0;
   virtual size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) = 0;
-  virtual Code flush(uint64_t timeout_ns) = 0;
+  // Waits until every append has its completion, whatever that says.
+  virtual Code await_completions(uint64_t timeout_ns) = 0;
+  // Precondition: await_completions() has returned ok. Returns the first refusal that no call has
+  // returned, or timed_out while an append whose time has passed is undecided. Otherwise ok.
+  virtual Code shortfall() = 0;
   virtual Code make_durable(uint64_t timeout_ns) = 0;
   virtual EntryIdentity last_identity() const = 0;
   virtual EntryIdentity acknowledged() const = 0;
@@ -115,6 +119,9 @@ class AnyLog {
   virtual Result<Position> read_point(ReadPath path, uint64_t timeout_ns) = 0;
   virtual Result<Position> position_at(int64_t wall_ns) = 0;
   virtual Code wait_for(Position position, uint64_t timeout_ns) = 0;
+  // Waits as wait_for() does. Also after a timeout, it returns the committed entry that lies
+  // nearest to `position`. The term is 0 if it is not known.
+  virtual Result<Token> await_near(Position position, uint64_t timeout_ns) = 0;
 
   virtual Position tail() = 0;
   virtual Marks marks() = 0;

@@ -3,6 +3,7 @@
 
 #include "base/deadline.hpp"
 #include "base/text.hpp"
+#include "core/client/entry_wait.hpp"
 
 namespace caisson::client {
 
@@ -147,7 +148,9 @@ void RemoteAppender::end(const Error& why) {
   // Without an answer, an entry that was sent may be in the log.
   if (window_.refusal() == Code::ok) window_.rewind();
   const bool says_it = why.code == Code::closed || window_.refusal() == Code::broken_stream;
-  window_.refuse_all(why.code, says_it ? why.code : Code::not_leader);
+  // After not_leader a program resumes its stream, which would fence the writer that has it now.
+  const Code open = why.code == Code::stale_stream ? Code::fenced : Code::not_leader;
+  window_.refuse_all(why.code, says_it ? why.code : open);
 }
 
 // The log has forgotten this stream, and has taken none of the outstanding entries. The application
@@ -175,6 +178,8 @@ void RemoteAppender::conclude(Code refusal) {
     opening_ = Opening{{0, client_, true}};
   } else {
     window_.refuse_all(refusal, refusal);
+    // The program may not know of the refusal, and its next append would hide the gap (R4).
+    if (window_.unseen_refusal() != Code::ok) ended_ = Code::broken_stream;
   }
 }
 
@@ -319,12 +324,19 @@ size_t RemoteAppender::completions_wait(std::span<Completion> out, uint64_t time
   return count;
 }
 
-Code RemoteAppender::flush(uint64_t timeout_ns) {
+Code RemoteAppender::await_completions(uint64_t timeout_ns) {
   const std::lock_guard lock(mutex_);
   const bool reported =
       drive_until(deadline_in(timeout_ns), [&] { return window_.all_reported(); });
   if (has_dropped()) return Code::closed;
   return reported ? Code::ok : Code::timed_out;
+}
+
+Code RemoteAppender::shortfall() {
+  const std::lock_guard lock(mutex_);
+  if (window_.unseen_refusal() == Code::ok && !window_.empty()) drive(0);
+  if (window_.unseen_refusal() != Code::ok) return window_.unseen_refusal();
+  return window_.empty() ? Code::ok : Code::timed_out;
 }
 
 Code RemoteAppender::make_durable(uint64_t timeout_ns) try {
@@ -333,9 +345,11 @@ Code RemoteAppender::make_durable(uint64_t timeout_ns) try {
   if (!drive_until(deadline_ns, [&] { return window_.all_reported(); })) return Code::timed_out;
   if (log_.context().closed()) return Code::closed;
   if (window_.weakest() <= confirmed_) return Code::ok;
-  const Code code = log_.confirm(window_.weakest(), deadline_ns);
+  const Code code = await_entry(log_, window_.weakest(), deadline_ns);
   if (code == Code::ok) confirmed_ = window_.weakest();
-  return code;
+  // A client that may only append cannot read the entry at a trimmed position.
+  const bool unproven = code == Code::not_appended || code == Code::trimmed || code == Code::denied;
+  return unproven ? Code::fenced : code;
 } catch (const std::exception&) {
   return Code::io;
 }

@@ -29,7 +29,8 @@ class RemoteAppender final : public engine::AnyAppender, private Pumped {
   Completion append(std::span<const std::byte> payload, const AppendOptions& options) override;
   size_t completions(std::span<Completion> out) override { return completions_wait(out, 0); }
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) override;
-  Code flush(uint64_t timeout_ns) override;
+  Code await_completions(uint64_t timeout_ns) override;
+  Code shortfall() override;
   Code make_durable(uint64_t timeout_ns) override;
   EntryIdentity last_identity() const override;
   EntryIdentity acknowledged() const override;

@@ -257,25 +257,13 @@ Code RemoteLog::wait_for(Position position, uint64_t timeout_ns) {
   return waited ? waited->code : waited.error().code;
 }
 
-Code RemoteLog::confirm(Token entry, uint64_t deadline_ns) {
-  for (;;) {
-    // Short waits, because a later leader's log may never reach that position.
-    const Term led = known_leader_.term();
-    const uint64_t look_ns = std::min(deadline_ns, deadline_in(kAnswerNs));
-    const auto waited = call<protocol::Waited>(protocol::WaitFor{0, entry.position, 0},
-                                               client::Needs::leader, look_ns);
-    if (!waited && as_timeout(waited.error().code) != Code::timed_out) return waited.error().code;
-    if (waited && waited->code == Code::ok) {
-      if (waited->term != Term{}) return waited->term == entry.term ? Code::ok : Code::fenced;
-      // The entry is trimmed. It was this one if its leader still leads.
-      const auto now =
-          call<protocol::LogOpened>(protocol::OpenLog{name_}, client::Needs::leader, deadline_ns);
-      if (!now) return as_timeout(now.error().code);
-      return now->term == entry.term ? Code::ok : Code::fenced;
-    }
-    if (waited && led > entry.term) return Code::fenced;
-    if (has_passed(deadline_ns)) return Code::timed_out;
-  }
+Result<Token> RemoteLog::await_near(Position position, uint64_t timeout_ns) {
+  const auto waited = call<protocol::Waited>(protocol::WaitFor{0, position, 0},
+                                             client::Needs::leader, deadline_in(timeout_ns));
+  if (!waited) return tl::unexpected(waited.error());
+  if (waited->code == Code::closed) return fail(Code::closed, "the log is closed at that node");
+  const Position asked = std::min(position, waited->committed);
+  return Token{waited->term, waited->position != Position{} ? waited->position : asked};
 }
 
 Code RemoteLog::trim(Position position, TrimHolder& holder) {

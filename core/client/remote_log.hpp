@@ -43,8 +43,6 @@ class RemoteLog final : public AnyLog {
     return fail(Code::invalid, "a node gave an answer of another kind: is it caisson?");
   }
   uint64_t usual_deadline_ns() const;
-  // ok: the log has committed this entry · fenced: it holds another one there, or none.
-  Code confirm(Token entry, uint64_t deadline_ns);
   Result<monitoring::NodeStatus> node_status();  // of any node that answers
   std::string explain(Code code) const;          // see Log
 
@@ -64,6 +62,7 @@ class RemoteLog final : public AnyLog {
   }
   Result<Position> position_at(int64_t wall_ns, uint64_t deadline_ns, bool ends_span = false);
   Code wait_for(Position position, uint64_t timeout_ns) override;
+  Result<Token> await_near(Position position, uint64_t timeout_ns) override;
 
   Position tail() override { return last_overview().marks.committed; }
   Marks marks() override { return last_overview().marks; }

@@ -36,6 +36,9 @@ struct Submission {
   std::string_view name{};  // of a request with one entry (R49)
   // Not 0: the present time of a caller that waits for its one entry, which is posted at once.
   uint64_t waits_since_ns = 0;
+  // The term in which a stream of this replica's own process was opened. Its entries are `fenced`
+  // once another replica has led. The default is for a stream that follows the lead.
+  Term opened_in{UINT64_MAX};
 };
 
 struct Taken {

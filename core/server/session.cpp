@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "core/engine/readers/continuity.hpp"
 #include "core/threads/clock.hpp"
 
 namespace caisson::server {
@@ -169,10 +170,9 @@ bool Session::check_waits() {
                return false;
              }
            }
-           log::EntryView entry;  // its term stays 0 if the entry cannot be read
-           (void)wait.log->state().read(wait.position, entry);
+           const Token near = engine::committed_near(wait.log->state(), wait.position);
            client_->reply(wait.request, protocol::Waited{wait.log->options().id, code, committed,
-                                                         Term{entry.header.term}});
+                                                         near.term, near.position});
            return true;
          }) != 0;
 }

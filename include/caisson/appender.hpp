@@ -52,6 +52,8 @@ struct AppendOptions {
 //   timed_out     The time passed first (AppendOptions::timeout_ns). No completion follows.
 //   again         Only from append(): there was no room in time, and nothing was taken.
 //   closed        The engine closed first. This process does not learn the outcome.
+//   fenced        Another leader or writer has taken over, and this stream has ended for good.
+//                 The entry may be in the log if the stream has sent it to an earlier leader.
 //   stale_stream, broken_stream, aged_out, identity_reused, wrong_view, no_space, unsupported
 //                 The append was refused, and nothing was appended.
 struct Completion {
@@ -93,10 +95,14 @@ class Claim {
 //
 // If an append is lost (not_appended) or refused, all later outstanding ones are refused, too, so
 // that the stream has no gap. New appends are answered `again`, or `not_leader`, until the outcome
-// of each refused one is certain. The next append then takes the first sequence number that is not
-// in the log. If an append with this number was already acknowledged, below Durability::persisted,
-// its entry is lost. Appends are then answered `broken_stream`, and the next stream of this client
-// gets an apology (AppenderOptions::told).
+// of each refused one is certain. The stream then goes on only if a call has returned the refusal,
+// as append() does. Otherwise it has ended: later appends end with `broken_stream`, and flush()
+// returns the refusal. A stream also ends so if it has lost an append that was acknowledged below
+// Durability::persisted. The next stream of this client then gets an apology
+// (AppenderOptions::told).
+//
+// A stream without AppenderOptions::forward ends once another replica has led. Its appends are
+// answered `not_leader` meanwhile, and `fenced` if this replica leads again.
 class Appender {
  public:
   ~Appender();
@@ -105,8 +111,8 @@ class Appender {
 
   // Copies the payload and returns at once. ok: the append was taken, and a Completion with this
   // tag follows · again: there is no room, a claim is open, or refused appends are not resolved
-  // yet; take completions or end the claim, and repeat the call · broken_stream: an acknowledged
-  // entry of this stream is lost · not_leader · too_large · closed · invalid:
+  // yet; take completions or end the claim, and repeat the call · broken_stream, fenced: the stream
+  // has ended · not_leader · too_large · closed · invalid:
   // AppendOptions::durability has no such value.
   // Entries get consecutive sequence numbers as they are taken, from 1 on, or with
   // AppenderOptions::resume from the end of the stream in the log.
@@ -147,8 +153,10 @@ class Appender {
   // engine has closed.
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns);
 
-  // A barrier: returns once every earlier append has its outcome. Only the completions say
-  // which outcome, and they can still be taken. timed_out · closed: a close has dropped appends.
+  // A barrier: returns once every earlier append has its completion. These can still be taken.
+  // ok: all were acknowledged, except those whose refusal a call has returned · timed_out: the time
+  // of this call has passed, or that of an append which is still undecided · closed: a close has
+  // dropped appends · any other code: the first refusal, also if its completion was taken.
   [[nodiscard]] Code flush(uint64_t timeout_ns = kNoDeadline);
 
   // As flush(), but takes all completions itself, and fails with the first one that is not ok.
@@ -158,8 +166,8 @@ class Appender {
 
   // As flush(), and then waits until all acknowledged appends of this stream are committed,
   // whatever their level was. ok: none of them can be lost any more · fenced: the leader that
-  // acknowledged them was deposed first; open the next stream with AppenderOptions::told ·
-  // timed_out · closed. See also barrier().
+  // acknowledged them was deposed first; a next stream learns which are lost by
+  // AppenderOptions::told · the codes of flush(). See also barrier().
   [[nodiscard]] Code make_durable(uint64_t timeout_ns = kNoDeadline);
 
   EntryIdentity last_identity() const;  // of the last append taken
@@ -230,8 +238,8 @@ struct AppenderOptions {
   //    identity.
   bool forward = false;
   // The next two are `unsupported` on an engine without `forward`.
-  // true: the first refused append ends the stream, and all later ones get its code. Otherwise the
-  // stream takes appends again, also before the application has seen the refusal.
+  // true: a refusal that append() returns ends the stream, too. After any refusal, all later
+  // appends get its code.
   bool stop_at_refusal = false;
   // With `resume`, at most 1024: the stream goes on so many entries before its end in the log. The
   // application appends them again, and the log only compares them with its own. They complete with

@@ -185,6 +185,9 @@ caisson_code caisson_log_read_point(caisson_log* log, uint32_t path, uint64_t ti
 /* unix_ns: nanoseconds since 1970. */
 caisson_code caisson_log_position_at(caisson_log* log, int64_t unix_ns, uint64_t* position);
 caisson_code caisson_log_wait_for(caisson_log* log, uint64_t position, uint64_t timeout_ns);
+/* Log::wait_for() with a token. CAISSON_NOT_APPENDED: this entry is lost. */
+caisson_code caisson_log_wait_for_entry(caisson_log* log, uint64_t term, uint64_t position,
+                                        uint64_t timeout_ns);
 caisson_code caisson_log_leadership(caisson_log* log, caisson_leadership* out);
 caisson_code caisson_log_marks(caisson_log* log, caisson_marks* out);
 caisson_code caisson_log_members(caisson_log* log, caisson_members* out);
@@ -237,8 +240,8 @@ caisson_code caisson_appender_completions(caisson_appender* appender, caisson_co
                                           size_t room, uint64_t timeout_ns, size_t* count);
 /* Returns `code`, which is that of a completion, and sets caisson_message(). */
 caisson_code caisson_appender_explain(caisson_appender* appender, caisson_code code);
-/* CAISSON_OK: every append has its completion, which says whether it has succeeded.
- * CAISSON_CLOSED: a close has dropped appends. */
+/* CAISSON_OK: every asynchronous append is acknowledged. CAISSON_CLOSED: a close has dropped
+ * appends. Another code than CAISSON_TIMED_OUT is the first refusal, which has ended the stream. */
 caisson_code caisson_appender_flush(caisson_appender* appender, uint64_t timeout_ns);
 /* `position` may be NULL. */
 caisson_code caisson_appender_flush_and_check(caisson_appender* appender, uint64_t timeout_ns,

@@ -89,8 +89,13 @@ class Log {
   // Reports changes of the leader, the view, and the health of the replicas. closed.
   Result<std::unique_ptr<Events>> events();
 
-  // Waits until this replica knows that `position` is committed.
+  // Waits until this replica knows that some entry is committed at `position`.
   [[nodiscard]] Code wait_for(Position position, uint64_t timeout_ns) const;
+  // Waits until this very entry is committed, and so is durable with all entries before it. Any
+  // thread may ask, on any replica. `entry` is the Completion::token() of an append at any level.
+  // not_appended: the entry is lost, and another one has its position or will get it · trimmed: a
+  // later leader has trimmed the position, so the log cannot tell · timed_out · closed.
+  [[nodiscard]] Code wait_for(Token entry, uint64_t timeout_ns) const;
 
   // Keeps the entries from `from` on from being trimmed, on every replica. Position{0} begins at
   // the oldest entry that the log still has. trimmed, closed, too_large: as subscribe(). A

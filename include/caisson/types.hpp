@@ -150,8 +150,8 @@ enum class Code : uint8_t {
   again,
   // Another replica leads, or none. Go on at the replica that Log::leadership() names.
   not_leader,
-  // A new leader took over, or the claim had expired. Open the stream again, or make a new
-  // claim.
+  // Another leader or writer has taken over, or the claim had expired. Stop appending, or make a
+  // new claim. A writer that is meant to take over again first reads the log to its end.
   fenced,
   // The log or the engine is closed, or closing. This process does not learn the outcome of open
   // appends. Open the stream again with `resume`.
@@ -202,7 +202,7 @@ enum class Code : uint8_t {
   wrong_version,
   // The same client has opened its stream again. Stop using this Appender.
   stale_stream,
-  // An earlier append of this stream is missing in the log, mostly because it was acknowledged
+  // An earlier append of this stream is missing in the log: it was refused, or it was acknowledged
   // below `persisted` and lost. Open the stream again, with AppenderOptions::told set to
   // Appender::acknowledged(). Appender::apologies() then lists the lost appends.
   broken_stream,

@@ -216,10 +216,8 @@ void Proposer::reopen(uint64_t deadline_ns) {
     return;
   }
   const bool forwards = !known.is_self;
-  auto opened = log.appender({.client = client_,
-                              .timeout_ns = time_left_ns(deadline_ns),
-                              .forward = forwards,
-                              .stop_at_refusal = forwards});
+  auto opened = log.appender(
+      {.client = client_, .timeout_ns = time_left_ns(deadline_ns), .forward = forwards});
   const auto point = opened ? log.read_point(ReadPath::leader, time_left_ns(deadline_ns))
                             : tl::unexpected(opened.error());
   const std::lock_guard lock(mutex_);

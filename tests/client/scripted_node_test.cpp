@@ -126,7 +126,7 @@ TEST_F(ScriptedNode, OutcomeThatCannotBeFoundOutIsNotReportedAsARefusal) {
   answer = in_turn({Code::closed, Code::aged_out, Code::closed, Code::stale_stream});
   const auto appender = must(must(connect())->appender());
   EXPECT_EQ(appender->append(bytes_of("trimmed")).code, Code::not_leader);
-  EXPECT_EQ(appender->append(bytes_of("overtaken")).code, Code::not_leader);
+  EXPECT_EQ(appender->append(bytes_of("overtaken")).code, Code::fenced);
   EXPECT_EQ(appender->append(bytes_of("never sent")).code, Code::stale_stream);
 }
 

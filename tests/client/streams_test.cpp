@@ -15,9 +15,84 @@ TEST(Outcomes_R48, CheckedFlushFailsWithTheFirstRefusal) {
     EXPECT_EQ(last, log->tail());
     EXPECT_EQ(must(appender->flush_and_check()), Position{});
     ASSERT_EQ(appender->append_async(bytes_of("y"), 2, {.view = View{99}}), Code::ok);
-    EXPECT_EQ(appender->flush(), Code::ok);
+    EXPECT_EQ(appender->flush(), Code::wrong_view);
     expect_error(appender->flush_and_check(), Code::wrong_view, "tag 2");
+    expect_error(appender->flush_and_check(), Code::wrong_view, "members have changed");
   }
+}
+
+TEST(Outcomes_R4, RefusalThatNoCallHasReturnedEndsTheStream) {
+  ServedCluster cluster({.replicas = 1});
+  for (Log* const log : {&cluster.log(1), &cluster.connect()}) {
+    const auto appender = must(log->appender());
+    ASSERT_EQ(appender->append(bytes_of("seen"), {.view = View{99}}).code, Code::wrong_view);
+    ASSERT_EQ(appender->append(bytes_of("first")).code, Code::ok);
+    EXPECT_EQ(appender->flush(), Code::ok);
+    ASSERT_EQ(appender->append_async(bytes_of("unseen"), 1, {.view = View{99}}), Code::ok);
+    await_completions(*appender, 1);  // as a program does that only makes room
+    for (int i = 0; i < 2; ++i)
+      EXPECT_EQ(appender->append(bytes_of("after the gap")).code, Code::broken_stream);
+    EXPECT_EQ(appender->flush(), Code::wrong_view);
+    EXPECT_EQ(appender->make_durable(), Code::wrong_view);
+  }
+  EXPECT_THAT(cluster.payloads(), ElementsAre("first", "first"));
+}
+
+TEST(Outcomes_R4, FlushIsNotOkWhileAnAppendWhoseTimeHasPassedIsUndecided) {
+  ServedCluster cluster({.replicas = 1});
+  const auto other = must(cluster.log(1).appender());
+  for (Log* const log : {&cluster.log(1), &cluster.connect()}) {
+    const auto appender = must(log->appender());
+    std::optional claim = must(other->claim(8));  // other appends wait for it
+    ASSERT_EQ(appender->append_async(bytes_of("late"), 1, {.timeout_ns = 1}), Code::ok);
+    ASSERT_EQ(await_completions(*appender, 1)[0].code, Code::timed_out);
+    const Code undecided = appender->flush();
+    // The claim expires by itself on a machine that stalls for a second.
+    EXPECT_TRUE(undecided == Code::timed_out || cluster.payloads().back() == "late");
+    claim.reset();
+    EXPECT_TRUE(cluster.until([&] { return appender->flush() == Code::ok; }));
+    ASSERT_EQ(appender->append(bytes_of("next")).code, Code::ok);
+  }
+  EXPECT_THAT(cluster.payloads(), ElementsAre("late", "next", "late", "next"));
+}
+
+TEST(Outcomes_R13, AnyThreadLearnsWhetherOneEntryIsCommittedAlsoAfterATrim) {
+  ServedCluster cluster({.replicas = 1, .with_archives = false});
+  const Token entry = must(cluster.log(1).appender())->append(bytes_of("x")).token();
+  const auto expect_fates = [&](Code of_entry, Code of_earlier_term) {
+    for (Log* const log : {&cluster.log(1), &cluster.connect()}) {
+      const uint64_t term = entry.term.value;
+      EXPECT_EQ(log->wait_for(entry, kPatienceNs), of_entry);
+      EXPECT_EQ(log->wait_for(Token{Term{term - 1}, entry.position}, kPatienceNs), of_earlier_term);
+      EXPECT_EQ(log->wait_for(Token{Term{term - 1}, Position{999}}, kPatienceNs),
+                Code::not_appended);
+      EXPECT_EQ(log->wait_for(Token{log->leadership().term, Position{999}}, 1000), Code::timed_out);
+    }
+  };
+  const auto trim_more = [&] {
+    const Position last = must(cluster.log(cluster.leader()).appender())->append({}).position;
+    ASSERT_TRUE(cluster.until([&] { return cluster.log(1).trim(last) == Code::ok; }));
+  };
+  expect_fates(Code::ok, Code::not_appended);
+  trim_more();
+  expect_fates(Code::ok, Code::trimmed);
+  cluster.close(1);
+  cluster.open(1);
+  trim_more();
+  expect_fates(Code::trimmed, Code::trimmed);
+}
+
+TEST(Outcomes_R30, WriterWhoseStreamWasTakenOverIsNotToldToTakeItBack) {
+  ServedCluster cluster;
+  const auto old = must(cluster.connect().appender({.client = kClient}));
+  ASSERT_EQ(old->append(bytes_of("old")).code, Code::ok);
+  const auto rightful = must(cluster.connect().appender({.client = kClient, .resume = true}));
+  cluster.close(cluster.leader());
+  const Code code = old->append(bytes_of("late")).code;
+  EXPECT_THAT(code, testing::AnyOf(Code::fenced, Code::stale_stream));
+  EXPECT_THAT(old->explain(code), testing::Not(HasSubstr("resume")));
+  EXPECT_EQ(rightful->append(bytes_of("new")).code, Code::ok);
+  EXPECT_THAT(cluster.payloads(), ElementsAre("old", "new"));
 }
 
 TEST(Outcomes_R48, StreamThatStopsAtARefusalTakesNoLaterAppend) {

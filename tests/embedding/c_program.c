@@ -80,6 +80,9 @@ static void use(caisson_log* log) {
   uint64_t number = 0;
   caisson_bytes payload;
   assert(caisson_log_wait_for(log, last.position, PATIENCE_NS) == CAISSON_OK);
+  assert(caisson_log_wait_for_entry(log, last.term, last.position, PATIENCE_NS) == CAISSON_OK);
+  assert(caisson_log_wait_for_entry(log, last.term + 1, last.position, PATIENCE_NS) ==
+         CAISSON_NOT_APPENDED);
   assert(caisson_log_read_point(log, CAISSON_READ_LEADER, PATIENCE_NS, &number) == CAISSON_OK &&
          number == last.position);
   assert(caisson_log_read_point(log, 257, PATIENCE_NS, &number) == CAISSON_INVALID);

@@ -36,7 +36,7 @@ int depose(Cluster& cluster, int first) {
   return second;
 }
 
-// The others stop in turn until `first` leads again and appends.
+// The others stop in turn until `first` leads again, and has decided an append.
 Code append_leading_again(Cluster& cluster, int first, Appender& appender, std::string_view text) {
   Completion done;
   (void)cluster.until([&] {
@@ -47,7 +47,7 @@ Code append_leading_again(Cluster& cluster, int first, Appender& appender, std::
       cluster.wake(now);
     }
     done = appender.append(bytes_of(text), {.timeout_ns = kSecondNs});
-    return done.code == Code::ok;
+    return done.code == Code::ok || done.code == Code::fenced;
   });
   return done.code;
 }
@@ -150,7 +150,7 @@ TEST(Failover, AppendsOfADeposedLeaderAreIndefiniteThenDecided) {
   EXPECT_EQ(led.appender->append_async(bytes_of("x"), 99), Code::not_leader);
 }
 
-TEST(Failover, ALostBatchIsLostWholeAndItsNumbersAreUsedAgain) {
+TEST(Failover, ALostBatchIsLostWhole) {
   Led led(inline_shape(), {.client = 7, .outstanding_max = 64});
   ASSERT_NE(led.appender, nullptr);
   ASSERT_EQ(led.appender->append(bytes_of("settled")).code, Code::ok);
@@ -182,33 +182,46 @@ TEST(Failover, ALostBatchIsLostWholeAndItsNumbersAreUsedAgain) {
       EXPECT_EQ(std::count(contents.begin(), contents.end(), text), ok ? 1 : 0) << text;
     }
   }
-  ASSERT_EQ(append_leading_again(led.cluster, led.leader, *led.appender, "again"), Code::ok);
-  EXPECT_EQ(led.appender->last_identity().sequence, led.cluster.contents(led.leader).size() - 1)
+  const auto resumed = led.cluster.appender(second, {.client = 7, .resume = true});
+  ASSERT_NE(resumed, nullptr);
+  EXPECT_EQ(resumed->last_identity().sequence, contents.size() - 1)
       << "numbers without a gap; one entry is the other client's";
 }
 
-TEST(Failover, AStreamGoesOnWhereTheLogEndsWhenItsReplicaLeadsAgain) {
-  Led led(inline_shape(), {.client = 7, .outstanding_max = 64});
+TEST(Failover, StreamIsFencedForGoodOnceAnotherReplicaHasLed) {
+  Led led(inline_shape(), {.client = 7});
   ASSERT_NE(led.appender, nullptr);
-  Told told;
-  for (uint64_t tag = 1; tag <= 20; ++tag) {
-    ASSERT_EQ(led.appender->append_async(bytes_of("a" + std::to_string(tag)), tag), Code::ok);
+  ASSERT_EQ(led.appender->append(bytes_of("mine")).code, Code::ok);
+  ASSERT_NE(depose(led.cluster, led.leader), 0);
+  ASSERT_TRUE(led.cluster.until([&] { return !led.log().leadership().is_self; }));
+  ASSERT_EQ(append_leading_again(led.cluster, led.leader, *led.appender, "blind"), Code::fenced);
+  const std::array batch{bytes_of("blind"), bytes_of("blind")};
+  EXPECT_EQ(led.appender->append_batch_async(batch, 1), Code::fenced);
+  EXPECT_EQ(led.appender->append(bytes_of("blind"), {.name = "key"}).code, Code::fenced);
+  auto claim = led.appender->claim(8);
+  ASSERT_TRUE(claim);
+  EXPECT_EQ(led.appender->submit(std::move(*claim), 8, 2), Code::fenced);
+  const auto next = led.cluster.appender(led.leader, {.client = 7, .resume = true});
+  ASSERT_NE(next, nullptr);
+  EXPECT_EQ(next->append(bytes_of("anew")).code, Code::ok);
+  EXPECT_EQ(led.cluster.contents(led.leader),
+            (std::vector<std::string>{"mine", "elsewhere", "anew"}));
+}
+
+TEST(Failover, EntryThatWasAcknowledgedAndLostIsNotConfirmedByItsPosition) {
+  Led led(inline_shape());
+  ASSERT_NE(led.appender, nullptr);
+  const Completion kept = led.appender->append(bytes_of("kept"));
+  const int second = depose(led.cluster, led.leader);
+  ASSERT_NE(second, 0);
+  const Completion lost =
+      led.appender->append(bytes_of("lost"), {.durability = Durability::volatile_});
+  ASSERT_EQ(lost.code, Code::ok);
+  ASSERT_TRUE(led.cluster.until([&] { return led.log().tail() >= lost.position; }));
+  for (const int id : {led.leader, second}) {
+    EXPECT_EQ(led.cluster.log(id).wait_for(kept.token(), kSecondNs), Code::ok);
+    EXPECT_EQ(led.cluster.log(id).wait_for(lost.token(), kSecondNs), Code::not_appended);
   }
-  led.cluster.sleep(led.leader);
-  ASSERT_NE(led.cluster.leader({}, {led.leader}), 0);
-  led.cluster.wake(led.leader);
-  ASSERT_TRUE(led.cluster.until([&] {
-    take_all(*led.appender, told);
-    return settled(told, 20);
-  }));
-  ASSERT_EQ(append_leading_again(led.cluster, led.leader, *led.appender, "b"), Code::ok);
-  uint64_t in_log = 0;
-  for (const auto& [tag, completions] : told) in_log += completions.back().code == Code::ok;
-  const auto contents = led.cluster.contents(led.leader);
-  EXPECT_EQ(contents.back(), "b");
-  EXPECT_GT(contents.size(), in_log);
-  // Numbers without a gap, whatever was lost in between.
-  EXPECT_EQ(led.appender->last_identity().sequence, contents.size());
 }
 
 TEST(Failover, AMinoritySaysThatItDoesNotLead) {
@@ -231,6 +244,39 @@ TEST(Failover, AMinoritySaysThatItDoesNotLead) {
 }
 
 // ---- With poller threads ----
+
+TEST(Failover, StreamOfAPollerIsFencedAfterTheLeadHasLeftAndReturned) {
+  Led led;
+  ASSERT_NE(led.appender, nullptr);
+  for (const int to : {led.leader % 3 + 1, led.leader}) {
+    ASSERT_TRUE(led.cluster.until([&] {
+      const int now = led.cluster.leader();
+      if (now != to)
+        (void)led.cluster.log(now).hand_over(ReplicaId{static_cast<uint8_t>(to)}, kSecondNs);
+      return now == to;
+    }));
+  }
+  ASSERT_EQ(led.appender->append_async(bytes_of("blind"), 1), Code::ok);
+  EXPECT_EQ(led.appender->flush(kPatienceNs), Code::fenced);
+  EXPECT_EQ(led.appender->append(bytes_of("blind")).code, Code::fenced);
+  EXPECT_EQ(led.cluster.contents(led.leader), std::vector<std::string>());
+}
+
+TEST(Failover, StreamGoesOnIfItsOwnReplicaIsElectedAgain) {
+  Led led({.replicas = 2});
+  ASSERT_NE(led.appender, nullptr);
+  const Completion first = led.appender->append(bytes_of("a"));
+  const int other = 3 - led.leader;
+  led.cluster.close(other);
+  // The longer log makes this replica the only one that can win.
+  ASSERT_EQ(led.appender->append(bytes_of("b"), {.durability = Durability::local}).code, Code::ok);
+  ASSERT_TRUE(led.cluster.until([&] { return !led.log().leadership().is_self; }));
+  led.cluster.open(other);
+  const bool unbroken = led.cluster.leader() == led.leader;
+  const Completion next = led.appender->append(bytes_of("c"));
+  EXPECT_EQ(next.code, unbroken ? Code::ok : Code::not_leader);
+  EXPECT_NE(next.term, first.term);
+}
 
 TEST(Failover, ClosingTheLeaderLosesNothingAcknowledged) {
   // An emulated machine on a busy host stops a thread for 400 ms now and then.

@@ -176,12 +176,34 @@ Reply any_reply() {
     case 2: reply.body = any_append_result(); break;
     case 3: reply.body = any_entries(); break;
     case 4: reply.body = Trimmed{wide(), any_code(), any_replica(), Position{wide()}}; break;
-    case 5: reply.body = Waited{wide(), any_code(), Position{wide()}}; break;
+    case 5:
+      reply.body = Waited{wide(), any_code(), Position{wide()}, Term{wide()}, Position{wide()}};
+      break;
     case 6: reply.body = TailIs{wide(), Position{wide()}, Term{wide()}, coin()}; break;
     case 7: reply.body = Failed{Code::not_leader, any_text(200), any_hint()}; break;
     default: break;
   }
   return reply;
+}
+
+TEST(ClientProtocol, AppendThatNamesNoDurabilityIsPersisted) {
+  pb::Request raw;
+  raw.set_version(kClientProtocolVersion);
+  raw.set_id(1);
+  pb::Append& append = *raw.mutable_append();
+  append.set_log(1);
+  append.set_client(1);
+  append.set_incarnation(1);
+  append.set_first_sequence(1);
+  append.add_lengths(0);
+  const auto durability = [&] {
+    const std::string bytes = raw.SerializeAsString();
+    return std::get<Append>(decode_request(std::as_bytes(std::span(bytes))).value().body)
+        .durability;
+  };
+  EXPECT_EQ(durability(), Durability::persisted);
+  append.set_durability(0);
+  EXPECT_EQ(durability(), Durability::volatile_);
 }
 
 RC_GTEST_PROP(ClientProtocol, EveryRequestComesBackAsItWas, ()) {

@@ -142,7 +142,7 @@ Error LineStream::end(std::optional<Error> why) {
   }
   for (const Line& each : lines_) {
     if (each.outcome == Code::ok || (held(each) && each.outcome != Code::identity_reused)) continue;
-    const bool open = each.outcome == Code::not_leader;
+    const bool open = each.outcome == Code::not_leader || each.outcome == Code::fenced;
     (open ? account_.indefinite : account_.not_appended).push_back(each.number);
     if (options_.history && !open && !held(each)) options_.history->not_appended(asked(each));
   }

@@ -133,7 +133,8 @@ Code AppenderImpl::ready() {
 
 // Called after appends of this stream were lost or refused. As its entries are a prefix of what was
 // submitted (R4), all later ones are lost, too. Once the outcome of each is known, the numbering
-// goes on where the stream ends in the log.
+// goes on where the stream ends in the log. If the program may not know of the first refusal, the
+// numbering keeps its gap instead. The leader then refuses every later append, and says why.
 Code AppenderImpl::mend() {
   // idle() is read first, because the poller stores gone_from() before it settles the lane.
   const bool idle = lane_->idle();
@@ -146,18 +147,21 @@ Code AppenderImpl::mend() {
   // The log may contain an entry that the lane counts as gone: an append at `all` that is
   // committed, but not known to be persisted by every voter. The log therefore says where the
   // stream ends.
-  next_sequence_ = gone_from;
+  uint64_t after_the_log = gone_from;
   poller_.call([&](uint64_t) {
     if (log_.closed()) return;
     const replication::OpenedStream now = log_.replica().opened_stream(client_);
     if (now.incarnation != incarnation_) return;
-    next_sequence_ = now.last_sequence + 1;
+    after_the_log = now.last_sequence + 1;
     // Acknowledged numbers are never used for other entries. The next session notes the lost ones
     // as apologies (R13).
     lost_ = now.last_sequence < lane_->acknowledged();
   });
   if (lost_) return Code::broken_stream;
-  lane_->forget_gone();
+  if (gone_from == std::exchange(seen_refusal_, 0)) {
+    next_sequence_ = after_the_log;
+    lane_->forget_gone();
+  }
   doubtful_ = false;
   fresh_ = true;
   return Code::ok;
@@ -171,6 +175,7 @@ inline replication::Submission AppenderImpl::submission(replication::Payloads pa
                                how.level};
   made.view = how.view;
   made.name = how.name;
+  made.opened_in = lane_->opened_in;
   return made;
 }
 
@@ -408,6 +413,8 @@ Completion AppenderImpl::append(std::span<const std::byte> payload, const Append
   done = await(lane_->next_ticket() - 1);
   if (done.code == Code::again) [[unlikely]]
     --next_sequence_;  // taken back, so the next append gets this number
+  else if (done.code != Code::ok && done.code != Code::timed_out) [[unlikely]]
+    seen_refusal_ = next_sequence_ - 1;
   return done;
 }
 
@@ -443,7 +450,7 @@ bool AppenderImpl::turn_for(uint32_t ticket, Completion& out) {
   return false;
 }
 
-Code AppenderImpl::flush(uint64_t timeout_ns) {
+Code AppenderImpl::await_completions(uint64_t timeout_ns) {
   end_pushing();
   if (inline_ && !log_.closed()) log_.replica().flush();
   const Code code = log_.await(
@@ -455,17 +462,17 @@ Code AppenderImpl::flush(uint64_t timeout_ns) {
   return lane_->dropped() ? Code::closed : code;
 }
 
+Code AppenderImpl::shortfall() {
+  if (inline_ && !lane_->idle()) poller_.turn();
+  const bool idle = lane_->idle();  // it is read first, as in mend()
+  const uint64_t gone_from = lane_->gone_from();
+  if (gone_from != kNever && gone_from != seen_refusal_) return lane_->gone_with();
+  return idle ? Code::ok : Code::timed_out;
+}
+
 Code AppenderImpl::make_durable(uint64_t timeout_ns) {
-  end_pushing();
   const uint64_t deadline_ns = clock_.deadline_ns(timeout_ns);
-  if (inline_ && !log_.closed()) log_.replica().flush();
-  const Code flushed = log_.await(
-      [&] {
-        while (const LaneCompletion* const next = pop()) keep(*next);
-        return lane_->unfinished() == 0;
-      },
-      deadline_ns);
-  if (flushed != Code::ok) return flushed;
+  if (const Code awaited = await_completions(timeout_ns); awaited != Code::ok) return awaited;
   // All entries of this stream lie at or below the leader's tail, or are lost. So wait until that
   // tail is committed.
   Term term;

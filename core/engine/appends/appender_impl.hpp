@@ -30,7 +30,8 @@ class AppenderImpl final : public AnyAppender {
   Completion append(std::span<const std::byte> payload, const AppendOptions& options) override;
   size_t completions(std::span<Completion> out) override;
   size_t completions_wait(std::span<Completion> out, uint64_t timeout_ns) override;
-  Code flush(uint64_t timeout_ns) override;
+  Code await_completions(uint64_t timeout_ns) override;
+  Code shortfall() override;
   Code make_durable(uint64_t timeout_ns) override;
   EntryIdentity last_identity() const override {
     return {client_, incarnation_, next_sequence_ - 1};
@@ -140,6 +141,7 @@ class AppenderImpl final : public AnyAppender {
   const uint32_t outstanding_max_;
   const std::shared_ptr<Lane> lane_;
   uint64_t next_sequence_ = 1;
+  uint64_t seen_refusal_ = 0;   // the last sequence whose refusal append() has returned
   bool doubtful_ = false;       // a completion was not ok, so the numbering may have to go back
   bool past_the_lane_ = false;  // the last append has entered the log in a borrowed turn
   bool pushing_ = false;        // since the last look for completions

@@ -53,6 +53,7 @@ replication::Submission Intake::gather(Lane& lane, const LaneRecord& first) {
       first.identity, {}, lane.tag_of(lane.front_ticket()), first.level};
   submission.may_be_retry = has(first, LaneRecord::kForeign);
   submission.view = first.view;
+  submission.opened_in = lane.opened_in;
   payloads_[0] = Lane::payload(first);
   uint32_t count = 1;
   if (first.batch_count != 0) submission.grouping = replication::Grouping::batch;

@@ -211,6 +211,7 @@ void Lane::resolve_rarely(Slot& slot, uint32_t ticket, Code code, Position posit
   }
   if (code != Code::ok && code != Code::closed &&
       slot.sequence < gone_from_.load(std::memory_order_relaxed)) {
+    gone_with_.store(code, std::memory_order_relaxed);
     gone_from_.store(slot.sequence, std::memory_order_release);
   }
   if (code != Code::ok) note_failure(code);

@@ -110,6 +110,8 @@ class Lane {
   bool idle() { return oldest_.load(std::memory_order_acquire) == next_ticket_; }
   // The lowest sequence that was refused or lost since the last forget_gone(); kNever if none.
   uint64_t gone_from() const { return gone_from_.load(std::memory_order_acquire); }
+  // The code with which that sequence has ended. Only after gone_from() has named one.
+  Code gone_with() const { return gone_with_.load(std::memory_order_relaxed); }
   // The highest sequence that was reported as ok, at any level.
   uint64_t acknowledged() const { return acknowledged_.load(std::memory_order_acquire); }
   // Resets gone_from(). Only while idle().
@@ -212,6 +214,7 @@ class Lane {
   // (R4). Used by the poller only.
   Code broken = Code::ok;
   uint32_t id = 0;
+  Term opened_in{UINT64_MAX};  // see Submission
   // The tag under which the replica knows an entry of this lane. Tags that count up from there name
   // the next entries, also where the tickets wrap.
   static constexpr int kIdShift = 33;
@@ -312,6 +315,7 @@ class Lane {
   std::atomic<uint64_t> completed_{0};
   std::atomic<uint64_t> gone_from_{kNever};
   std::atomic<uint64_t> acknowledged_{0};
+  std::atomic<Code> gone_with_{Code::ok};
   std::atomic<bool> closed_{false};
   std::atomic<bool> dropped_{false};
 

@@ -47,7 +47,10 @@ void Openings::resolve(const replication::Resolution& resolution, const Attach& 
   Opening opening = std::move(*found);
   waiting_.erase(found);
   if (resolution.code == Code::ok) {
-    if (opening.lane) attach(std::move(opening.lane));
+    if (opening.lane) {
+      opening.lane->opened_in = resolution.term;
+      attach(std::move(opening.lane));
+    }
     opening.done(Code::ok,
                  replica_.opened_stream(opening.stream.client, opening.taken_through.value == 0
                                                                    ? resolution.position

@@ -2,6 +2,7 @@
 #include "core/engine/logs/local_log.hpp"
 
 #include "core/engine/appends/appender_impl.hpp"
+#include "core/engine/readers/continuity.hpp"
 #include "core/engine/readers/reader_hold_impl.hpp"
 #include "core/engine/readers/subscription_impl.hpp"
 
@@ -24,6 +25,12 @@ Result<std::unique_ptr<AnySubscription>> LocalLog::subscribe(Position from,
 
 Result<std::unique_ptr<AnyHold>> LocalLog::hold(Position from, const HoldOptions& options) {
   return ReaderHoldImpl::open(log_, from, options);
+}
+
+Result<Token> LocalLog::await_near(Position position, uint64_t timeout_ns) {
+  if (log_.wait_for(position, timeout_ns) == Code::closed || log_.closed())
+    return fail(Code::closed, "the engine is closed");
+  return committed_near(log_.state(), position);
 }
 
 Result<LogOverview> LocalLog::overview() {

@@ -33,6 +33,7 @@ class LocalLog final : public AnyLog {
   Code wait_for(Position position, uint64_t timeout_ns) override {
     return log_.wait_for(position, timeout_ns);
   }
+  Result<Token> await_near(Position position, uint64_t timeout_ns) override;
 
   Position tail() override { return log_.tail(); }
   Marks marks() override { return log_.marks(); }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/engine/readers/continuity.hpp"
 
+#include <algorithm>
+
 #include "core/feed/copies.hpp"
 #include "core/threads/clock.hpp"
 
@@ -12,6 +14,15 @@ namespace {
 constexpr uint64_t kEndQuestionNs = 250'000'000;
 
 }  // namespace
+
+Token committed_near(const log::LogState& state, Position position) {
+  position = std::min(position, state.committed());
+  log::Cursor found;
+  const Code code = state.committed_cursor(position, found);
+  if (code == Code::trimmed) found = state.published_trim();
+  if (code != Code::ok && code != Code::trimmed) return {Term{}, position};
+  return {found.term, found.position};
+}
 
 // Term and position identify an entry, and all entries before it (P14).
 Code Continuity::examine(ReadableLog& log) {

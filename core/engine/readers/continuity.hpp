@@ -11,6 +11,10 @@
 
 namespace caisson::engine {
 
+// The entry at `position` if that is committed and in the ring. Otherwise the last committed entry,
+// or the last one that has left the ring. The term is 0 if the entry is corrupt.
+Token committed_near(const log::LogState& state, Position position);
+
 class Continuity {
  public:
   // `seen` is as SubscribeOptions::seen.

@@ -2,15 +2,32 @@
 #include "core/replication/leader/appends.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 
 namespace caisson::replication {
+
+namespace {
+
+// Every leader that has served has an entry in the log. The terms before the ring are not known, so
+// they count as those of other replicas.
+Term first_unbroken_term(const log::LogState& state, Term term) {
+  for (const log::TermRun& run : state.terms() | std::views::reverse) {
+    if (owner(run.term) != owner(term)) return term;
+    term = run.term;
+  }
+  const Term trimmed = state.trim_cursor().term;
+  return owner(trimmed) == owner(term) ? trimmed : term;
+}
+
+}  // namespace
 
 Appends::Appends(Context& context, Term term, AppendQueue& queue, CommitCounter& counter,
                  const StandbyLimit& standbys, RingRoom& room, Writer& writer, Trimmer& trimmer,
                  const HandOver& hand_over)
     : c_(context),
       term_(term),
+      leads_since_(first_unbroken_term(context.state, term)),
       queue_(queue),
       counter_(counter),
       standbys_(standbys),
@@ -324,7 +341,7 @@ Result<Claim> Appends::claim(uint32_t payload_bytes, uint64_t now_ns) {
 
 Code Appends::submit_claim(const Claim& claim, const Submission& submission) {
   const SingleAppend s = SingleAppend::of(submission, 0);
-  if (!writer_.is_open(claim)) return Code::fenced;
+  if (!writer_.is_open(claim) || fences(submission)) return Code::fenced;
   if (s.payload.size() > writer_.claimed_bytes()) return Code::too_large;
   if (!window_open(s.identity.client, 1)) return Code::again;
   // The standbys may have fallen behind while the claim was open.

@@ -55,6 +55,12 @@ class Appends {
   Result<Claim> claim(uint32_t payload_bytes, uint64_t now_ns);
   [[nodiscard]] Code submit_claim(const Claim& claim, const Submission& submission);
 
+  // True if another replica has led since the stream was opened. Its writer may then act on a state
+  // that lacks the entries of another writer.
+  bool fences(const Submission& submission) const {
+    return submission.opened_in < leads_since_ && counter_.serving();
+  }
+
   // ---- Steps that named requests take, too ----
   // ok: this leader takes so many more entries now, the first one with this payload.
   [[nodiscard]] Code admit(uint64_t payload_bytes, uint32_t entries);
@@ -83,6 +89,7 @@ class Appends {
 
   Context& c_;
   const Term term_;
+  const Term leads_since_;  // no other replica has served in this term or a later one
   AppendQueue& queue_;
   CommitCounter& counter_;
   const StandbyLimit& standbys_;

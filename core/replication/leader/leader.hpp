@@ -63,6 +63,8 @@ class Leader {
 
   // ---- See Replica. `now_ns` counts only for a caller that waits. ----
   [[nodiscard]] Taken submit(const Submission& s, uint64_t now_ns) {
+    if (appends_.fences(s)) [[unlikely]]
+      return {0, Code::fenced};
     if (!s.name.empty()) [[unlikely]]
       return submit_named(s);
     if (s.waits_since_ns == 0) return appends_.submit(s);

@@ -11,9 +11,6 @@ from ..errors import Code, Error, TimedOut, TooLarge, error_of
 from ..values import Bytes
 from ._waiting import InLoop, Reader, Waits
 
-# These concern one append. After any other failure, later appends get a new stream.
-_HARMLESS = frozenset({Code.OK, Code.NOT_APPENDED, Code.IDENTITY_REUSED, Code.NO_SPACE})
-
 
 class _Stream:
     def __init__(self, handle: _native.Handle, waits: Waits) -> None:
@@ -25,13 +22,15 @@ class _Stream:
         self._open: dict[int, asyncio.Future[int]] = {}
 
     def submit(self, batch: tuple[Bytes, ...], options: Options) -> asyncio.Future[int] | None:
-        """None: there is no room before the next progress."""
+        """None: the stream has ended, or there is no room before the next progress."""
         tag = next(self._tags)
         try:
             taken = _native.submit(self._handle, batch, options, tag)
         except Error as error:
             self.retired = not isinstance(error, TooLarge)
             self._rest_if_idle()
+            if error.code == Code.BROKEN_STREAM:  # an earlier append has the cause
+                return None
             raise
         self._reader.start(self._collect)
         if not taken:
@@ -43,7 +42,7 @@ class _Stream:
     def _collect(self) -> None:
         try:
             for tag, code, position in _native.completions(self._handle, 0):
-                self.retired |= code not in _HARMLESS
+                self.retired |= code != Code.OK  # a refusal ends the stream
                 self._settle(tag, failure(self._handle, code) if code else position)
         except Error as error:
             self.retired = True
@@ -106,7 +105,8 @@ class SharedStream:
                         self._stream = _Stream(handle, self._waits)
                     if future := self._stream.submit(batch, until(deadline, options)):
                         return future
-                    await self._stream.progress.wait()
+                    if not self._stream.retired:
+                        await self._stream.progress.wait()
         except TimedOut:  # it is a TimeoutError, too, and names its own cause
             raise
         except TimeoutError:
