@@ -49,9 +49,9 @@ struct OpenOptions {
   PersistenceChoice persistence = PersistenceChoice::emulated;
   uint32_t spare_slots = kSpareSlotsDefault;
   UnsafeShutdown unsafe_shutdown = UnsafeShutdown::refused;
-  // The unsafe shutdowns that the memory modules have counted. If empty, the region asks the kernel
-  // for them, but only with real persistence.
-  std::optional<Shutdowns> shutdowns;
+  // The memory beneath the region. If empty, the region asks the kernel, but only with real
+  // persistence.
+  std::optional<Medium> medium;
 };
 
 // A writer that has mapped the slots of the manifest with this generation, and has no store under

@@ -319,27 +319,31 @@ Result<void> FileRegion::load_identity(bool writable) {
 // promise. So a replica opens such a region only if the options allow it.
 Result<void> FileRegion::compare_shutdowns(const OpenOptions& options) {
   const bool real = persistence_ == Persistence::adr || persistence_ == Persistence::eadr;
-  const auto now = options.shutdowns || !real ? options.shutdowns : file_.medium().shutdowns;
-  if (!writable_ || !now) return {};
+  if (!writable_ || (!real && !options.medium)) return {};
+  const Medium medium = options.medium ? *options.medium : file_.medium();
+  const auto note = [&](const Shutdowns& shutdowns) {
+    ShutdownRecord record{shutdowns.unsafe, shutdowns.modules, 0};
+    record.crc = checksum(kChecksumSeed, &record, offsetof(ShutdownRecord, crc));
+    header_.store(kShutdownsAt, &record, sizeof record);
+    header_.persist(kShutdownsAt, sizeof record);
+  };
+  // The module's report ends with the next clean shutdown, and the lines are still lost then.
+  if (!medium.failed_backup.empty()) note({0, kBackupFailed});
   ShutdownRecord record;
   std::memcpy(&record, header_.data() + kShutdownsAt, sizeof record);
   const uint32_t crc = checksum(kChecksumSeed, &record, offsetof(ShutdownRecord, crc));
   std::optional<Shutdowns> noted;
   if (record.crc == crc) noted = Shutdowns{record.modules, record.unsafe};
-  if (lost_lines(noted, now)) {
-    if (options.unsafe_shutdown == UnsafeShutdown::refused) {
-      const std::string text = formatted(
-          "its memory modules could not save their buffers when the power failed ({} unsafe "
-          "shutdowns before, {} now), so flushed data may be missing",
-          noted->unsafe, now->unsafe);
-      return tl::unexpected(named({Code::amnesia, text}, path(), "unsafe shutdown"));
-    }
-    if (options.unsafe_shutdown == UnsafeShutdown::tolerated) return {};
+  const std::string loss = loss_since(noted, medium);
+  if (!loss.empty() && options.unsafe_shutdown == UnsafeShutdown::refused) {
+    const std::string text = formatted(
+        "its memory modules could not save their buffers when the power failed ({}), so flushed "
+        "data may be missing",
+        loss);
+    return tl::unexpected(named({Code::amnesia, text}, path(), "unsafe shutdown"));
   }
-  record = {now->unsafe, now->modules, 0};
-  record.crc = checksum(kChecksumSeed, &record, offsetof(ShutdownRecord, crc));
-  header_.store(kShutdownsAt, &record, sizeof record);
-  header_.persist(kShutdownsAt, sizeof record);
+  if (!loss.empty() && options.unsafe_shutdown == UnsafeShutdown::tolerated) return {};
+  if (medium.shutdowns || !loss.empty()) note(medium.shutdowns.value_or(Shutdowns{}));
   return {};
 }
 

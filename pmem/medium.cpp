@@ -64,6 +64,8 @@ void add_regions(const path& device, int depth, std::set<path>& regions) {
 }
 
 struct Module {
+  std::string name;
+  std::string flags;  // words with spaces between them
   std::string id;
   std::optional<uint64_t> unsafe_shutdowns;
 };
@@ -76,7 +78,7 @@ std::vector<Module> modules_of(const path& region) {
     const std::string mapping = first_line(region / (formatted("mapping{}", i)));
     if (mapping.empty()) return modules;
     const path module = region.parent_path() / mapping.substr(0, mapping.find(','));
-    Module found;
+    Module found{module.filename(), first_line(module / "nfit/flags"), {}, {}};
     for (const char* const kind : {"nfit", "cxl"}) {
       if (!found.unsafe_shutdowns)
         found.unsafe_shutdowns = number_in(module / kind / "dirty_shutdown");
@@ -99,10 +101,27 @@ std::optional<Shutdowns> shutdowns_of(std::vector<Module> modules) {
   return all;
 }
 
+// NVDIMM-N counts no unsafe shutdowns. It reports its battery and its last backup by these flags.
+void heed_flags(const Module& module, Medium& medium) {
+  if (module.flags.contains("not_armed"))
+    medium.volatile_why = module.name + " is not armed, so check its battery";
+  for (const char* const flag : {"save_fail", "restore_fail", "flush_fail"}) {
+    if (module.flags.contains(flag)) medium.failed_backup = module.name + " reports " + flag;
+  }
+}
+
 }  // namespace
 
 bool lost_lines(const std::optional<Shutdowns>& noted, const std::optional<Shutdowns>& now) {
   return noted && now && noted->modules == now->modules && noted->unsafe != now->unsafe;
+}
+
+std::string loss_since(const std::optional<Shutdowns>& noted, const Medium& medium) {
+  if (!medium.failed_backup.empty())
+    return medium.failed_backup + "; it is refused until it has shut down without a failure";
+  if (noted && noted->unsafe == kBackupFailed) return "one has reported a failed backup";
+  if (!noted || !medium.shutdowns || !lost_lines(noted, medium.shutdowns)) return "";
+  return formatted("{} unsafe shutdowns before, {} now", noted->unsafe, medium.shutdowns->unsafe);
 }
 
 Medium medium_of(const path& sys, const std::string& device) {
@@ -122,10 +141,13 @@ Medium medium_of(const path& sys, const std::string& device) {
     if (first_line(region.parent_path() / "provider") == "virtio-pmem") {
       medium.volatile_why = name + " is a virtio-pmem device, which flushes do not reach";
     }
+    // The kernel marks a region so if a module is not armed, but a devdax device stays writable.
+    if (first_line(region / "read_only") == "1") medium.volatile_why = name + " is read-only";
     medium.caches_saved =
         medium.caches_saved && first_line(region / "persistence_domain") == "cpu_cache";
     for (Module& module : modules_of(region)) modules.push_back(std::move(module));
   }
+  for (const Module& module : modules) heed_flags(module, medium);
   medium.shutdowns = shutdowns_of(std::move(modules));
   return medium;
 }

@@ -38,7 +38,14 @@ struct Medium {
   std::string volatile_why;  // why stores do not survive a loss of power; empty: no reason is known
   bool caches_saved = false;           // processor caches are saved when the power fails (eADR)
   std::optional<Shutdowns> shutdowns;  // empty: a module does not count them
+  // The module that could not save or restore its content at the last loss of power, and its flag.
+  // The report ends with the next clean shutdown. Empty: no module reports that.
+  std::string failed_backup;
 };
+
+// The sign that a region on `medium` has lost flushed lines since it has noted these counts, for a
+// message. Empty: there is none.
+std::string loss_since(const std::optional<Shutdowns>& noted, const Medium& medium);
 
 // `sys` is /sys, or a copy of it; `device` is relative to it: dev/char/252:0, dev/block/259:0.
 Medium medium_of(const std::filesystem::path& sys, const std::string& device);

@@ -82,6 +82,8 @@ struct ShutdownRecord {
   uint32_t modules;
   uint32_t crc;  // of the two fields above
 };
+// As ShutdownRecord::unsafe: a module has reported a failed backup.
+inline constexpr uint64_t kBackupFailed = UINT64_MAX;
 static_assert(sizeof(ShutdownRecord) == 16);
 static_assert(sizeof(OwnerRecord) <= kCacheLineBytes);
 

@@ -138,7 +138,7 @@ TEST_F(MediumTest, DevicesThatCanOnlyBeMappedInLargerUnitsAreRefused) {
 OpenOptions counting(uint64_t unsafe, UnsafeShutdown what = UnsafeShutdown::refused) {
   OpenOptions options;
   options.unsafe_shutdown = what;
-  options.shutdowns = Shutdowns{1, unsafe};
+  options.medium.emplace().shutdowns = Shutdowns{1, unsafe};
   return options;
 }
 
@@ -156,6 +156,55 @@ TEST(UnsafeShutdowns, ARegionThatMayHaveLostFlushedLinesIsRefused) {
   EXPECT_FALSE(FileRegion::open(file, counting(5))) << "tolerated once is not forgiven";
   ASSERT_TRUE(FileRegion::open(file, counting(5, UnsafeShutdown::forgiven)));
   EXPECT_TRUE(FileRegion::open(file, counting(5)));
+}
+
+TEST_F(MediumTest, ModuleWithoutABatteryIsRefused) {
+  region(nfit, "region0", "memory_controller");
+  module(nfit, "region0", 0, "1", "");
+  name("dev/char/252:0", nfit / "region0/dax0.1/dax0.0");
+  const auto refusal = [&] {
+    const auto keeps = persistence_on(medium_of(sys(), "dev/char/252:0"), true, Persistence::adr);
+    return keeps ? "" : keeps.error().message;
+  };
+  write(sys() / nfit / "nmem1/nfit/flags", "smart_notify ");
+  write(sys() / nfit / "region0/read_only", "0");
+  EXPECT_EQ(refusal(), "");
+  write(sys() / nfit / "region0/read_only", "1");
+  EXPECT_EQ(refusal(), "region0 is read-only");
+  write(sys() / nfit / "nmem1/nfit/flags", "not_armed smart_notify ");
+  EXPECT_EQ(refusal(), "nmem1 is not armed, so check its battery");
+}
+
+TEST_F(MediumTest, FailedBackupOfAnyModuleIsFound) {
+  region(nfit, "region0", "memory_controller");
+  module(nfit, "region0", 0, "1", "");
+  module(nfit, "region0", 1, "2", "");
+  name("dev/char/252:0", nfit / "region0/dax0.1/dax0.0");
+  EXPECT_EQ(medium_of(sys(), "dev/char/252:0").failed_backup, "");
+  for (const std::string flag : {"save_fail", "restore_fail", "flush_fail"}) {
+    write(sys() / nfit / "nmem1/nfit/flags", flag + " smart_event ");
+    EXPECT_EQ(medium_of(sys(), "dev/char/252:0").failed_backup, "nmem1 reports " + flag);
+  }
+}
+
+TEST(UnsafeShutdowns, RegionStaysRefusedAfterTheReportOfAFailedBackupHasEnded) {
+  const Scratch directory;
+  const std::string file = directory / "log";
+  ASSERT_TRUE(FileRegion::create(file, testing::small_region()));
+  const auto open = [&](const std::string& report, UnsafeShutdown what = UnsafeShutdown::refused) {
+    OpenOptions options;
+    options.unsafe_shutdown = what;
+    options.medium.emplace().failed_backup = report;
+    const auto opened = FileRegion::open(file, options);
+    return opened ? Code::ok : opened.error().code;
+  };
+  EXPECT_EQ(open(""), Code::ok);
+  EXPECT_EQ(open("nmem0 reports save_fail"), Code::amnesia);
+  EXPECT_EQ(open(""), Code::amnesia);
+  EXPECT_EQ(open("", UnsafeShutdown::tolerated), Code::ok);
+  EXPECT_EQ(open(""), Code::amnesia);
+  EXPECT_EQ(open("", UnsafeShutdown::forgiven), Code::ok);
+  EXPECT_EQ(open(""), Code::ok);
 }
 
 }  // namespace

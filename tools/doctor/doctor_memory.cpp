@@ -231,6 +231,8 @@ Finding devdax_finding(const std::filesystem::path& sys, const std::string& devi
   std::string cure;
   if (!keeps) {
     cure = keeps.error().message + ": use another device, or persistence = \"emulated\"";
+  } else if (!medium.failed_backup.empty()) {
+    cure = medium.failed_backup + ", so its regions count as lost: repair or replace the module";
   } else if (align > kHugePageBytes) {
     cure = "regions need units of 2 MiB: " + anew;
   } else if (!writable) {
