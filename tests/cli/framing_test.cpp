@@ -48,7 +48,8 @@ std::string join(const std::vector<std::string>& payloads, Framing framing) {
   const int fd = memory_file("");
   FrameWriter writer(fd, framing);
   for (const std::string& payload : payloads) {
-    EXPECT_TRUE(writer.write(std::as_bytes(std::span(payload.data(), payload.size()))));
+    EXPECT_TRUE(
+        writer.write(Position{1}, std::as_bytes(std::span(payload.data(), payload.size()))));
   }
   EXPECT_TRUE(writer.flush());
   const std::string text = text_of(fd);
@@ -118,7 +119,7 @@ TEST(Framing, ACutFrameIsRefused) {
 TEST(Framing, AFullDeviceIsNamed) {
   const int fd = open("/dev/full", O_WRONLY);
   FrameWriter writer(fd, Framing::lines);
-  EXPECT_TRUE(writer.write({}));
+  EXPECT_TRUE(writer.write(Position{1}, {}));
   const auto flushed = writer.flush();
   ASSERT_FALSE(flushed);
   EXPECT_EQ(flushed.error().code, Code::no_space);

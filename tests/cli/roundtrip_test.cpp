@@ -68,8 +68,23 @@ TEST(RoundTrip, AReadSaysHowFreshItIs) {
     EXPECT_EQ(freshness({"--replica", id, "--min-position", last}), "session");
     EXPECT_EQ(freshness({"--replica", id}), "stale");
   }
-  EXPECT_EQ(freshness({"--linearizable", "leader"}), "linearizable");
+  EXPECT_EQ(freshness({}), "linearizable");
+  EXPECT_EQ(freshness({"--stale"}), "stale");
   EXPECT_EQ(replicas({"read", "--linearizable", "hope"}).exit, code(Exit::usage));
+}
+
+TEST(RoundTrip, EntryWithANewlineIsNeverWrittenAsSeveralLines) {
+  const Replicas replicas;
+  const std::string frames("\1\0\0\0a\3\0\0\0b\nc", 12);
+  const std::string last =
+      replicas.append(frames, {"--frame", "length32"}).json()["last_position"].dump();
+  const Outcome refused = replicas({"read"});
+  EXPECT_NE(refused.exit, 0);
+  EXPECT_EQ(refused.output, "a\n");
+  EXPECT_TRUE(refused.errors.contains("position " + last + " contains a newline"))
+      << refused.errors;
+  EXPECT_EQ(replicas({"read", "--frame", "length32"}).output, frames);
+  EXPECT_TRUE(replicas({"read", "--positions"}).output.ends_with(last + "\tb\nc\n"));
 }
 
 TEST(RoundTrip, SeveralAppendsFollowOneAnother) {

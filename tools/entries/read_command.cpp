@@ -34,6 +34,7 @@ struct ReadOptions {
   uint64_t wait_for = 0;
   uint64_t minimum = 0;
   std::string linearizable;
+  bool stale = false;
   bool follow = false;
   bool positions = false;
   double timeout_s = 30;
@@ -54,16 +55,19 @@ void end_on_signals() {
 // How fresh a read is. linearizable: it contains all entries that were acknowledged before it
 // began. session: it contains all entries up to the position that the user named. stale: neither is
 // certain.
-std::string freshness_of(const ReadOptions& options) {
-  if (!options.linearizable.empty()) return "linearizable";
-  return options.minimum != 0 || options.wait_for != 0 ? "session" : "stale";
+std::string freshness_of(const ReadSessionOptions& session) {
+  if (session.linearizable) return "linearizable";
+  return session.wait_for != Position{} ? "session" : "stale";
 }
 
-std::optional<ReadPath> read_path_of(const std::string& text) {
+// Nothing: the user has asked for less than a linearizable read, or a mirror answers.
+std::optional<ReadPath> read_path_of(const ReadOptions& options, const Cluster& cluster) {
   for (const ReadPath path : {ReadPath::log, ReadPath::leader, ReadPath::proof}) {
-    if (text == name(path)) return path;
+    if (options.linearizable == name(path)) return path;
   }
-  return std::nullopt;
+  const bool weaker = options.stale || options.replica != 0 || options.minimum != 0 ||
+                      options.wait_for != 0 || cluster.of_mirrors;
+  return weaker ? std::nullopt : std::optional(ReadPath::leader);
 }
 
 Json entry_object(const protocol::ReadEntry& entry, const std::string& freshness, Framing framing) {
@@ -144,7 +148,7 @@ Exit run_read(const ReadOptions& options, bool json) {
       options.after != Token{} ? options.after.position + 1 : Position{options.from};
   session_options.to = Position{options.to};
   session_options.wait_for = Position{std::max(options.wait_for, options.minimum)};
-  session_options.linearizable = read_path_of(options.linearizable);
+  session_options.linearizable = read_path_of(options, *cluster);
   session_options.follow = options.follow;
   session_options.timeout = milliseconds_of(options.timeout_s);
   const auto history = open_history(options.history);
@@ -155,7 +159,7 @@ Exit run_read(const ReadOptions& options, bool json) {
   if (options.follow) end_on_signals();
   const InterruptScope on_signal([] { return told_to_end.load(); });
   ReadSession session(*cluster, session_options);
-  const std::string freshness = freshness_of(options);
+  const std::string freshness = freshness_of(session_options);
   FrameWriter writer(STDOUT_FILENO, options.framing);
   bool warned = false;
   bool took = false;
@@ -170,9 +174,7 @@ Exit run_read(const ReadOptions& options, bool json) {
                                "\n";
       written = writer.write_raw(text);
     } else {
-      const std::string prefix =
-          options.positions ? formatted("{}\t", entry.position) : std::string();
-      written = writer.write(payload, prefix);
+      written = writer.write(entry.position, payload, options.positions);
     }
     if (!written) return tl::unexpected(written.error());
     return !told_to_end.load() && !writer.reader_gone();
@@ -209,20 +211,20 @@ void add_read(Commands& commands) {
       "  caisson read --dir D --follow --positions\n"
       "  caisson read --dir D --since '2 hours ago' --until 14:30\n"
       "  caisson read --dir D --json --after 8403713:50000\n"
-      "  caisson read --dir D --linearizable leader\n"
+      "  caisson read --dir D --frame length32 > FILE\n"
       "  caisson read --dir D --replica 2 --linearizable proof\n"
       "  caisson read --dir D --replica 3 --min-position 50000\n\n"
       "Freshness:\n"
-      "  --linearizable                  all entries that were acknowledged before are there\n"
+      "  by default, or --linearizable   all entries that were acknowledged before are there\n"
       "  --min-position or --wait-for    all entries up to that position are there\n"
-      "  otherwise                       the read may be stale, also from a leader, which may "
-      "have\n"
-      "                                  been deposed without knowing it\n"
+      "  --stale, --replica, a mirror    the newest entries may be missing\n"
       "With --json there is one object for each entry; its \"freshness\" says which of them "
       "holds.\n\n"
       "Each payload is followed by a newline. If the last line of an input had none, it comes "
       "back\n"
-      "without one, so that the input is read back byte for byte.\n",
+      "without one, so that the input is read back byte for byte. A payload that contains a "
+      "newline\n"
+      "needs --frame length32, --json, --positions or a terminal.\n",
       options, run_read);
   add_log_choice(command, options->choice);
   command
@@ -252,6 +254,10 @@ void add_read(Commands& commands) {
           "miss no entry that was acknowledged before; log: by an entry in the log, leader: "
           "by asking the leader to prove that it leads, proof: by a proof of this replica")
       ->check(CLI::IsMember({"log", "leader", "proof"}));
+  command
+      ->add_flag("--stale", options->stale,
+                 "ask the leader for no proof; it may have been deposed without knowing it")
+      ->excludes("--linearizable");
   command->add_flag("--follow", options->follow,
                     "continue as entries are committed, until the command is interrupted");
   command->add_flag("--positions", options->positions,

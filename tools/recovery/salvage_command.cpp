@@ -259,7 +259,7 @@ Result<bool> write_record(OrphanSource& source, uint64_t record, const SalvageOp
       written = writer.write_raw(
           row.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
     } else {
-      written = writer.write(entry.payload);
+      written = writer.write(entry.position, entry.payload);
     }
     if (!written) return tl::unexpected(written.error());
     return !writer.reader_gone();

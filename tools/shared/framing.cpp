@@ -151,7 +151,11 @@ Result<bool> FrameReader::next_frame(std::span<const std::byte>& payload) {
   }
 }
 
-Result<void> FrameWriter::write(std::span<const std::byte> payload, std::string_view prefix) {
+FrameWriter::FrameWriter(int fd, Framing framing, std::string name)
+    : fd_(fd), framing_(framing), name_(std::move(name)), to_terminal_(::isatty(fd) == 1) {}
+
+Result<void> FrameWriter::write(Position position, std::span<const std::byte> payload,
+                                bool labelled) {
   const auto text = [](std::span<const std::byte> bytes) {
     return std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size());
   };
@@ -161,9 +165,15 @@ Result<void> FrameWriter::write(std::span<const std::byte> payload, std::string_
     buffer_.append(text(payload));
   } else {
     const Line line = line_of(payload);
-    buffer_.append(prefix);
+    if (!labelled && !to_terminal_ && text(line.bytes).contains('\n')) {
+      return fail(Code::unsupported,
+                  formatted("the entry at position {} contains a newline, so as a line it would "
+                            "become several entries: use --frame length32, or --json",
+                            position));
+    }
+    if (labelled) buffer_.append(formatted("{}\t", position));
     buffer_.append(text(line.bytes));
-    if (line.terminated || !prefix.empty()) buffer_.push_back('\n');
+    if (line.terminated || labelled) buffer_.push_back('\n');
   }
   return buffer_.size() >= kWriteBytes ? flush() : Result<void>{};
 }

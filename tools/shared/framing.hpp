@@ -6,6 +6,7 @@
 //           contain that mark. `read` removes it and writes no newline, so that the input comes
 //           back byte for byte. If the line leaves no room for the mark in an entry, its last bytes
 //           go into a second entry, which is marked, too. Every release reads both as one line.
+//           A payload with any other newline would come back as several entries, and is refused.
 // length32  Four bytes little endian with the number of payload bytes, and then these bytes. For
 //           payloads of any content.
 #pragma once
@@ -71,12 +72,12 @@ class FrameReader {
 class FrameWriter {
  public:
   // `name`: the target, for messages.
-  FrameWriter(int fd, Framing framing, std::string name = "standard output")
-      : fd_(fd), framing_(framing), name_(std::move(name)) {}
+  FrameWriter(int fd, Framing framing, std::string name = "standard output");
 
-  // `prefix` is written before the payload (lines only); each entry then ends in a newline. io: the
-  // disk is full, or another failure.
-  Result<void> write(std::span<const std::byte> payload, std::string_view prefix = {});
+  // With `labelled`, the position and a tab come before the payload (lines only); each entry then
+  // ends in a newline. unsupported: the payload is no line, and neither a label nor a terminal
+  // shows that the output is for people · io: the disk is full, or another failure.
+  Result<void> write(Position position, std::span<const std::byte> payload, bool labelled = false);
   // Writes the bytes without framing.
   Result<void> write_raw(std::string_view text);
   Result<void> flush();
@@ -87,6 +88,7 @@ class FrameWriter {
   int fd_;
   Framing framing_;
   std::string name_;
+  bool to_terminal_;
   std::string buffer_;
   bool reader_gone_ = false;
 };
