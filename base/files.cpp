@@ -12,8 +12,26 @@
 
 namespace caisson {
 
-Descriptor::Descriptor(const std::string& path, int flags, mode_t mode)
-    : fd_(::open(path.c_str(), flags | O_CLOEXEC, mode)) {}
+namespace {
+
+std::string directory_above(const std::string& path) {
+  const size_t slash = path.find_last_of('/');
+  return slash == std::string::npos ? "" : path.substr(0, std::max<size_t>(slash, 1));
+}
+
+}  // namespace
+
+mode_t data_mode_in(const std::string& directory) {
+  struct stat info {};
+  const bool shared = ::stat(directory.empty() ? "." : directory.c_str(), &info) == 0 &&
+                      (info.st_mode & S_ISGID) != 0;
+  return shared ? 0660 : 0600;
+}
+
+Descriptor::Descriptor(const std::string& path, int flags, std::optional<mode_t> mode) {
+  if (!mode && (flags & O_CREAT) != 0) mode = data_mode_in(directory_above(path));
+  fd_ = ::open(path.c_str(), flags | O_CLOEXEC, mode.value_or(0));
+}
 
 Descriptor::~Descriptor() {
   if (fd_ >= 0) ::close(fd_);
@@ -48,11 +66,6 @@ int read_file(const std::string& path, std::string& content) {
 
 namespace {
 
-std::string directory_above(const std::string& path) {
-  const size_t slash = path.find_last_of('/');
-  return slash == std::string::npos ? "" : path.substr(0, std::max<size_t>(slash, 1));
-}
-
 // This user may lack the right to read the directory, and some file systems flush none.
 int sync_name_of(const Descriptor& file, const std::string& path) {
   const int error = sync_names(directory_above(path));
@@ -68,9 +81,9 @@ int publish_file(const Descriptor& file, const std::string& path, const std::str
   return sync_name_of(file, path);
 }
 
-int replace_content(const std::string& path, std::string_view content) {
+int replace_content(const std::string& path, std::string_view content, std::optional<mode_t> mode) {
   const std::string fresh = path + ".new";
-  const Descriptor file(fresh, O_WRONLY | O_CREAT | O_TRUNC);
+  const Descriptor file(fresh, O_WRONLY | O_CREAT | O_TRUNC, mode);
   int error = file ? file.write_at(0, content) : errno;
   if (error == 0) error = publish_file(file, path, fresh);
   if (error != 0) ::unlink(fresh.c_str());
@@ -85,7 +98,9 @@ int sync_names(const std::string& directory) {
 int make_path(const std::string& directory) {
   if (directory.empty() || access(directory.c_str(), F_OK) == 0) return 0;
   if (const int number = make_path(directory_above(directory)); number != 0) return number;
-  if (mkdir(directory.c_str(), 0777) != 0 && errno != EEXIST) return errno;
+  const mode_t of_files = data_mode_in(directory_above(directory));
+  const mode_t to_enter = (of_files & 0440) >> 2;
+  if (mkdir(directory.c_str(), of_files | to_enter) != 0 && errno != EEXIST) return errno;
   return sync_name_of(Descriptor(directory, O_RDONLY), directory);
 }
 

@@ -34,10 +34,6 @@
 namespace caisson::pmem {
 namespace {
 
-// The mode of new files, reduced by the umask. Nodes of different users can share a region if the
-// users have a common group, and the group may write.
-constexpr mode_t kRights = 0660;
-
 std::string directory_of(const std::string& path) {
   const std::string parent = std::filesystem::path(path).parent_path().string();
   return parent.empty() ? "." : parent;
@@ -164,10 +160,11 @@ Result<BackingFile> BackingFile::create(const std::string& path, uint64_t bytes)
     }
     return device;
   }
-  file.descriptor_ = Descriptor(directory_of(path), O_TMPFILE | O_RDWR, kRights);
+  file.descriptor_ =
+      Descriptor(directory_of(path), O_TMPFILE | O_RDWR, data_mode_in(directory_of(path)));
   if (!file.descriptor_ && (errno == EOPNOTSUPP || errno == EISDIR)) {
     file.temporary_ = formatted("{}.creating.{}", path, ::getpid());
-    file.descriptor_ = Descriptor(file.temporary_, O_CREAT | O_EXCL | O_RDWR, kRights);
+    file.descriptor_ = Descriptor(file.temporary_, O_CREAT | O_EXCL | O_RDWR);
     if (!file.descriptor_) file.temporary_.clear();
   }
   if (!file.descriptor_) return tl::unexpected(os_error("cannot create a region at", path, errno));

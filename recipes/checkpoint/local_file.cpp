@@ -145,14 +145,7 @@ Result<std::vector<std::string>> names_in(const std::string& directory) {
 }
 
 Result<void> make_directory(const std::string& path) {
-  if (access(path.c_str(), F_OK) == 0) return {};
-  std::string parent = std::filesystem::path(path).parent_path();
-  if (parent.empty()) parent = ".";
-  if (parent != path) {
-    if (auto made = make_directory(parent); !made) return made;
-  }
-  if (mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return file_error("create", path, errno);
-  return sync_directory(parent);
+  return outcome("create", path, make_path(path));
 }
 
 Result<void> remove_tree(const std::string& path) {

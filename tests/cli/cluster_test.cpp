@@ -234,7 +234,8 @@ TEST(Cluster, MissingRightToANodesDirectoryIsNamed) {
   const Replicas replicas;
   replicas.stop();
   const fs::path home = replicas.directory() / "replica-1";
-  fs::permissions(replicas.scratch(), fs::perms(0755));
+  for (const fs::path& directory : {replicas.scratch(), replicas.directory(), home})
+    fs::permissions(directory, fs::perms(0755));
   fs::permissions(home / "node.key", fs::perms(0644));
   fs::remove_all(replicas.data(1));
   ASSERT_THAT(read_file(home / "node.toml"), HasSubstr("directory = \"data\""));
@@ -282,7 +283,8 @@ TEST(Cluster, NoCureGivesAwayADirectoryOfOthers) {
   const Replicas replicas;
   replicas.stop();
   const fs::path home = replicas.directory() / "replica-1";
-  fs::permissions(replicas.scratch(), fs::perms(0755));
+  for (const fs::path& directory : {replicas.scratch(), replicas.directory(), home})
+    fs::permissions(directory, fs::perms(0755));
   fs::remove_all(replicas.data(1));
   fs::remove_all(replicas.data(1).string() + ".marks");
   fs::remove(home / "data");
@@ -291,6 +293,9 @@ TEST(Cluster, NoCureGivesAwayADirectoryOfOthers) {
   EXPECT_THAT(doctor(), HasSubstr("chown -R"));
   fs::create_directory(home / "data/lock");  // as in /var
   EXPECT_THAT(doctor(), testing::Not(HasSubstr("chown -R")));
+  fs::remove_all(home / "data");
+  ASSERT_EQ(run({"node", "--config", home / "node.toml", "--create", "--no-start"}).exit, 0);
+  EXPECT_THAT(doctor(), HasSubstr("chown -R"));
 }
 
 TEST(Cluster, ReplicaThatIsEndingIsAwaitedAndStarted) {

@@ -277,6 +277,8 @@ TEST_F(BackupFiles, TakesNoMoreThanTheRightToRead) {
   const std::string to = original_.directory() + "/open";
   std::filesystem::create_directory(to);
   std::filesystem::permissions(to, std::filesystem::perms::all);
+  for (std::filesystem::path at = region; at != original_.directory();)
+    std::filesystem::permissions(at = at.parent_path(), std::filesystem::perms{0755});
   const auto as_another = [&] {
     const pid_t child = fork();
     if (child == 0) {

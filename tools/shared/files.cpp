@@ -87,7 +87,7 @@ std::string first_line(const std::filesystem::path& path) {
 }
 
 Result<void> write_text(const std::filesystem::path& path, const std::string& text) {
-  const int error = replace_content(path, text);
+  const int error = replace_content(path, text, kPublicMode);
   if (error != 0) return tl::unexpected(file_error(path, "cannot be written", Right::write, error));
   return {};
 }

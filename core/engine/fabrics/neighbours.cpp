@@ -54,7 +54,8 @@ Error Neighbours::trouble_with(Peer& peer) const {
         Code::denied,
         formatted(
             "replica {} cannot be reached: {}: {}: give this user the right to read and write "
-            "there, for example by a group that the users of all replicas are in, and umask 007",
+            "there, by a group that the users of all replicas are in, directories with mode 2770, "
+            "and umask 007",
             id, file, std::strerror(error))};
   }
   if (!answers_from_elsewhere(peer)) return {Code::ok, ""};

@@ -121,6 +121,10 @@ std::string post_path(const std::string& directory) { return directory + "/post"
 
 std::string creation_mark_path(const std::string& directory) { return directory + "/creating"; }
 
+std::string catalogue_mark_path(const std::string& directory) {
+  return directory + "/has-catalogue";
+}
+
 Result<void> make_mark(const std::string& path) {
   if (!Descriptor(path, O_WRONLY | O_CREAT)) {
     return os_failure(
@@ -131,18 +135,8 @@ Result<void> make_mark(const std::string& path) {
 }
 
 Result<void> make_directory(const std::string& path) {
-  std::error_code error;
-  std::vector<std::filesystem::path> missing;
-  for (auto at = std::filesystem::absolute(path, error); at.has_relative_path() && !may_exist(at);
-       at = at.parent_path())
-    missing.push_back(at);
-  std::filesystem::create_directories(path, error);
-  // A power cut could take a new directory, with the region in it. A parent that this user may not
-  // read cannot be flushed.
-  for (const std::filesystem::path& made : missing) {
-    const int unflushed = error ? 0 : sync_names(made.parent_path());
-    if (unflushed != 0 && unflushed != EACCES) error.assign(unflushed, std::generic_category());
-  }
+  std::error_code error(make_path(path), std::generic_category());
+  if (!error) std::filesystem::create_directories(path, error);  // refuses a file of this name
   if (!error) return {};
   return os_failure("cannot make the directory " + path, error.value(),
                     error.value() == ENOSPC ? "; free some space there"
@@ -169,7 +163,7 @@ bool may_exist(const std::string& path) {
 
 Result<NodeLock> NodeLock::take(const std::string& directory, std::chrono::milliseconds patience) {
   const std::string path = directory + "/lock";
-  const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, data_mode_in(directory));
   if (fd < 0) {
     return os_failure("cannot open " + path, errno,
                       errno == ENOENT ? "; create the replica first, or correct its directory"

@@ -19,13 +19,11 @@ namespace caisson::engine {
 
 namespace {
 
-constexpr mode_t kMarkFileMode = 0660;
-
 // If the data was copied with hard links, two replicas share this file, but the mark of one says
 // nothing of the other. So the file at `path` becomes one of its own, if possible.
 void part_from_copies(const std::string& path, std::span<const std::byte> bytes) {
   const std::string own = path + ".own";
-  const Descriptor file(own, O_WRONLY | O_CREAT | O_TRUNC, kMarkFileMode);
+  const Descriptor file(own, O_WRONLY | O_CREAT | O_TRUNC);
   const bool whole =
       file.fd() >= 0 && ::pwrite(file.fd(), bytes.data(), bytes.size(), 0) == std::ssize(bytes);
   if (!whole || ::rename(own.c_str(), path.c_str()) != 0) ::unlink(own.c_str());
@@ -100,7 +98,7 @@ Result<void> MemoryMark::write() {
   if (!file_at(marks.parent_path().string())) return failed("its directories were deleted");
   const auto there = make_directory(marks.string());
   if (!there) return failed(there.error().message);
-  const Descriptor file(path_, O_WRONLY | O_CREAT, kMarkFileMode);
+  const Descriptor file(path_, O_WRONLY | O_CREAT);
   if (file.fd() < 0) return failed(std::strerror(errno));
   const MarkBytes bytes = encode(mark_);
   const auto at = static_cast<off_t>(mark_.generation % 2 * kMarkSlotBytes);

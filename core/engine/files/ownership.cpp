@@ -29,6 +29,9 @@ bool is_only_for_a_node(const fs::path& directory) {
   std::error_code error;
   if (fs::is_regular_file(directory / "lock", error)) return true;
   fs::directory_iterator each(directory, error);
+  // A node that root has created is private, so that its lock file cannot be seen. So is /root.
+  if (error == std::errc::permission_denied)
+    return fs::absolute(directory, error).parent_path().has_relative_path();
   if (each != fs::directory_iterator() && each->path().filename() == "lost+found")
     each.increment(error);
   return !error && each == fs::directory_iterator();
