@@ -134,6 +134,8 @@ Result<void> set_right(Catalogue& catalogue, const Request& request) {
     set_listed(catalogue.administrators, request.who, grants);
   for (Log& log : catalogue.logs) {
     if (administers || !(request.log.empty() || &log == catalogue.log(request.log))) continue;
+    // No command shows the rights in a removed log, so it only loses rights.
+    if (grants && log.phase == LogPhase::removed) continue;
     if (auto set = set_right_in(catalogue, log, request); !set) return set;
   }
   if (grants || catalogue != before) return {};

@@ -353,6 +353,11 @@ Health judge(const Evidence& evidence) {
 }
 
 bool is_ready(const Evidence& evidence, const Health& health, ReplicaId node) {
+  // No log waits for such a node, but it would answer reads from another history.
+  const auto is_given_up = [&](const Trouble& trouble) {
+    return trouble.replica == node && trouble.cause == kGivenUp.name;
+  };
+  if (std::ranges::any_of(health.troubles, is_given_up)) return false;
   return std::ranges::all_of(health.logs, [&](const LogHealth& judged) {
     const Account account = account_of(evidence, judged.name);
     // Only the leader knows whether a follower has caught up.

@@ -19,7 +19,7 @@ const NodeCaller::Used& NodeCaller::renewed(Used& used) const {
   const engine::Steward& steward = engine_.steward();
   if (const uint64_t now = steward.changes(); std::exchange(used.changes, now) == now) return used;
   const LogRights rights = steward.rights(used.hosted->log.options());
-  used.ready = steward.is_ready(used.hosted->log.options().id);
+  used.ready = steward.is_ready(used.hosted->log.options().id) && !steward.misses_catalogue();
   for (const Right each : {Right::any, Right::read, Right::append, Right::operate})
     used.rights[static_cast<size_t>(each)] = allows(rights, each);
   return used;

@@ -142,6 +142,9 @@ TEST(Health_R64, NodeThatIsNoMemberMayBeDead) {
     log.commit_quorum = log.election_quorum = 2;
   }
   EXPECT_TRUE(four.ready(4));
+  four.of(4).troubles.push_back({"given_up", node(4), "main", "it was given up", ""});
+  EXPECT_FALSE(four.ready(4));
+  EXPECT_TRUE(four.ready(1));
   four.kill(4);
   four.evidence.unanswered[node(4)] = "refused";
   EXPECT_EQ(four.verdict(), "green 1");

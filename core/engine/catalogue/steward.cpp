@@ -13,6 +13,7 @@
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/catalogue/objections.hpp"
 #include "core/engine/engine_impl.hpp"
+#include "core/engine/files/engine_directory.hpp"
 #include "core/engine/logs/hosted_log.hpp"
 
 namespace caisson::engine {
@@ -38,6 +39,12 @@ void hide_access(catalogue::Catalogue& shown) {
   for (catalogue::Log& log : shown.logs) log.rights = {};
 }
 
+// After a failure, the next version or the next start tries again.
+void mark_if_catalogued(const std::string& directory, const catalogue::Catalogue& saved) {
+  const std::string mark = catalogue_mark_path(directory);
+  if (saved.version != 0 && !file_exists(mark)) (void)make_mark(mark);
+}
+
 // glibc keeps the memory of closed logs, in a heap for each thread. Trimming locks these heaps, so
 // those of an application are left alone.
 void return_free_memory(const LogTable& logs) {
@@ -51,11 +58,14 @@ Steward::Steward(EngineImpl& engine, const EngineOptions& file, catalogue::Recor
     : engine_(engine),
       clerk_(clerk_with(*this, std::move(record))),
       record_id_(clerk_.agreement().record().id),
+      had_catalogue_(may_exist(catalogue_mark_path(file.directory))),
       file_(std::make_shared<EngineOptions>(file)) {
-  const catalogue::Catalogue& known = clerk_.agreement().catalogue();
+  catalogue::Catalogue known = clerk_.agreement().catalogue();
+  mark_if_catalogued(file.directory, known);
   has_catalogue_.store(known.version != 0);
-  in_force_ = std::make_shared<catalogue::Catalogue>(
-      known.version != 0 ? known : catalogue::draft_of(file));
+  if (known.version == 0) known = catalogue::draft_of(file);
+  if (misses_catalogue()) hide_access(known);
+  in_force_ = std::make_shared<catalogue::Catalogue>(std::move(known));
 }
 
 Steward::~Steward() {
@@ -64,6 +74,13 @@ Steward::~Steward() {
 
 void Steward::start() {
   warn_of_overruled(*file());
+  if (misses_catalogue()) {
+    const std::string& directory = engine_.options().directory;
+    engine_.say(true, formatted("{} is lost, so this node serves no client until a peer has sent "
+                                "the catalogue: start one, or copy that file from a backup. To go "
+                                "by the logs and rights of the node's file instead, delete {}",
+                                record_path(directory), catalogue_mark_path(directory)));
+  }
   const std::lock_guard lock(mutex_);
   started_ = true;
   had_quorum_ns_ = monotonic_ns();
@@ -247,7 +264,7 @@ void Steward::reload(const EngineOptions& given) {
   applier_bell_.notify_one();
   if (now->version != 0) return;
   if (const auto set = engine_.set_peers(taken.peers); !set) engine_.report(set.error());
-  put_in_force(catalogue::draft_of(taken));
+  if (!misses_catalogue()) put_in_force(catalogue::draft_of(taken));
 }
 
 // ---- The clerk ----
@@ -263,6 +280,7 @@ void Steward::send(ReplicaSet to, const catalogue::Message& message) {
 
 bool Steward::save(const catalogue::Record& record) {
   const auto written = write_record(engine_.options().directory, record);
+  if (written) mark_if_catalogued(engine_.options().directory, record.catalogue);
   const std::lock_guard lock(mutex_);
   save_problem_ = written ? "" : written.error().message;
   return written.has_value();

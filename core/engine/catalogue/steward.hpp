@@ -30,6 +30,9 @@ class Steward final : private catalogue::Host {
   // The one in force. Of version 0, it has the values of the file.
   std::shared_ptr<const catalogue::Catalogue> catalogue() const;
   bool has_catalogue() const { return has_catalogue_.load(); }
+  // The node has lost its catalogue, and no peer has sent one yet. Its file may allow what the
+  // catalogue has forbidden, so it serves neither clients nor mirrors.
+  bool misses_catalogue() const { return had_catalogue_ && !has_catalogue(); }
   uint64_t changes() const { return changes_.load(); }  // grows with each new one
   LogRights rights(const LogOptions& log) const;        // empty lists allow nothing
   bool is_ready(uint64_t log) const;                    // false: it is being created or removed
@@ -63,6 +66,7 @@ class Steward final : private catalogue::Host {
   EngineImpl& engine_;
   catalogue::Clerk clerk_;  // for its thread
   const uint64_t record_id_;
+  const bool had_catalogue_;
   std::atomic<uint64_t> changes_{1};
   std::atomic<bool> has_catalogue_{false};
   std::atomic<bool> stop_{false};

@@ -22,6 +22,8 @@ class ReplicaFeeds::ReplicaSource final : public feed::Source {
   Position trimmed() const override { return log_.trimmed(); }
   Result<void> serves() const override {
     if (log_.closed()) return fail(Code::closed, "its replica is closed");
+    if (feeds_.steward_.misses_catalogue())
+      return fail(Code::closed, "its node has lost the catalogue, and waits for that of a peer");
     if (log_.poisoned()) return fail(Code::damaged, "its region, or a page of it, is gone");
     if (log_.conditions().present().leader == ReplicaId{} && log_.published().given_up)
       return fail(Code::wrong_view, "its replica was given up by a takeover or a recovery");
