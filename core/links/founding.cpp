@@ -11,28 +11,20 @@ namespace caisson::links {
 namespace {
 
 constexpr std::chrono::milliseconds kFoundingLookEvery{50};
-// Nodes that were added later are in no file of a founder. They dial it twice a second.
-constexpr std::chrono::milliseconds kFounderListens{1500};
 
 class FoundingListener final : public LinksHandler {
  public:
-  struct Heard {
-    ReplicaSet fresh;
-    bool founded = false;
-  };
   explicit FoundingListener(std::function<void(const Error&)> say) : say_(std::move(say)) {}
 
-  Heard wait() {
+  bool hears_of_a_cluster() {
     std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, kFoundingLookEvery);
-    return heard_;
+    return changed_.wait_for(lock, kFoundingLookEvery, [this] { return founded_; });
   }
 
  private:
-  void on_freshness(ReplicaId node, bool fresh) override {
+  void on_freshness(ReplicaId /*node*/, bool fresh) override {
     const std::lock_guard lock(mutex_);
-    if (fresh) heard_.fresh.add(node);
-    heard_.founded |= !fresh;
+    founded_ |= !fresh;
     changed_.notify_one();
   }
   void on_problem(const Error& problem) override {
@@ -48,18 +40,15 @@ class FoundingListener final : public LinksHandler {
   const std::function<void(const Error&)> say_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  Heard heard_;  // guarded by mutex_
+  bool founded_ = false;  // guarded by mutex_
 };
 
 }  // namespace
 
-Result<Beginning> ask_how_to_begin(const EngineOptions& options,
-                                   const std::function<bool(ReplicaSet awaited)>& go_on,
+Result<bool> await_founded_cluster(const EngineOptions& options, const std::function<bool()>& go_on,
                                    const std::function<void(const Error&)>& on_problem) {
-  ReplicaSet others;
   for (const PeerOptions& peer : options.peers) {
-    if (peer.id == options.replica && peer.spare) return Beginning::join;
-    if (peer.id != options.replica && !peer.spare) others.add(peer.id);
+    if (peer.id == options.replica && peer.spare) return true;
   }
   LinksOptions asking = links_options(options);
   asking.is_fresh = [] { return true; };
@@ -67,16 +56,10 @@ Result<Beginning> ask_how_to_begin(const EngineOptions& options,
   FoundingListener listener(on_problem);
   const auto links = Links::start(asking, listener);
   if (!links) return tl::unexpected(links.error());
-  const auto begun = std::chrono::steady_clock::now();
-  for (;;) {
-    const FoundingListener::Heard heard = listener.wait();
-    if (heard.founded) return Beginning::join;
-    const ReplicaSet awaited = others - heard.fresh;
-    const bool listens = std::chrono::steady_clock::now() < begun + kFounderListens;
-    if (awaited.empty() && !listens) return Beginning::found;
-    if (!go_on(awaited))
-      return fail(Code::closed, "this node was stopped while it waited for the other founders");
+  while (!listener.hears_of_a_cluster()) {
+    if (!go_on()) return false;
   }
+  return true;
 }
 
 }  // namespace caisson::links

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides how a node without regions begins. A node that has lost its regions must not vote as a
-// founder again (P17), so founding needs the answer of every founder.
+// Lets a node without regions wait for its cluster. Such a node never founds one, because no
+// silence proves that the cluster has not run before (P17).
 #pragma once
 
 #include <functional>
@@ -10,14 +10,11 @@
 
 namespace caisson::links {
 
-enum class Beginning { found, join };
-
-// Asks the peers, and listens on the node's port meanwhile. join: this node is a spare, or a node
-// is not fresh (LinksOptions::is_fresh). found: all other founders are fresh. `go_on` gets the
-// founders that have not answered, about every 50 ms. `on_problem` gets the reasons, on another
-// thread. closed: `go_on` has returned false · the codes of Links::start().
-Result<Beginning> ask_how_to_begin(const EngineOptions& options,
-                                   const std::function<bool(ReplicaSet awaited)>& go_on,
+// Asks the peers, and listens on the node's port meanwhile. True: the node may join, because it is
+// a spare, or because a node is not fresh (LinksOptions::is_fresh). False: `go_on`, which is asked
+// about every 50 ms, has returned false. `on_problem` gets the reasons for which a peer does not
+// answer, on another thread. The errors are those of Links::start().
+Result<bool> await_founded_cluster(const EngineOptions& options, const std::function<bool()>& go_on,
                                    const std::function<void(const Error&)>& on_problem = {});
 
 }  // namespace caisson::links

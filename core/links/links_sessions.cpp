@@ -351,8 +351,8 @@ void Incoming::answer_client(const Greeting& greeting, Welcome& welcome) {
   } else if (links_.options.serves_clients) {
     welcome.code = Code::closed;
     welcome.message =
-        "this node is starting or ending: try again, or try another node. An empty node starts "
-        "once all founders run";
+        "this node is starting or ending: try again, or try another node. An empty node waits "
+        "for a node with data, or for caisson node --create";
   } else {
     welcome.code = Code::denied;
     welcome.message = "this node takes no clients: try another node";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// P17: a node without regions founds a cluster only together with all other founders.
+// P17: a node without regions joins a cluster that exists, and never founds one.
 #include "core/links/founding.hpp"
 
 #include <gmock/gmock.h>
@@ -12,8 +12,6 @@ namespace {
 
 class Founding_P17 : public LinksTest {
  protected:
-  using Beginning = links::Beginning;
-
   void SetUp() override {
     options_.cluster = cluster_;
     options_.replica = one_;
@@ -32,10 +30,10 @@ class Founding_P17 : public LinksTest {
     options.catalogue_version = [=] { return catalogue_version; };
     return nodes_.emplace_back(start(options, told_))->port();
   }
-  Beginning ask() {
+  bool joins() {
     const auto until = std::chrono::steady_clock::now() + kPatience;
-    return test::must(links::ask_how_to_begin(
-        options_, [&](ReplicaSet) { return std::chrono::steady_clock::now() < until; }));
+    return test::must(links::await_founded_cluster(
+        options_, [&] { return std::chrono::steady_clock::now() < until; }));
   }
 
   EngineOptions options_;
@@ -43,50 +41,32 @@ class Founding_P17 : public LinksTest {
   std::vector<std::unique_ptr<links::Links>> nodes_;
 };
 
-TEST_F(Founding_P17, FreshFoundersFoundWithoutTheirSpares) {
-  list(two_, run(two_, true));
-  list(three_, unused_port_, true);
-  EXPECT_EQ(ask(), Beginning::found);
-}
-
 TEST_F(Founding_P17, ASpareJoins) {
   options_.peers[0].spare = true;
-  EXPECT_EQ(ask(), Beginning::join);
+  EXPECT_TRUE(joins());
 }
 
 TEST_F(Founding_P17, OnePeerWithAHistoryMakesANodeJoin) {
   list(two_, run(two_, false));
   list(three_, unused_port_);
-  EXPECT_EQ(ask(), Beginning::join);
+  EXPECT_TRUE(joins());
 }
 
-TEST_F(Founding_P17, ANodeWaitsForAnAbsentFounderAndTellsClientsThatItStarts) {
+TEST_F(Founding_P17, NodeAmongFreshFoundersWaitsAndTellsClientsThatItStarts) {
   list(two_, run(two_, true));
-  list(three_, unused_port_);
   std::string refusal;
-  const auto beginning = links::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
+  int looks = 0;
+  EXPECT_FALSE(test::must(links::await_founded_cluster(options_, [&] {
     const auto client = links::ClientConnection::connect(client_options(options_.listen_port));
     if (!client) refusal = client.error().message;
-    return awaited != just(three_);
-  });
-  ASSERT_FALSE(beginning);
-  EXPECT_EQ(beginning.error().code, Code::closed);
+    return ++looks < 20;
+  })));
   EXPECT_THAT(refusal, testing::HasSubstr("starting"));
 }
 
-TEST_F(Founding_P17, ALoneFounderFoundsUnlessANodeWithACatalogueDialsIt) {
-  EXPECT_EQ(ask(), Beginning::found);
+TEST_F(Founding_P17, LoneFounderJoinsOnceANodeThatWasAddedLaterDialsIt) {
   run(two_, true, 7);
-  EXPECT_EQ(ask(), Beginning::join);
-}
-
-TEST_F(Founding_P17, FreshFoundersListenForANodeThatWasAddedLater) {
-  list(two_, run(two_, true));
-  const auto beginning = links::ask_how_to_begin(options_, [&](ReplicaSet awaited) {
-    if (awaited.empty() && nodes_.size() == 1) run(three_, false, 7);
-    return true;
-  });
-  EXPECT_EQ(test::must(beginning), Beginning::join);
+  EXPECT_TRUE(joins());
 }
 
 }  // namespace

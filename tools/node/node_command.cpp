@@ -5,6 +5,7 @@
 
 #include <cstdio>
 
+#include "base/shell_word.hpp"
 #include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/address.hpp"
@@ -111,40 +112,51 @@ EngineOptions as_node(EngineOptions options) {
   return options;
 }
 
-// closed: a signal has ended the wait for the other founders.
-Result<void> create_if_empty(const EngineOptions& options) {
+bool is_created(const EngineOptions& options) {
   const auto has_region = [&](const LogOptions& log) {
     return engine::may_exist(engine::region_path(options.directory, log.name));
   };
-  if (engine::may_exist(engine::heartbeat_path(options.directory)) ||
-      engine::may_exist(engine::record_path(options.directory)) ||
-      (std::ranges::all_of(options.logs, has_region) &&
-       !engine::may_exist(engine::creation_mark_path(options.directory))))
-    return {};
+  return engine::may_exist(engine::heartbeat_path(options.directory)) ||
+         engine::may_exist(engine::record_path(options.directory)) ||
+         (std::ranges::all_of(options.logs, has_region) &&
+          !engine::may_exist(engine::creation_mark_path(options.directory)));
+}
+
+bool is_asked_to_end() {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+}
+
+// An empty node joins once its cluster answers, or starts once an operator has made its regions.
+// closed: a signal has ended the wait.
+Result<void> join_if_empty(const EngineOptions& options, const std::string& file) {
+  if (is_created(options)) return {};
   constexpr int kLooksUntilSaid = 40;
   int looks = 0;
-  ReplicaSet said;
-  const auto go_on = [&](ReplicaSet awaited) {
-    if (++looks > kLooksUntilSaid && std::exchange(said, awaited) != awaited && !awaited.empty())
+  const auto go_on = [&] {
+    if (++looks == kLooksUntilSaid) {
       std::fprintf(
           stderr,
-          "caisson: this node is empty, and waits for %s, to learn whether the cluster is new\n",
-          catalogue::text_of(awaited).c_str());
-    sigset_t pending;
-    sigpending(&pending);
-    return sigismember(&pending, SIGTERM) == 0 && sigismember(&pending, SIGINT) == 0;
+          "caisson: this node is empty, and waits for a node that has data. If the cluster "
+          "is new, found it once, on each of its voters: caisson node --config %s --create "
+          "--no-start\n",
+          shell_word(file).c_str());
+    }
+    return !is_asked_to_end() && !is_created(options);
   };
   const auto say = [](const Error& why) {
     std::fprintf(stderr, "caisson: %s\n", why.message.c_str());
   };
-  return links::ask_how_to_begin(options, go_on, say).and_then([&](links::Beginning how) {
-    const bool founds = how == links::Beginning::found;
-    std::fprintf(stderr, "caisson: %s\n",
-                 founds ? "all founders are empty, so this node founds the cluster with them"
-                        : "this empty node joins without a vote: admit it (caisson member add, or "
-                          "member replace)");
-    return Engine::create(options, founds ? Engine::Creation::founding : Engine::Creation::joining);
-  });
+  const auto founded = links::await_founded_cluster(options, go_on, say);
+  if (!founded) return tl::unexpected(founded.error());
+  if (is_asked_to_end()) return fail(Code::closed, "this node was stopped while it was empty");
+  if (!*founded) return {};
+  std::fputs(
+      "caisson: this empty node joins without a vote: admit it (caisson member add, or member "
+      "replace)\n",
+      stderr);
+  return Engine::create(options, Engine::Creation::joining);
 }
 
 // Without its store, a replica would let the log be trimmed beyond its snapshot.
@@ -201,9 +213,10 @@ Exit run_node(const NodeOptions& options, bool json) {
       return report(with_missing_right(created.error(), data, Right::write), json);
     }
   }
-  const auto prepared = options.readmit           ? readmit_node(options.configuration)
-                        : options.create_if_empty ? create_if_empty(*engine_options)
-                                                  : Result<void>();
+  const auto prepared = options.readmit ? readmit_node(options.configuration)
+                        : options.create_if_empty
+                            ? join_if_empty(*engine_options, options.configuration)
+                            : Result<void>();
   if (!prepared && prepared.error().code == Code::closed && !options.readmit) return Exit::ok;
   if (!prepared) return report(with_missing_right(prepared.error(), data, Right::write), json);
   if (options.no_start) return say_created(data, json);
@@ -263,8 +276,8 @@ void add_node(Commands& commands) {
       ->excludes("--create");
   command
       ->add_flag("--create-if-empty", options->create_if_empty,
-                 "without regions: found the cluster once all founders have said that they are "
-                 "empty, or else join it without a vote")
+                 "without regions: wait until the cluster answers, and join it without a vote; or "
+                 "until --create --no-start has made them")
       ->excludes("--create");
   command
       ->add_flag("--readmit", options->readmit,
