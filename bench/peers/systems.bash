@@ -147,7 +147,8 @@ point_caisson() { bench_append inline "$1" "$2" "$3" --ring-bytes "$(ring_mib "$
 
 start_caisson-client() {
   cluster=$home/cluster  # the caller ends this cluster
-  "$program" cluster start --dir "$cluster" --ring-bytes 256MiB ${disk:+--persistence disk} >/dev/null
+  local persistence=${disk:+disk}
+  "$program" cluster start --dir "$cluster" --ring-bytes 256MiB --persistence "${persistence:-emulated}" >/dev/null
 }
 point_caisson-client() { load caisson-client "$@" --config "$cluster/client.toml"; }
 start_caisson-map() { start_caisson-client; }

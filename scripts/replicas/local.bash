@@ -21,7 +21,7 @@ start_replicas() {
   fi
   progress 'starting three replicas …'
   cluster=$work/cluster
-  client cluster start --replicas 3 --ring-bytes "$ring_bytes" >"$work/log" 2>&1 ||
+  client cluster start --replicas 3 --persistence emulated --ring-bytes "$ring_bytes" >"$work/log" 2>&1 ||
     die "the replicas did not start: $(cat "$work/log")"
 }
 

@@ -139,5 +139,21 @@ TEST(Status_R62, IsNotStrictlyWellUntilAnAbsentVoterHasItsVoteBack) {
   EXPECT_TRUE(eventually([&] { return replicas({"status", "--strict"}).exit == 0; }));
 }
 
+TEST(OnDisks_R61, NewClusterIsDurableWhereItsDirectoryAllowsThatAndSaysSoOtherwise) {
+  const Scratch disk(true), memory;
+  const auto start = [](const Scratch& place, const std::string& name, Arguments more = {}) {
+    more.insert(more.begin(), {"cluster", "start", "--dir", place / name, "--replicas", "1",
+                               "--ring-bytes", "1MiB", "--json"});
+    const Outcome started = run(more);
+    EXPECT_EQ(run({"cluster", "stop", "--dir", place / name}).exit, 0);
+    return started.json()["persistence"].get<std::string>() + " " + started.errors;
+  };
+  EXPECT_EQ(start(disk, "usual"), "disk ");
+  EXPECT_THAT(start(disk, "asked", {"--persistence", "emulated"}),
+              testing::MatchesRegex("emulated .*no loss of power.*"));
+  EXPECT_THAT(start(memory, "usual"), testing::MatchesRegex("emulated .*no restart.*"));
+  EXPECT_EQ(start(memory, "usual"), "emulated ");
+}
+
 }  // namespace
 }  // namespace caisson::test

@@ -28,7 +28,7 @@ diff <(sed -n '/CAISSON_OK = /,/};/p' "$header" | grep -oE 'CAISSON_[A-Z_]+ = [0
 
 echo '== C'
 cc -std=c11 -Wall -Wextra -Wpedantic -Werror -I"$CAISSON_SOURCE_DIR/include" "$source" -L"$LD_LIBRARY_PATH" -lcaisson-c
-"$CAISSON_PROGRAM" cluster start --dir one --replicas 1 --ring-bytes 4MiB >/dev/null
+"$CAISSON_PROGRAM" cluster start --dir one --persistence emulated --replicas 1 --ring-bytes 4MiB >/dev/null
 "$CAISSON_PROGRAM" cluster stop --dir one >/dev/null
 printf '[server]\nenabled = true\n' >>one/replica-1/node.toml
 "$CAISSON_PROGRAM" cluster start --dir past --replicas 1 --ring-bytes 4MiB --archive >/dev/null

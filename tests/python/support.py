@@ -32,7 +32,8 @@ class Cluster:
                         self.directory], check=True, stdout=subprocess.DEVNULL, timeout=90)
 
     def __enter__(self):
-        self.run("start", "--ring-bytes", "4MiB", "--logs", *self.logs)
+        self.run("start", "--persistence", "emulated", "--ring-bytes", "4MiB",
+                 "--logs", *self.logs)
         return self
 
     def __exit__(self, *exception):

@@ -27,7 +27,7 @@ link() {
 }
 # DIRECTORY OPTION…: a new, stopped cluster of one replica, for a program to run.
 make_replica() {
-  "$CAISSON_PROGRAM" cluster start --replicas 1 --ring-bytes 4MiB --dir "$@" >/dev/null
+  "$CAISSON_PROGRAM" cluster start --persistence emulated --replicas 1 --ring-bytes 4MiB --dir "$@" >/dev/null
   "$CAISSON_PROGRAM" cluster stop --dir "$1" >/dev/null
   printf '[server]\nenabled = true\n' >>"$1/replica-1/node.toml"
 }

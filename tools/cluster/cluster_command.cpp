@@ -44,7 +44,7 @@ struct StartOptions {
   std::vector<std::string> logs{"main"};
   uint64_t ring_bytes = 64ull << 20;
   std::string quorum = "majority";
-  std::string persistence = "emulated";
+  std::string persistence;
   std::string idle = "adaptive";
   unsigned replica = 0;
   bool join = false;
@@ -186,13 +186,16 @@ Result<Cluster> make_cluster(const StartOptions& options) {
   shape.ring_bytes = options.ring_bytes;
   shape.quorum = options.quorum;
   shape.metrics_port = options.metrics_port;
-  shape.persistence = config::persistence_named(options.persistence).value_or(shape.persistence);
+  shape.persistence = config::persistence_named(options.persistence)
+                          .value_or(safest_persistence(options.directory));
   shape.archive =
       *options.archive_given ? options.archive : shape.persistence == PersistenceMode::disk;
   shape.idle = options.idle == "busy"    ? Idle::busy
                : options.idle == "yield" ? Idle::yield
                                          : Idle::adaptive;
-  return create_cluster(shape);
+  auto cluster = create_cluster(shape);
+  if (cluster) warn_unless_durable(*cluster);
+  return cluster;
 }
 
 // Waits until every log has a leader, by the answer of the leader itself. Then it gives the other
@@ -544,12 +547,12 @@ void add_start(Commands& commands, CLI::App& group) {
       command
           ->add_option("--persistence", options->persistence,
                        "disk (over TCP) and real (persistent memory): entries survive a loss of "
-                       "power; emulated: only the death of processes")
-          ->check(CLI::IsMember({"emulated", "real", "disk"}))
-          ->capture_default_str();
+                       "power; emulated (over shared memory): only the death of processes. disk if "
+                       "D is on a local disk, else emulated")
+          ->check(CLI::IsMember({"emulated", "real", "disk"}));
   options->archive_given = command->add_flag("--archive,!--no-archive", options->archive,
                                              "keep the entries that do not fit into the ring in "
-                                             "files; the default with --persistence disk");
+                                             "files; the default on disks");
   command
       ->add_option("--metrics-port", options->metrics_port,
                    "replica 1 serves metrics on this port of 127.0.0.1, replica 2 on the next …")

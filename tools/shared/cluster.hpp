@@ -96,6 +96,11 @@ struct ClusterShape {
   std::function<Result<void>(const EngineOptions&)> make_regions;
 };
 
+// The persistence of a new cluster in this directory, unless the user names one.
+PersistenceMode safest_persistence(const std::filesystem::path& directory);
+// Says on standard error which faults the entries of a new cluster do not survive, if any.
+void warn_unless_durable(const Cluster& cluster);
+
 // True if the directory holds a cluster.
 bool cluster_exists(const std::filesystem::path& directory);
 // not_found, invalid, wrong_version.

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <sstream>
@@ -334,6 +335,22 @@ Result<uint16_t> free_ports_in_a_row(uint32_t count) {
     if (found == count) return first;
   }
   return fail(Code::busy, "too few free ports on 127.0.0.1 between 20000 and 32000");
+}
+
+PersistenceMode safest_persistence(const fs::path& directory) {
+  return pmem::expect_local_disk(pmem::nearest_existing(directory)) ? PersistenceMode::disk
+                                                                    : PersistenceMode::emulated;
+}
+
+void warn_unless_durable(const Cluster& cluster) {
+  if (cluster.persistence != PersistenceMode::emulated) return;
+  std::fputs(
+      safest_persistence(cluster.directory) == PersistenceMode::disk
+          ? "caisson: with emulated persistence, entries survive the death of every process, "
+            "but no loss of power and no crash of the kernel\n"
+          : "caisson: this directory is not on a local disk, so its persistence is emulated: "
+            "entries survive the death of every process, but no restart of the machine\n",
+      stderr);
 }
 
 Result<Cluster> create_cluster(const ClusterShape& shape) {
