@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Nodes, logs and rights of a cluster of `cluster init` change while it runs.
 #include <gmock/gmock.h>
+#include <sys/stat.h>
 
 #include <csignal>
 
@@ -45,7 +46,10 @@ class Changes_R52 : public testing::Test {
       throw std::runtime_error(part + " is not in " + ask({"status"}).output);
   }
   void found(int voters) {
-    for (int id = 1; id <= voters; ++id) start(id);
+    for (int id = 1; id <= voters; ++id) start(id, "--create");
+    fill_both_logs();
+  }
+  void fill_both_logs() const {
     await_green();
     tell({"append"}, "first\n");
     tell({"log", "create", "later", "--ring-bytes", "1MiB"});
@@ -128,13 +132,15 @@ TEST_F(Changes_R52, KeyOfAReplacedMachineIsRefused) {
   await_green();
 }
 
-TEST_F(Changes_R52, EmptyFounderWaitsForAllAndLaterJoinsWithoutAVote) {
+TEST_F(Changes_R52, EmptyNodeWaitsForAnOperatorToFoundAndLaterJoinsWithoutAVote) {
   init(3);
-  start(1);
-  start(2);
-  pause_ms(2'000);
-  EXPECT_FALSE(std::filesystem::exists(home(1) / "data/logs"));
-  found(3);
+  for (const int id : {1, 2, 3}) start(id);
+  ASSERT_TRUE(eventually([&] { return read_file(output(3) += ".err").contains("--no-start"); }));
+  for (const int id : {1, 2, 3}) {
+    EXPECT_FALSE(std::filesystem::exists(home(id) / "data"));
+    succeeded(run({"node", "--config", file(id), "--create", "--no-start"}));
+  }
+  fill_both_logs();
   nodes_.erase(2);
   std::filesystem::remove_all(home(2) / "data");
   start(2);
@@ -146,7 +152,7 @@ TEST_F(Changes_R52, StandbyGetsNewLogsTakesOverAndReturns) {
   init(2, {"--standby", host(3), "--round-trip-ms", "50"});
   start(3);
   await_text("learner");  // an empty standby does not keep the others from founding
-  for (const int id : {1, 2}) start(id);
+  for (const int id : {1, 2}) start(id, "--create");
   ASSERT_TRUE(eventually([&] {
     return ask({"member", "add", "--replica", "3", "--standby"}).exit == 0;
   }));
@@ -262,6 +268,119 @@ TEST_F(Changes_R52, RestoreHasTheLogsAndRightsThatNoFileNames) {
   EXPECT_NE(run({"backup", "verify", backup}).exit, 0);
 }
 
+TEST_F(Changes_R52, BackupOfANodeThatMayHaveMissedAChangeIsRefused) {
+  init(3);
+  found(3);
+  const std::string backup = scratch_.path() / "backup";
+  succeeded(run({"backup", "make", "--config", file(3), "--to", backup + "-of-the-running"}));
+  nodes_.erase(3);
+  tell({"access", "refuse", "--client", "mallory"});
+  const Arguments make{"backup", "make", "--config", file(3), "--to", backup, "--timeout", "1"};
+  EXPECT_THAT(run(make).errors, testing::HasSubstr("is behind"));
+  nodes_.clear();
+  EXPECT_THAT(run(make).errors, testing::HasSubstr("no leader answers"));
+  EXPECT_FALSE(std::filesystem::exists(backup));
+}
+
+TEST_F(Changes_R52, LogsThatNoNodeHasTogetherAreRestoredFromSeveralBackups) {
+  init(2);
+  found(2);
+  const auto part = [&](const std::string& name) {
+    return (scratch_.path() / ("part-" + name)).string();
+  };
+  for (const int id : {1, 2}) {
+    const std::string own = "own-" + std::to_string(id);
+    tell({"log", "create", own, "--ring-bytes", "1MiB", "--nodes", std::to_string(id)});
+    tell({"append", "--log", own}, own + "\n");
+  }
+  for (const int id : {1, 2}) {
+    Arguments make{"backup", "make", "--config", file(id), "--to", part(std::to_string(id))};
+    EXPECT_THAT(run(make).errors,
+                testing::HasSubstr("lacks the logs own-" + std::to_string(3 - id)));
+    make.emplace_back("--partial");
+    succeeded(run(make));
+    tell({"append"}, "after " + std::to_string(id) + "\n");
+  }
+  EXPECT_NE(run({"backup", "verify", "--strict", "--from", part("1")}).exit, 0);
+  succeeded(run({"backup", "verify", "--strict", "--from", part("1"), "--from", part("2")}));
+  nodes_.clear();
+  files_ = scratch_.path() / "restored";
+  init(2);
+  succeeded(run({"restore", "--from", part("1"), "--from", part("2"), "--config", file(1)}));
+  succeeded(run({"restore", "--from", part("2"), "--from", part("1"), "--config", file(2)}));
+  for (const int id : {1, 2}) start(id);
+  await_green();
+  EXPECT_EQ(tell({"read"}) + tell({"read", "--log", "own-1"}) + tell({"read", "--log", "own-2"}),
+            "first\nafter 1\nown-1\nown-2\n");
+}
+
+TEST_F(Changes_R52, SecondRestoreLeavesTheLogsOfTheFirst) {
+  init(1);
+  found(1);
+  for (const char* const log : {"main", "later"})
+    succeeded(
+        run({"backup", "make", "--config", file(1), "--log", log, "--to", scratch_.path() / log}));
+  nodes_.clear();
+  files_ = scratch_.path() / "restored";
+  init(1);
+  succeeded(run({"restore", "--from", scratch_.path() / "main", "--config", file(1)}));
+  EXPECT_THAT(run({"restore", "--from", scratch_.path() / "later", "--config", file(1)}).errors,
+              testing::HasSubstr("holds log 'main' already"));
+  start(1);
+  await_green();
+  EXPECT_EQ(tell({"read"}), "first\n");
+}
+
+TEST_F(Changes_R52, GrantOnAllLogsLeavesARemovedLogClosed) {
+  init(1);
+  found(1);
+  tell({"access", "withdraw", "*"});
+  tell({"log", "remove", "later"});
+  tell({"access", "grant", "guest", "--right", "read"});
+  tell({"log", "restore", "later"});
+  EXPECT_THAT(tell({"access", "list"}), testing::AllOf(testing::HasSubstr("main: read: guest"),
+                                                       testing::HasSubstr("later: read: none")));
+}
+
+TEST_F(Changes_R52, DataAndBackupsArePrivateUnlessTheirDirectoryIsShared) {
+  namespace fs = std::filesystem;
+  const auto rights_below = [](const fs::path& top) {
+    fs::perms all = fs::status(top).permissions();
+    for (const auto& each : fs::recursive_directory_iterator(top)) {
+      if (each.path().filename() != "backup.json") all |= each.status().permissions();
+    }
+    return all & (fs::perms::group_all | fs::perms::others_all);
+  };
+  const mode_t before = umask(0);
+  init(1);
+  found(1);
+  const fs::path shared = scratch_.path() / "shared";
+  fs::create_directory(shared);
+  fs::permissions(shared, fs::perms{02777});
+  for (const fs::path& place : {scratch_.path(), shared})
+    EXPECT_EQ(run({"backup", "make", "--config", file(1), "--to", place / "backup"}).exit, 0);
+  umask(before);
+  nodes_.clear();
+  for (const fs::path& top : {home(1) / "data", home(1) / "data.marks", scratch_.path() / "backup"})
+    EXPECT_EQ(rights_below(top), fs::perms::none) << top;
+  EXPECT_EQ(rights_below(shared / "backup"), fs::perms::group_all);
+}
+
+TEST_F(Changes_R52, NodeThatHasLostItsCatalogueServesNoClientUntilAPeerSendsIt) {
+  init(2);
+  found(2);
+  expect_both_logs_at(2);
+  nodes_.clear();
+  std::filesystem::remove(home(2) / "data/catalogue.record");
+  start(2);
+  ASSERT_TRUE(eventually([&] { return read_file(output(2)).contains("ready on"); }));
+  const Outcome refused = ask({"read", "--replica", "2", "--timeout", "1"});
+  EXPECT_NE(refused.exit, 0);
+  EXPECT_EQ(refused.output, "");
+  start(1);
+  EXPECT_TRUE(eventually([&] { return ask({"read", "--replica", "2"}).output == "first\n"; }));
+}
+
 TEST_F(Changes_R52, DamagedRecordsAreCuredAsPrinted) {
   init(2);
   found(2);
@@ -317,7 +436,8 @@ TEST_F(Changes_R52, TimeoutOfAChangeOfMembersCountsForEachLog) {
   std::string logs = "main";
   for (int more = 1; more < 48; ++more) logs += ",log-" + std::to_string(more);
   init(1, {"--logs", logs, "--standby", host(2), "--round-trip-ms", "50"});
-  for (const int id : {1, 2}) start(id);
+  start(1, "--create");
+  start(2);
   tell({"append", "--log", "log-47"}, "x\n");
   const Outcome added = ask({"member", "add", "--replica", "2", "--standby", "--json", "--timeout",
                              std::to_string(patient(5U))});

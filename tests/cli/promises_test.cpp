@@ -288,11 +288,23 @@ TEST_F(Promises, DamagedSurvivorKeepsWhatItsArchiveHas) {
   EXPECT_EQ(replicas_({"map", "list", "--log", "map"}).output, "needle\t1\n");
 }
 
-TEST_F(Promises, BackupOfAStaleReplicaSaysSo) {
+TEST_F(Promises, BackupOfAStaleReplicaIsMadeOnlyOnRequest) {
   ASSERT_EQ(replicas_({"cluster", "kill", "--replica", "3"}).exit, 0);
   ASSERT_EQ(replicas_.append("more\n").exit, 0);
-  const Outcome made =
-      replicas_({"backup", "make", "--replica", "3", "--to", replicas_.scratch() / "b", "--json"});
+  const fs::path backup = replicas_.scratch() / "b";
+  Arguments make{"backup", "make", "--replica", "3", "--to", backup, "--timeout", "0.2"};
+  const auto expect_refusal = [&] {
+    const Outcome refused = replicas_(make);
+    EXPECT_EQ(refused.exit, code(Exit::timed_out));
+    EXPECT_THAT(refused.errors, testing::AllOf(HasSubstr("is behind"), HasSubstr("--allow-stale")));
+    EXPECT_FALSE(fs::exists(backup));
+  };
+  expect_refusal();
+  replicas_.stop();
+  expect_refusal();  // the files of the other replicas show it now
+  make.insert(make.end(), {"--allow-stale", "--json"});
+  const Outcome made = replicas_(make);
+  EXPECT_EQ(made.exit, 0);
   EXPECT_THAT(made.errors, HasSubstr("is behind"));
   EXPECT_EQ(made.json()["stale"][0], "main");
 }

@@ -163,7 +163,8 @@ def expect_restore(world: World, backup: Path, through: int) -> None:
 @chore
 def back_up(world: World) -> Work:
     backup = world.desk.path / "backup"
-    made = world.tell("backup", "make", "--to", backup, "--json", at=world.at_hand()[0])
+    made = world.tell("backup", "make", "--partial", "--to", backup, "--json",
+                      at=world.at_hand()[0])
     if made:
         expect_durable(world, "backup make")
         if not made.json()["warnings"]:

@@ -76,7 +76,7 @@ for copy in {E/replica,S/node}-{1,2,3}/data/logs/main/region S/node-{1,2,3}/data
 done
 for backup in B T; do caisson backup verify --from "$backup" --strict >/dev/null; done
 # A backup verifies the snapshot that it copies.
-for n in 1 2 3; do caisson backup make --config "S/node-$n/node.toml" --to "backup-of-S-$n" >/dev/null; done
+for n in 1 2 3; do caisson backup make --config "S/node-$n/node.toml" --allow-stale --to "backup-of-S-$n" &>/dev/null; done
 
 echo '== E stays in shared memory and emulated, whatever new clusters get'
 caisson cluster start --dir E >/dev/null

@@ -3,12 +3,10 @@
 #include <cstdio>
 
 #include "base/shell_word.hpp"
-#include "base/text.hpp"
-#include "core/replication/term_jump.hpp"
 #include "tools/backup/backup_directory.hpp"
+#include "tools/backup/backup_lag.hpp"
 #include "tools/backup/backup_making.hpp"
 #include "tools/commands.hpp"
-#include "tools/shared/status.hpp"
 
 namespace caisson::tools {
 
@@ -17,10 +15,13 @@ namespace {
 struct BackupMakeOptions {
   BackupSource source;
   std::string to;
+  bool allow_stale = false;
+  bool partial = false;
+  double timeout_s = 30;
 };
 
 struct BackupVerifyOptions {
-  std::string from;
+  std::vector<std::string> from;
   bool strict = false;
 };
 
@@ -38,41 +39,41 @@ void print_way_on(const BackupMakeOptions& options, const std::vector<LostLog>& 
       process_list(lost).c_str());
 }
 
-std::vector<ReplicaReport> ask_nodes(const LogChoice& choice) {
-  constexpr uint64_t kAnswerWithinMs = 1'000;
-  const auto cluster = chosen_cluster(choice);
-  return cluster ? ask_cluster_once(*cluster, kAnswerWithinMs) : std::vector<ReplicaReport>();
+Result<void> expect_all_logs(const BackupPlan& plan) {
+  const std::string lacking = logs_lacking(plan.catalogue, plan.logs);
+  if (lacking.empty()) return {};
+  return fail(Code::not_found,
+              "this node lacks the logs" + lacking +
+                  ": back up a node that has all logs. Or add --partial, copy the other logs at "
+                  "their nodes, and give restore each backup with --from");
 }
 
-// `before` has the answers of the nodes from before the copy. Empty: no leader had more.
-std::string why_stale(const BackedUpLog& log, const std::vector<ReplicaReport>& before) {
-  for (const ReplicaReport& report : before) {
-    const LogStatus* const status = report.log(log.name);
-    if (status == nullptr || !status->leads || log.from_archive) continue;
-    const bool given_up = status->promised.value >= log.term.value + replication::kTermJump / 2;
-    if (!given_up && status->marks.committed <= log.report.through) continue;
-    return formatted(
-        "log '{}': the copied replica {}. The backup ends at position {}, and the leader "
-        "had committed {} before: back up replica {} instead",
-        log.name, given_up ? "was given up" : "is behind", log.report.through,
-        status->marks.committed, report.id);
+// Returns the lags that the backup may have. A rescue saves the last copy of a log in any case.
+Result<std::vector<Lag>> expect_whole_and_current(const BackupMakeOptions& options,
+                                                  const std::vector<LostLog>& lost) {
+  const bool any_age = options.allow_stale || !lost.empty();
+  auto lags = await_current(options.source, lost, milliseconds_of(any_age ? 0 : options.timeout_s));
+  if (!lags) return lags;
+  if (!any_age && !lags->empty()) {
+    const Error& first = lags->front().why;
+    return fail(first.code, first.message + ". To copy it as it is, add --allow-stale");
   }
-  return "";
+  if (options.partial || !options.source.choice.log.empty() || !lost.empty()) return lags;
+  return plan_backup(options.source, lost).and_then(expect_all_logs).map([&] { return *lags; });
 }
 
 Exit run_backup_make(const BackupMakeOptions& options, bool json) {
   const std::vector<LostLog> lost = lost_of(options.source);
-  const std::vector<ReplicaReport> before = ask_nodes(options.source.choice);
+  const auto lags = expect_whole_and_current(options, lost);
+  if (!lags) return report(lags.error(), json);
   const auto backup = make_backup(options.source, lost, options.to).and_then([&] {
-    return read_backup(options.to);
+    return read_backup({options.to});
   });
   if (!backup) return report(backup.error(), json);
   Json stale = Json::array();
-  for (const BackedUpLog& log : backup->logs) {
-    const std::string why = why_stale(log, before);
-    if (why.empty()) continue;
-    std::fprintf(stderr, "caisson: %s\n", why.c_str());
-    stale.push_back(log.name);
+  for (const Lag& lag : *lags) {
+    std::fprintf(stderr, "caisson: %s\n", lag.why.message.c_str());
+    if (!lag.log.empty()) stale.push_back(lag.log);
   }
   print_backup(*backup, "copied", json, {{"stale", stale}});
   if (!json && !lost.empty()) print_way_on(options, lost);
@@ -100,7 +101,8 @@ void add_backup(Commands& commands) {
       "  caisson backup make --config node.toml --log main --to B\n\n"
       "Run it on the replica's machine. The replica may run meanwhile. Without --replica it "
       "copies\n"
-      "each log from the replica of the cluster that has got farthest.\n",
+      "each log from the replica of the cluster that has got farthest. It fails unless the backup\n"
+      "has every log, and all that was committed before the command began.\n",
       make, run_backup_make);
   add_backup_source(command, make->source, "only this one; else every log");
   command->add_option("--to", make->to, "a new directory")->required();
@@ -117,6 +119,11 @@ void add_backup(Commands& commands) {
       ->add_flag("--from-archive", make->source.from_archive,
                  "the regions are lost or damaged: copy what the archive holds")
       ->excludes("--without-archive");
+  command->add_flag("--allow-stale", make->allow_stale,
+                    "also copy a replica that is behind, or may be because no leader answers");
+  command->add_flag("--partial", make->partial,
+                    "copy the logs that this node has, although the cluster has more");
+  add_timeout(command, make->timeout_s, "how long to wait until the replica has caught up");
 
   auto verify = std::make_shared<BackupVerifyOptions>();
   command =
@@ -124,10 +131,10 @@ void add_backup(Commands& commands) {
                    "  caisson backup verify --from B --strict\n\n"
                    "Exit code 0: sound. 3: damaged.\n",
                    verify, run_backup_verify);
-  command->add_option("--from", verify->from, "the backup's directory")->required();
-  command->add_flag(
-      "--strict", verify->strict,
-      "exit code 24 if the backup splits an atomic commit, or lacks a RocksDB or an archive");
+  add_backup_parts(command, verify->from);
+  command->add_flag("--strict", verify->strict,
+                    "exit code 24 if the backup splits an atomic commit, or lacks a log, a RocksDB "
+                    "or an archive");
 }
 
 }  // namespace caisson::tools

@@ -3,6 +3,7 @@
 
 #include <cinttypes>
 #include <cstdio>
+#include <ranges>
 #include <set>
 
 #include "base/text.hpp"
@@ -107,6 +108,7 @@ Result<void> read_archive(const std::filesystem::path& backup, const Json& liste
 }
 
 // Releases up to 9bd5b93 copied one log after the other, and do not say that they made a cut.
+// Neither are several backups one cut.
 void judge_cut(const std::vector<LogTies>& ties, bool made_as_a_cut, Backup& backup) {
   const std::vector<std::string> splits = splits_of(ties);
   backup.cut = splits.empty();
@@ -117,8 +119,8 @@ void judge_cut(const std::vector<LogTies>& ties, bool made_as_a_cut, Backup& bac
   if (made_as_a_cut || !unproven || !splits.empty()) return;
   backup.cut.reset();
   backup.warnings.push_back(
-      "this backup may be no consistent cut: an earlier release has made it, and all atomic "
-      "commits of log '" +
+      "this backup may be no consistent cut: it has several parts, or an earlier release has made "
+      "it, and all atomic commits of log '" +
       *unproven + "' are trimmed");
 }
 
@@ -209,7 +211,6 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
              {"rocksdb", Json::array()}};
   for (const BackedUpLog& log : logs) {
     whole["logs"].push_back(row_of(log.name, log.report));
-    if (log.on_disk) whole["on_disk"].push_back(log.name);
     if (log.from_archive) whole["from_archive"].push_back(log.name);
     if (log.checkpoint) whole[word_of(log.checkpoint->kind)].push_back(log.name);
     if (!log.archive) continue;
@@ -219,13 +220,20 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
   return write_text(backup_list(backup), whole.dump(2) + "\n");
 }
 
-Result<Backup> read_backup(const std::filesystem::path& backup) {
+namespace {
+
+struct BackupPart {
+  Backup backup{};
+  std::vector<LogTies> ties{};  // of each log
+  bool made_as_a_cut = false;
+};
+
+Result<BackupPart> read_part(const std::filesystem::path& backup) {
   auto list = read_list(backup);
   if (!list) return tl::unexpected(list.error());
-  const bool made_as_a_cut = (*list)["cut"] == true;
   Json archives = (*list)["archives"].is_object() ? (*list)["archives"] : Json::object();
-  Backup found;
-  std::vector<LogTies> ties;
+  BackupPart part{.made_as_a_cut = (*list)["cut"] == true};
+  Backup& found = part.backup;
   for (const Json& row : (*list)["logs"]) {
     const std::string name = row["log"];
     const std::string copy = backup_file(backup, name);
@@ -243,7 +251,7 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
       return of_another_backup(backup, backup_file(backup, name));
     }
     found.logs.push_back({name, log.report, log.tail.term, std::nullopt});
-    found.logs.back().on_disk = lists(*list, "on_disk", name);
+    found.logs.back().backup = backup;
     if (lists(*list, "from_archive", name)) {
       found.warnings.push_back(
           formatted("log '{}' was copied from an archive alone. It lacks the entries after "
@@ -253,7 +261,7 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
     }
     if (auto read = read_archive(backup, archives[name], log, found); !read)
       return tl::unexpected(read.error());
-    ties.push_back(read_ties(name, log));
+    part.ties.push_back(read_ties(name, log));
     for (const auto kind : recipes::kCheckpointKinds) {
       if (!lists(*list, word_of(kind).c_str(), name)) continue;
       auto listing = read_checkpoint(backup, name, log, kind);
@@ -272,25 +280,88 @@ Result<Backup> read_backup(const std::filesystem::path& backup) {
           "from the directory of a replica, with `caisson rocksdb export`");
     }
   }
-  judge_cut(ties, made_as_a_cut, found);
-  if ((*list)["catalogue"] != true) return found;
+  if ((*list)["catalogue"] != true) return part;
   const auto record = engine::read_record(backup);
   if (!record) return tl::unexpected(record.error());
   found.catalogue = record->catalogue;
-  if (found.catalogue.version == 0)
-    return fail(Code::damaged,
-                engine::record_path(backup) +
-                    " is missing, and with it the rights of the logs: use another backup");
+  if (found.catalogue.version != 0) return part;
+  return fail(Code::damaged,
+              engine::record_path(backup) +
+                  " is missing, and with it the rights of the logs: use another backup");
+}
+
+// The result does not depend on the order of the parts, because every founding node needs the same.
+Result<BackupPart> join_parts(const std::vector<BackupPart>& parts) {
+  BackupPart joined;
+  catalogue::Catalogue& newest = joined.backup.catalogue;
+  std::vector<std::pair<const BackedUpLog*, const LogTies*>> copies;
+  for (const BackupPart& part : parts) {
+    if (part.backup.catalogue.version > newest.version) newest = part.backup.catalogue;
+    std::ranges::copy(part.backup.warnings, std::back_inserter(joined.backup.warnings));
+    for (size_t i = 0; i < part.ties.size(); ++i)
+      copies.emplace_back(&part.backup.logs[i], &part.ties[i]);
+  }
+  // Of the copies of one log, the longest comes first.
+  std::ranges::sort(copies, {}, [](const auto& copy) {
+    const BackedUpLog& log = *copy.first;
+    return std::tuple(log.report.original.log, ~log.term.value, ~log.report.through.value);
+  });
+  for (const auto& [log, ties] : copies) {
+    const LogIdentity& identity = log->report.original;
+    const catalogue::Log* const listed = newest.log(log->name);
+    if (identity.cluster != copies.front().first->report.original.cluster ||
+        (newest.version != 0 && (listed == nullptr || listed->id != identity.log))) {
+      return fail(Code::wrong_cluster,
+                  formatted("log '{}' in {} is of another cluster, or was removed before another "
+                            "of these backups was made: use backups that were made together",
+                            log->name, log->backup.string()));
+    }
+    if (std::ranges::count(joined.backup.logs, log->name, &BackedUpLog::name) != 0) continue;
+    joined.backup.logs.push_back(*log);
+    joined.ties.push_back(*ties);
+  }
+  return joined;
+}
+
+}  // namespace
+
+void add_backup_parts(CLI::App* command, std::vector<std::string>& parts) {
+  command
+      ->add_option("--from", parts,
+                   "the backup's directory; repeat it for backups that each have some of the logs")
+      ->allow_extra_args(false)
+      ->required();
+}
+
+std::string logs_lacking(const catalogue::Catalogue& catalogue,
+                         const std::vector<std::string>& logs) {
   std::string lacking;
-  for (const catalogue::Log& log : found.catalogue.logs) {
-    if (log.phase == LogPhase::ready &&
-        std::ranges::count(found.logs, log.name, &BackedUpLog::name) == 0)
+  for (const catalogue::Log& log : catalogue.logs) {
+    if (log.phase == LogPhase::ready && !std::ranges::contains(logs, log.name))
       lacking += " " + log.name;
   }
-  if (!lacking.empty())
+  return lacking;
+}
+
+Result<Backup> read_backup(const std::vector<std::string>& parts) {
+  std::vector<BackupPart> read;
+  for (const std::string& directory : parts) {
+    auto part = read_part(directory);
+    if (!part) return tl::unexpected(part.error());
+    read.push_back(std::move(*part));
+  }
+  auto whole = read.size() == 1 ? Result<BackupPart>(std::move(read.front())) : join_parts(read);
+  if (!whole) return tl::unexpected(whole.error());
+  Backup& found = whole->backup;
+  judge_cut(whole->ties, whole->made_as_a_cut, found);
+  const auto names = found.logs | std::views::transform(&BackedUpLog::name);
+  if (const std::string lacking = logs_lacking(found.catalogue, {names.begin(), names.end()});
+      !lacking.empty()) {
     found.warnings.push_back("this backup lacks the logs" + lacking +
-                             ": copy them at a node that has them");
-  return found;
+                             ": copy them at a node that has them, and name that backup with "
+                             "another --from");
+  }
+  return std::move(found);
 }
 
 void print_backup(const Backup& backup, const char* verb, bool json, const Json& more) {

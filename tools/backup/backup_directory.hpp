@@ -28,9 +28,9 @@ struct BackedUpLog {
   Term term;  // of the last entry
   std::optional<recipes::Listing> checkpoint;
   std::optional<archive::StoredArchive> archive{};
-  bool had_archives = false;  // the original
-  bool on_disk = false;       // the original
-  bool from_archive = false;  // the copy was made without a region
+  bool had_archives = false;       // the original
+  bool from_archive = false;       // the copy was made without a region
+  std::filesystem::path backup{};  // the directory that has this log, once it was read
 };
 
 struct Backup {
@@ -56,8 +56,15 @@ bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint)
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
                                const std::vector<BackedUpLog>& logs);
-// Reads every byte that counts, and compares it with the list. damaged · invalid · wrong_version.
-Result<Backup> read_backup(const std::filesystem::path& backup);
+// The option --from, which may name several backups of one cluster.
+void add_backup_parts(CLI::App* command, std::vector<std::string>& parts);
+// Reads every byte that counts, and compares it with the list. Several parts are joined, with the
+// newest catalogue and the longest copy of each log. damaged · invalid · wrong_version ·
+// wrong_cluster: the parts do not belong together.
+Result<Backup> read_backup(const std::vector<std::string>& parts);
+// The logs of the catalogue that are not among `logs`, each after a space.
+std::string logs_lacking(const catalogue::Catalogue& catalogue,
+                         const std::vector<std::string>& logs);
 
 // `verb` says what has become of each log. `more` has further members of the JSON object.
 void print_backup(const Backup& backup, const char* verb, bool json,

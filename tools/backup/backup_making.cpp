@@ -2,7 +2,6 @@
 #include "tools/backup/backup_making.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <thread>
 
 #include "base/text.hpp"
@@ -82,10 +81,6 @@ const EngineOptions& farthest(const std::vector<EngineOptions>& nodes, const Log
   std::pair<Term, Position> reached;
   for (const EngineOptions& node : nodes) {
     const auto superblock = superblock_of(node, log);
-    if (!superblock && superblock.error().code != Code::amnesia && nodes.size() > 1) {
-      std::fprintf(stderr, "caisson: replica %u cannot be read, and may hold newer entries: %s\n",
-                   unsigned{node.replica.value}, superblock.error().message.c_str());
-    }
     if (!superblock) continue;
     const std::pair known{superblock->validated.term, superblock->committed};
     if (known <= reached) continue;
@@ -287,19 +282,25 @@ Result<std::vector<Position>> copy_to_a_cut(std::vector<CopyJob>& jobs,
   }
 }
 
-Result<void> copy_catalogue(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
+// The replica that has got farthest in a log may have missed a change of the catalogue.
+Result<catalogue::Record> newest_catalogue(const BackupSource& source,
+                                           const std::vector<CopyJob>& jobs) {
   catalogue::Record newest;
+  if (source.choice.configuration.empty() && source.replica == 0) {
+    const auto cluster = load_cluster(source.choice.directory);
+    if (cluster && cluster->catalogue != nullptr) newest.catalogue = *cluster->catalogue;
+  }
   for (const CopyJob& job : jobs) {
     if (job.node.directory.empty()) continue;
     const auto record = engine::read_record(job.node.directory);
     if (!record) return tl::unexpected(record.error());
     if (record->catalogue.version > newest.catalogue.version) newest.catalogue = record->catalogue;
   }
-  return newest.catalogue.version != 0 ? engine::write_record(to, newest) : Result<void>();
+  return newest;
 }
 
-Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>& ends,
-                        const std::filesystem::path& to) {
+Result<void> finish_all(const BackupSource& source, std::vector<CopyJob>& jobs,
+                        const std::vector<Position>& ends, const std::filesystem::path& to) {
   std::vector<BackedUpLog> logs;
   for (CopyJob& job : jobs) {
     // A checkpoint holds only committed entries, also if the region does not know that yet.
@@ -307,7 +308,6 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
     const auto report = job.draft->finish(std::max(ends[logs.size()], checkpoint));
     if (!report) return tl::unexpected(report.error());
     logs.push_back({job.name, *report, job.draft->log().tail.term, std::nullopt});
-    logs.back().on_disk = job.node.persistence == PersistenceMode::disk;
     logs.back().from_archive = job.from_archive;
     if (!job.archive.empty()) {
       auto copied =
@@ -326,7 +326,11 @@ Result<void> finish_all(std::vector<CopyJob>& jobs, const std::vector<Position>&
     if (auto finished = job.checkpoint->finish(report->original); !finished) return finished;
     logs.back().checkpoint = job.checkpoint->listing();
   }
-  return copy_catalogue(jobs, to).and_then([&] { return write_backup_list(to, logs); });
+  return newest_catalogue(source, jobs)
+      .and_then([&](const catalogue::Record& record) {
+        return record.catalogue.version != 0 ? engine::write_record(to, record) : Result<void>();
+      })
+      .and_then([&] { return write_backup_list(to, logs); });
 }
 
 Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {
@@ -403,6 +407,18 @@ std::vector<LostLog> lost_of(const BackupSource& source) {
   return node ? lost_logs(node->directory, &*node) : std::vector<LostLog>();
 }
 
+Result<BackupPlan> plan_backup(const BackupSource& source, const std::vector<LostLog>& lost) {
+  const auto jobs = jobs_of(source, lost);
+  auto record = jobs.and_then([&](const auto& all) { return newest_catalogue(source, all); });
+  if (!record) return tl::unexpected(record.error());
+  BackupPlan plan{{}, {}, std::move(record->catalogue)};
+  for (const CopyJob& job : *jobs) {
+    plan.logs.push_back(job.name);
+    if (job.lost_sources.empty() && !job.from_archive) plan.copies.push_back({job.node, job.log});
+  }
+  return plan;
+}
+
 Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>& lost,
                          const std::filesystem::path& to) {
   if (!source.base.empty() && !engine::may_exist(backup_list(source.base).string()))
@@ -419,7 +435,7 @@ Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>&
   for (size_t i = 0; done && i < jobs->size(); ++i) done = make_directories(to / (*jobs)[i].name);
   if (done) {
     done = copy_to_a_cut(*jobs, to).and_then(
-        [&](const auto& ends) { return finish_all(*jobs, ends, to); });
+        [&](const auto& ends) { return finish_all(source, *jobs, ends, to); });
   }
   if (!done) remove_copies(*jobs, to);
   return done;

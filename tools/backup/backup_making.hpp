@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "caisson/types.hpp"
+#include "core/catalogue/catalogue.hpp"
 #include "tools/shared/lost_regions.hpp"
 #include "tools/shared/options.hpp"
 
@@ -34,6 +35,17 @@ Result<std::map<std::string, std::string>> checkpoint_directories(
 
 // Logs whose files were lost while processes use them. They are copied from these processes.
 std::vector<LostLog> lost_of(const BackupSource& source);
+// The copies that make_backup() would make now.
+struct BackupPlan {
+  struct Copy {
+    EngineOptions node;
+    LogOptions log;
+  };
+  std::vector<Copy> copies;  // without those from the memory of processes, or from archives
+  std::vector<std::string> logs;
+  catalogue::Catalogue catalogue;
+};
+Result<BackupPlan> plan_backup(const BackupSource& source, const std::vector<LostLog>& lost);
 // After an error, no copy is left.
 Result<void> make_backup(const BackupSource& source, const std::vector<LostLog>& lost,
                          const std::filesystem::path& to);

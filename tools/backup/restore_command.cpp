@@ -12,7 +12,6 @@
 #include "core/engine/catalogue/node_options.hpp"
 #include "core/engine/recovery/engine_recovery.hpp"
 #include "core/replication/term_jump.hpp"
-#include "pmem/region_place.hpp"
 #include "recipes/checkpoint/checkpoint_copy.hpp"
 #include "recipes/checkpoint/whereabouts.hpp"
 #include "tools/backup/backup_directory.hpp"
@@ -27,15 +26,37 @@ namespace caisson::tools {
 namespace {
 
 struct RestoreOptions {
-  std::string from;
+  std::vector<std::string> from;
+  bool accept_loss = false;
   std::string directory;
   std::string configuration;
   unsigned replicas = 0;    // 0: three, or as many as a commit needs
   uint64_t ring_bytes = 0;  // 0: the least that holds every log, and is as large as its original
-  std::string persistence;  // empty: as the original, where that is possible
+  std::string persistence;  // empty: the safest that is possible
   Token highest;
   std::vector<std::string> checkpoints;
 };
+
+// The restored node would not know of a log that its directory holds already.
+Result<void> expect_no_logs(const std::string& directory) {
+  for (const std::string& log :
+       recipes::names_in(directory + "/logs").value_or(std::vector<std::string>())) {
+    if (!engine::may_exist(engine::region_path(directory, log))) continue;
+    return fail(Code::exists,
+                formatted("{} holds log '{}' already: restore to a new directory, and name all "
+                          "backups at once, each with --from",
+                          directory, log));
+  }
+  return {};
+}
+
+// Backups that were made apart are no cut by themselves.
+Result<void> expect_parts_to_fit(const RestoreOptions& options, const Backup& backup) {
+  if (options.from.size() == 1 || backup.cut == true || options.accept_loss) return {};
+  return fail(Code::held,
+              "these backups may split an atomic commit, as caisson backup verify shows: make them "
+              "again while no such commit is under way, or add --i-accept-loss");
+}
 
 // Makes the files of each node from one backup.
 class Restorer {
@@ -60,12 +81,16 @@ class Restorer {
   void complete() {
     copies_.clear();
     // If the backup is read-only, the next restore goes by its clock.
-    (void)write_text(term_file(), formatted("{}\n", term_));
+    for (const std::string& part : options_.from)
+      (void)write_text(term_file(part), formatted("{}\n", term_));
   }
 
  private:
-  std::filesystem::path term_file() const {
-    return std::filesystem::path(options_.from) / "restored-term";
+  static std::filesystem::path term_file(const std::filesystem::path& backup) {
+    return backup / "restored-term";
+  }
+  std::filesystem::path copy_of(const std::string& log) const {
+    return backup_file(find(log)->backup, log);
   }
   Term choose_term() const;
   const BackedUpLog* find(const std::string& log) const;
@@ -82,13 +107,15 @@ class Restorer {
 };
 
 Term Restorer::choose_term() const {
-  Term last_restore;
-  const std::string noted = first_line(term_file());
-  std::from_chars(noted.data(), noted.data() + noted.size(), last_restore.value);
   Term known = engine::term_known_outside(options_.highest.term);
-  // The note may be damaged, but a term that was named may also have jumped many times since.
-  if (last_restore.value < replication::kNamedTermMax.value / 2 * 3)
-    known = std::max(known, last_restore);
+  for (const std::string& part : options_.from) {
+    Term last_restore;
+    const std::string noted = first_line(term_file(part));
+    std::from_chars(noted.data(), noted.data() + noted.size(), last_restore.value);
+    // The note may be damaged, but a term that was named may also have jumped many times since.
+    if (last_restore.value < replication::kNamedTermMax.value / 2 * 3)
+      known = std::max(known, last_restore);
+  }
   for (const BackedUpLog& log : backup_.logs) known = std::max(known, log.term);
   return replication::jump_over(known);
 }
@@ -122,8 +149,7 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
   for (const LogOptions& log : node.logs) {
     const BackedUpLog* const found = find(log.name);
     if (found == nullptr) return fail(Code::not_found, "the backup has no log '" + log.name + "'");
-    auto may =
-        engine::expect_restorable(node, log, found->report, backup_file(options_.from, log.name));
+    auto may = engine::expect_restorable(node, log, found->report, copy_of(log.name));
     if (!may) return may;
     if (!named_.contains(log.name)) continue;
     const std::string directory = checkpoint_of(node, log.name);
@@ -132,7 +158,7 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
                                     word_of(found->checkpoint->kind));
     }
   }
-  return {};
+  return expect_no_logs(node.directory);
 }
 
 Result<void> Restorer::restore_checkpoint(const EngineOptions& node, const LogOptions& log) {
@@ -146,7 +172,8 @@ Result<void> Restorer::restore_checkpoint(const EngineOptions& node, const LogOp
   if (engine::may_exist(directory + "/" + recipes::kListingName))
     return fail(Code::exists, directory + " holds a snapshot: move it away");
   copies_.push_back(directory);
-  recipes::CheckpointCopy copy(backup_checkpoint(options_.from, log.name, kind), directory);
+  recipes::CheckpointCopy copy(backup_checkpoint(find(log.name)->backup, log.name, kind),
+                               directory);
   done = copy.catch_up();
   if (done) done = copy.finish({node.cluster, log.id});
   if (done) done = recipes::note_directory(kind, node, log.name, directory);
@@ -181,8 +208,7 @@ Result<void> Restorer::restore_logs(const EngineOptions& node) {
   }
   for (size_t i = 0; i < node.logs.size(); ++i) {
     const LogOptions& log = node.logs[i];
-    const auto restored =
-        engine::restore_log(node, log, backup_file(options_.from, log.name), term_);
+    const auto restored = engine::restore_log(node, log, copy_of(log.name), term_);
     if (restored) continue;
     // Remove the logs that were restored before this one, so that the next attempt finds none.
     while (i-- > 0) (void)engine::undo_restore(node, node.logs[i]);
@@ -225,13 +251,7 @@ Result<void> restore_cluster(const RestoreOptions& options, const Backup& backup
   auto shape = shape_for(options, backup);
   if (!shape) return tl::unexpected(shape.error());
   shape->make_regions = [&](const EngineOptions& node) { return restorer.restore(node); };
-  return create_cluster(*shape).map([](const Cluster& /*made*/) {});
-}
-
-std::string persistence_for(const std::string& directory, const Backup& backup) {
-  const bool on_disk = std::ranges::any_of(backup.logs, &BackedUpLog::on_disk) &&
-                       pmem::expect_local_disk(pmem::nearest_existing(directory));
-  return on_disk ? "disk" : "emulated";
+  return create_cluster(*shape).map(warn_unless_durable);
 }
 
 Exit run_restore(const RestoreOptions& asked, bool json) {
@@ -242,14 +262,16 @@ Exit run_restore(const RestoreOptions& asked, bool json) {
   }
   const auto backup = read_backup(options.from);
   if (!backup) return report(backup.error(), json);
+  if (const auto fit = expect_parts_to_fit(options, *backup); !fit)
+    return report(fit.error(), json);
   std::vector<std::string> with_checkpoint;
   for (const BackedUpLog& log : backup->logs) {
     if (log.checkpoint) with_checkpoint.push_back(log.name);
   }
   const auto named = checkpoint_directories(options.checkpoints, with_checkpoint);
   if (!named) return report(named.error(), json);
-  const bool chooses = !options.directory.empty() && options.persistence.empty();
-  if (chooses) options.persistence = persistence_for(options.directory, *backup);
+  if (!options.directory.empty() && options.persistence.empty())
+    options.persistence = config::name(safest_persistence(options.directory));
   Restorer restorer(options, *backup, *named);
   const auto done =
       !options.directory.empty()
@@ -262,9 +284,6 @@ Exit run_restore(const RestoreOptions& asked, bool json) {
   Json more{{"term", restorer.term().value}};
   if (!options.directory.empty()) more["persistence"] = options.persistence;
   print_backup(*backup, "restored", json, more);
-  if (!json && chooses && options.persistence == "emulated")
-    std::printf(
-        "its persistence is emulated, which survives no loss of power; see --persistence\n");
   if (!json)
     std::printf("new fencing tokens have terms above %" PRIu64 "\n", restorer.term().value);
   return Exit::ok;
@@ -278,11 +297,12 @@ void add_restore(Commands& commands) {
       commands.app, "restore", "make a new cluster that continues the logs of a backup",
       "  caisson restore --from B --dir D2                     a new local cluster\n"
       "  caisson restore --from B --dir D2 --ring-bytes 1GiB   with larger rings\n"
-      "  caisson restore --from B --config node.toml           a founding node; run it on each\n\n"
+      "  caisson restore --from B --config node.toml           a founding node; run it on each\n"
+      "  caisson restore --from A --from B --dir D2            the logs of two nodes together\n\n"
       "Entries, positions, streams and quorum system are those of the original. The cluster has a\n"
       "new identity, so that the two never mix. Every founding node needs the same backup.\n",
       options, run_restore);
-  command->add_option("--from", options->from, "the backup's directory")->required();
+  add_backup_parts(command, options->from);
   auto* dir = command->add_option("--dir", options->directory, "a new cluster's directory");
   auto* configuration = command
                             ->add_option("--config", options->configuration,
@@ -295,13 +315,12 @@ void add_restore(Commands& commands) {
   add_bytes(command, "--ring-bytes", options->ring_bytes,
             "with --dir: of each log, a power of two; else one that fits")
       ->excludes(configuration);
-  command
-      ->add_option(
-          "--persistence", options->persistence,
-          "with --dir: as for cluster start; disk if the original was on disks, else emulated")
+  command->add_option("--persistence", options->persistence, "with --dir: as for cluster start")
       ->check(CLI::IsMember({"emulated", "real", "disk"}))
       ->excludes(configuration);
   add_highest_token(command, options->highest);
+  command->add_flag("--i-accept-loss", options->accept_loss,
+                    "join several backups although they may split an atomic commit");
   command
       ->add_option(
           "--rocksdb,--snapshot", options->checkpoints,

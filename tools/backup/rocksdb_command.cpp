@@ -39,7 +39,7 @@ Result<void> copy_checkpoint(const std::string& from, const std::string& to) {
 
 // Without a name, the one log of the backup that holds a RocksDB.
 Result<ExportDraft> draft_of_backup(const std::filesystem::path& backup, const std::string& name) {
-  const auto found = read_backup(backup);
+  const auto found = read_backup({backup.string()});
   if (!found) return tl::unexpected(found.error());
   std::vector<ExportDraft> drafts;
   for (const BackedUpLog& log : found->logs) {
