@@ -35,6 +35,8 @@ Code fate_by_reading(engine::AnyLog& log, Token entry) {
 }  // namespace
 
 Code await_entry(engine::AnyLog& log, Token entry, uint64_t deadline_ns) {
+  // An append that was not acknowledged has no token, and must not pass for a durable one.
+  if (entry.position == Position{}) return Code::invalid;
   // Only the repeat of an append that is committed gets a token without a term.
   if (entry.term == Term{}) return log.wait_for(entry.position, time_left_ns(deadline_ns));
   for (;;) {

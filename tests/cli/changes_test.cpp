@@ -277,6 +277,9 @@ TEST_F(Changes_R52, BackupOfANodeThatMayHaveMissedAChangeIsRefused) {
   tell({"access", "refuse", "--client", "mallory"});
   const Arguments make{"backup", "make", "--config", file(3), "--to", backup, "--timeout", "1"};
   EXPECT_THAT(run(make).errors, testing::HasSubstr("is behind"));
+  succeeded(run({"backup", "make", "--config", file(3), "--to", backup + "-old", "--allow-stale"}));
+  EXPECT_THAT(run({"backup", "verify", "--from", backup + "-old"}).errors,
+              testing::HasSubstr("its catalogue was behind"));
   nodes_.clear();
   EXPECT_THAT(run(make).errors, testing::HasSubstr("no leader answers"));
   EXPECT_FALSE(std::filesystem::exists(backup));

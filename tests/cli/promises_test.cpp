@@ -307,6 +307,7 @@ TEST_F(Promises, BackupOfAStaleReplicaIsMadeOnlyOnRequest) {
   EXPECT_EQ(made.exit, 0);
   EXPECT_THAT(made.errors, HasSubstr("is behind"));
   EXPECT_EQ(made.json()["stale"][0], "main");
+  EXPECT_EQ(run({"backup", "verify", "--from", backup, "--strict"}).exit, code(Exit::missed));
 }
 
 TEST_F(Promises, ReaderOutlastsTheRegionOfItsLeader) {

@@ -99,11 +99,11 @@ TEST_F(Rollback, EntriesThatOnlyOneReplicaHoldsAreAnErrorWithItsCure) {
   std::string save = problem.substr(0, problem.find("FILE;")) + saved.string();
   const Outcome read = paste(save, "caisson read");
   ASSERT_EQ(read.exit, 0) << read.errors << save;
-  EXPECT_EQ(read_file(saved), "precious\n");
+  EXPECT_EQ(read_file(saved), std::string("\x08\0\0\0precious", 12));
   const Outcome cured = paste(problem, "caisson cluster kill");
   ASSERT_EQ(cured.exit, 0) << cured.errors << cured.output;
   EXPECT_TRUE(eventually([&] { return report_of(replicas_, 2)["state"] == "running"; }));
-  ASSERT_EQ(replicas_.append(read_file(saved)).exit, 0);
+  ASSERT_EQ(replicas_.append(read_file(saved), {"--frame", "length32"}).exit, 0);
   EXPECT_TRUE(eventually([&] { return replicas_.read(2) == "old\nnew\nprecious\n"; }));
 }
 

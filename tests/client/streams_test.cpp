@@ -63,6 +63,7 @@ TEST(Outcomes_R13, AnyThreadLearnsWhetherOneEntryIsCommittedAlsoAfterATrim) {
     for (Log* const log : {&cluster.log(1), &cluster.connect()}) {
       const uint64_t term = entry.term.value;
       EXPECT_EQ(log->wait_for(entry, kPatienceNs), of_entry);
+      EXPECT_EQ(log->wait_for(Completion{.code = Code::timed_out}.token(), 0), Code::invalid);
       EXPECT_EQ(log->wait_for(Token{Term{term - 1}, entry.position}, kPatienceNs), of_earlier_term);
       EXPECT_EQ(log->wait_for(Token{Term{term - 1}, Position{999}}, kPatienceNs),
                 Code::not_appended);

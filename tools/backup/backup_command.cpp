@@ -66,9 +66,10 @@ Exit run_backup_make(const BackupMakeOptions& options, bool json) {
   const std::vector<LostLog> lost = lost_of(options.source);
   const auto lags = expect_whole_and_current(options, lost);
   if (!lags) return report(lags.error(), json);
-  const auto backup = make_backup(options.source, lost, options.to).and_then([&] {
-    return read_backup({options.to});
-  });
+  BackupSource source = options.source;
+  for (const Lag& lag : *lags) source.stale.push_back(lag.log);
+  const auto backup =
+      make_backup(source, lost, options.to).and_then([&] { return read_backup({options.to}); });
   if (!backup) return report(backup.error(), json);
   Json stale = Json::array();
   for (const Lag& lag : *lags) {
@@ -132,9 +133,10 @@ void add_backup(Commands& commands) {
                    "Exit code 0: sound. 3: damaged.\n",
                    verify, run_backup_verify);
   add_backup_parts(command, verify->from);
-  command->add_flag("--strict", verify->strict,
-                    "exit code 24 if the backup splits an atomic commit, or lacks a log, a RocksDB "
-                    "or an archive");
+  command->add_flag(
+      "--strict", verify->strict,
+      "exit code 24 if the backup is stale, splits an atomic commit, or lacks a log, a RocksDB "
+      "or an archive");
 }
 
 }  // namespace caisson::tools

@@ -204,7 +204,8 @@ bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint)
 }
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
-                               const std::vector<BackedUpLog>& logs) {
+                               const std::vector<BackedUpLog>& logs,
+                               const std::vector<std::string>& stale) {
   Json whole{{"format", kBackupFormat},
              {"logs", Json::array()},
              {"cut", true},
@@ -216,6 +217,7 @@ Result<void> write_backup_list(const std::filesystem::path& backup,
     if (!log.archive) continue;
     whole["archives"][log.name] = log.archive->before().position.value;
   }
+  if (!stale.empty()) whole["stale"] = stale;
   if (engine::may_exist(engine::record_path(backup))) whole["catalogue"] = true;
   return write_text(backup_list(backup), whole.dump(2) + "\n");
 }
@@ -252,6 +254,10 @@ Result<BackupPart> read_part(const std::filesystem::path& backup) {
     }
     found.logs.push_back({name, log.report, log.tail.term, std::nullopt});
     found.logs.back().backup = backup;
+    if (lists(*list, "stale", name)) {
+      found.warnings.push_back(formatted(
+          "this backup may lack entries of log '{}' that were committed before it was made", name));
+    }
     if (lists(*list, "from_archive", name)) {
       found.warnings.push_back(
           formatted("log '{}' was copied from an archive alone. It lacks the entries after "
@@ -279,6 +285,10 @@ Result<BackupPart> read_part(const std::filesystem::path& backup) {
           "' holds a RocksDB, whose files this backup lacks. Save the database "
           "from the directory of a replica, with `caisson rocksdb export`");
     }
+  }
+  if (lists(*list, "stale", "")) {
+    found.warnings.emplace_back(
+        "this backup may lack logs, rights and refusals, because its catalogue was behind");
   }
   if ((*list)["catalogue"] != true) return part;
   const auto record = engine::read_record(backup);

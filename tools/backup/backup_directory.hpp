@@ -55,7 +55,8 @@ Position restored_after(const engine::CopiedLog& log);
 bool continues(const engine::CopiedLog& log, const recipes::Listing& checkpoint);
 
 Result<void> write_backup_list(const std::filesystem::path& backup,
-                               const std::vector<BackedUpLog>& logs);
+                               const std::vector<BackedUpLog>& logs,
+                               const std::vector<std::string>& stale);
 // The option --from, which may name several backups of one cluster.
 void add_backup_parts(CLI::App* command, std::vector<std::string>& parts);
 // Reads every byte that counts, and compares it with the list. Several parts are joined, with the

@@ -132,10 +132,12 @@ class Evidence {
       auto found = witnesses_by_answers(reports_, name);
       if (!found) found = witnesses_by_files(cluster_, copy);
       if (!found) {
-        return Error{Code::no_quorum,
-                     formatted("log '{}': {}, so replica {} may be behind: start a majority of the "
-                               "nodes, with server.enabled if they are embedded",
-                               name, found.error().message, copy.node.replica)};
+        return Error{
+            Code::no_quorum,
+            formatted("log '{}': {}, so replica {} may be behind: start a majority of the "
+                      "nodes, with server.enabled if they are embedded; or name a cluster of "
+                      "cluster start with --dir",
+                      name, found.error().message, copy.node.replica)};
       }
       witnesses_[name] = std::move(*found);
     }

@@ -330,7 +330,7 @@ Result<void> finish_all(const BackupSource& source, std::vector<CopyJob>& jobs,
       .and_then([&](const catalogue::Record& record) {
         return record.catalogue.version != 0 ? engine::write_record(to, record) : Result<void>();
       })
-      .and_then([&] { return write_backup_list(to, logs); });
+      .and_then([&] { return write_backup_list(to, logs, source.stale); });
 }
 
 Result<void> expect_no_copies(const std::vector<CopyJob>& jobs, const std::filesystem::path& to) {

@@ -23,6 +23,8 @@ struct BackupSource {
   std::vector<std::string> checkpoints;  // the values of --rocksdb
   bool without_archive = false;
   bool from_archive = false;
+  // The backup notes these logs as behind. An empty name stands for the catalogue.
+  std::vector<std::string> stale;
   std::string base;  // an earlier backup, whose segments need not be copied again
 };
 // --dir, --config, --replica and --log.

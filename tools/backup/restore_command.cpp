@@ -146,6 +146,7 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
                                          "same ones, and add others later (caisson log create)",
                                          backup_.logs.size(), node.logs.size()));
   }
+  if (auto vacant = expect_no_logs(node.directory); !vacant) return vacant;
   for (const LogOptions& log : node.logs) {
     const BackedUpLog* const found = find(log.name);
     if (found == nullptr) return fail(Code::not_found, "the backup has no log '" + log.name + "'");
@@ -158,7 +159,7 @@ Result<void> Restorer::expect_restorable(const EngineOptions& node) const {
                                     word_of(found->checkpoint->kind));
     }
   }
-  return expect_no_logs(node.directory);
+  return {};
 }
 
 Result<void> Restorer::restore_checkpoint(const EngineOptions& node, const LogOptions& log) {

@@ -143,7 +143,10 @@ Result<void> join_if_empty(const EngineOptions& options, const std::string& file
           "--no-start\n",
           shell_word(file).c_str());
     }
-    return !is_asked_to_end() && !is_created(options);
+    // The command that makes the regions holds the lock until it has ended.
+    const bool ready =
+        is_created(options) && !engine::NodeLock::taken(options.directory).value_or(false);
+    return !ready && !is_asked_to_end();
   };
   const auto say = [](const Error& why) {
     std::fprintf(stderr, "caisson: %s\n", why.message.c_str());

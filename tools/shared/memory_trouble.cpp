@@ -53,14 +53,16 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
     if (!withdrawn_for(log, health::kDiverged)) continue;
     const std::string from = std::to_string(log.contradiction->from.value);
     const std::string through = std::to_string(log.contradiction->through.value);
-    return MemoryTrouble{
-        "diverged",
-        "log " + log.name + ": acknowledged entries " + from + " to " + through + " are only at " +
-            who + ", and the log goes on without them. Save them: " +
-            command_on(cluster, "read", report.id) + " --log " + log.name + " --from " + from +
-            " --to " + through + " > FILE; append those that are still needed. " +
-            come_back(cluster, all, report.id, log.name),
-        Code::damaged};
+    return MemoryTrouble{"diverged",
+                         "log " + log.name + ": acknowledged entries " + from + " to " + through +
+                             " are only at " + who +
+                             ", and the log goes on without them. Save them: " +
+                             command_on(cluster, "read", report.id) + " --log " + log.name +
+                             " --from " + from + " --to " + through +
+                             " --frame length32 > FILE; append those that are still needed, with "
+                             "the same --frame. " +
+                             come_back(cluster, all, report.id, log.name),
+                         Code::damaged};
   }
   return std::nullopt;
 }
