@@ -52,8 +52,7 @@ std::string_view advice(Code code) {
     case Code::stale_stream: return "this stream was opened again elsewhere; stop using it here";
     case Code::broken_stream:
       return "an earlier append of the stream was refused or lost, so the stream has ended; open "
-             "it "
-             "again, with AppenderOptions::told if it has appended below `persisted`";
+             "it again, with AppenderOptions::told if it has appended below `persisted`";
     case Code::aged_out:
       return "the stream is new, or the log has forgotten it; open it without `resume`";
     case Code::identity_reused:
@@ -122,7 +121,7 @@ std::string why_refused(const std::string& log, Code code, uint64_t entry_bytes_
     case Code::not_appended: return why + "the entry is not in the log; append it again";
     case Code::not_leader:
       return why +
-             "the lead has moved, and another writer may have appended since. If this program is "
+             "the lead has moved, and another writer may have appended since; if this program is "
              "still the rightful writer, it may open the stream with AppenderOptions::resume";
     case Code::closed:
       return why +

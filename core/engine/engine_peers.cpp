@@ -71,7 +71,9 @@ uint32_t EngineImpl::format_level() const {
 
 // The first log that rises keeps this node from going back, and makes it refuse older nodes. So
 // that log waits for the whole cluster, even if it lives on few nodes. It does not wait for a spare
-// that is down and has no log, because such a node may never have been started.
+// that is down and has no log, because such a node may never have been started. It does
+// wait for voters that were given up: if they came back and were refused for their release, they
+// would never learn of it, and elect a leader of their own.
 ReplicaSet EngineImpl::nodes_awaited_for_level() const {
   if (format_level() == log::kFormatLevelMax) return {};
   const links::Links* const links = router_->links();
@@ -85,10 +87,13 @@ ReplicaSet EngineImpl::nodes_awaited_for_level() const {
   ReplicaSet needed;
   if (const auto known = steward_->catalogue(); known->version != 0) {
     needed = known->nodes_that_are(catalogue::Part::voter) |
-             known->nodes_that_are(catalogue::Part::standby);
+             known->nodes_that_are(catalogue::Part::standby) |
+             known->nodes_that_are(catalogue::Part::given_up);
   }
   for (const auto& each : logs_.all()) {
     if ((down - needed).empty()) break;
+    // The survivor of a recovery does not record which nodes were voters.
+    if (each->log.parts().recovered.view != View{}) return older | down;
     needed = needed | each->log.published().membership.members();
   }
   return older | (down & needed);

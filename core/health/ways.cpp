@@ -60,6 +60,7 @@ class WayJudge {
 
   Ways judge() && {
     find_twins();
+    find_older_releases();
     find_differences();
     find_silent_nodes();
     find_networks(find_equal_addresses());
@@ -90,6 +91,23 @@ class WayJudge {
       if (twin.empty()) return;
       add(kDuplicateIdentity, id, "runs twice, and the process at " + twin + " is refused",
           "stop that process for good, or give it an id and a certificate of its own");
+    });
+  }
+
+  // The words are those of log::expect_to_read. A spare counts, because it could not be admitted.
+  void find_older_releases() {
+    ReplicaSet older;
+    for (const Report& report : evidence_.reports) {
+      for (const PeerReport& peer : report.peers) {
+        if (peer.link_problem.contains(formatted("upgrade node {}.", peer.id))) older.add(peer.id);
+      }
+    }
+    for_each(older, [&](ReplicaId id) {
+      add(kSettingsDiffer, id,
+          "is refused, because its release does not read the cluster's formats",
+          "start it with the release that the other nodes run");
+      ways_.no_entries.add(id);
+      left_.remove(id);
     });
   }
 

@@ -294,7 +294,9 @@ TEST(Cluster, NoCureGivesAwayADirectoryOfOthers) {
   fs::create_directory(home / "data/lock");  // as in /var
   EXPECT_THAT(doctor(), testing::Not(HasSubstr("chown -R")));
   fs::remove_all(home / "data");
-  ASSERT_EQ(run({"node", "--config", home / "node.toml", "--create", "--no-start"}).exit, 0);
+  const Outcome created =
+      run({"node", "--config", home / "node.toml", "--create", "--join", "--no-start"});
+  ASSERT_EQ(created.exit, 0) << created.errors;
   EXPECT_THAT(doctor(), HasSubstr("chown -R"));
 }
 

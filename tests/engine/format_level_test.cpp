@@ -2,9 +2,13 @@
 // P28 with real engines: the format level in the files, in the status, on the links and in backups.
 #include <gmock/gmock.h>
 
+#include <filesystem>
+#include <fstream>
+
 #include "core/engine/archive/archive_end.hpp"
 #include "core/engine/backup/engine_backup.hpp"
 #include "core/engine/files/engine_directory.hpp"
+#include "core/engine/recovery/engine_recovery.hpp"
 #include "core/links/links.hpp"
 #include "pmem/file_region.hpp"
 #include "tests/engine/engine_cluster.hpp"
@@ -82,6 +86,50 @@ TEST(FormatLevel_P28, NodeAloneRaisesTheLevelOfItsOldFiles) {
   EXPECT_TRUE(
       led.cluster.until([&] { return must(led.log().status()).format_level == kOwnLevel; }));
   EXPECT_THAT(led.cluster.contents(1), testing::ElementsAre("old"));
+}
+
+TEST(FormatLevel_P28, RiseIsLoggedOnceAndNotAtEachStart) {
+  Shape shape{.replicas = 1};
+  shape.adjust = [](EngineOptions& options) {
+    options.log_level = "info";
+    options.log_file = options.directory + ".log";
+  };
+  Cluster cluster(shape);
+  cluster.create_all();
+  take_to_the_old_level(cluster);
+  const auto rises_logged = [&] {
+    std::ifstream file(cluster.options(1).log_file);
+    int count = 0;
+    for (std::string line; std::getline(file, line);)
+      count += line.contains("log main: the format level has risen to 3") ? 1 : 0;
+    return count;
+  };
+  cluster.open(1);
+  ASSERT_FALSE(HasFatalFailure());
+  ASSERT_TRUE(cluster.until([&] { return rises_logged() == 1; }));
+  cluster.close(1);
+  cluster.open(1);
+  ASSERT_EQ(cluster.leader(), 1);
+  cluster.close(1);
+  EXPECT_EQ(rises_logged(), 1);
+}
+
+TEST(FormatLevel_P28, VotersThatWereGivenUpHoldTheLevelBack) {
+  Cluster cluster(Shape{.replicas = 3});
+  cluster.start();
+  ASSERT_FALSE(HasFatalFailure());
+  ASSERT_NE(cluster.leader(), 0);
+  take_to_the_old_level(cluster);
+  for (const int id : {2, 3}) std::filesystem::remove_all(cluster.home(id));
+  const EngineOptions options = cluster.options(1);
+  must(engine::recover_log(options, options.logs[0], just(ReplicaId{2}) | just(ReplicaId{3})));
+  cluster.open(1);
+  ASSERT_FALSE(HasFatalFailure());
+  EXPECT_TRUE(cluster.until([&] {
+    const monitoring::LogStatus status = must(cluster.log(1).status());
+    return status.format_level == kLevelOf020 &&
+           status.format_waits_for == std::vector{ReplicaId{2}, ReplicaId{3}};
+  }));
 }
 
 TEST(FormatLevel_P28, EveryLogWaitsForAMemberOfOneLogThatIsDown) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The judgement names the node at fault and the cause, and counts what is left.
 #include "core/health/standstill.hpp"
+#include "core/log/format_level.hpp"
 #include "tests/health/reports.hpp"
 
 namespace caisson::health {
@@ -121,6 +122,19 @@ TEST(Health_R64, DifferentSettingsAndEqualAddressesExplainTheBrokenWays) {
   equal.of(2).address = equal.of(3).address = "10.0.1.2";
   equal.around(3, lose_beats);
   EXPECT_EQ(equal.verdict(), "amber 0 duplicate_address:2 duplicate_address:3");
+}
+
+TEST(Health_R64, NodeOfAnOlderReleaseIsToBeUpgradedWhetherMemberOrSpare) {
+  for (const bool spare : {false, true}) {
+    Reports four(4);
+    for (Report& report : four.evidence.reports) {
+      if (spare) report.logs = Reports(3).of(1).logs;
+    }
+    four.kill(4);
+    four.peer(2, 4).link_problem = log::expect_to_read("node 4", 2, 3).error().message;
+    EXPECT_EQ(four.verdict(), spare ? "amber 1 settings_differ:4" : "amber 0 settings_differ:4");
+    EXPECT_THAT(judge(four.evidence).troubles.at(0).cure, HasSubstr("with the release"));
+  }
 }
 
 TEST(Health_R64, NodesThatAreNoMembersAreBlamedForDifferingFromTheLeader) {

@@ -29,7 +29,7 @@ cd "$work"
 tar -xJf "$released/9bd5b93/data.tar.xz"
 # The certificates end a year after the release was made.
 for cluster in F R; do "$caisson" cert renew --dir "$cluster" >/dev/null; done
-# The RocksDB as that release has stored it is backed up, too.
+# The RocksDB as that release has stored it is backed up, too. Replica 1 lacks only the start of the last term.
 "$caisson" backup make --dir R --replica 1 --rocksdb R/rocksdb-1 --to backup-of-R >/dev/null
 "$caisson" cluster start --dir F >/dev/null
 check

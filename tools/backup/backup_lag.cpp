@@ -10,6 +10,7 @@
 #include "core/engine/fabrics/peer_regions.hpp"
 #include "core/engine/files/engine_directory.hpp"
 #include "core/replication/term_jump.hpp"
+#include "pmem/file_region.hpp"
 #include "tools/shared/status.hpp"
 
 namespace caisson::tools {
@@ -25,11 +26,30 @@ struct Witness {
 };
 using Witnesses = std::vector<Witness>;
 
-Result<Token> reached_in(const std::string& directory, const BackupPlan::Copy& copy) {
-  return engine::peer_superblock(copy.node, copy.log, engine::region_path(directory, copy.log.name))
-      .map([](const log::Superblock& found) {
-        return Token{found.validated.term, found.committed};
-      });
+// A leader that stops hands over, so the nodes that stop after it may commit a term without data.
+// Entries that cannot be read count as data.
+Position last_committed_data(const std::string& file, const log::Superblock& superblock) {
+  const auto region = pmem::FileRegion::open_read_only(file);
+  if (!region) return superblock.committed;
+  const log::Ring ring((*region)->ring_data(), (*region)->geometry().ring_bytes);
+  Position last = superblock.trim.position;
+  for (log::Cursor at = superblock.trim; at.position < superblock.committed;) {
+    const log::Step step = log::step(ring, at, superblock.trim.end + ring.bytes());
+    if (step.reason != log::Break::none) return superblock.committed;
+    at = step.next;
+    if (log::Kind{step.header.kind} == log::Kind::data) last = at.position;
+  }
+  return last;
+}
+
+// Beyond `held`, only entries with data count.
+Result<Token> reached_in(const std::string& directory, const BackupPlan::Copy& copy,
+                         Position held = Position{log::kNumberMax}) {
+  const std::string file = engine::region_path(directory, copy.log.name);
+  return engine::peer_superblock(copy.node, copy.log, file).map([&](const log::Superblock& found) {
+    return Token{found.validated.term,
+                 found.committed > held ? last_committed_data(file, found) : found.committed};
+  });
 }
 
 Result<Witnesses> witnesses_by_answers(const std::vector<ReplicaReport>& reports,
@@ -44,12 +64,13 @@ Result<Witnesses> witnesses_by_answers(const std::vector<ReplicaReport>& reports
 }
 
 // Without a leader, only the regions of all replicas together show where the log ends.
-Result<Witnesses> witnesses_by_files(const Cluster& cluster, const BackupPlan::Copy& copy) {
+Result<Witnesses> witnesses_by_files(const Cluster& cluster, const BackupPlan::Copy& copy,
+                                     Position held) {
   Witnesses all;
   for (const ClusterReplica& replica : cluster.replicas) {
     const std::string directory = cluster.data(replica.id);
     if (directory.empty()) return fail(Code::no_quorum, "no leader answers");
-    const auto reached = reached_in(directory, copy);
+    const auto reached = reached_in(directory, copy, held);
     if (reached) all.push_back({replica.id, *reached});
     if (reached || reached.error().code == Code::amnesia) continue;
     return fail(Code::no_quorum, formatted("no leader answers, and replica {} cannot be read ({})",
@@ -130,7 +151,7 @@ class Evidence {
     const std::string& name = copy.log.name;
     if (!witnesses_.contains(name)) {
       auto found = witnesses_by_answers(reports_, name);
-      if (!found) found = witnesses_by_files(cluster_, copy);
+      if (!found) found = witnesses_by_files(cluster_, copy, own->position);
       if (!found) {
         return Error{
             Code::no_quorum,

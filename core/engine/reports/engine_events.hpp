@@ -28,7 +28,8 @@ struct Event {
     stalled,
     corrupt,
     repaired,
-    stranger
+    stranger,
+    format_level
   };
   Kind kind = Kind::role;
   replication::Role role = replication::Role::follower;
@@ -38,7 +39,7 @@ struct Event {
   const LogOptions* log = nullptr;  // see Housekeeper::forget(); null: it concerns the node
   Term term;
   Position committed;
-  uint64_t at = 0;  // corrupt, repaired: how many so far
+  uint64_t at = 0;  // corrupt, repaired: how many so far; format_level: the new one
 };
 
 // One producer, one consumer. A full ring drops the newest event and counts it.

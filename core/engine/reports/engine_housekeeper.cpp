@@ -268,6 +268,9 @@ void Housekeeper::tell(const Event& event) {
           "log {}: this replica gives up the lead, because no follower takes its entries. Check "
           "its network for large packets (MTU), and the disks of the others",
           log);
+    case Event::Kind::format_level:
+      return logger_->info("log {}: the format level has risen to {}, and never falls", log,
+                           event.at);
     case Event::Kind::stranger: return tell_stranger(event);
     case Event::Kind::stray: return problem({Code::wrong_cluster, stray_message(event.replica)});
   }

@@ -79,6 +79,8 @@ void Reporter::report_changes(const replication::ReplicaStatus& before,
   event.at = now.scrub.repaired;
   if (now.scrub.repaired != before.scrub.repaired) put(Event::Kind::repaired);
   if (now.stalls != before.stalls) put(Event::Kind::stalled);
+  event.at = now.format_level;
+  if (now.format_level != before.format_level) put(Event::Kind::format_level);
 }
 
 void Reporter::publish_followers(const replication::ReplicaStatus& status, bool appends_held_back,
