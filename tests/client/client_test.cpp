@@ -161,7 +161,9 @@ TEST(Clients_R48, NamesLastAsConfiguredAndAFullTableRefusesOnlyNewOnes) {
   const auto done = await_completions(*appender, 257);
   EXPECT_EQ(done[255].code, Code::ok);
   EXPECT_EQ(done[256].code, Code::no_space);
-  EXPECT_EQ(appender->append(bytes_of("x"), {.name = "0"}).token(), done[0].token());
+  EXPECT_EQ(appender->append(bytes_of("x"), {.name = "0"}).code, Code::broken_stream);
+  const auto next = must(cluster.connect().appender());
+  EXPECT_EQ(next->append(bytes_of("x"), {.name = "0"}).token(), done[0].token());
 }
 
 // The entries are more than the sockets hold, so the node cannot send them all.
