@@ -53,16 +53,14 @@ std::optional<MemoryTrouble> memory_trouble(const Cluster& cluster,
     if (!withdrawn_for(log, health::kDiverged)) continue;
     const std::string from = std::to_string(log.contradiction->from.value);
     const std::string through = std::to_string(log.contradiction->through.value);
-    return MemoryTrouble{"diverged",
-                         "log " + log.name + ": acknowledged entries " + from + " to " + through +
-                             " are only at " + who +
-                             ", and the log goes on without them. Save them: " +
-                             command_on(cluster, "read", report.id) + " --log " + log.name +
-                             " --from " + from + " --to " + through +
-                             " --frame length32 > FILE; append those that are still needed, with "
-                             "the same --frame. " +
-                             come_back(cluster, all, report.id, log.name),
-                         Code::damaged};
+    return MemoryTrouble{
+        "diverged",
+        formatted("log {0}: acknowledged entries {1} to {2} are only at {3}, and the log goes on "
+                  "without them. Save them: {4} --log {0} --from {1} --to {2} --frame length32 > "
+                  "FILE; append those that are still needed, with the same --frame. {5}",
+                  log.name, from, through, who, command_on(cluster, "read", report.id),
+                  come_back(cluster, all, report.id, log.name)),
+        Code::damaged};
   }
   return std::nullopt;
 }
