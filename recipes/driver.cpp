@@ -2,6 +2,7 @@
 #include "recipes/driver.hpp"
 
 #include "base/chance.hpp"
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 
 namespace caisson::recipes {
@@ -42,10 +43,16 @@ Driver::Driver(Log& log, std::string_view kind, Machine& machine, Options option
       feed_(log, replay_),
       sender_(log, self_),
       room_(log, limits, machine, replay_, feed_, sender_),
-      timer_(static_cast<uint8_t>(self_ >> 59)) {}
+      timer_(static_cast<uint8_t>(self_ >> 59)),
+      owns_log_(limits.owned) {}
 
 Result<void> Driver::start() {
-  if (auto synced = sync(); !synced || options_.name.empty()) return synced;
+  if (auto synced = sync(); !synced) return synced;
+  // A stored log gets its guard even from a handle that only reads. That may lack the right.
+  if (Deadline soon(std::min(kRenewalPatienceNs, options_.timeout_ns));
+      replay_.declared() && !options_.read_only && !owns_log_)
+    (void)own_log(soon);
+  if (options_.name.empty()) return {};
   Deadline deadline(options_.timeout_ns);
   return admit(options_.name, deadline, false)
       .and_then([&] {
@@ -65,6 +72,12 @@ Result<void> Driver::send_and_follow(const Record& record, Deadline& deadline) {
 Result<void> Driver::declare(Deadline& deadline) {
   if (auto synced = sync(); !synced || replay_.declared()) return synced;
   return send_and_follow({Record::Kind::declare, 0, 0, 0, kind_}, deadline);
+}
+
+// The opening of this stream tells the nodes that only a snapshot allows a trim.
+Result<void> Driver::own_log(Deadline& deadline) {
+  return open_stream(log_, {.client = kRecipeClient, .outstanding_max = 1}, deadline)
+      .map([&](const auto&) { owns_log_ = true; });
 }
 
 Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool for_machine) {
@@ -89,6 +102,9 @@ Result<void> Driver::admit(std::string_view command, Deadline& deadline, bool fo
     if (auto settled = settle(deadline); !settled) return not_taken(settled.error());
   }
   if (auto room = room_.make(command, for_machine, deadline); !room) return not_taken(room.error());
+  if (!owns_log_) [[unlikely]] {
+    if (auto owned = own_log(deadline); !owned) return not_taken(owned.error());
+  }
   end_leases(deadline);
   if (auto ready = sender_.make_ready(deadline); !ready) return not_taken(ready.error());
   return {};

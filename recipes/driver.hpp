@@ -31,6 +31,7 @@ class Driver {
  private:
   Result<void> admit(std::string_view command, Deadline& deadline, bool for_machine = true);
   Result<void> declare(Deadline& deadline);
+  Result<void> own_log(Deadline& deadline);
   Result<void> send_and_follow(const Record& record, Deadline& deadline);
   Record next_command(std::string_view command);
   Result<void> confirm(Deadline& deadline);
@@ -54,6 +55,7 @@ class Driver {
   uint64_t settled_ = 0;       // the caller knows the fate of the commands through this one
   uint32_t unread_sends_ = 0;  // in a row, since the handle has last followed the log
   Term term_;
+  bool owns_log_;
 };
 
 }  // namespace caisson::recipes

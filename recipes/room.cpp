@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/room.hpp"
 
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 
 namespace caisson::recipes {
@@ -66,10 +67,15 @@ Result<RingLimits> limits_of(const Log& log) {
     return of_log(log, {is_passing(why.code) ? Code::no_quorum : why.code, why.message});
   }
   const RingLimits limits{status->ring_bytes, status->entry_bytes_max,
-                          status->ring_trimmed.has_value()};
+                          status->ring_trimmed.has_value(),
+                          owner_named(status->owner) == LogOwner::recipe};
   if (limits.entry_bytes_max < 1024)
     return of_log(log, {Code::invalid, "a recipe needs an entry_bytes_max of 1024 or more"});
-  if (status->state_transfer.hook && status->state_transfer.replays)
+  if (owner_named(status->owner) == LogOwner::rocksdb)
+    return of_log(log, {Code::invalid,
+                        "it belongs to RocksDB, which would trim a recipe away: name another log"});
+  if (owner_named(status->owner) == LogOwner::store ||
+      (status->state_transfer.hook && status->state_transfer.replays))
     return of_log(
         log, {Code::invalid, "it holds a store, which would trim a recipe away: name another log"});
   if (status->retention) {

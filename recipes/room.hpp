@@ -19,6 +19,7 @@ struct RingLimits {
   uint64_t ring_bytes = 0;
   uint64_t entry_bytes_max = 0;
   bool archived = false;  // entries leave the ring without a trim
+  bool owned = false;     // the nodes know that the log is a recipe's
 };
 // no_quorum: no node answers.
 Result<RingLimits> limits_of(const Log& log);

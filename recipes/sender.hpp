@@ -5,9 +5,9 @@
 
 #include <deque>
 
+#include "base/recipe_record_format.hpp"
 #include "caisson/log.hpp"
 #include "recipes/deadline.hpp"
-#include "recipes/rules/record_format.hpp"
 
 namespace caisson::recipes {
 

@@ -5,6 +5,7 @@
 
 #include <span>
 
+#include "base/log_owner.hpp"
 #include "core/archive/outline.hpp"
 
 namespace caisson::archive {
@@ -28,8 +29,8 @@ struct Expiry {
 Expiry expired(const Segments& segments, const Retention& retention, const log::TimeMark& latest,
                Offset end);
 
-// As in recipes/rules/record_format.hpp and recipes/rocksdb/rocksdb_format.hpp.
-inline constexpr uint64_t kRocksDbClient = 0x726f636b'73646201;
+// As in base/recipe_record_format.hpp and recipes/rocksdb/rocksdb_format.hpp. Stored logs and
+// backups may hold a state whose owner has never declared itself.
 inline bool looks_like_state(const log::EntryHeader& header, std::span<const std::byte> payload) {
   return (payload.size() > 3 && payload[0] == std::byte{0xca} && payload[1] == std::byte{0x15}) ||
          header.client - kRocksDbClient <= 1;

@@ -107,9 +107,14 @@ caisson_code caisson_log_change_members(caisson_log* log, const caisson_member_c
                                         uint64_t timeout_ns) {
   return call({log, change}, [&] {
     return read_options(change).and_then([&](const caisson_member_change& in) {
-      return explained(
-          log, of(log)->change_members(
-                   {{in.add}, {in.learn}, {in.remove}, View{in.view}, {in.standby}}, timeout_ns));
+      return explained(log, of(log)->change_members({{in.add},
+                                                     {in.learn},
+                                                     {in.remove},
+                                                     View{in.view},
+                                                     {in.standby},
+                                                     in.fewer_voters != 0,
+                                                     in.accept_loss != 0},
+                                                    timeout_ns));
     });
   });
 }

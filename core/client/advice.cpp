@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/client/advice.hpp"
 
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 #include "core/client/handles.hpp"
 
@@ -78,6 +79,10 @@ std::string_view advice(Code code) {
 }
 
 std::string why_held(const TrimHolder& holder) {
+  if (holder.reader == kOwnerAsReader) {
+    return "the log belongs to a recipe, a store or RocksDB, which trims it by itself, and this "
+           "trim would destroy its state";
+  }
   const std::string who = holder.replica == ReplicaId{} ? "the reader '" + holder.reader + "'"
                                                         : formatted("replica {}", holder.replica);
   return who + " still needs these entries; trim less, or later";

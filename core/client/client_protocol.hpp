@@ -118,6 +118,7 @@ struct Read {
 struct Trim {
   uint64_t log = 0;
   Position through;
+  bool force = false;  // also if that destroys the state of the log's owner
   bool operator==(const Trim&) const = default;
 };
 struct WaitFor {  // until `position` is committed, as the answering node knows it
@@ -142,8 +143,14 @@ struct ChangeMembers {  // starts the change; the status shows when it is done
   ReplicaSet remove;
   View view;  // not 0: only if this view is in force
   ReplicaSet standby;
+  bool fewer_voters = false;
+  bool accept_loss = false;
   bool operator==(const ChangeMembers&) const = default;
 };
+inline ChangeMembers request_for(const MemberChange& change) {
+  return {0,           change.add,     change.learn,        change.remove,
+          change.view, change.standby, change.fewer_voters, change.accept_loss};
+}
 struct HandOver {  // starts it; the status shows when it is done
   uint64_t log = 0;
   ReplicaId to;

@@ -71,6 +71,7 @@ void put(const Read& body, pb::Request& out) {
 void put(const Trim& body, pb::Request& out) {
   out.mutable_trim()->set_log(body.log);
   out.mutable_trim()->set_through(body.through.value);
+  out.mutable_trim()->set_force(body.force);
 }
 
 void put(const WaitFor& body, pb::Request& out) {
@@ -88,6 +89,8 @@ void put(const ChangeMembers& body, pb::Request& out) {
   change.set_remove(body.remove.bits);
   change.set_view(body.view.value);
   change.set_standby(body.standby.bits);
+  change.set_fewer_voters(body.fewer_voters);
+  change.set_accept_loss(body.accept_loss);
 }
 void put(const HandOver& body, pb::Request& out) {
   out.mutable_hand_over()->set_log(body.log);
@@ -196,7 +199,8 @@ Result<RequestBody> get(const pb::ChangeMembers& in) {
   if ((add | learn | remove | standby).has(ReplicaId{})) {
     return refuse("ChangeMembers names replica 0");
   }
-  return RequestBody{ChangeMembers{in.log(), add, learn, remove, View{in.view()}, standby}};
+  return RequestBody{ChangeMembers{in.log(), add, learn, remove, View{in.view()}, standby,
+                                   in.fewer_voters(), in.accept_loss()}};
 }
 
 Result<RequestBody> get(const pb::HandOver& in) {
@@ -235,7 +239,7 @@ Result<RequestBody> body_of(pb::Request& in) {
     case pb::Request::kAppend: return get(*in.mutable_append());
     case pb::Request::kRead: return get(in.read());
     case pb::Request::kTrim:
-      return RequestBody{Trim{in.trim().log(), Position{in.trim().through()}}};
+      return RequestBody{Trim{in.trim().log(), Position{in.trim().through()}, in.trim().force()}};
     case pb::Request::kWaitFor:
       return RequestBody{WaitFor{in.wait_for().log(), Position{in.wait_for().position()},
                                  in.wait_for().timeout_us()}};

@@ -283,8 +283,7 @@ Result<Position> RemoteLog::trimmable() {
 
 Code RemoteLog::change_members(const MemberChange& change, uint64_t timeout_ns) {
   const uint64_t deadline_ns = deadline_in(timeout_ns);
-  protocol::ChangeMembers request{0,           change.add,    change.learn, change.remove,
-                                  change.view, change.standby};
+  protocol::ChangeMembers request = protocol::request_for(change);
   for (bool taken = false; !has_passed(deadline_ns); std::this_thread::sleep_for(kChangePause)) {
     // As LogImpl::change_members_and_wait(), which explains the codes.
     Delivery delivery;

@@ -101,6 +101,8 @@ void fields(Of<ViewStatus> /*type*/, Visit&& field) {
   field("settled", &S::settled, kAlways, "false: a change is under way");
   field("commit_quorum", &S::commit_quorum, kAlways, "so many voters commit an entry");
   field("election_quorum", &S::election_quorum, kAlways, "so many voters elect a leader");
+  field("voters_meant", &S::voters_meant, kAlways,
+        "so many voters the log is meant to have; 0 until the format level has risen");
   field("members", &S::members, kAlways, "the members");
   field("standby_bounds", &S::standby_bounds, kIfSet, "how far the standbys may be behind");
   field("standby_policy", &S::standby_policy, kIfSet,
@@ -311,6 +313,9 @@ void fields(Of<LogStatus> /*type*/, Visit&& field) {
         "its file system refuses direct I/O, so the ring may take its memory twice");
   field("ring_trimmed", &S::ring_trimmed, kIfSet,
         "in a log with archives: the last entry that has left the ring");
+  field("lacks_through", &S::lacks_through, kIfSet,
+        "this replica has no archive, and so lacks the entries of the log through here");
+  field("owner", &S::owner, kIfSet, "the `recipe`, `store` or `rocksdb` whose state the log holds");
   field("archive", &S::archive, kIfSet, "this replica's [archive](../operate/archive.md)");
   field("retention", &S::retention, kIfSet, "the limits by which it trims when it leads");
   field("mirrors", &S::mirrors, kIfSet,

@@ -87,6 +87,7 @@ struct SealReply {
   bool archives = false;         // the sender has an archive (R53)
   log::RetentionLimits retention{};
   log::Formats formats{};
+  bool without_application = false;  // as in a Hello
 };
 
 // The leader asks for the right to write after `divergence`, the last entry that both logs have in
@@ -117,6 +118,10 @@ struct Hello {
   uint64_t birth = 0;
   uint64_t region_id = 0;  // as in a SealReply
   log::Formats formats{};
+  // The sender lacks an archive, or a StateHook. Release 0.2.0 says neither.
+  bool without_archive = false;
+  bool without_application = false;
+  View standby_in{};  // not 0: the last view that the sender knows, which names it as a standby
 };
 
 // The leader has trimmed entries that the receiver needs next: "start over after `base`, where
@@ -145,6 +150,7 @@ struct Fenced {
   Term promised;
   uint64_t holder = 0;  // not 0: the region that has the receiver's place (P17)
   View went_on_in{};    // not 0: the sender has given up the voters of all earlier views
+  View removed_in{};    // not 0: a committed view in which the receiver is no standby any more
 };
 
 // "Up to where do I have to read, to miss nothing that was acknowledged before I asked?" (R31).

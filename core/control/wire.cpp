@@ -93,6 +93,7 @@ void put(const SealReply& message, pb::Envelope& envelope) {
   out.set_region_id(message.region_id);
   out.set_reads_names(true);
   out.set_archives(message.archives);
+  out.set_without_application(message.without_application);
   out.mutable_retention()->set_bytes(message.retention.bytes);
   out.mutable_retention()->set_age_ms(message.retention.age_ms);
   put(message.view, *out.mutable_view());
@@ -135,6 +136,9 @@ void put(const Hello& message, pb::Envelope& envelope) {
   out.set_birth(message.birth);
   out.set_region_id(message.region_id);
   out.set_reads_names(true);
+  out.set_standby_in(static_cast<uint32_t>(message.standby_in.value));
+  out.set_without_archive(message.without_archive);
+  out.set_without_application(message.without_application);
 }
 
 void put(const Rebase& message, pb::Envelope& envelope) {
@@ -156,6 +160,7 @@ void put(const Fenced& message, pb::Envelope& envelope) {
   envelope.mutable_fenced()->set_promised(message.promised.value);
   envelope.mutable_fenced()->set_holder(message.holder);
   envelope.mutable_fenced()->set_went_on_in(message.went_on_in.value);
+  envelope.mutable_fenced()->set_removed_in(static_cast<uint32_t>(message.removed_in.value));
 }
 
 void put(const ReadRequest& message, pb::Envelope& envelope) {
@@ -279,6 +284,7 @@ Result<Message> get(const pb::SealReply& in) {
   out.birth = in.birth();
   out.region_id = in.region_id();
   out.archives = in.archives();
+  out.without_application = in.without_application();
   out.retention = {in.retention().bytes(), in.retention().age_ms()};
   auto view = view_of(in.view());
   if (!view) return tl::unexpected(std::move(view.error()));
@@ -367,11 +373,17 @@ Result<Message> message_of(const pb::Envelope& in) {
     case pb::Envelope::kGrantRequest: return get(in.grant_request());
     case pb::Envelope::kGrantReply: return get(in.grant_reply());
     case pb::Envelope::kHello:
-      return checked(Hello{Term{in.hello().promised()}, Incarnation{in.hello().incarnation()},
-                           in.hello().birth(), in.hello().region_id()});
+      return checked(Hello{Term{in.hello().promised()},
+                           Incarnation{in.hello().incarnation()},
+                           in.hello().birth(),
+                           in.hello().region_id(),
+                           {},
+                           in.hello().without_archive(),
+                           in.hello().without_application(),
+                           View{in.hello().standby_in()}});
     case pb::Envelope::kFenced:
       return checked(Fenced{Term{in.fenced().promised()}, in.fenced().holder(),
-                            View{in.fenced().went_on_in()}});
+                            View{in.fenced().went_on_in()}, View{in.fenced().removed_in()}});
     case pb::Envelope::kRebase: return get(in.rebase());
     case pb::Envelope::kSucceed: return checked(Succeed{Term{in.succeed().term()}});
     case pb::Envelope::kReadRequest:

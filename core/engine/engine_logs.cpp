@@ -117,6 +117,7 @@ replication::ReplicaOptions replica_options(const EngineOptions& options, const 
   // After a borrowed turn, the next one may be a millisecond away.
   if (poller.thrifty()) replica.commit_idle_ns = 0;
   replica.auto_apply = log.auto_apply;
+  replica.has_application = log.state != nullptr;
   replica.applies_from_archive = log.state != nullptr && log.state->applies_from_archive();
   replica.name_entries = log.name_entries;
   replica.entry_bytes_max = log.entry_bytes_max;

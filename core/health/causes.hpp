@@ -33,6 +33,7 @@ inline constexpr Cause kRingFull{"ring_full", "the-ring-is-full"};
 inline constexpr Cause kTwoLeaders{"two_leaders", "the-old-primary-returns"};
 inline constexpr Cause kFoundedTwice{"founded_twice", "a-log-was-founded-twice"};
 inline constexpr Cause kRetentionDiffers{"retention_differs", "an-archive-has-trouble"};
+inline constexpr Cause kFewVoters{"few_voters", "a-log-has-too-few-voters", Cause::Kind::own};
 // Of the ways between nodes.
 inline constexpr Cause kSilent{"silent", "a-replica-does-not-answer"};
 inline constexpr Cause kCutOff{"cut_off", "a-network-fails"};
@@ -90,7 +91,7 @@ inline constexpr std::array kCauses{
     kCorrupt,        kArchive,           kArchiveSpace,     kRetention,
     kGivenUp,        kTwoLeaders,        kRetentionDiffers, kFetching,
     kState,          kCatalogue,         kApply,            kSnapshot,
-    kFoundedTwice};
+    kFoundedTwice,   kFewVoters};
 // clang-format on
 
 inline bool has_cause(const Trouble& trouble, const Cause& cause) {

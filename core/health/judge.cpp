@@ -298,7 +298,7 @@ class LogJudge {
   void explain(ReplicaId id) {
     const bool explained = std::ranges::any_of(troubles_, [&](const Trouble& trouble) {
       return trouble.replica == id && concerns(trouble) && !has_cause(trouble, kCertificate) &&
-             !has_cause(trouble, kClientsFull);
+             !has_cause(trouble, kClientsFull) && !has_cause(trouble, kFewVoters);
     });
     // If the leader is at fault, no follower is in step.
     if (explained || (ways_.no_entries | ways_.no_votes).has(log_.leader)) return;

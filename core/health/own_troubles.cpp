@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The troubles that the status of one node shows by itself.
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 #include "core/control/differences.hpp"
 #include "core/health/report.hpp"
@@ -98,6 +99,39 @@ void add_application(const monitoring::LogStatus& log, Troubles& troubles) {
   }
 }
 
+// Nothing rests on a learner, so it may do without the history and the state.
+void add_lacking_parts(const monitoring::LogStatus& log, Troubles& troubles) {
+  const auto& members = log.members.members;
+  const auto own =
+      std::ranges::find(members, troubles.replica(), &monitoring::MemberStatus::replica);
+  if (own == members.end() || (own->part == "learner" && !own->away)) return;
+  if (log.lacks_through) {
+    troubles.add(
+        kArchive, log.name,
+        formatted(" has no archive, and so lacks the entries through {}", *log.lacks_through),
+        "add the key archive to its [[log]], restart it, and keep the other replicas");
+  }
+  if (runs_on_replicas(owner_named(log.owner)) && !log.state_transfer.hook) {
+    troubles.add(
+        kState, log.name,
+        formatted(" runs without the log's owner ({}), and so has no state", log.owner),
+        "start the owner's program there in place of caisson node, and keep the other replicas");
+  }
+}
+
+// A voter that is away or was demoted has a trouble of its own.
+void add_missing_voters(const monitoring::LogStatus& log, Troubles& troubles) {
+  const auto voters = std::ranges::count_if(log.members.members, [](const auto& member) {
+    return member.part == "voter" || member.away || member.demoted;
+  });
+  if (!log.leads || !log.members.settled || voters >= log.members.voters_meant) return;
+  troubles.add(
+      kFewVoters, log.name,
+      formatted(" leads {} of the {} voters that the log is meant to have", voters,
+                log.members.voters_meant),
+      "add a voter (caisson member add), or keep the smaller number (caisson member accept)");
+}
+
 void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
   add_withdrawal(log, troubles);
   if (log.contradiction) {
@@ -133,6 +167,8 @@ void add_log(const monitoring::LogStatus& log, Troubles& troubles) {
                  "wait, and keep the other replicas; caisson status shows how many are left");
   }
   add_application(log, troubles);
+  add_lacking_parts(log, troubles);
+  add_missing_voters(log, troubles);
   if (log.retention) troubles.add_text(kRetention, log.name, log.retention->refused);
 }
 

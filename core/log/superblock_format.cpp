@@ -62,6 +62,11 @@ struct Layout {
   uint64_t away;
   // Not written by release 0.1.2.
   uint64_t unapplied;  // entries at or below the trim point
+  // Not written by release 0.2.0.
+  LogOwner owner;
+  uint8_t voters_meant;
+  uint16_t reserved;
+  uint32_t removed_in;
 };
 static_assert(sizeof(Layout) == kSuperblockBytes);
 static_assert(offsetof(Layout, birth) == 184);
@@ -100,6 +105,8 @@ SuperblockBytes encode(const Superblock& s) {
   layout.leaving = s.membership.leaving.bits;
   layout.standbys = s.membership.standbys.bits;
   layout.away = s.membership.away.bits;
+  layout.owner = s.membership.owner;
+  layout.voters_meant = s.membership.voters_meant;
   layout.standby_bounds = s.membership.standby_bounds;
   std::memcpy(layout.births, s.membership.births.data(), sizeof layout.births);
   layout.birth = s.birth;
@@ -115,6 +122,7 @@ SuperblockBytes encode(const Superblock& s) {
   layout.recovered_position = s.recovered.position.value;
   layout.granted_term = s.granted.term.value;
   layout.granted_behind = s.granted.behind.value;
+  layout.removed_in = static_cast<uint32_t>(s.removed_in.value);
   layout.region_id = s.region_id;
   layout.founded_at = s.founded_at.value;
   SuperblockBytes bytes;
@@ -156,12 +164,15 @@ Result<Superblock> decode_superblock(std::span<const std::byte> bytes) {
     s.membership.leaving = {layout.leaving};
     s.membership.standbys = {layout.standbys};
     s.membership.away = {layout.away};
+    s.membership.owner = layout.owner;
+    s.membership.voters_meant = layout.voters_meant;
     s.membership.standby_bounds = layout.standby_bounds;
     std::memcpy(s.membership.births.data(), layout.births, sizeof layout.births);
     s.birth = layout.birth;
     s.recovered = {View{layout.recovered_view}, Position{layout.loss_from},
                    Position{layout.recovered_position}};
     s.granted = {Term{layout.granted_term}, Position{layout.granted_behind}};
+    s.removed_in = View{layout.removed_in};
     s.region_id = layout.region_id;
     s.founded_at = Position{layout.founded_at};
   }

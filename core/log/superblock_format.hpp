@@ -63,13 +63,16 @@ struct Superblock {
   uint64_t salvage_bytes = 0;  // ever moved to the salvage area
   Recovered recovered;
   Granted granted;
+  // A peer has said that this replica is no standby in that view. It counts while the replica has
+  // no view that is as late.
+  View removed_in;
   // The format level. It is stored as the version, because every release refuses a superblock of a
   // version that it does not know, before it scans the ring (P28).
   uint32_t level = kFormatLevelMin;
   bool operator==(const Superblock&) const = default;
 };
 
-inline constexpr size_t kSuperblockBytes = 840;
+inline constexpr size_t kSuperblockBytes = 848;
 // Older programs of version 2 write only this many bytes, or up to `region_id` or `away`. The
 // missing fields count as 0.
 inline constexpr size_t kSuperblockBytesV2 = 768;

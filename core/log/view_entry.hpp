@@ -20,8 +20,8 @@ struct ViewEntry {
 // committed; otherwise it says nothing about that.
 ViewEntry view_entry(const Cursor& at, const Membership& view, Term term, bool agreed = true);
 
-// True if the entry only adds region ids to a view that is already in force. The entry of a
-// creation or a recovery names a new view, and says that it is committed.
+// True if the entry only adds region ids or an owner to a view that is already in force. The
+// entry of a creation or a recovery names a new view, and says that it is committed.
 inline bool names_regions(const EntryHeader& header, const Membership& view) {
   return header.view == view.view.value && header.commit_lag != 0;
 }

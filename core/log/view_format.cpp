@@ -2,6 +2,7 @@
 #include "core/log/view_format.hpp"
 
 #include <cstring>
+#include <utility>
 
 namespace caisson::log {
 
@@ -27,7 +28,8 @@ bool consistent(const Membership& m) {
          (m.leaving - m.voters).empty() && (!m.joint() || (m.joining | m.leaving).empty()) &&
          (m.standbys - m.learners).empty() && m.standbys.empty() == (m.standby_bounds.bytes == 0) &&
          (!m.standbys.empty() || m.standby_bounds == StandbyBounds{}) &&
-         (m.away - (m.learners - m.standbys) - m.joining).empty();
+         (m.away - (m.learners - m.standbys) - m.joining).empty() && m.owner <= LogOwner::rocksdb &&
+         m.voters_meant <= kReplicaIdMax;
 }
 
 std::vector<std::byte> encode_view(const Membership& m) {
@@ -39,7 +41,11 @@ std::vector<std::byte> encode_view(const Membership& m) {
   std::memcpy(bytes.data(), &header, sizeof header);
   std::byte* at = bytes.data() + sizeof header;
   for_each(members, [&](ReplicaId id) {
-    ViewPayloadMember member{id.value, 0, 0, 0, m.births[id.value]};
+    ViewPayloadMember member{id.value, 0, 0, 0, 0, 0, m.births[id.value]};
+    if (id == members.lowest()) {
+      member.owner = std::to_underlying(m.owner);
+      member.voters_meant = m.voters_meant;
+    }
     for (const RoleSet& role : kRoles) {
       if ((m.*role.set).has(id)) member.roles |= role.role;
     }
@@ -79,6 +85,10 @@ std::optional<Membership> decode_view(std::span<const std::byte> payload) {
       return std::nullopt;
     }
     before = member.replica;
+    if (i == 0) {
+      m.owner = LogOwner{member.owner};
+      m.voters_meant = member.voters_meant;
+    }
     uint8_t known = 0;
     for (const RoleSet& role : kRoles) {
       known |= role.role;

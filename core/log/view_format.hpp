@@ -11,6 +11,7 @@
 #include <span>
 #include <vector>
 
+#include "base/log_owner.hpp"
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
 #include "core/log/quorum.hpp"
@@ -34,7 +35,16 @@ struct Membership {
   // Learners and joining replicas that have lost their vote because they were absent. Any leader
   // gives it back (R62).
   ReplicaSet away{};
+  // These two are set only from format level 3 on.
+  LogOwner owner = LogOwner::undeclared;
+  uint8_t voters_meant = 0;  // 0: as many as there are; see meant_voters()
 
+  // The voters that the log has once the change is complete, and the absent ones have returned.
+  ReplicaSet future_voters() const { return ((voters | joining) - leaving) | away; }
+  // A sound voter leaves only if so many are left, and the health is amber with fewer.
+  uint8_t meant_voters() const {
+    return voters_meant != 0 ? voters_meant : static_cast<uint8_t>((voters | away).count());
+  }
   ReplicaSet electors() const { return voters | outgoing; }
   ReplicaSet members() const { return voters | outgoing | learners | joining; }
   bool joint() const { return !outgoing.empty(); }
@@ -112,7 +122,11 @@ struct ViewPayloadMember {
   uint8_t replica;
   uint8_t roles;
   uint16_t marks;  // kMarkAway; a reader ignores marks that it does not know
-  uint32_t reserved1;
+  // These two are facts of the log, and stand only in the first member. Clients and mirrors of
+  // release 0.2.0 decode views, too, and read over these bytes.
+  uint8_t owner;  // a LogOwner
+  uint8_t voters_meant;
+  uint16_t reserved;
   uint64_t birth;
 };
 static_assert(sizeof(ViewPayloadMember) == 16);

@@ -53,6 +53,9 @@ struct Context {
   bool application_stalled = false;
   bool stalled = false;   // the archive or the application frees no room in the ring
   ReplicaSet archives{};  // the peers whose last seal reply has named an archive
+  // The peers that lack an archive, or a StateHook, by their last seal reply or Hello.
+  ReplicaSet without_archive{};
+  ReplicaSet without_application{};
   // How far the region of each peer had come, as far as this process has heard. A region that comes
   // back with lower values has no vote (P27).
   std::array<log::Remembered, kReplicaIdMax + 1> remembered{};
@@ -68,6 +71,12 @@ struct Context {
   log::Formats formats() const { return {.level = saved_level()}; }
   // The nodes outside of this log for which its format level waits.
   ReplicaSet awaited_outsiders() const { return options.awaited_nodes() - membership().members(); }
+
+  void note_lacks(ReplicaId peer, bool archive, bool application) {
+    without_archive = archive ? without_archive | just(peer) : without_archive - just(peer);
+    without_application =
+        application ? without_application | just(peer) : without_application - just(peer);
+  }
 
   bool waits_for_disk() const { return outbox.shut(); }
   // A time limit of an election. Disks may be slow, and each further term adds to their load.

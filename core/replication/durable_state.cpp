@@ -167,6 +167,12 @@ Code DurableState::save_grant(Term term, Position behind) {
   return write(next);
 }
 
+Code DurableState::save_removal(View view) {
+  log::Superblock next = settled();
+  next.removed_in = view;
+  return write(next);
+}
+
 Code DurableState::save_damage(Position through) {
   log::Superblock next = settled();
   next.damaged_through = through;

@@ -70,6 +70,9 @@ class DurableState {
   // log::Granted.
   [[nodiscard]] Code save_grant(Term term, Position behind);
 
+  // A peer has told this standby that it is none in that view.
+  [[nodiscard]] Code save_removal(View view);
+
   [[nodiscard]] Code save_damage(Position through);
 
  private:

@@ -158,6 +158,7 @@ control::SealReply Follower::seal_reply(Term term, uint64_t nonce, Code code) {
   reply.incarnation = superblock.incarnation;
   reply.persistence = c_.region.persistence();
   reply.archives = c_.options.archives;
+  reply.without_application = !c_.options.has_application;
   reply.retention = c_.options.retention;
   reply.formats = c_.formats();
   if (code == Code::fenced) return reply;

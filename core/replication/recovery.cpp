@@ -148,6 +148,7 @@ Result<log::Recovered> go_on_alone(pmem::Region& region, const Held& held, uint6
   alone.view = decreed_after(last.view);
   alone.voters = just(self);
   alone.quorum = last.quorum;
+  alone.owner = last.owner;
   alone.births[self.value] = birth;
   const Term term = term_above(jump_over(std::max({next.promised, held.tail.term, known})), self);
   auto [entry, behind] = log::view_entry(held.tail, alone, term);
@@ -251,6 +252,14 @@ Result<Takeover> promote_standby(pmem::Region& region, const LogIdentity& identi
         formatted(
             "replica {} is no standby in the last view that it knows, so there is no limit to what "
             "it lacks. Promote a standby, or recover a voter (caisson member recover)",
+            self));
+  }
+  if (held->superblock.removed_in > held->view.membership.view) {
+    return fail(
+        Code::denied,
+        formatted(
+            "replica {} was removed as a standby while it was down, so there is no limit to what "
+            "it lacks. Promote another standby, or recover a replica (caisson member recover)",
             self));
   }
   const log::Granted granted = held->superblock.granted;

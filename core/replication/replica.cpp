@@ -138,7 +138,14 @@ bool ReplicaImpl::is_candidate() const {
 
 control::Hello ReplicaImpl::own_hello() const {
   const log::Superblock& saved = c_.durable.saved();
-  return {saved.promised, saved.incarnation, c_.birth(), saved.region_id, {.level = saved.level}};
+  return {saved.promised,
+          saved.incarnation,
+          c_.birth(),
+          saved.region_id,
+          {.level = saved.level},
+          !c_.options.archives,
+          !c_.options.has_application,
+          c_.membership().standbys.has(c_.options.self) ? c_.membership().view : View{}};
 }
 
 void ReplicaImpl::say_hello(uint64_t now_ns) {
@@ -392,6 +399,7 @@ void ReplicaImpl::handle(ReplicaId from, const control::SealReply& m, uint64_t n
   }
   retentions_[from.value] = m.retention;
   c_.archives = m.archives ? c_.archives | just(from) : c_.archives - just(from);
+  c_.note_lacks(from, !m.archives, m.without_application);
   if (leader_) {
     leader_->attacher().on_seal_reply(from, m, now_ns);
   } else {
@@ -420,6 +428,11 @@ void ReplicaImpl::handle(ReplicaId from, const control::GrantReply& m, uint64_t 
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t now_ns) {
+  c_.note_lacks(from, said.without_archive, said.without_application);
+  // A standby that was removed while it was down takes its lag for bounded, until it is told.
+  if (const log::Membership& agreed = c_.state.view_at(c_.state.committed()).membership;
+      said.standby_in != View{} && agreed.view > said.standby_in && !agreed.standbys.has(from))
+    c_.outbox.send(from, control::Fenced{.promised = {}, .removed_in = agreed.view});
   control::Hello m = said;
   const uint64_t holder = c_.membership().births[from.value];
   if (has_place(from, m)) m.birth = holder;
@@ -446,6 +459,12 @@ void ReplicaImpl::handle(ReplicaId from, const control::Hello& said, uint64_t no
 }
 
 void ReplicaImpl::handle(ReplicaId from, const control::Fenced& m, uint64_t now_ns) {
+  if (m.removed_in != View{}) {
+    const bool news = m.removed_in > c_.membership().view &&
+                      c_.durable.superblock().removed_in <= c_.membership().view;
+    if (news) (void)c_.durable.save_removal(m.removed_in);  // the next Hello is answered again
+    return;
+  }
   if (m.promised == Term{} && m.holder == 0 && m.went_on_in == View{}) {
     if (!leader_ && !is_candidate() && c_.options.peers.has(from))
       c_.outbox.send(from, own_hello());

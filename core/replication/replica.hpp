@@ -225,9 +225,11 @@ class Replica {
   // continue the change, unless this one loses its term before the first step has committed. A
   // repeated request changes nothing. again: another change is under way. not_found: a replica to
   // add has sent no Hello. exists: a future learner has a vote, or is joining. not_yet: a future
-  // standby is behind its bounds. wrong_view, not_leader; invalid: no voter would be left, or a
-  // standby is no learner.
+  // standby is behind its bounds. wrong_view, not_leader; invalid: too few voters would be left, or
+  // a standby is no learner. unsupported, held: see Log::change_members().
   [[nodiscard]] virtual Code change_members(const MemberChange& change) = 0;
+  // The log has no owner from the next view on, until one declares itself again.
+  virtual void give_up_owner() = 0;
   // Stops taking appends (`again`), and hands the lead to the voter `to` once it holds all taken
   // entries. no_quorum: it is not up to date, or is suspected. If this replica still leads after
   // four times retry_ns, nothing has changed.

@@ -60,7 +60,10 @@ class ReplicaImpl final : public Replica {
     if (leader_) leader_->flush();
   }
   Code open_stream(const StreamOpening& opening, uint64_t tag) override {
-    return leader_ ? leader_->appends().open_stream(opening, tag) : Code::not_leader;
+    return leader_ ? leader_->open_stream(opening, tag) : Code::not_leader;
+  }
+  void give_up_owner() override {
+    if (leader_) leader_->give_up_owner();
   }
   Code take_apologies(uint64_t client, Position through, uint64_t tag) override {
     return leader_ ? leader_->appends().take_apologies(client, through, tag) : Code::not_leader;

@@ -23,6 +23,7 @@ struct ReplicaOptions {
   ReplicaSet peers;                     // all replicas within reach, members or not
   uint64_t seed = 1;                    // for nonces and jitter; truly random in production
   bool auto_apply = true;               // delivered entries count as applied
+  bool has_application = false;         // it runs with a StateHook
   bool applies_from_archive = false;    // see StateHook
   uint32_t entry_bytes_max = 1u << 20;  // largest payload; entry_bytes(max) <= ring_bytes / 4
   uint32_t outstanding_max = 1u << 16;  // appends not yet resolved; a power of two

@@ -86,7 +86,7 @@ protocol::LogOpened ServerSession::describe(const engine::LogImpl& log) const {
   for (const PeerOptions& peer : engine_.peers())
     details.nodes.push_back({peer.id, {}, peer.host, peer.port});
   return {log.options().id, log.entry_bytes_max(),   kOutstandingMax, leadership.leader,
-          leadership.term,  log.state().committed(), log.trimmed(),   std::move(details)};
+          leadership.term,  log.state().committed(), log.dropped(),   std::move(details)};
 }
 
 bool ServerSession::check_watches() {
@@ -167,7 +167,8 @@ void ServerSession::handle(uint64_t id, const protocol::Trim& request) {
   engine::LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr || crowded(id)) return;
   trims_.push_back({id, log, request.through,
-                    threads::FastClock::instance().deadline_ns(engine::LogImpl::kTrimPatienceNs)});
+                    threads::FastClock::instance().deadline_ns(engine::LogImpl::kTrimPatienceNs),
+                    request.force});
 }
 
 // True: the request has its answer.
@@ -176,7 +177,7 @@ bool ServerSession::try_trim(const Trimming& trim) {
   TrimHolder holder;
   // On the wire, a trim through 0 is the question how far the log can be trimmed.
   const bool asks = trim.position == Position{};
-  const Code code = asks ? log.ask_for_holds() : log.trim(trim.position, holder, 0);
+  const Code code = asks ? log.ask_for_holds() : log.trim(trim.position, holder, 0, trim.forced);
   if (code == Code::again && threads::FastClock::instance().now_ns() < trim.deadline_ns)
     return false;
   if (code == Code::not_leader) {
@@ -200,8 +201,8 @@ void ServerSession::answer_done(uint64_t id, const engine::LogImpl& log, uint64_
 void ServerSession::handle(uint64_t id, const protocol::ChangeMembers& request) {
   engine::LogImpl* const log = caller_->find_log(id, request.log, Right::operate);
   if (log == nullptr) return;
-  const MemberChange change{request.add, request.learn, request.remove, request.view,
-                            request.standby};
+  const MemberChange change{request.add,     request.learn,        request.remove,     request.view,
+                            request.standby, request.fewer_voters, request.accept_loss};
   bool settled = false;
   const Code code = log->change_members(change, &settled);
   answer_done(id, *log, request.log, code, settled);

@@ -54,6 +54,7 @@ class ServerSession final : public Session {
     engine::LogImpl* log = nullptr;
     Position position;
     uint64_t deadline_ns = engine::kNever;
+    bool forced = false;
   };
 
   bool take_at_once(protocol::Request& request, size_t held_bytes) override;

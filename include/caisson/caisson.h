@@ -174,7 +174,7 @@ typedef struct {
   uint64_t view, position, committed, voters, outgoing, learners, joining, leaving, standbys;
 } caisson_members;
 typedef struct {
-  uint64_t size, add, learn, remove, standby, view;
+  uint64_t size, add, learn, remove, standby, view, fewer_voters, accept_loss;
 } caisson_member_change;
 
 /* The payload is valid until this thread reads again. */

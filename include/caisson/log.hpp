@@ -75,8 +75,8 @@ class Log {
   [[nodiscard]] Result<Position> read_point(ReadPath path, uint64_t timeout_ns);
 
   // Delivers the entries from `from` on. Position{0} begins at the oldest entry that the log still
-  // has. trimmed · set_back (SubscribeOptions::seen) · closed · too_large: 1024 subscriptions and
-  // holds exist already.
+  // has, and is `damaged` if this replica lacks that entry. trimmed · set_back
+  // (SubscribeOptions::seen) · closed · too_large: 1024 subscriptions and holds exist already.
   Result<std::unique_ptr<Subscription>> subscribe(Position from,
                                                   const SubscribeOptions& options = {});
 
@@ -116,6 +116,7 @@ class Log {
   // no reader holds them. held: `holder` names the replica that needs them, or 0 for a reader
   // of this process · not_leader · not_yet: `position` is not committed · again: it has not ended
   // within a second, as on a slow disk, and may still take effect; repeat the call · closed.
+  // A recipe, a store or RocksDB that owns the log holds the entries that its state needs.
   [[nodiscard]] Code trim(Position position, ReplicaId* holder = nullptr);
   // As above; `holder` also names the reader, and says when its hold expires.
   [[nodiscard]] Code trim(Position position, TrimHolder& holder);
@@ -140,7 +141,10 @@ class Log {
   //  - not_found: the node to be added does not run, or is no [[peer]] of the configuration.
   //    If it runs, the leader has now asked it to announce itself. Ask again.
   //  - exists: a voter cannot become a learner, or the voter to be replaced still has its region.
-  //  - invalid: no voter would be left, or a standby is not a learner.
+  //  - invalid: no voter would be left, or a standby is not a learner. Or a sound voter would leave
+  //    fewer voters than the log is meant to have, and MemberChange::fewer_voters is not set.
+  //  - unsupported: a future voter or standby lacks an archive, or the program of the log's owner.
+  //  - held: only a removed replica may have old entries, or the state of the log's owner.
   //  - not_leader: also if the lead was lost meanwhile. members() of the new leader show more.
   //  - wrong_view.
   [[nodiscard]] Code change_members(const MemberChange& change, uint64_t timeout_ns);

@@ -60,6 +60,10 @@ struct MemberChange {
   // To become standbys: learners whose lag is bounded by the leader's configuration from then on. A
   // standby that is named in `learn`, and not here, becomes an ordinary learner again.
   ReplicaSet standby{};
+  // true: the log is meant to have no more voters than this change leaves it.
+  bool fewer_voters = false;
+  // true: also if only a removed replica may have old entries, or the state of the log's owner.
+  bool accept_loss = false;
 };
 
 }  // namespace caisson

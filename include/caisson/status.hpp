@@ -82,6 +82,7 @@ struct ViewStatus {
   std::vector<MemberStatus> members;
   std::optional<StandbyBoundsStatus> standby_bounds;
   std::string standby_policy;
+  uint32_t voters_meant = 0;
 };
 
 // A reader that keeps entries from being trimmed.
@@ -211,6 +212,8 @@ struct LogStatus {
   bool page_cache = false;
   uint32_t format_level = 2;  // a node of 0.2.0 sends none, and is at level 2
   std::vector<ReplicaId> format_waits_for;
+  std::string owner;
+  std::optional<Position> lacks_through;
 };
 
 struct PollerStatus {

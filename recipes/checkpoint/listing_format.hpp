@@ -22,8 +22,6 @@ inline constexpr size_t kNameBytesMax = 255;
 
 // Entry 1 is the founding view. It counts as applied from the start, and so may be trimmed.
 inline constexpr Position kBeforeAllCommands{1};
-// The leader of a Store opens this stream, so that a backup knows that it needs a snapshot.
-inline constexpr uint64_t kStoreClient = 0x73746f72'65000001;
 
 enum class CheckpointKind : uint8_t {
   rocksdb,   // the log determines each byte; a file's id is the position that created it

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/log_owner.hpp"
 #include "recipes/checkpoint/listing_format.hpp"
 
 namespace caisson::recipes::rocks {
@@ -19,7 +20,7 @@ inline constexpr const char* kImportMarkName = "CAISSON-IMPORT";
 
 // The write-ahead log has a stream of its own, so that a put never waits for the appends of a table
 // file. The clients are fixed, so that opening the database ends the streams of earlier openings.
-inline constexpr uint64_t kWalClient = 0x726f636b'73646201;
+inline constexpr uint64_t kWalClient = kRocksDbClient;
 inline constexpr uint64_t kFilesClient = kWalClient + 1;
 
 enum class Kind : uint8_t {

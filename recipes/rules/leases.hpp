@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
+#include "base/recipe_record_format.hpp"
 #include "caisson/recipes/state_machine.hpp"
-#include "recipes/rules/record_format.hpp"
 
 namespace caisson::recipes {
 

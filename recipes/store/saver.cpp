@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "recipes/store/saver.hpp"
 
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 
 namespace caisson::recipes::store {
@@ -136,11 +137,12 @@ void Saver::release_room() {
   const Marks marks = log.marks();
   if (marks.applied < saved) (void)log.mark_applied(saved);
   const Leadership known = log.leadership();
-  if (!known.is_self || saved <= std::max(marks.trimmed, kBeforeAllCommands)) return;
+  if (!known.is_self) return;
+  // This stream declares the store as the owner of the log.
   if (announced_in_ != known.term &&
       log.appender({.client = kStoreClient, .outstanding_max = 1, .timeout_ns = kLookMaxNs}))
     announced_in_ = known.term;
-  if (!shared_.options.trims) return;
+  if (!shared_.options.trims || saved <= std::max(marks.trimmed, kBeforeAllCommands)) return;
   const Position through = std::min(log.trimmable(), saved);
   if (through > std::max(marks.trimmed, kBeforeAllCommands)) (void)log.trim(through);
 }

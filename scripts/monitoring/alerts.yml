@@ -121,6 +121,15 @@ groups:
           description: "The log has one copy less until the replica has caught up."
           runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-replica-is-behind
 
+      - alert: CaissonLogHasFewVoters
+        expr: max by (cluster_id, cause, log) (caisson_trouble{cause="few_voters"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log {{ $labels.log }} has fewer voters than it is meant to have"
+          description: "It survives fewer failures than before. Add a voter."
+          runbook_url: file:///usr/share/doc/caisson/docs/operate/runbook.md#a-log-has-too-few-voters
+
       - alert: CaissonReplicaSlow
         expr: max by (cluster_id, cause, log, replica) (caisson_trouble{cause=~"slow|demoted"})
         for: 1m

@@ -215,7 +215,7 @@ TEST_F(Advice, RemovedReplicaIsAdmittedByDirectoryAndByFile) {
       verb.insert(verb.end(), choice.begin(), choice.end());
       return run(verb);
     };
-    ASSERT_EQ(on({"member", "remove", "--replica", id}).exit, 0);
+    ASSERT_EQ(on({"member", "remove", "--fewer-voters", "--replica", id}).exit, 0);
     const Outcome refused = on({"leader", "transfer", "--to", id});
     EXPECT_THAT(advised(refused.errors, "member list"), HasSubstr(choice[0]));
     const Outcome listed = obey(refused, code(Exit::not_found), "member list");

@@ -82,8 +82,8 @@ TEST_F(Changes_R52, ClusterGrowsAndShrinksAndANodeThatKnowsNoPeerComesBack) {
   nodes_.erase(3);
   grow(4);
   grow(5);
-  tell({"member", "remove", "--replica", "1", "--for-good"});
-  tell({"member", "remove", "--replica", "2", "--for-good"});
+  tell({"member", "remove", "--fewer-voters", "--replica", "1", "--for-good"});
+  tell({"member", "remove", "--fewer-voters", "--replica", "2", "--for-good"});
   start(3);
   await_green();
   expect_both_logs_at(3);
@@ -95,7 +95,7 @@ TEST_F(Changes_R52, ClusterGrowsAndShrinksAndANodeThatKnowsNoPeerComesBack) {
 TEST_F(Changes_R52, ClusterThatHasShrunkGoesOnWithoutAVoterWhenItsRingIsFull) {
   init(4);
   found(4);
-  tell({"member", "remove", "--replica", "4", "--for-good"});
+  tell({"member", "remove", "--fewer-voters", "--replica", "4", "--for-good"});
   for (const int id : {3, 4}) nodes_.erase(id);
   std::string lines;
   while (lines.size() < 3 << 20) lines += std::string(10'000, 'x') + "\n";
@@ -226,14 +226,39 @@ TEST_F(Changes_R52, LogsOnFewNodesGetTheirOwnCures) {
   await_green();
 }
 
+TEST_F(Changes_R52, SnapshotOfAStoreGoesWithItsLog) {
+  init(1);
+  found(1);
+  tell({"log", "create", "shop", "--ring-bytes", "1MiB"});
+  const std::filesystem::path snapshots = home(1) / "data/snapshot";
+  for (const char* const log : {"main", "shop"})
+    std::filesystem::create_directories(snapshots / log / "files");
+  tell({"log", "remove", "shop"});
+  ASSERT_TRUE(eventually([&] { return !std::filesystem::exists(home(1) / "data/logs/shop"); }));
+  EXPECT_TRUE(std::filesystem::exists(snapshots / "shop")) << "the log may be restored";
+  tell({"log", "purge", "shop", "--i-accept-loss"});
+  EXPECT_TRUE(eventually([&] { return !std::filesystem::exists(snapshots / "shop"); }));
+  EXPECT_TRUE(std::filesystem::exists(snapshots / "main"));
+}
+
+TEST_F(Changes_R52, MapWithoutAnArchiveGetsNoRetention) {
+  init(1, {"--no-archive"});
+  found(1);
+  tell({"map", "put", "--log", "main", "kept", "1"});
+  EXPECT_THAT(ask({"log", "set", "main", "--retention-age", "1h", "--i-accept-loss"}).errors,
+              testing::HasSubstr("belongs to a recipe"));
+  EXPECT_EQ(tell({"map", "list", "--log", "main"}), "kept\t1\n");
+}
+
 TEST_F(Changes_R52, LogWithItsOwnNodesKeepsThreeVotersAsTheRunbookSays) {
   init(3);
   found(3);
   tell({"log", "create", "own", "--ring-bytes", "1MiB", "--nodes", "1,2,3"});
   grow(4);
   EXPECT_THAT(tell({"log", "list"}), testing::HasSubstr("[1,2,3]"));
-  tell({"member", "add", "--replica", "4", "--log", "own"});
   const Arguments remove{"member", "remove", "--replica", "1", "--for-good"};
+  EXPECT_THAT(ask(remove).errors, testing::HasSubstr("member add --log own"));
+  tell({"member", "add", "--replica", "4", "--log", "own"});
   tell(remove);
   succeeded(run({"member", "init", "--dir", files_, host(5)}));
   start(5);

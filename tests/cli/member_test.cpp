@@ -145,7 +145,7 @@ TEST(Member, AnInterruptedReplacementIsCompleted) {
 TEST(Member, RemovedReplicaIsListedAsOutside) {
   const Replicas replicas;
   const std::string id = std::to_string(replicas.follower());
-  ASSERT_EQ(replicas({"member", "remove", "--replica", id}).exit, 0);
+  ASSERT_EQ(replicas({"member", "remove", "--fewer-voters", "--replica", id}).exit, 0);
   EXPECT_EQ(replicas({"member", "list", "--json"}).json()["logs"][0]["outside"].dump(),
             "[" + id + "]");
   EXPECT_THAT(replicas({"member", "list"}).output, HasSubstr("replica " + id + "   outside"));
@@ -159,7 +159,7 @@ TEST(Member, ReadersOfARemovedReplicaAreWarned) {
   const Background reader({"read", "--dir", replicas.directory(), "--replica", id, "--follow"}, "",
                           replicas.scratch() / "out");
   EXPECT_EQ(replicas({"read", "--replica", id}).errors, "");
-  ASSERT_EQ(replicas({"member", "remove", "--replica", id}).exit, 0);
+  ASSERT_EQ(replicas({"member", "remove", "--fewer-voters", "--replica", id}).exit, 0);
   EXPECT_TRUE(
       eventually([&] { return read_file(replicas.scratch() / "out.err").starts_with(warning); }));
   for (const char* const command : {"read", "tail"}) {
@@ -221,7 +221,7 @@ TEST(Member, RemovedReplicaThatComesBackIsSaidToTakeNoPart) {
 
 TEST(Member, ReplicaThatKnowsOfItsRemovalIsSaidToTakeNoPartAndASpareIsNot) {
   const Replicas replicas({"--spares", "1"});
-  ASSERT_EQ(replicas({"member", "remove", "--replica", "3"}).exit, 0);
+  ASSERT_EQ(replicas({"member", "remove", "--fewer-voters", "--replica", "3"}).exit, 0);
   for (const std::string id : {"3", "4"}) {
     ASSERT_EQ(replicas({"cluster", "kill", "--replica", id}).exit, 0);
     const Outcome back = replicas({"cluster", "start", "--replica", id});

@@ -104,7 +104,10 @@ TEST_F(MirrorCommands_R57, MirrorLeavesASourceThatWasRemoved) {
   ASSERT_NO_FATAL_FAILURE(start_all());
   const int leader = replicas.await_leader();
   for (const int follower : {leader % 3 + 1, (leader + 1) % 3 + 1})
-    ASSERT_EQ(replicas({"member", "remove", "--replica", std::to_string(follower)}).exit, 0);
+    ASSERT_EQ(
+        replicas({"member", "remove", "--fewer-voters", "--replica", std::to_string(follower)})
+            .exit,
+        0);
   pause_ms(1000);  // the leader still sends to a replica that has just left
   ASSERT_EQ(replicas.append("one\n").exit, 0);
   for (size_t i = 0; i < kMirrors; ++i)

@@ -56,14 +56,14 @@ TEST_F(NodeFile, NamesTheClusterToEveryCommand) {
   const int leader = status["logs"][0]["leader"].get<int>();
   const Arguments last{"tail"};
   const std::string tail = at(3, last).output;
-  for (const Arguments& command :
-       std::vector<Arguments>{{"member", "list"},
-                              {"leader", "show"},
-                              {"leader", "transfer", "--to", std::to_string(leader % 3 + 1)},
-                              {"salvage", "list"},
-                              {"trim", "--through", tail.substr(0, tail.size() - 1)},
-                              {"member", "remove", "--replica", std::to_string(leader)},
-                              {"member", "add", "--replica", std::to_string(leader)}}) {
+  for (const Arguments& command : std::vector<Arguments>{
+           {"member", "list"},
+           {"leader", "show"},
+           {"leader", "transfer", "--to", std::to_string(leader % 3 + 1)},
+           {"salvage", "list"},
+           {"trim", "--through", tail.substr(0, tail.size() - 1)},
+           {"member", "remove", "--fewer-voters", "--replica", std::to_string(leader)},
+           {"member", "add", "--replica", std::to_string(leader)}}) {
     const Outcome outcome = at(1, command);
     EXPECT_EQ(outcome.exit, 0) << command[0] << " " << command.back() << ": " << outcome.errors;
   }

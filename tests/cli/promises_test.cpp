@@ -172,6 +172,8 @@ TEST_F(Promises, TrimDestroysAMapOnlyByForce) {
     return replicas_({"trim", "--log", "map", "--through", version, "--force"}).exit == 0;
   }));
   EXPECT_THAT(replicas_({"map", "list", "--log", "map"}).errors, HasSubstr("restore a backup"));
+  EXPECT_FALSE(
+      replicas_.status()["replicas"][replicas_.await_leader() - 1]["logs"][1].contains("owner"));
 }
 
 TEST_F(Promises, MapTrimsNoForeignEntryAndItsCureWorks) {

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/engine/stored_level.hpp"
 #include "tests/support/program.hpp"
 #include "tools/shared/exit_codes.hpp"
 
@@ -95,6 +96,27 @@ TEST_F(Standby, VoterThatHasMissedTwoTakeoversKeepsItsLostEntries) {
   ASSERT_EQ(start(kStandby).exit, 0);
   ASSERT_EQ(replicas({"member", "readmit", "--replica", "3"}).errors, "");
   EXPECT_EQ(run({"salvage", "export", "--file", replicas.data(3)}).output, some_lines(30));
+}
+
+TEST_F(Standby, OneThatWasRemovedWhileItWasDownLearnsOfThatAndDoesNotTakeOver) {
+  admit();
+  wait_for_standby();
+  kill_standby();
+  ASSERT_EQ(replicas({"member", "remove", "--replica", "4"}).exit, 0);
+  ASSERT_EQ(replicas.append(some_lines(30)).exit, 0);
+  ASSERT_EQ(start(kStandby).exit, 0);
+  ASSERT_TRUE(eventually(
+      [&] { return engine_test::superblock_in(replicas.region(kStandby)).removed_in != View{}; }));
+  replicas.stop();
+  const Outcome refused = promote();
+  EXPECT_EQ(refused.exit, code(Exit::denied));
+  EXPECT_THAT(refused.output, HasSubstr("no limit to what it lacks"));
+
+  ASSERT_EQ(replicas({"cluster", "start"}).exit, 0);
+  admit();
+  wait_for_standby();
+  replicas.stop();
+  EXPECT_EQ(promote().exit, 0) << "it was admitted again";
 }
 
 TEST_F(Standby, TakesOverAndTheOldPrimaryComesBack) {

@@ -83,7 +83,8 @@ TEST(Clients_R48, NewMemberIsFoundAfterEveryKnownNodeHasGone) {
   const auto appender = must(log.appender());
   ASSERT_TRUE(cluster.until(
       [&] { return log.change_members({.add = just(replica(2))}, kPatienceNs) == Code::ok; }));
-  ASSERT_EQ(log.change_members({.remove = just(replica(1))}, kPatienceNs), Code::ok);
+  ASSERT_EQ(log.change_members({.remove = just(replica(1)), .accept_loss = true}, kPatienceNs),
+            Code::ok);
   ASSERT_EQ(cluster.leader({}, {1}), 2);
   cluster.close(1);
   EXPECT_EQ(appender->append(bytes_of("x"), {.timeout_ns = kPatienceNs}).code, Code::ok);

@@ -35,7 +35,8 @@ TEST(Events_R51, FollowerAndClientHearOfLeadersViewsAndSuspicions) {
   cluster.open(old);
   for (const auto& events : all) await_event(*events, Kind::recovered, old);
   EXPECT_FALSE(cluster.engine(follower).suspected().has(replica(old)));
-  ASSERT_EQ(log.change_members({.remove = just(replica(old))}, kPatienceNs), Code::ok);
+  ASSERT_EQ(log.change_members({.remove = just(replica(old)), .fewer_voters = true}, kPatienceNs),
+            Code::ok);
   for (const auto& events : all) {
     while (await_event(*events, Kind::view).view != log.members().view) {
     }

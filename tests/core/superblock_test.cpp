@@ -19,6 +19,8 @@ Superblock arbitrary_superblock() {
   s.promise_nonce = *rc::gen::arbitrary<uint64_t>();
   s.membership.view = View{below(9)};
   s.view_position = Position{below(100)};
+  s.membership.owner = static_cast<LogOwner>(below(4));
+  s.membership.voters_meant = static_cast<uint8_t>(below(kReplicaIdMax));
   // Every replica has one part, or none; one votes for sure.
   const uint64_t voters = (*rc::gen::arbitrary<uint64_t>() | 2) & ~uint64_t{1};
   const uint64_t rest = *rc::gen::arbitrary<uint64_t>() & ~voters & ~uint64_t{1};

@@ -121,7 +121,8 @@ TEST(Member, ALeaderMayRemoveItself) {
   ASSERT_NE(led.appender, nullptr);
   ASSERT_EQ(led.appender->append(bytes_of("one")).code, Code::ok);
   const Code code = led.log().change_members(
-      {.remove = just(ReplicaId{static_cast<uint8_t>(led.leader)})}, 10 * kSecondNs);
+      {.remove = just(ReplicaId{static_cast<uint8_t>(led.leader)}), .fewer_voters = true},
+      10 * kSecondNs);
   EXPECT_TRUE(code == Code::ok || code == Code::not_leader) << name(code);
   int second = 0;
   ASSERT_TRUE(led.cluster.until([&] { return !led.log().leadership().is_self; }));

@@ -95,6 +95,7 @@ TEST_F(ServerRequests, AChangeOfMembersIsDoneOrSaysWhyNot) {
   protocol::ChangeMembers change;
   change.log = 1;
   change.remove = just(id_of(leaves));
+  change.fewer_voters = true;
   change.view = View{12345};
   EXPECT_EQ(connection.ask<protocol::Done>(change).code, Code::wrong_view);
   change.view = {};

@@ -79,8 +79,8 @@ class StateCluster : public testing::Test {
     const ReplicaSet whom = just(ReplicaId{static_cast<uint8_t>(id)});
     ASSERT_TRUE(cluster.until([&] {
       const int leads = cluster.leader({}, {id});
-      return leads != 0 &&
-             cluster.log(leads).change_members({.remove = whom}, 5 * kSecondNs) == Code::ok;
+      return leads != 0 && cluster.log(leads).change_members({.remove = whom, .fewer_voters = true},
+                                                             5 * kSecondNs) == Code::ok;
     }));
     ASSERT_TRUE(cluster.until([&] {
       const int leads = cluster.leader({}, {id});

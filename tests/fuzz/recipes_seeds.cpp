@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "base/recipe_record_format.hpp"
 #include "recipes/rules/coordination_rules.hpp"
 #include "recipes/rules/escrow_rules.hpp"
 #include "recipes/rules/group_rules.hpp"
 #include "recipes/rules/ledger_rules.hpp"
 #include "recipes/rules/map_rules.hpp"
 #include "recipes/rules/pair_rules.hpp"
-#include "recipes/rules/record_format.hpp"
 #include "recipes/rules/reservation_rules.hpp"
 #include "recipes/rules/resilient_rules.hpp"
 #include "recipes/rules/transaction_rules.hpp"

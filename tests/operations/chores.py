@@ -102,7 +102,7 @@ def replace_machines(world: World) -> Work:
 def remove_a_voter(world: World) -> Work:
     """Beside a fault, this is the wrong one."""
     node = world.at_hand()[0]
-    world.tell("member", "remove", "--replica", node, timeout_s=5)
+    world.tell("member", "remove", "--fewer-voters", "--replica", node, timeout_s=5)
     yield Promise.SLIP
     insist(world, "member", "add", "--replica", node)
 
@@ -110,7 +110,8 @@ def remove_a_voter(world: World) -> Work:
 @chore
 def make_a_learner(world: World) -> Work:
     node = world.at_hand()[0]
-    if world.may_stop(node) and world.tell("member", "remove", "--replica", node):
+    removal = ("member", "remove", "--fewer-voters", "--replica", node)
+    if world.may_stop(node) and world.tell(*removal):
         world.tell("member", "add", "--replica", node, "--learner")
         expect_appends(world, Promise.MINORITY, LINES_OF_A_RING)
     yield None
@@ -324,6 +325,21 @@ def forget_a_mount(world: World) -> Work:
         node.stop()
         shutil.rmtree(node.vault.path / "archive", ignore_errors=True)
         node.vault.mount()
+        node.start()
+        yield Promise.SLIP
+
+
+@chore
+def forget_the_archive_key(world: World) -> Work:
+    if node := stop_one(world):
+        text = node.config.read_text()
+        node.set_key("main", "archive", None)
+        node.start()
+        if within(10, lambda: node and node.runs() and world.health()["level"] == "green"):
+            expect_entries(world.main.owed(), Promise.GREEN, "a node without the key archive",
+                           *CLIENT, "--replica", node)
+        node.stop()
+        node.config.write_text(text)
         node.start()
         yield Promise.SLIP
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A state machine on real engines: answers, snapshots, trims, new members, and refusals.
 #include "caisson/recipes/map.hpp"
+#include "core/api/handle_access.hpp"
+#include "core/client/remote_log.hpp"
 #include "recipes/deadline.hpp"
 #include "tests/recipes/site.hpp"
 #include "tests/recipes/toy_log.hpp"
@@ -248,7 +250,11 @@ TEST(StateMachine, UnsuitableLogsAndCommandsAreRefusedWithTheCure) {
   ASSERT_EQ(appender->append(as_bytes("a stray line")).code, Code::ok);
   EXPECT_EQ(must(first.handle.submit("x")).bytes, "2");
   const Position through{first.handle.applied().value - 1};
-  ASSERT_TRUE(site.until([&] { return first.handle.poll() && log.trim(through) == Code::ok; }));
+  ASSERT_TRUE(site.until([&] {
+    const auto forced = engine::HandleAccess::remote(log).call<client::protocol::Trimmed>(
+        client::protocol::Trim{0, through, true}, client::Needs::leader, deadline_in(kPatienceNs));
+    return first.handle.poll() && must(forced).code == Code::ok;
+  }));
   expect_error(open_tally(log), Code::trimmed, "call snapshot()");
   must(first.handle.snapshot());
   EXPECT_EQ(Tallied(log).count(), 2u);

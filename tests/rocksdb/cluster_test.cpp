@@ -85,7 +85,9 @@ TEST_F(RocksFullRing, DrainsOnceTheAbsentVoterIsRemoved) {
   EXPECT_NE(refusal.find("remove it from the members"), std::string::npos) << refusal;
   // A new leader finds the ring full, too.
   ASSERT_TRUE(move_lead(absent % 3 + 1));
-  ASSERT_EQ(name(log(leader).change_members({.remove = just(id_of(absent))}, kPatienceNs)), "ok");
+  ASSERT_EQ(name(log(leader).change_members({.remove = just(id_of(absent)), .fewer_voters = true},
+                                            kPatienceNs)),
+            "ok");
   ASSERT_OK(open());
   ASSERT_DONE(fill(3));
 

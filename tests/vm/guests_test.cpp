@@ -149,8 +149,8 @@ TEST_F(Guests_S14, MembersChangeWhileTheLeaderDies) {
     const int leader = cluster_->await_leader();
     const int member = any_but(leader);
     SCOPED_TRACE("round " + std::to_string(round) + ", member " + of(member));
-    const Outcome removed =
-        (*cluster_)({"member", "remove", "--replica", of(member), "--timeout", "120"});
+    const Outcome removed = (*cluster_)(
+        {"member", "remove", "--fewer-voters", "--replica", of(member), "--timeout", "120"});
     ASSERT_EQ(removed.exit, 0) << removed.errors;
     load_->await_progress();
     // It comes back with nothing, as every former member does.

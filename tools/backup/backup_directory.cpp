@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 #include "core/config/config.hpp"
 #include "core/engine/catalogue/node_options.hpp"
@@ -188,7 +189,7 @@ std::optional<recipes::CheckpointKind> needed_checkpoint(const engine::CopiedLog
   if (log.has_stream(recipes::rocks::kWalClient) &&
       log.report.trimmed > recipes::kBeforeAllCommands)
     return recipes::CheckpointKind::rocksdb;
-  if (log.has_stream(recipes::kStoreClient) && restored_after(log) > recipes::kBeforeAllCommands)
+  if (log.has_stream(kStoreClient) && restored_after(log) > recipes::kBeforeAllCommands)
     return recipes::CheckpointKind::snapshot;
   return std::nullopt;
 }

@@ -5,9 +5,11 @@
 #include <optional>
 #include <thread>
 
+#include "base/log_owner.hpp"
 #include "base/text.hpp"
 #include "tools/commands.hpp"
 #include "tools/entries/trim_guard.hpp"
+#include "tools/members/member_view.hpp"
 #include "tools/shared/command.hpp"
 #include "tools/shared/log_client.hpp"
 #include "tools/shared/options.hpp"
@@ -95,10 +97,12 @@ Result<protocol::Trimmed> trim_at(LogClient& client, const TrimOptions& options)
   constexpr std::chrono::milliseconds kSavedWithin{400};
   const auto began = Clock::now();
   for (;; std::this_thread::sleep_for(kSavedWithin / 20)) {
-    auto trimmed = client.call<protocol::Trimmed>(protocol::Trim{0, Position{options.through}});
+    auto trimmed =
+        client.call<protocol::Trimmed>(protocol::Trim{0, Position{options.through}, options.force});
     const auto waited = Clock::now() - began;
     if (!trimmed || waited >= milliseconds_of(options.timeout_s)) return trimmed;
-    const bool may_be_saving = trimmed->code == Code::held && waited < kSavedWithin;
+    const bool may_be_saving =
+        trimmed->code == Code::held && trimmed->reader != kOwnerAsReader && waited < kSavedWithin;
     if (trimmed->code != Code::again && !may_be_saving) return trimmed;
   }
 }
@@ -110,12 +114,22 @@ Exit run_trim(const TrimOptions& options, bool json) {
   if (!log) return report(log.error(), json);
   LogClient client(*cluster, (*log)->name);
   const auto trimmed = client.reach(milliseconds_of(options.timeout_s)).and_then([&](auto&&) {
+    const auto seen = log_of(client, (*log)->name);
     const auto safe =
-        options.force ? Result<void>()
-                      : expect_snapshot_after(*cluster, (*log)->name, Position{options.through});
+        options.force || (seen && !seen->status.owner.empty())
+            ? Result<void>()
+            : expect_snapshot_after(*cluster, (*log)->name, Position{options.through});
     return safe.and_then([&] { return trim_at(client, options); });
   });
   if (!trimmed) return report(trimmed.error(), json);
+  if (trimmed->code == Code::held && trimmed->reader == kOwnerAsReader) {
+    return report(
+        {Code::held,
+         formatted("log '{}' belongs to a recipe, a store or RocksDB, which trims it by itself. A "
+                   "trim through position {} would destroy its state. To do that, add --force",
+                   (*log)->name, options.through)},
+        json);
+  }
   if (trimmed->code == Code::held) {
     return report({Code::held, formatted("{} still needs entries at or below {}; trimmed up to {}",
                                          holder_text(*cluster, (*log)->name, client.node(),
@@ -174,7 +188,7 @@ void add_log_position(Commands& commands) {
   add_log_choice(command, trim->choice);
   add_position(command, "--through", trim->through, "the last position to drop")->required();
   command->add_flag("--force", trim->force,
-                    "also if that destroys a map, a lock or another recipe");
+                    "also if that destroys the state of a recipe, a store or RocksDB");
   add_timeout(command, trim->timeout_s, "how long to look for a leader, and to wait for the trim");
 }
 

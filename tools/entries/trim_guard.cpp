@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/entries/trim_guard.hpp"
 
-#include <map>
-
+#include "base/snapshot_finder.hpp"
 #include "base/text.hpp"
-#include "recipes/rules/record_format.hpp"
 #include "tools/entries/read_session.hpp"
 
 namespace caisson::tools {
@@ -47,17 +45,12 @@ Result<void> expect_snapshot_after(const Cluster& cluster, const std::string& lo
   ReadSessionOptions options;
   options.log = log;
   if (!drops_records(cluster, options, through)) return {};
-  std::map<uint64_t, Position> rounds;  // where each has begun
-  Position snapshot;
+  recipes::SnapshotFinder finder;
   auto read = read_while(cluster, options, [&](const protocol::ReadEntry& entry) {
-    const Record record = record_of(entry).value_or(Record{});
-    if (record.kind == Record::Kind::snapshot) rounds.try_emplace(record.number, entry.position);
-    if (record.kind == Record::Kind::snapshot_part &&
-        record.first + record.bytes.size() == record.second)
-      snapshot = std::max(snapshot, rounds[record.number]);
-    return snapshot <= through;
+    finder.take(entry.identity.client, entry.payload);
+    return finder.latest() <= through;
   });
-  if (!read || snapshot > through) return read;
+  if (!read || finder.latest() > through) return read;
   return fail(Code::held, formatted("log '{}' belongs to a map, a lock or another recipe, which "
                                     "trims it by itself. No snapshot follows position {}, so this "
                                     "trim would destroy its state. To do that, add --force",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps `trim` from dropping the only snapshot of a map, a lock or another recipe (R72).
+// The leader guards a log whose owner has declared itself. A recipe that was stored by an earlier
+// release has not done so yet, so `trim` looks at the entries of a log without an owner (R72).
 #pragma once
 
 #include "tools/shared/cluster.hpp"

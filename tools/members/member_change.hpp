@@ -15,6 +15,7 @@ struct ChangeOptions {
   bool learner = false;
   bool standby = false;
   bool accept_loss = false;
+  bool fewer_voters = false;
   bool for_good = false;
   double timeout_s = 60;
 };

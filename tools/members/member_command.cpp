@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// `member` and `leader`: the members of the logs, and their leaders.
+// `member`: the members of the logs.
 #include <algorithm>
 #include <cstdio>
 #include <map>
@@ -27,12 +27,6 @@ constexpr std::chrono::milliseconds kLookEveryMax{500};
 constexpr std::chrono::milliseconds kAskEvery{500};
 constexpr std::chrono::milliseconds kHelloWithin{2'000};
 
-struct TransferOptions {
-  LogChoice choice;
-  unsigned to = 0;
-  double timeout_s = 10;
-};
-
 // The change of members that a command asks for, and the test whether a view has it.
 struct Goal {
   MemberChange change;
@@ -50,7 +44,7 @@ struct Goal {
     return any;
   }
   bool reached(const SeenView& view) const {
-    bool all = view.settled;
+    bool all = view.settled && (!change.fewer_voters || view.voters() >= view.voters_meant);
     for_each(change.add, [&](ReplicaId id) { all = all && view.part(id) == "voter"; });
     // If the change was lost with its leader, the voter of that id is still the lost region.
     for_each(anew(), [&](ReplicaId id) { all = all && view.state(id) != "detached"; });
@@ -74,7 +68,8 @@ Error unheard(const Cluster& cluster, const std::string& log, ReplicaId id) {
               command_lines({start_command(cluster, id, Memory::empty)})};
 }
 
-Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::string& log) {
+Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::string& log,
+              const SeenView& view) {
   std::string message = "log '" + log + "': ";
   switch (code) {
     case Code::not_found: {
@@ -96,7 +91,29 @@ Error refusal(const Cluster& cluster, Code code, const Goal& goal, const std::st
           command_on(cluster, "status");
       break;
     case Code::invalid:
-      message += goal.change.remove.empty() ? "this changes nothing" : "no voter would be left";
+      if (goal.change.remove.empty()) {
+        message += "this changes nothing";
+      } else if (view.voters() <= 1) {
+        message += "no voter would be left";
+      } else {
+        message += formatted(
+            "it is meant to have {} voters, and would have fewer without this sound one, so the "
+            "log was not changed. First add a voter (caisson member add --log {}), or keep the "
+            "smaller number with --fewer-voters",
+            view.voters_meant, log);
+      }
+      break;
+    case Code::unsupported:
+      message +=
+          "the replica would be no copy of the log, so it was not admitted. Give it an archive "
+          "(the key archive in its [[log]]) if the log has archives. If the log holds a store or "
+          "RocksDB, start that program in place of caisson node. Then repeat this command";
+      break;
+    case Code::held:
+      message +=
+          "the replica to be removed may have the only copy of old entries, or of the state of a "
+          "store or RocksDB. Wait until the health shows another whole copy, or give them up with "
+          "--i-accept-loss";
       break;
     default: message += client::advice(code);
   }
@@ -157,9 +174,7 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
       if (kept || !hello_in_time) return kept.map([&] { return *view; });
       last = kept.error();
     } else if (Clock::now() >= ask_at) {
-      const MemberChange& change = goal.change;
-      const auto done = client.call<protocol::Done>(
-          protocol::ChangeMembers{0, change.add, change.learn, change.remove, {}, change.standby});
+      const auto done = client.call<protocol::Done>(protocol::request_for(goal.change));
       ask_at = Clock::now() + kAskEvery;
       if (!done) {
         if (done.error().code == Code::denied) return tl::unexpected(done.error());
@@ -172,13 +187,16 @@ Result<SeenView> reach(const Cluster& cluster, const std::string& log, const Goa
       // again.
       const bool anew = !goal.anew().empty();
       const bool unheard = done->code == Code::not_found || (anew && done->code == Code::exists);
+      // The leader may not have noticed yet that the voter to be removed has just died.
+      const bool sound =
+          done->code == Code::invalid && !goal.change.remove.empty() && view->voters() > 1;
       const bool patient =
-          (unheard || done->code == Code::no_quorum) && (hello_in_time || (anew && taken));
+          (unheard || sound || done->code == Code::no_quorum) && (hello_in_time || (anew && taken));
       taken = taken || done->code == Code::ok;
       // The leader takes a standby only after it has caught up, so the request is repeated.
       const bool later = done->code == Code::again || done->code == Code::not_yet;
       if (done->code != Code::ok && !later && !patient) {
-        return tl::unexpected(refusal(cluster, done->code, goal, log));
+        return tl::unexpected(refusal(cluster, done->code, goal, log, *view));
       }
       last = {
           Code::timed_out,
@@ -277,7 +295,9 @@ Result<SeenView> reach_with_states(const Cluster& cluster, const std::string& lo
   const auto ready = await_states(cluster, log, added, deadline, progress);
   progress.clear();
   if (!ready) return tl::unexpected(ready.error());
-  return split ? reach_in_turn(cluster, log, {Goal{{.remove = last.remove}}}, deadline, progress)
+  return split ? reach_in_turn(cluster, log,
+                               {Goal{{.remove = last.remove, .accept_loss = last.accept_loss}}},
+                               deadline, progress)
                : view;
 }
 
@@ -380,6 +400,20 @@ Exit run_add(const ChangeOptions& options, bool json) {
   return report_views(add_to_logs(options, json), json);
 }
 
+// The logs are meant to have the voters that they have now.
+Exit run_accept_voters(const ChangeOptions& options, bool json) {
+  Progress progress(json);
+  return over_logs(options.choice, json, [&](const Cluster& cluster, const std::string& log) {
+    const auto deadline = Clock::now() + milliseconds_of(options.timeout_s);
+    return reach(cluster, log, {{.fewer_voters = true}}, deadline, progress)
+        .map([&](const SeenView& view) {
+          progress.clear();
+          if (!json) print_view(log, view);
+          return view.json;
+        });
+  });
+}
+
 Exit run_remove(const ChangeOptions& options, bool json) {
   return report_views(remove_from_logs(options, json), json);
 }
@@ -391,12 +425,6 @@ Error made_as_founder(const std::string& log, ReplicaId id) {
                     "directory, start it empty (caisson node --create --join), and repeat this "
                     "command",
                     log, id, log)};
-}
-
-Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
-                              Clock::duration patience) {
-  LogClient client(cluster, log);
-  return client.reach(patience).and_then([&](const auto&) { return view_of(client, log); });
 }
 
 // The logs in which the present region of `id` has no part: the node says so, or the leader does,
@@ -444,6 +472,7 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   Goal goal;
   goal.change.remove = just(id_of(options.replica));
   goal.change.add = just(id_of(options.by));
+  goal.change.accept_loss = options.accept_loss;
   if (options.by != options.replica) {
     return report_views(carry_out({options, {goal}}, json), json);
   }
@@ -453,94 +482,12 @@ Exit run_replace(const ChangeOptions& options, bool json) {
   return report_views(carry_out({options, {goal}, &*lost}, json), json);
 }
 
-Exit run_show(const LogChoice& choice, bool json) {
-  return over_logs(choice, json,
-                   [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     const auto reached = LogClient(cluster, log).reach(kCallTimeout);
-                     if (!reached) return tl::unexpected(reached.error());
-                     const unsigned leader = reached->node.value;
-                     if (!json) std::printf("log %s: replica %u\n", log.c_str(), leader);
-                     return Json{{"leader", leader}};
-                   });
-}
-
-Error no_vote(const Cluster& cluster, const std::string& log, ReplicaId id) {
-  return {Code::not_found, formatted("log '{}': replica {} has no vote; see {}", log, id,
-                                     command_on(cluster, "member list"))};
-}
-
-// Checks every chosen log first, so that no lead moves if another one cannot.
-Result<void> expect_votes(const LogChoice& choice, ReplicaId id, Clock::duration patience) {
-  const auto cluster = chosen_cluster(choice);
-  if (!cluster) return tl::unexpected(cluster.error());
-  const auto logs = chosen_logs(*cluster, choice.log);
-  if (!logs) return tl::unexpected(logs.error());
-  for (const std::string& log : *logs) {
-    if (choice.log.empty() && !(*cluster->log(log))->lives_on(id)) continue;
-    const auto view = leaders_view(*cluster, log, patience);
-    if (!view) return tl::unexpected(view.error());
-    const std::string part = view->part(id);
-    if (part != "voter" && part != "leaving") return tl::unexpected(no_vote(*cluster, log, id));
-  }
-  return {};
-}
-
-Exit run_transfer(const TransferOptions& options, bool json) {
-  const ReplicaId to = id_of(options.to);
-  const auto patience = milliseconds_of(options.timeout_s);
-  if (const auto votes = expect_votes(options.choice, to, patience); !votes) {
-    return report(votes.error(), json);
-  }
-  return over_logs(options.choice, json,
-                   [&](const Cluster& cluster, const std::string& log) -> Result<Json> {
-                     if (!(*cluster.log(log))->lives_on(to)) return Json{{"leader", nullptr}};
-                     const auto moved = transfer_lead(cluster, log, to, Clock::now() + patience);
-                     if (!moved) return tl::unexpected(moved.error());
-                     if (!json)
-                       std::printf("log %s: replica %u leads\n", log.c_str(), unsigned{to.value});
-                     return Json{{"leader", to.value}};
-                   });
-}
-
-void add_choice(CLI::App* command, LogChoice& choice) {
-  add_cluster_choice(command, choice);
-  command->add_option("--log", choice.log, "only this one; else every log");
-}
-
 void add_accept_loss(CLI::App* command, ChangeOptions& options) {
   command->add_flag("--i-accept-loss", options.accept_loss,
                     "also if only the removed replica may have some old entries");
 }
 
-void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what) {
-  command->add_option(option, replica, what)->required()->check(CLI::Range(1, 63));
-}
-
 }  // namespace
-
-Result<void> transfer_lead(const Cluster& cluster, const std::string& log, ReplicaId to,
-                           Clock::time_point deadline) {
-  Error last{Code::timed_out, formatted("log '{}': the lead was not taken over. If replica {} is "
-                                        "paused, it may still take it when it goes on",
-                                        log, to)};
-  LogClient client(cluster, log);
-  while (Clock::now() < deadline) {
-    const auto leader = client.reach(deadline - Clock::now());
-    if (!leader) return tl::unexpected(leader.error());
-    if (leader->node == to) return {};
-    const auto done = client.call<protocol::Done>(protocol::HandOver{0, to});
-    if (!done && done.error().code == Code::denied) return tl::unexpected(done.error());
-    if (done && done->code == Code::not_found) {
-      return tl::unexpected(no_vote(cluster, log, to));
-    }
-    if (done && done->code != Code::ok) {
-      last.message = formatted("log '{}': replica {} is not up to date, or does not answer ({})",
-                               log, to, name(done->code));
-    }
-    std::this_thread::sleep_for(kLookEvery);
-  }
-  return tl::unexpected(last);
-}
 
 Result<Json> add_to_logs(const ChangeOptions& options, bool quiet) {
   const ReplicaSet who = just(id_of(options.replica));
@@ -559,6 +506,8 @@ Result<Json> add_to_logs(const ChangeOptions& options, bool quiet) {
 Result<Json> remove_from_logs(const ChangeOptions& options, bool quiet) {
   Goal goal;
   goal.change.remove = just(id_of(options.replica));
+  goal.change.fewer_voters = options.fewer_voters;
+  goal.change.accept_loss = options.accept_loss;
   return carry_out({options, {goal}}, quiet);
 }
 
@@ -596,16 +545,29 @@ void add_member(Commands& commands) {
   add_timeout(command, admit->timeout_s, "how long to wait for each log");
 
   auto dismiss = std::make_shared<ChangeOptions>();
-  command = commands.add(*group, "remove", "remove a replica from the members",
-                         "  caisson member remove --dir D --replica 3\n", dismiss, run_remove);
+  command = commands.add(
+      *group, "remove", "remove a replica from the members",
+      "  caisson member remove --dir D --replica 4\n"
+      "  caisson member remove --dir D --replica 3 --fewer-voters     three voters become two\n",
+      dismiss, run_remove);
   add_choice(command, dismiss->choice);
   add_replica(command, "--replica", dismiss->replica, "the replica to remove");
   add_accept_loss(command, *dismiss);
+  command->add_flag("--fewer-voters", dismiss->fewer_voters,
+                    "the logs are meant to have fewer voters from now on");
   command
       ->add_flag("--for-good", dismiss->for_good,
                  "it also leaves the cluster, and its certificate is refused")
       ->excludes("--log");
   add_timeout(command, dismiss->timeout_s, "how long to wait for each log");
+
+  auto accept = std::make_shared<ChangeOptions>();
+  command =
+      commands.add(*group, "accept", "let the logs be meant to have no more voters than they have",
+                   "  caisson member accept --dir D     after a dead voter was removed for good\n",
+                   accept, run_accept_voters);
+  add_choice(command, accept->choice);
+  add_timeout(command, accept->timeout_s, "how long to wait for each log");
 
   auto swap = std::make_shared<ChangeOptions>();
   command = commands.add(*group, "replace", "replace one replica by another",
@@ -619,25 +581,6 @@ void add_member(Commands& commands) {
   add_replica(command, "--by", swap->by, "the replica to admit");
   add_accept_loss(command, *swap);
   add_timeout(command, swap->timeout_s, "how long to wait for each log");
-}
-
-void add_leader(Commands& commands) {
-  CLI::App* group = commands.app.add_subcommand("leader", "the leaders of the logs");
-  group->require_subcommand(1);
-
-  auto show = std::make_shared<LogChoice>();
-  CLI::App* command = commands.add(*group, "show", "print the leader of each log",
-                                   "  caisson leader show --dir D\n", show, run_show);
-  add_choice(command, *show);
-
-  auto transfer = std::make_shared<TransferOptions>();
-  command = commands.add(*group, "transfer", "make another replica the leader",
-                         "  caisson leader transfer --dir D --to 2\n\n"
-                         "Appends wait for about as long as a failover takes; none is lost.\n",
-                         transfer, run_transfer);
-  add_choice(command, transfer->choice);
-  add_replica(command, "--to", transfer->to, "the new leader");
-  add_timeout(command, transfer->timeout_s, "how long to try for each log");
 }
 
 }  // namespace caisson::tools

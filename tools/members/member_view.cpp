@@ -54,6 +54,21 @@ Result<SeenView> view_of(LogClient& link, const std::string& log) {
   });
 }
 
+Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
+                              Clock::duration patience) {
+  LogClient client(cluster, log);
+  return client.reach(patience).and_then([&](const auto&) { return view_of(client, log); });
+}
+
+void add_choice(CLI::App* command, LogChoice& choice) {
+  add_cluster_choice(command, choice);
+  command->add_option("--log", choice.log, "only this one; else every log");
+}
+
+void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what) {
+  command->add_option(option, replica, what)->required()->check(CLI::Range(1, 63));
+}
+
 void print_view(const std::string& log, const SeenView& view) {
   std::printf("log %s, view %s%s, %u copies commit, %u votes elect\n", log.c_str(),
               std::to_string(view.view.value).c_str(), view.settled ? "" : " (changing)",

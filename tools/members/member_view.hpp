@@ -20,6 +20,11 @@ struct SeenView : ViewStatus {
     const auto found = std::ranges::find(members, id, &MemberStatus::replica);
     return found != members.end() ? *found : MemberStatus{};
   }
+  // Those that are away count, too.
+  uint32_t voters() const {
+    return static_cast<uint32_t>(std::ranges::count_if(
+        members, [](const MemberStatus& member) { return member.part == "voter" || member.away; }));
+  }
   std::string part(ReplicaId id) const { return of(id).part; }
   std::string state(ReplicaId id) const { return of(id).state; }
 };
@@ -31,7 +36,13 @@ struct SeenLog {
 
 Result<SeenLog> log_of(LogClient& link, const std::string& log);
 Result<SeenView> view_of(LogClient& link, const std::string& log);
+Result<SeenView> leaders_view(const Cluster& cluster, const std::string& log,
+                              Clock::duration patience);
 void print_view(const std::string& log, const SeenView& view);
+
+// The options that choose a cluster and one or all of its logs, and one that names a replica.
+void add_choice(CLI::App* command, LogChoice& choice);
+void add_replica(CLI::App* command, const char* option, unsigned& replica, const char* what);
 
 // The log with the given name, or all logs.
 Result<std::vector<std::string>> chosen_logs(const Cluster& cluster, const std::string& name);

@@ -80,10 +80,10 @@ Result<Json> return_home(const ReturnOptions& options, bool quiet) {
                           id));
   }
   step = options;
-  step.standby = true;
+  step.standby = step.fewer_voters = true;
   return spread_leaders(*cluster, id_of(options.replica), options.timeout_s)
       .and_then([&](const Json& leaders) {
-        return remove_from_logs(options, quiet)
+        return remove_from_logs(step, quiet)
             .and_then([&](const Json&) { return add_to_logs(step, quiet); })
             .map([&](const Json&) { return leaders; });
       });

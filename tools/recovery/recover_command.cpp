@@ -351,7 +351,7 @@ void print_takeover(const std::string& log, unsigned replica,
               " entries, %s",
               first, first + most - 1, most, config::bytes_text(takeover.bounds.bytes).c_str());
   if (takeover.bounds.ms != 0) std::printf(", within %" PRIu64 " ms", takeover.bounds.ms);
-  std::printf("\n  unless      it was removed from the members before, which it cannot know\n");
+  std::printf("\n  unless      it was removed from the members, and has reached none since\n");
   if (takeover.beyond > takeover.last.position) {
     std::printf("  certainly   the primary had committed through position %" PRIu64 "\n",
                 takeover.beyond.value);
@@ -370,6 +370,7 @@ Json takeover_object(const replication::Takeover& takeover) {
             {"entries", most},
             {"bytes", takeover.bounds.bytes},
             {"ms", unless_0(takeover.bounds.ms)},
+            {"unless_removed_unheard", true},
             {"committed_through", beyond ? Json(takeover.beyond.value) : Json(nullptr)}}}};
 }
 

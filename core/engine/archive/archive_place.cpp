@@ -39,6 +39,15 @@ Result<void> expect_archive_to_last(const EngineOptions& options, const LogOptio
 }
 
 Result<void> expect_archive_in_place(const EngineOptions& options, const LogOptions& log) {
+  if (const std::string note = archive_note_path(options, log);
+      log.archive.empty() && file_exists(note)) {
+    return fail(
+        Code::invalid,
+        formatted(
+            "log '{}' has had an archive on this node, but its [[log]] lacks the key archive now: "
+            "add the key again. To go on without the archive, and as no copy of the log: rm {}",
+            log.name, shell_word(note)));
+  }
   if (!archive_is_missing(options, log)) return {};
   std::string notes = shell_word(archive_note_path(options, log));
   for (const LogOptions& other : options.logs) {

@@ -12,7 +12,7 @@ namespace caisson::engine {
 Result<void> expect_archive_to_last(const EngineOptions& options, const LogOptions& log);
 
 // not_found: the replica has had an archive, and finds no trace of it. A new one might lie under
-// the mount point of its disk.
+// the mount point of its disk. invalid: it has had one, and its configuration names none.
 Result<void> expect_archive_in_place(const EngineOptions& options, const LogOptions& log);
 // Leaves the note by which the next start knows that.
 void note_archive(const EngineOptions& options, const LogOptions& log);

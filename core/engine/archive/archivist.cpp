@@ -248,8 +248,9 @@ void Archivist::describe(monitoring::LogStatus& status) const {
       status.archive->fault =
           "its archive takes no entries: the disk of " + log_.archive + " hangs; look after it";
   }
-  if (own_ != log::RetentionLimits{})
-    status.retention = {limit(own_.bytes), limit(own_.age_ms), refused_};
+  if (own_ == log::RetentionLimits{}) return;
+  const bool refused = refuses_retention(owner_named(status.owner));
+  status.retention = {limit(own_.bytes), limit(own_.age_ms), refused ? kRefused : refused_};
 }
 
 }  // namespace caisson::engine

@@ -25,12 +25,21 @@ class LogPast {
   Position trimmed() const {
     if (const uint64_t own = own_.load(std::memory_order_acquire); own != kNotMarked)
       return Position{own};
+    return archive_ != nullptr ? dropped() : std::max(dropped(), state_.trimmed());
+  }
+  // The user's trim point, as far as this replica has followed it.
+  Position dropped() const {
     const Position ring = state_.trimmed();
     const auto marked = state_.time_marks().trimmed();
     if (!marked) return ring;
     const uint64_t followed = dropped_.load(std::memory_order_acquire);
-    const Position dropped = followed != kNotMarked ? Position{followed} : *marked;
-    return archive_ != nullptr ? dropped : std::max(dropped, ring);
+    return followed != kNotMarked ? Position{followed} : *marked;
+  }
+  // Not 0: the log has entries through here that this replica lacks, because it has no archive.
+  Position lacks_through() const {
+    const Position ring = state_.trimmed();
+    const auto marked = state_.time_marks().trimmed();
+    return archive_ == nullptr && marked && *marked < ring ? ring : Position{};
   }
 
   // ---- Poller ----

@@ -141,18 +141,19 @@ Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
   }
   log::Superblock next = backup.superblock;
   next.trim.chain = rewriter.cursor().chain;
-  View last = next.membership.view;
+  log::Membership last = next.membership;
   const bool whole =
       backup.for_each([&](const log::EntryHeader& header, std::span<const std::byte> payload) {
         if (static_cast<log::Kind>(header.kind) == log::Kind::view) {
-          if (const auto view = log::decode_view(payload)) last = view->view;
+          if (const auto view = log::decode_view(payload)) last = *view;
         }
         rewriter.put(header, payload);
       });
   if (!whole) return fail(Code::damaged, "the backup has changed");
 
   log::Membership founders;
-  founders.view = replication::decreed_after(last);
+  founders.view = replication::decreed_after(last.view);
+  founders.owner = last.owner;
   founders.voters = voters_of(options);
   founders.quorum = backup.report.quorum;
   if (const auto mark = backup.archive_mark(); mark) rewriter.put_after(*mark, founders);
@@ -161,6 +162,7 @@ Result<void> write_restored(const EngineOptions& options, const LogOptions& log,
   next.replica = options.replica;
   next.ring_bytes = region.geometry().ring_bytes;
   next.recovered = {};
+  next.removed_in = {};
   next.membership.quorum = founders.quorum;
   next.membership.births = {};  // the region ids are those of the original
   next.validated = rewriter.cursor();

@@ -40,7 +40,8 @@ ReplicaSet admit_awaited(LogImpl& log, ReplicaSet awaited, ReplicaSet standbys,
 // A log that was restored may have members that have left the cluster meanwhile.
 void dismiss_departed(LogImpl& log, ReplicaSet departed) {
   const log::Membership view = log.published().membership;
-  const MemberChange change{.remove = view.members() & departed, .view = view.view};
+  const MemberChange change{
+      .remove = view.members() & departed, .view = view.view, .accept_loss = true};
   if (change.remove.empty()) return;
   log.poller().call_from_outside([&](uint64_t) {
     if (!log.closed()) (void)log.replica().change_members(change);  // the next look repeats it

@@ -67,6 +67,19 @@ Result<void> erase_archive(const std::string& directory, const LogIdentity& log)
   return gone;
 }
 
+// The snapshots and checkpoints in the data directory, as recipes/checkpoint/whereabouts.hpp lays
+// them out.
+Result<void> erase_states(const std::string& directory, const std::string& log) {
+  for (const char* const kind : {"snapshot", "rocksdb"}) {
+    const std::string state = fs::path(directory) / kind / log;
+    std::error_code error;
+    fs::remove_all(state, error);
+    if (!error) fs::remove(state + ".path", error);
+    if (error) return outcome_at(state, error.value());
+  }
+  return {};
+}
+
 }  // namespace
 
 LogOptions with_defaults(LogOptions log) {
@@ -111,6 +124,10 @@ Result<void> LogFiles::erase(const catalogue::Log& log) const {
     });
   }
   if (!gone) return gone;
+  // The directories of states go by the name, which another log may have taken since.
+  if (!std::ranges::contains(catalogue_.logs, log.name, &catalogue::Log::name)) {
+    if (auto erased = erase_states(file_.directory, log.name); !erased) return erased;
+  }
   fs::remove_all(aside_of(log), error);
   return outcome_at(aside_of(log), error.value());
 }

@@ -126,7 +126,9 @@ class Objections {
     const bool retains = own.retention_bytes != 0 || own.retention_age_ms != 0;
     const Archivist* const archivist =
         open != nullptr ? open->log.parts().archivist.get() : nullptr;
-    if (retains && !grows && archivist != nullptr && archivist->catalog().holds_state()) {
+    const bool owned = open != nullptr && refuses_retention(open->log.published().membership.owner);
+    if (retains && !grows &&
+        (owned || (archivist != nullptr && archivist->catalog().holds_state()))) {
       return fail(Code::invalid, formatted("log '{}' belongs to a recipe or to RocksDB, which "
                                            "trims it by itself: give it no retention",
                                            log.name));

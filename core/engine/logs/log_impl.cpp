@@ -79,8 +79,7 @@ uint64_t LogImpl::due_ns(uint64_t now_ns) {
   if (closed()) return kNever;
   uint64_t pause_ns = std::min(replica_->pause_ns(now_ns), kNever - now_ns);
   const bool leads = leading() != Term{};
-  if (lowest_hold_ < state_.committed() ||
-      (leads && parts_.archivist != nullptr && parts_.archivist->expired() > trimmed()))
+  if (lowest_hold_ < state_.committed() || (leads && has_expired_entries()))
     pause_ns = std::min(pause_ns, kSlowLookNs);
   if (holds_ns_ != now_ns || holds_committed_ != state_.committed() || intake_.held_back() ||
       retention_trim_ || !openings_.calm(leads))

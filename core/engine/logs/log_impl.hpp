@@ -17,6 +17,7 @@
 #include "core/engine/appends/intake.hpp"
 #include "core/engine/fabrics/upkeep.hpp"
 #include "core/engine/files/memory_mark.hpp"
+#include "core/engine/logs/owner_guard.hpp"
 #include "core/engine/messages/seal_echoes.hpp"
 #include "core/engine/poller/agenda.hpp"
 #include "core/engine/readers/entry_source.hpp"
@@ -109,6 +110,10 @@ class LogImpl final : public ReadableLog {
   const StageTimes& stage_times() const { return stages_.times(); }
 
   Position trimmed() const override { return past_.trimmed(); }
+  Position dropped() const override {
+    return lacks_through() != Position{} ? *state_.time_marks().trimmed() : trimmed();
+  }
+  Position lacks_through() const { return past_.lacks_through(); }
   Term term() const override { return leadership().term; }
   Code readable() const override { return closed() ? Code::closed : Code::ok; }
   Term withdrawn_in() const override { return poisoned() ? published().promised : Term{}; }
@@ -131,8 +136,10 @@ class LogImpl final : public ReadableLog {
   // Waits until a leader is known. If that is this replica, waits until it serves.
   Code await_leader(uint64_t deadline_ns) const;
   // held: `holder` says which replica or reader needs the entries · again: a checkpoint was not
-  // committed in time.
-  Code trim(Position position, TrimHolder& holder, uint64_t patience_ns = kTrimPatienceNs);
+  // committed in time. A `forced` trim may destroy the state of the owner, which then owns the log
+  // no more.
+  Code trim(Position position, TrimHolder& holder, uint64_t patience_ns = kTrimPatienceNs,
+            bool forced = false);
   static constexpr uint64_t kTrimPatienceNs = 1'000'000'000;
   Code ask_for_holds();  // see Replica
   Position trimmable();
@@ -266,6 +273,9 @@ class LogImpl final : public ReadableLog {
   uint32_t answer_reads();
   Position push_holds(uint64_t now_ns);  // the lowest of them
   void retain(uint64_t now_ns);
+  bool has_expired_entries() const;
+  bool owner_allows_retention() const;
+  LogOwner owner_in_the_way(Position through) const;
   void note_commit(Offset before, uint32_t outcomes, uint64_t now_ns);
   void look_after(uint64_t now_ns, uint32_t work);
   void publish_lead(uint64_t now_ns);
@@ -288,6 +298,7 @@ class LogImpl final : public ReadableLog {
   const bool gathers_;
   std::function<monitoring::StateTransferStatus()> state_status_;
   LogPast past_;  // but for its trim point, which the poller moves
+  OwnerGuard owner_guard_{*this};
 
   // Used by the poller only.
   mutable InlineRun run_{*replica_};

@@ -95,6 +95,14 @@ Code LogImpl::ask_for_holds() {
   return code;
 }
 
+// A trim that would fail or change nothing anyway gets the answer of the replica.
+LogOwner LogImpl::owner_in_the_way(Position through) const {
+  const LogOwner owner = state_.membership().owner;
+  const bool drops =
+      replica().leading() != Term{} && through > trimmed() && through <= state_.committed();
+  return drops && through > owner_guard_.free_through(owner) ? owner : LogOwner::undeclared;
+}
+
 Position LogImpl::trimmable() {
   // The cells of followers with an archive do not show the holds of their readers.
   const uint64_t deadline_ns = poller_.clock().deadline_ns(kTrimPatienceNs);
@@ -102,26 +110,41 @@ Position LogImpl::trimmable() {
          poller_.clock().now_ns() < deadline_ns)
     (void)await([] { return false; }, poller_.clock().deadline_ns(kTrimLookNs), Wait::to_its_end);
   Position through;
+  LogOwner owner{};
   (void)poller_.call([&](uint64_t now_ns) {
     if (closed_.load(std::memory_order_relaxed)) return;
     (void)push_holds(now_ns);
     through = replica().trimmable();
+    owner = state_.membership().owner;
   });
-  return through;
+  if (owner == LogOwner::recipe && through > owner_guard_.free_through(owner))
+    owner_guard_.find_snapshots(trimmed(), through);
+  return std::min(through, std::max(trimmed(), owner_guard_.free_through(owner)));
 }
 
-Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) {
+Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns, bool forced) {
   holder = {};
   Code code = Code::closed;
   ReplicaId held_by;
   bool held_here = false;
+  LogOwner needed_by{};  // the owner, if it may need the entries
+  bool searched = false;
   const uint64_t deadline_ns = poller_.clock().deadline_ns(patience_ns);
-  do {
+  for (;;) {
     code = Code::closed;
     const auto job = [&](uint64_t now_ns) {
       if (closed_.load(std::memory_order_relaxed)) return;
+      needed_by = owner_in_the_way(position);
+      // The search for a snapshot may show that a forced trim destroys nothing.
+      const bool overrules = forced && (searched || needed_by != LogOwner::recipe);
+      if (is_somebody(needed_by) && !overrules) {
+        code = Code::held;
+        return;
+      }
       const Position reader = push_holds(now_ns);
       code = replica().trim(position, &held_by);
+      const bool goes_on = code == Code::ok || code == Code::again;
+      if (is_somebody(std::exchange(needed_by, {})) && goes_on) replica().give_up_owner();
       // The replica counts the holds of its readers as its own. The caller gets the name of the
       // reader.
       held_here = held_by == self_ && reader < position;
@@ -132,13 +155,20 @@ Code LogImpl::trim(Position position, TrimHolder& holder, uint64_t patience_ns) 
       return false;
     });
     if (!borrowed && !poller_.call(job)) return Code::closed;
+    if (needed_by == LogOwner::recipe && !std::exchange(searched, true)) {
+      owner_guard_.find_snapshots(position, position);
+      continue;
+    }
     if (code != Code::again || patience_ns == 0) break;
     // A checkpoint has to be committed first.
     const uint64_t look_again_ns = poller_.clock().deadline_ns(kTrimLookNs);
     (void)await([&] { return trimmed() >= position; }, look_again_ns, Wait::to_its_end);
-  } while (poller_.clock().now_ns() < deadline_ns);
+    if (poller_.clock().now_ns() >= deadline_ns) break;
+  }
   if (code != Code::held) return code;
-  if (!held_here) {
+  if (is_somebody(needed_by)) {
+    holder = {{}, std::string(kOwnerAsReader), kNever};
+  } else if (!held_here) {
     holder.replica = held_by;
   } else if (const auto reader = holds_.reader_that_holds(position)) {
     holder.reader = reader->name;
@@ -384,6 +414,12 @@ std::string LogImpl::why_unreadable(Position position) const {
     return "this replica's region, or a page of it, is gone: read another one, and look at the "
            "status of this one";
   }
+  if (position <= lacks_through()) {
+    return formatted(
+        "replica {} has no archive, and so lacks the entries through {}: read another replica, or "
+        "begin at position {}",
+        self_, lacks_through(), lacks_through() + 1);
+  }
   const Position ring_trimmed = state().trimmed();
   if (position > ring_trimmed || options().archive.empty())
     return "this replica's copy of the entry is corrupt: read another replica";
@@ -431,8 +467,19 @@ Result<Position> LogImpl::position_at_and_wait(int64_t wall_ns) const {
   return found;
 }
 
+bool LogImpl::owner_allows_retention() const {
+  const LogOwner owner = state_.membership().owner;
+  return !refuses_retention(owner) && owner_guard_.free_through(owner) != Position{};
+}
+
+bool LogImpl::has_expired_entries() const {
+  return parts_.archivist != nullptr && parts_.archivist->expired() > trimmed() &&
+         owner_allows_retention();
+}
+
 void LogImpl::retain(uint64_t now_ns) {
-  if (leading() != Term{} && !parts_.archivist->retains(replica_->retention()))
+  if (leading() != Term{} &&
+      (!parts_.archivist->retains(replica_->retention()) || !owner_allows_retention()))
     return retention_trim_.reset();
   const Position expired = parts_.archivist->expired();
   const Position through = std::exchange(retention_trim_, std::nullopt).value_or(expired);

@@ -114,6 +114,7 @@ void describe_replica(const replication::ReplicaStatus& now, monitoring::LogStat
   status.repairs = now.repairs;
   status.faults = now.faults;
   status.has_names = now.has_names;
+  status.owner = word_for(now.membership.owner);
   status.format_level = now.format_level;
   for_each(now.format_waits_for, [&](ReplicaId id) { status.format_waits_for.push_back(id); });
   status.stuck = now.stuck;
@@ -194,6 +195,8 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   const Members view =
       members_of(now.membership, now.view_position, now.view_position <= state_.committed());
   status.members = view_status(view, known, now.tail_end, options_.standby_policy);
+  if (now.format_level > log::kFormatLevelMin)
+    status.members.voters_meant = now.membership.meant_voters();
   status.used_bytes = closed() ? 0 : distance(state_.published_trim().end, now.tail_end);
   status.ring_bytes = options_.ring_bytes;
   status.entry_bytes_max = options_.entry_bytes_max;
@@ -216,6 +219,7 @@ monitoring::LogStatus LogImpl::status_of(const replication::ReplicaStatus& now, 
   status.poller = poller_.options().index;
   status.numa_node = parts_.numa_node;
   if (state_.time_marks().trimmed()) status.ring_trimmed = state_.trimmed();
+  if (lacks_through() != Position{}) status.lacks_through = lacks_through();
   if (parts_.archivist != nullptr) parts_.archivist->describe(status);
   status.mirrors = parts_.mirrors->rows(monotonic_ns());
   if (status.leads) describe_lead(known, status);

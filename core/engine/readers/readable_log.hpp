@@ -19,6 +19,8 @@ class ReadableLog {
   virtual const log::LogState& state() const = 0;
   // Readers get `trimmed` through here. With an archive, the ring may begin later.
   virtual Position trimmed() const = 0;
+  // The log itself has dropped the entries through here. This copy may lack later ones, too.
+  virtual Position dropped() const { return trimmed(); }
   virtual Term term() const = 0;  // the newest one that is known here
   // A reader gets no entry unless this is ok: closed · set_back.
   virtual Code readable() const = 0;

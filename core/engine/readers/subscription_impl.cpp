@@ -8,6 +8,8 @@ namespace caisson::engine {
 
 Result<std::unique_ptr<SubscriptionImpl>> SubscriptionImpl::open(LogImpl& log, Position from,
                                                                  const SubscribeOptions& options) {
+  if (const Position lacking = log.lacks_through(); from == Position{} && lacking != Position{})
+    return fail(Code::damaged, "log '" + log.name() + "': " + log.why_unreadable(lacking));
   const bool leased = options.hold_ttl_ns != kNoDeadline;
   const uint64_t expires_ns =
       leased ? log.poller().clock().deadline_ns(options.hold_ttl_ns) : ReaderHolds::kNone;

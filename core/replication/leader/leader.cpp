@@ -112,6 +112,13 @@ Taken Leader::submit_named(const Submission& s) {
   return {code == Code::ok ? 1U : 0U, code};
 }
 
+Code Leader::open_stream(const StreamOpening& opening, uint64_t tag) {
+  const Code code = appends_.open_stream(opening, tag);
+  if (code == Code::ok) views_.note_stream(opening.client);
+  if (code == Code::ok && !hand_over_.under_way()) (void)views_.record_owner();
+  return code;
+}
+
 ReadPoint Leader::prove(uint64_t round) const {
   // Before its term-start entry is committed, a leader does not know what its predecessors have
   // acknowledged (P19).
@@ -182,6 +189,7 @@ uint32_t Leader::look_at_followers(uint64_t now_ns) {
   if (c_.membership().commits(alive)) alive_ns_ = now_ns;
   followers_.release_departed(teller_.told_committed(), now_ns);
   if (level_raiser_.waits()) work += level_raiser_.look(now_ns);
+  if (!hand_over_.under_way()) work += views_.record_owner();
   return work;
 }
 

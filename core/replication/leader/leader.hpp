@@ -72,6 +72,8 @@ class Leader {
     if (c_.options.commit_idle_ns == 0) teller_.poll(now_ns);  // the next turn may be far away
     return taken;
   }
+  [[nodiscard]] Code open_stream(const StreamOpening& opening, uint64_t tag);
+  void give_up_owner() { views_.give_up_owner(); }
   void abandon_claim(const Claim& claim) {
     if (writer_.is_open(claim)) writer_.withdraw_claim();
   }

@@ -35,7 +35,14 @@ ViewChanger::ViewChanger(Context& context, Follower& own, Followers& followers,
       counter_(counter),
       standbys_(standbys),
       room_(room),
-      writer_(writer) {
+      writer_(writer),
+      copies_(context, followers),
+      owner_(context.membership().owner) {
+  // The owner may have declared itself to an earlier leader, or below the format level.
+  for (const uint64_t client : {kRecipeClient, kStoreClient, kRocksDbClient}) {
+    const bool opened = c_.state.streams().find(client).incarnation != 0;
+    if (opened && owner_ == LogOwner::undeclared) note_stream(client);
+  }
   follow_view();
   await_regions(c_.membership().joining - c_.membership().away);
 }
@@ -58,8 +65,31 @@ bool ViewChanger::note_region(ReplicaId from, uint64_t birth) {
   return named;
 }
 
+// A client cannot make a log demand a program that not even its leader runs.
+void ViewChanger::note_stream(uint64_t client) {
+  const LogOwner declared = owner_declared_by(client);
+  const bool credible = c_.options.has_application || !runs_on_replicas(declared);
+  if (is_somebody(declared) && credible && !is_somebody(owner_)) owner_ = declared;
+}
+
+// The view keeps its number, so that appends and reads see no change.
+uint32_t ViewChanger::put_owner() {
+  if (!records_facts() || !may_change() || c_.membership().joint()) return 0;
+  log::Membership next = c_.membership();
+  next.owner = owner_;
+  return put_view(next) == Code::ok ? 1 : 0;
+}
+
 Code ViewChanger::append_view(log::Membership next) {
-  next.view = View{c_.membership().view.value + 1};
+  const log::Membership& now = c_.membership();
+  next.view = View{now.view.value + 1};
+  if (records_facts()) {
+    if (next.voters_meant == 0) next.voters_meant = now.meant_voters();
+    // An even number of voters survives no more failures than the odd one below it. It is the usual
+    // step between an admission and a removal, so it sets no new standard.
+    const auto odd = static_cast<uint8_t>((next.voters.count() - 1) | 1);
+    if (next.voters != now.voters) next.voters_meant = std::max(next.voters_meant, odd);
+  }
   return put_view(next);
 }
 
@@ -69,6 +99,9 @@ Code ViewChanger::put_view(const log::Membership& next) {
   CAISSON_INVARIANT(
       next.voters == c_.membership().voters || next.outgoing == c_.membership().voters,
       "the voters change only by way of a joint view (P18)");
+  CAISSON_INVARIANT(records_facts() || (next.owner == c_.membership().owner &&
+                                        next.voters_meant == c_.membership().voters_meant),
+                    "the facts of a log change only once the format level has risen (P28)");
   if (!consistent(next)) return Code::invalid;
   const Code code = writer_.write_own(log::Kind::view, log::encode_view(next));
   if (code != Code::ok) return code;
@@ -135,6 +168,18 @@ Code ViewChanger::expect_memory_lost(ReplicaSet replicas) const {
   return code;
 }
 
+// A voter that is dead or lacks something is no copy, so the log loses nothing if it leaves.
+Code ViewChanger::expect_copies(const MemberChange& change, const log::Membership& next) const {
+  const log::Membership& now = c_.membership();
+  const ReplicaSet promoted = (next.joining - now.joining) | (next.standbys - now.standbys);
+  if (!(promoted & copies_.unfit()).empty()) return Code::unsupported;
+  const ReplicaSet removed = ((change.remove - change.add) & now.members()) - now.leaving;
+  const bool too_few = records_facts() && next.future_voters().count() < next.meant_voters();
+  if (too_few && copies_.any_is_sound((removed & now.voters) - standing_still_))
+    return Code::invalid;
+  return !change.accept_loss && copies_.takes_only_copy(removed) ? Code::held : Code::ok;
+}
+
 Code ViewChanger::change(const MemberChange& change) {
   const log::Membership& now = c_.membership();
   if (change.view.value != 0 && change.view != now.view) return Code::wrong_view;
@@ -146,6 +191,7 @@ Code ViewChanger::change(const MemberChange& change) {
     MemberChange first = change;
     first.add = change.add - lost;
     first.remove = change.remove - (both - lost);
+    first.accept_loss = change.accept_loss || change.remove == both;
     const ReplicaSet asked = returning_;
     const Code code = this->change(first);
     returning_ = code == Code::ok ? returning_ | lost : asked;
@@ -178,6 +224,9 @@ Code ViewChanger::change(const MemberChange& change) {
   for_each(change.remove - now.voters, [&](ReplicaId id) { next.births[id.value] = 0; });
   returning_ = returning_ - change.remove;
   next.view = now.view;
+  if (const auto left = static_cast<uint8_t>(next.future_voters().count());
+      change.fewer_voters && records_facts() && left < now.meant_voters())
+    next.voters_meant = left;
   const ReplicaSet unseen = (change.add | change.learn) - (followers_.attached() & now.members());
   if (next == now) {
     await_regions(unseen);
@@ -188,6 +237,7 @@ Code ViewChanger::change(const MemberChange& change) {
   const bool removes = !(next.leaving - now.leaving).empty();
   const ReplicaSet able = next.members() - (standing_still_ & now.voters);
   if (removes && !keeps_a_quorum(next, able)) return Code::no_quorum;
+  if (const Code kept = expect_copies(change, next); kept != Code::ok) return kept;
   for_each(change.standby, [&](ReplicaId id) {
     const bool is_one = now.standbys.has(id) && now.births[id.value] == next.births[id.value];
     if (!is_one && !standbys_.keeps_up(id)) code = Code::not_yet;
@@ -284,7 +334,7 @@ uint32_t ViewChanger::poll() {
     next.away = now.away - kept;
   } else {
     // A joining replica gets its vote only once it holds all that the others hold (R25).
-    if (!caught_up(now.joining)) return 0;
+    if (!caught_up(now.joining) || !(now.joining & copies_.unfit()).empty()) return 0;
     // A joint view cannot be taken back, so it would stop the log (R72). A voter whose disk hangs
     // is alive, so only those count that have persisted the view that announces the change.
     if (!keeps_a_quorum(now, holders_of_the_view())) return 0;

@@ -14,6 +14,7 @@
 
 #include "core/replication/follower.hpp"
 #include "core/replication/leader/commit_counter.hpp"
+#include "core/replication/leader/copy_guard.hpp"
 #include "core/replication/leader/followers.hpp"
 #include "core/replication/leader/ring_room.hpp"
 #include "core/replication/leader/standby_limit.hpp"
@@ -43,6 +44,13 @@ class ViewChanger {
     return unnamed_.has(id) && births_[id.value] != c_.membership().births[id.value];
   }
 
+  // A stream of this client was opened, which may declare the owner of the log. The first one
+  // stays.
+  void note_stream(uint64_t client);
+  void give_up_owner() { owner_ = LogOwner::nobody; }
+  // Names the owner in the view, if that is due and possible. Returns the work done.
+  uint32_t record_owner() { return owner_ != c_.membership().owner ? put_owner() : 0; }
+
   // The view has to change further, or this replica has no vote in it.
   bool unsettled() const { return unsettled_; }
   // This leader serves, and the view in force is committed, so another one may follow.
@@ -57,6 +65,9 @@ class ViewChanger {
 
  private:
   void follow_view();
+  bool records_facts() const { return c_.state.format_level() > log::kFormatLevelMin; }
+  uint32_t put_owner();
+  [[nodiscard]] Code expect_copies(const MemberChange& change, const log::Membership& next) const;
   bool keeps_a_quorum(log::Membership view, ReplicaSet able) const;
   bool may_demote(const log::Membership& now, ReplicaId id) const;
   void withdraw_removal_that_needs(ReplicaId id);
@@ -76,6 +87,8 @@ class ViewChanger {
   StandbyLimit& standbys_;
   RingRoom& room_;
   Writer& writer_;
+  const CopyGuard copies_;
+  LogOwner owner_;  // that the view is to name
   bool unsettled_ = false;
   ReplicaSet standing_still_;
   ReplicaSet unnamed_;    // their last Hello came from a region that the view does not name

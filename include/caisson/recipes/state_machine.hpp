@@ -124,7 +124,8 @@ class Handle {
 
  protected:
   // invalid: the log holds other data or another `kind` of recipe, its auto_apply is off, or its
-  // entry_bytes_max is below 1024 · trimmed: the log was trimmed by hand, beyond its last snapshot.
+  // entry_bytes_max is below 1024 · trimmed: the log was trimmed by force, beyond its last
+  // snapshot.
   static Result<Handle> open(Log& log, std::string_view kind, std::shared_ptr<Machine> machine,
                              const Options& options);
   Result<Answer> submit(std::string_view command);

@@ -470,8 +470,11 @@ void World::put_back(uint8_t id, const OldMemory& old, bool whole_machine) {
 Code World::change(const MemberChange& change) {
   const uint8_t id = leader();
   if (id == 0) return Code::not_leader;
+  // The scenarios shrink logs on purpose, so they always ask for that.
+  MemberChange asked = change;
+  asked.fewer_voters = !(change.remove - change.add).empty();
   Code code = Code::closed;
-  inside(machine(id), [&] { code = machine(id).replica->change_members(change); });
+  inside(machine(id), [&] { code = machine(id).replica->change_members(asked); });
   return code;
 }
 
