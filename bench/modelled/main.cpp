@@ -7,6 +7,7 @@
 
 #include "bench/micro/counts/stepped_clock.hpp"
 #include "bench/modelled/loads.hpp"
+#include "bench/verbs/mock/plugs.hpp"
 
 namespace caisson::bench {
 namespace {
@@ -51,13 +52,23 @@ std::vector<Row> all_rows(const mock::LinkProfile& link) {
   const auto piped = [](Pipeline load) {
     return [=](Costs costs) { return pipelined_appends(costs, load); };
   };
+  const auto reordered = [](auto run) {
+    return [=](Costs costs) {
+      caisson_mock_break(mock::Fault::reorders);
+      const Figures figures = run(costs);
+      caisson_mock_break(mock::Fault::none);
+      return figures;
+    };
+  };
   return {{"64B", single({})},
+          {"64B-reordered", reordered(single({}))},
           {"64B-singly", single({.post_singly = true})},
           {"64B-all", single({}, Durability::all)},
           {"64B-disk", single({.ring_bytes = uint64_t{8} << 20, .disks = true})},
           {"4KiB-25G", piped({4096, 64, at(25)})},
           {"64KiB-25G", piped({65'536, 16, at(25)})},
           {"64KiB-25G-lossy", piped({65'536, 16, at(25, 1000)})},
+          {"64KiB-reordered", reordered(piped({65'536, 16, at(100)}))},
           {"64KiB-100G", piped({65'536, 16, at(100)})},
           {"2-logs-100G", piped({65'536, 16, at(100), 2})},
           {"3-logs-100G", piped({65'536, 16, at(100), 3})},

@@ -35,6 +35,13 @@ TEST_F(TimedLink, SingleAppendIsNearTheBareLoop) {
   EXPECT_EQ(figures.at("yields_per_append"), 0);
 }
 
+// The fence of each batch waits for the wire twice, which takes 700 ns.
+TEST_F(TimedLink, AdapterThatReordersCostsOneRoundTrip) {
+  const double more_ns =
+      row("64B-reordered").at("p50_ns").get<double>() - row("64B").at("p50_ns").get<double>();
+  EXPECT_NEAR(more_ns, 700, 200);
+}
+
 TEST_F(TimedLink, ProfileOfQualifiedHostsSetsTheTimes) {
   const auto figures = row(R"(64B-singly --profile /dev/stdin <<END
 {"link_profile": {"wire_ns": 850}}

@@ -48,6 +48,10 @@ class Requests {
     each_[count_ - 1].opcode = IBV_WR_RDMA_WRITE_WITH_IMM;
     each_[count_ - 1].imm_data = htobe32(mark);
   }
+  // The request with this index, and so each later one, begins only after all earlier requests of
+  // the connection have completed. Without that, an adapter keeps the order of two requests only if
+  // they touch the same bytes of the target (ibv_reg_mr(3)).
+  void fence(uint32_t index) { each_[index].send_flags |= IBV_SEND_FENCE; }
   void signal_last() { each_[count_ - 1].send_flags |= IBV_SEND_SIGNALED; }
 
   // False: the adapter has refused the list.

@@ -370,6 +370,9 @@ Code VerbsEndpoint::connect(Peer& peer) {
   const Code code = connect_for_reading(*device_, peer.read, peer.handshake, peer.theirs);
   if (code == Code::again) return Code::ok;
   if (code != Code::ok) return code;
+  // The answer holds for every connection on this path. Adaptive routing makes it a no.
+  peer.in_order = device_->software() ||
+                  ::ibv_query_qp_data_in_order(peer.read.get(), IBV_WR_RDMA_WRITE, 0) == 1;
   // Reads under way are lost with the old connection.
   peer.forget_reads();
   ++counts_.sessions;

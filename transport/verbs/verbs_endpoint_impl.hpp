@@ -101,6 +101,7 @@ struct VerbsEndpoint::Peer {
   QueuePair in;     // while our grant to it is open
   QueuePair spare;  // becomes `in` with the next grant
   QueuePair read;
+  bool in_order = false;  // the adapter keeps the order of requests on the way to this peer
 
   // Reads have numbers. Those of earlier sessions are ignored.
   uint32_t read_number = 0;

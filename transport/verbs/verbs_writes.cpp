@@ -7,6 +7,14 @@
 
 namespace caisson::transport::verbs {
 
+namespace {
+
+// Each fenced batch holds up the next one for a round trip. So few are under way, and the entries
+// that wait meanwhile share a batch.
+constexpr uint32_t kFencedBatchesMax = 2;
+
+}  // namespace
+
 Code VerbsEndpoint::attach(ReplicaId target, const Grant& grant, Offset from) {
   detach(target);
   const auto blob = decode_grant(grant.blob);
@@ -89,7 +97,8 @@ void VerbsEndpoint::complete_through(ReplicaSet targets, bool own, Offset end) {
 
 inline void VerbsEndpoint::post(Peer& peer) {
   Outgoing& out = peer.out;
-  while (out.posted < out.named && !out.fenced && has_room(out))
+  while (out.posted < out.named && !out.fenced && has_room(out) &&
+         (peer.in_order || out.count < kFencedBatchesMax))
     post_batch(peer, std::min(out.named, out.posted + options_.batch_bytes_max));
 }
 
@@ -144,8 +153,13 @@ void VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
                    bytes <= out.pair.inline_bytes());
     at += bytes;
   }
+  // A revocation must find the window before any byte that lies in it (P2). SoftRoCE keeps
+  // every order by itself, and may never end a fenced request that it has to repeat.
+  if (data != 0 && !device_->software()) [[unlikely]]
+    requests.fence(data);
+  const uint32_t writes = requests.count();
   if (out.grant.method == Method::flush) {
-    for (uint32_t i = data, writes = requests.count(); i < writes; ++i) requests.flush(i);
+    for (uint32_t i = data; i < writes; ++i) requests.flush(i);
   } else if (out.awaits_answers()) {
     requests.mark_last(mark_of(Offset{end}));
   } else if (pushes(out)) {
@@ -154,6 +168,8 @@ void VerbsEndpoint::post_batch(Peer& peer, uint64_t end) {
                   peer.theirs.ring + last);
   }
   look_at_grant(peer, number);
+  // A read that overtook the writes would prove nothing about them (P6), and miss a sleep.
+  if (!peer.in_order) requests.fence(writes);
   if (!submit(peer)) return;
   out.number = number;
   out.posted = end;

@@ -3,18 +3,21 @@
 // place of libibverbs by LD_PRELOAD, or by the order of linking. A work request is carried out
 // while it is posted. States, packet numbers, keys, rights and the depths of queues are checked as
 // an adapter checks them. It has no RDMA FLUSH. It loses and delays nothing, unless it is timed
-// (timing.hpp). A test may add more devices on the same network, and remove them (plugs.hpp).
+// (timing.hpp) or reorders (disorder.hpp). A test may add and remove further devices (plugs.hpp).
 #pragma once
 
 #include <infiniband/verbs.h>
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "bench/verbs/mock/plugs.hpp"
 
@@ -57,6 +60,28 @@ struct Queue : ibv_cq {
   bool early;  // nobody has looked since the last counted doorbell
 };
 
+// When the completions of a request can be seen.
+struct Due {
+  double at_target_ns = 0;
+  double at_sender_ns = 0;
+};
+
+// With Fault::reorders: a request that has not completed yet.
+struct Travelling {
+  ibv_send_wr request;
+  ibv_sge piece;
+  std::array<char, kInlineBytesMax> inlined;
+  Due due;
+  double arrives_ns;                    // at the earliest
+  std::optional<ibv_wc_status> status;  // once it has arrived
+};
+
+// With Fault::reorders: a write that the target's adapter has acknowledged, and still holds.
+struct Unplaced {
+  char* at;
+  std::vector<char> bytes;
+};
+
 struct Pair : ibv_qp {
   struct Buffer {
     uint64_t id;
@@ -65,9 +90,11 @@ struct Pair : ibv_qp {
   ibv_qp_cap limits;
   ibv_qp_attr set;  // by ibv_modify_qp()
   std::deque<Buffer> buffers;
-  uint32_t taken;        // places in the send queue
-  uint32_t unsignalled;  // of those, the ones after the last completion
-  ibv_sge written;       // by the last write that it took
+  uint32_t taken;                     // places in the send queue
+  uint32_t unsignalled;               // of those, the ones after the last completion
+  ibv_sge written;                    // by the last write that it took
+  std::deque<Travelling> travelling;  // from it
+  std::vector<Unplaced> unplaced;     // at it
 };
 
 // All objects of the process. `mutex` guards them, too.
@@ -88,13 +115,11 @@ Adapter& adapter();
 
 // The calls of the data path.
 ibv_context_ops operations();
-// When the completions of a request can be seen.
-struct Due {
-  double at_target_ns = 0;
-  double at_sender_ns = 0;
-};
 // With the mutex held: carries a posted request out, and completes it.
 void execute(Pair& pair, const ibv_send_wr& request, const Due& due);
+// The two halves of execute().
+ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due);
+void finish(Pair& pair, const ibv_send_wr& request, ibv_wc_status status, const Due& due);
 // With the mutex held: moves `pair` to the error state, in which its buffers complete.
 void break_pair(Pair& pair);
 

@@ -13,6 +13,7 @@
 
 #include "bench/verbs/mock/adapter.hpp"
 #include "bench/verbs/mock/counts.hpp"
+#include "bench/verbs/mock/disorder.hpp"
 #include "bench/verbs/mock/timed_link.hpp"
 
 namespace caisson::mock {
@@ -111,34 +112,6 @@ void commit_fault(const Pair& from, Pair& to, const ibv_send_wr& request, void* 
     static_cast<uint64_t*>(remote)[bytes / 16] = 0;
 }
 
-ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due) {
-  if (from.state == IBV_QPS_ERR) return IBV_WC_WR_FLUSH_ERR;
-  const bool reads = request.opcode == IBV_WR_RDMA_READ;
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): the interface passes addresses as numbers
-  auto* local = reinterpret_cast<void*>(request.sg_list->addr);
-  if ((request.send_flags & IBV_SEND_INLINE) == 0)
-    local = reach(from, *request.sg_list, reads ? unsigned{IBV_ACCESS_LOCAL_WRITE} : 0);
-  if (local == nullptr) return IBV_WC_LOC_PROT_ERR;
-  Pair* const to = other_half(from);
-  if (to == nullptr) return IBV_WC_RETRY_EXC_ERR;
-  const uint32_t bytes = bytes_of(request);
-  if (too_large(from, bytes) || too_large(*to, bytes)) return IBV_WC_RETRY_EXC_ERR;
-  to->set.rq_psn = from.set.sq_psn = (from.set.sq_psn + packets_of(bytes)) % kPacketNumbers;
-  if (request.opcode == IBV_WR_SEND) return receive(*to, request, local, due);
-  const unsigned right = reads ? IBV_ACCESS_REMOTE_READ : IBV_ACCESS_REMOTE_WRITE;
-  void* const remote =
-      reach(*to, {request.wr.rdma.remote_addr, bytes, request.wr.rdma.rkey}, right);
-  if (remote == nullptr || (to->set.qp_access_flags & right) == 0) {
-    break_pair(*to);
-    return IBV_WC_REM_ACCESS_ERR;
-  }
-  std::atomic_thread_fence(std::memory_order_seq_cst);  // a read comes after the earlier writes
-  std::memcpy(reads ? local : remote, reads ? remote : local, bytes);
-  commit_fault(from, *to, request, remote);
-  return request.opcode == IBV_WR_RDMA_WRITE_WITH_IMM ? receive(*to, request, local, due)
-                                                      : IBV_WC_SUCCESS;
-}
-
 int post_at(double now_ns, ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) {
   const std::lock_guard lock(adapter().mutex);
   Pair& pair = *static_cast<Pair*>(of);
@@ -156,6 +129,8 @@ int post_at(double now_ns, ibv_qp* of, ibv_send_wr* request, ibv_send_wr** bad) 
     ++pair.taken;
     if (timed_link != nullptr) {
       timed_link->post(pair, *request, alone, now_ns);
+    } else if (reorders()) {
+      send_on_any_path(pair, *request, {}, 0);
     } else {
       execute(pair, *request, {});
     }
@@ -187,6 +162,7 @@ int post_receive(ibv_qp* of, ibv_recv_wr* request, ibv_recv_wr** bad) {
 int poll_at(double now_ns, ibv_cq* queue, int room, ibv_wc* out) {
   const std::lock_guard lock(adapter().mutex);
   if (timed_link != nullptr) timed_link->advance(now_ns);
+  if (reorders()) let_one_arrive(now_ns);
   auto& entries = static_cast<Queue*>(queue)->entries;
   int count = 0;
   for (; count < room && !entries.empty() && entries.front().due_ns <= now_ns;
@@ -249,9 +225,46 @@ void count_frames(const ibv_send_wr& request, Counts& counts) {
 
 void count_into(Counts* counts) { counted = counts; }
 
+ibv_wc_status carry_out(Pair& from, const ibv_send_wr& request, const Due& due) {
+  if (from.state == IBV_QPS_ERR) return IBV_WC_WR_FLUSH_ERR;
+  const bool reads = request.opcode == IBV_WR_RDMA_READ;
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the interface passes addresses as numbers
+  auto* local = reinterpret_cast<void*>(request.sg_list->addr);
+  if ((request.send_flags & IBV_SEND_INLINE) == 0)
+    local = reach(from, *request.sg_list, reads ? unsigned{IBV_ACCESS_LOCAL_WRITE} : 0);
+  if (local == nullptr) return IBV_WC_LOC_PROT_ERR;
+  Pair* const to = other_half(from);
+  if (to == nullptr) return IBV_WC_RETRY_EXC_ERR;
+  const uint32_t bytes = bytes_of(request);
+  if (too_large(from, bytes) || too_large(*to, bytes)) return IBV_WC_RETRY_EXC_ERR;
+  to->set.rq_psn = from.set.sq_psn = (from.set.sq_psn + packets_of(bytes)) % kPacketNumbers;
+  if (request.opcode != IBV_WR_RDMA_WRITE) place_writes(*to);
+  if (request.opcode == IBV_WR_SEND) return receive(*to, request, local, due);
+  const unsigned right = reads ? IBV_ACCESS_REMOTE_READ : IBV_ACCESS_REMOTE_WRITE;
+  void* const remote =
+      reach(*to, {request.wr.rdma.remote_addr, bytes, request.wr.rdma.rkey}, right);
+  if (remote == nullptr || (to->set.qp_access_flags & right) == 0) {
+    break_pair(*to);
+    return IBV_WC_REM_ACCESS_ERR;
+  }
+  if (request.opcode == IBV_WR_RDMA_WRITE && reorders()) {
+    const char* const first = static_cast<const char*>(local);
+    to->unplaced.push_back({static_cast<char*>(remote), {first, first + bytes}});
+    return IBV_WC_SUCCESS;
+  }
+  std::atomic_thread_fence(std::memory_order_seq_cst);  // a read comes after the earlier writes
+  std::memcpy(reads ? local : remote, reads ? remote : local, bytes);
+  commit_fault(from, *to, request, remote);
+  return request.opcode == IBV_WR_RDMA_WRITE_WITH_IMM ? receive(*to, request, local, due)
+                                                      : IBV_WC_SUCCESS;
+}
+
 void execute(Pair& pair, const ibv_send_wr& request, const Due& due) {
+  finish(pair, request, carry_out(pair, request, due), due);
+}
+
+void finish(Pair& pair, const ibv_send_wr& request, ibv_wc_status status, const Due& due) {
   ++pair.unsignalled;
-  const ibv_wc_status status = carry_out(pair, request, due);
   if (status != IBV_WC_SUCCESS || (request.send_flags & IBV_SEND_SIGNALED) != 0) {
     complete(*pair.send_cq, completion_of(pair, request.wr_id, status),
              std::exchange(pair.unsignalled, 0), due.at_sender_ns);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "bench/verbs/mock/adapter.hpp"
+#include "bench/verbs/mock/disorder.hpp"
 #include "bench/verbs/mock/plugs.hpp"
 #include "bench/verbs/mock/timed_link.hpp"
 
@@ -44,7 +45,9 @@ bool may_move(ibv_qp_state from, ibv_qp_state to) {
   return to == IBV_QPS_RESET || to == IBV_QPS_ERR || (to == from + 1 && to <= IBV_QPS_RTS);
 }
 
-void drop_completions(const Pair& pair) {
+void drop_completions(Pair& pair) {
+  place_writes(pair);
+  pair.travelling.clear();
   if (timed_link != nullptr) timed_link->forget(pair);
   for (ibv_cq* const queue : {pair.send_cq, pair.recv_cq}) {
     std::erase_if(static_cast<Queue*>(queue)->entries,
@@ -302,6 +305,10 @@ int ibv_query_qp(ibv_qp* pair, ibv_qp_attr* attributes, int /*mask*/, ibv_qp_ini
   if (refuses(pair->context)) return EIO;
   attributes->qp_state = pair->state;
   return 0;
+}
+int ibv_query_qp_data_in_order(ibv_qp* pair, ibv_wr_opcode /*opcode*/, uint32_t /*flags*/) {
+  await_command(*pair->context);
+  return reorders() ? 0 : 1;
 }
 
 // NOLINTEND(readability-inconsistent-declaration-parameter-name)

@@ -17,6 +17,9 @@ enum class Fault {
   no_events,
   slow_commands,
   no_connections,  // no further queue pair begins to listen
+  // This one keeps the contract, and uses all that it allows; see disorder.hpp. Set it before the
+  // connections are made.
+  reorders,
 };
 
 }  // namespace caisson::mock

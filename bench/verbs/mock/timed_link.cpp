@@ -6,6 +6,8 @@
 #include <limits>
 #include <utility>
 
+#include "bench/verbs/mock/disorder.hpp"
+
 namespace caisson::mock {
 
 namespace {
@@ -20,8 +22,9 @@ bool is_inline(const ibv_send_wr& request) { return (request.send_flags & IBV_SE
 
 double TimedLink::Line::ready_ns() const {
   const Work& next = waiting.front();
-  return std::max(
-      {next.ready_ns, resumes_ns, is_read(next.request) ? reads_end_ns[reads % kReadsAtOnce] : 0});
+  const bool fenced = (next.request.send_flags & IBV_SEND_FENCE) != 0;
+  return std::max({next.ready_ns, resumes_ns, fenced ? answered_ns : 0,
+                   is_read(next.request) ? reads_end_ns[reads % kReadsAtOnce] : 0});
 }
 
 void TimedLink::post(Pair& pair, const ibv_send_wr& request, bool alone, double now_ns) {
@@ -75,6 +78,7 @@ void TimedLink::let_arrive(Line& line, double sent_ns) {
     work.answered_ns += profile.fetch_ns + work.piece.length * 8.0 / profile.gbit;
     line.reads_end_ns[line.reads++ % kReadsAtOnce] = work.answered_ns;
   }
+  line.answered_ns = std::max(line.answered_ns, work.answered_ns);
   arrivals_.emplace(sent_ns + profile.wire_ns, work);
   line.waiting.pop_front();
 }
@@ -89,8 +93,14 @@ void TimedLink::advance(double now_ns) {
     auto& [arrived_ns, work] = *arrivals_.begin();
     if (is_inline(work.request)) work.piece.addr = reinterpret_cast<uint64_t>(work.inlined.data());
     work.request.sg_list = &work.piece;
-    execute(*work.pair, work.request,
-            {arrived_ns + profile.report_ns, work.answered_ns + profile.report_ns});
+    const Due due{arrived_ns + profile.report_ns, work.answered_ns + profile.report_ns};
+    if (reorders()) {
+      // A write may take a longer path than the requests after it.
+      send_on_any_path(*work.pair, work.request, due,
+                       arrived_ns + (is_read(work.request) ? 0 : profile.wire_ns));
+    } else {
+      execute(*work.pair, work.request, due);
+    }
   }
 }
 

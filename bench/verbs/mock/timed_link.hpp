@@ -39,7 +39,8 @@ class TimedLink {
     std::deque<Work> waiting;
     std::array<double, kReadsAtOnce> reads_end_ns{};
     size_t reads = 0;
-    double resumes_ns = 0;  // after a loss
+    double resumes_ns = 0;   // after a loss
+    double answered_ns = 0;  // all requests that have left, for a fence
 
     double ready_ns() const;
   };
