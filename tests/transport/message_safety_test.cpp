@@ -191,6 +191,9 @@ TEST_F(Messages_R54, NoTwoFramesOfASenderShareANonce) {
 }
 
 TEST_F(Messages_R54, TagIsTheGmacThatTheFormatDescribes) {
+  network().without_encryption = just(kB);
+  restart(kB);
+  lead();
   watch(Kind::write, true);
   append(filled(200, 1));
   const auto* const frame = reinterpret_cast<const unsigned char*>(seen.at(0).data());

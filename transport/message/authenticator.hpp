@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Computes and checks the tag of a frame: AES-256-GMAC (NIST SP 800-38D). The nonce is the frame's
-// number and its sender, so both directions can share one key. Frames are not encrypted.
+// Computes and checks the tag of a frame, and encrypts its rest: AES-256-GCM (NIST SP 800-38D). The
+// nonce is the frame's number and its sender, so both directions can share one key.
 #pragma once
 
 #include <memory>
@@ -19,13 +19,15 @@ class Authenticator {
 
   // False: OpenSSL has failed. Without a key, no frame is genuine.
   [[nodiscard]] bool set_key(const Key& key);
-  // Writes the tag into the last bytes of `frame`.
-  void sign(std::span<std::byte> frame);
-  [[nodiscard]] bool genuine(Bytes frame);
+  // Writes the tag into the last bytes of `frame`, and `secret`, encrypted, into those before them.
+  void sign(std::span<std::byte> frame, Bytes secret = {});
+  // Checks the tag, and decrypts as many bytes before it as `secret` has room for. After a failure,
+  // `secret` must not be used.
+  [[nodiscard]] bool genuine(Bytes frame, std::span<std::byte> secret = {});
 
  private:
   struct State;
-  [[nodiscard]] bool absorb(Bytes frame);
+  [[nodiscard]] bool absorb(Bytes in_the_clear);
   std::unique_ptr<State> state_;
 };
 

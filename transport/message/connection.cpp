@@ -23,6 +23,7 @@ Result<void> Connection::open(uint32_t channel, uint64_t ring_bytes) {
   ours_.ring_bytes = ring_bytes;
   ours_.address = dispatcher_.carrier().address();
   ours_.frame_bytes_max = static_cast<uint32_t>(dispatcher_.carrier().frame_bytes_max());
+  if (ours_.encrypts != 0) plain_.resize(ours_.frame_bytes_max);
   return {};
 }
 
@@ -59,6 +60,10 @@ Code Connection::meet(Bytes introduction) {
 
 uint64_t Connection::send(Authenticator& key, Header header, Bytes part, Bytes rest) {
   if (theirs_.instance == 0) return 0;
+  const bool encrypted = encrypts(header.kind);
+  // A late introduction may have brought back a process of an older release that has ended. Only a
+  // living one confirms this round, so a host that replays its questions gets no clear text.
+  if (ours_.encrypts != 0 && carries_ring_bytes(header.kind) && !encrypted && !confirmed_) return 0;
   const size_t bytes = kOverheadBytes + part.size() + rest.size();
   CAISSON_INVARIANT(bytes <= ours_.frame_bytes_max, "a frame fits into its carrier");
   std::byte* const frame = dispatcher_.carrier().reserve({peer_, theirs_.address}, bytes);
@@ -68,19 +73,24 @@ uint64_t Connection::send(Authenticator& key, Header header, Bytes part, Bytes r
   header.channel = theirs_.channel;
   header.number = number_;
   std::memcpy(frame, &header, sizeof header);
-  std::ranges::copy(rest, std::ranges::copy(part, frame + sizeof header).out);
+  std::byte* const behind_part = std::ranges::copy(part, frame + sizeof header).out;
+  if (!encrypted) std::ranges::copy(rest, behind_part);
   if (ordered_) {
     const OrderedTag tag{ours_.instance, theirs_.instance};
     std::memcpy(frame + bytes - sizeof tag, &tag, sizeof tag);
   } else {
-    key.sign({frame, bytes});
+    key.sign({frame, bytes}, encrypted ? rest : Bytes{});
   }
   return number_;
 }
 
 // An ordered carrier has proven the node. But the frame may be meant for an earlier process, which
 // used the same channel number for another log.
-bool Connection::genuine(Authenticator& key, const Frame& frame) const {
+bool Connection::genuine(Authenticator& key, const Frame& frame) {
+  if (encrypts(frame.header.kind)) {
+    return frame.rest.size() <= plain_.size() &&
+           key.genuine(frame.whole, std::span(plain_).first(frame.rest.size()));
+  }
   if (!ordered_) return key.genuine(frame.whole);
   const auto tag = load<OrderedTag>(frame.whole.last(kTagBytes));
   return tag.from_instance == theirs_.instance && tag.to_instance == ours_.instance;

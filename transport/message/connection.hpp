@@ -16,6 +16,9 @@ struct MessageOptions {
   uint64_t round_trip_ns = 1'000'000;
   // The same toward each peer at another site; 0: the peer is near.
   std::array<uint64_t, kReplicaIdMax + 1> far_round_trip_ns{};
+  // Ring bytes are encrypted toward each peer that says the same. An ordered carrier ignores this,
+  // because it has TLS of its own.
+  bool encrypts = false;
 };
 
 // Thread: the poller's.
@@ -27,6 +30,7 @@ class Connection {
         peer_(peer),
         ordered_(dispatcher.carrier().ordered()) {
     set_round_trip(options);
+    ours_.encrypts = options.encrypts && !ordered_ ? 1 : 0;
   }
   void set_round_trip(const MessageOptions& options) {
     far_ = options.far_round_trip_ns[peer_.value] != 0;
@@ -59,12 +63,21 @@ class Connection {
   bool ordered() const { return ordered_; }
   Stream stream() const { return dispatcher_.carrier().stream({peer_, theirs_.address}); }
   // Checks the tag of a frame that names this peer.
-  [[nodiscard]] bool genuine(Authenticator& key, const Frame& frame) const;
+  [[nodiscard]] bool genuine(Authenticator& key, const Frame& frame);
+  // The decrypted rest of the frame that genuine() has accepted last.
+  Bytes plain_rest(const Frame& frame) const {
+    return encrypts(frame.header.kind) ? Bytes(plain_).first(frame.rest.size()) : frame.rest;
+  }
 
   // Completes the header, and hands the frame to the carrier. Returns its number; 0: not sent.
   uint64_t send(Authenticator& key, Header header, Bytes part = {}, Bytes rest = {});
 
  private:
+  // Only the introductions decide this, and no frame.
+  bool encrypts(Kind kind) const {
+    return carries_ring_bytes(kind) && ours_.encrypts != 0 && theirs_.encrypts != 0;
+  }
+
   Dispatcher& dispatcher_;
   const ReplicaId self_;
   const ReplicaId peer_;
@@ -80,6 +93,7 @@ class Connection {
   size_t piece_bytes_ = 0;
   uint64_t number_ = 0;  // never reset, so that no key sees a nonce twice
   Authenticator key_;
+  std::vector<std::byte> plain_;  // room for the rest of one frame, if this end encrypts
 };
 
 }  // namespace caisson::transport::message

@@ -33,6 +33,8 @@ enum class Kind : uint8_t {
   beat,
 };
 
+constexpr bool carries_ring_bytes(Kind kind) { return kind == Kind::write || kind == Kind::data; }
+
 // A frame is a header, the fixed part of its kind, a rest, and a tag over all of these.
 struct Header {
   uint8_t version = kFrameVersion;
@@ -112,7 +114,10 @@ struct Introduction {
   uint64_t your_instance = 0;  // 0: unknown
   uint32_t round = 0;          // counts how often the sender has met another instance of the peer
   uint32_t your_round = 0;
-  uint32_t wants_answer = 0;
+  uint16_t wants_answer = 0;
+  // 1: the sender encrypts ring bytes if the receiver says the same. Release 0.2.0 sends 0, and
+  // takes a 1 for the wish for an answer.
+  uint16_t encrypts = 0;
   uint32_t frame_bytes_max = 0;
   uint64_t address = 0;
   uint64_t ring_bytes = 0;  // 0 for heartbeats

@@ -61,7 +61,7 @@ Code MessageEndpoint::meet(ReplicaId id, Bytes introduction) {
   return code;
 }
 
-bool MessageEndpoint::genuine(const Peer& peer, Authenticator& key, const Frame& frame) {
+bool MessageEndpoint::genuine(Peer& peer, Authenticator& key, const Frame& frame) {
   if (peer.connection.genuine(key, frame)) return true;
   ++counts_.forged;
   return false;

@@ -133,7 +133,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   }
   bool take(const Frame& frame) override;
   void wake() override { wake_(); }
-  bool genuine(const Peer& peer, Authenticator& key, const Frame& frame);
+  bool genuine(Peer& peer, Authenticator& key, const Frame& frame);
 
   // message_target.cpp
   bool take_write(Peer& peer, const Frame& frame);

@@ -103,7 +103,7 @@ bool MessageEndpoint::take_answer(Peer& peer, const Frame& frame) {
     return of_round && peer.connection.ordered();
   // The answer to an earlier question may show a promise that no longer stands (P19).
   if (header.sequence != question_.nonce) return false;
-  const Bytes bytes = standing ? frame.part : frame.rest;
+  const Bytes bytes = standing ? frame.part : peer.connection.plain_rest(frame);
   const uint64_t skip = header.at - question_.at.value;
   const size_t piece = peer.connection.piece_bytes();
   if (skip >= question_.into.size() || skip % piece != 0 ||

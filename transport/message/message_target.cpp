@@ -79,8 +79,8 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
     in_.gathers_until_ns = dispatcher_.now_ns() + std::min(kRestWaitNs, options_.round_trip_ns / 5);
   in_.gathered_bytes += frame.rest.size();
   if (!in_.arrived.window.admit(header.sequence)) return true;
-  if (!frame.rest.empty())
-    region_.store_ring(Offset{header.at}, frame.rest.data(), frame.rest.size());
+  if (const Bytes bytes = peer.connection.plain_rest(frame); !bytes.empty())
+    region_.store_ring(Offset{header.at}, bytes.data(), bytes.size());
   if (header.with_commit != 0 && header.number > in_.commit_number) {
     const auto cell = load<CommitPart>(frame.part);
     in_.commit = {Term{cell.term}, Position{cell.committed}, static_cast<uint32_t>(cell.chain),

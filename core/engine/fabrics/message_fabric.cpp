@@ -50,7 +50,10 @@ class MessageFabric final : public Fabric {
  public:
   MessageFabric(const FabricSetup& with, std::unique_ptr<Carriers> carriers)
       : Fabric(with),
-        options_{with.options.replica, others_of(with.options), with.options.round_trip_us * 1000},
+        options_{.self = with.options.replica,
+                 .peers = others_of(with.options),
+                 .round_trip_ns = with.options.round_trip_us * 1000,
+                 .encrypts = with.options.tls.enabled},
         carriers_(std::move(carriers)),
         platform_(with.options.idle) {
     for (uint32_t i = 0; i < with.placement.seats.size(); ++i) {

@@ -167,7 +167,10 @@ std::unique_ptr<Endpoint> SimFrames::open_endpoint(ReplicaId id, std::unique_ptr
   pmem::Region& region = node.loaded != nullptr ? *node.loaded : *node.region;
   auto endpoint = std::make_unique<WatchedEndpoint>(
       *process, std::make_unique<LentRing>(region, std::move(claims), process),
-      message::MessageOptions{id, nodes(), kFramesRoundTripNs});
+      message::MessageOptions{.self = id,
+                              .peers = nodes(),
+                              .round_trip_ns = kFramesRoundTripNs,
+                              .encrypts = !without_encryption.has(id)});
   expect_opened(endpoint->open());
   return endpoint;
 }

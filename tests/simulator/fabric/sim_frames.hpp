@@ -35,6 +35,8 @@ class SimFrames final : private message::Platform {
 
   // While a poller waits for an answer, the others serve their frames, unless this says false.
   std::function<bool(ReplicaId)> turns = [](ReplicaId) { return true; };
+  // The processes that start on these nodes encrypt no frames, as those of release 0.2.0.
+  ReplicaSet without_encryption;
   // Sees each frame that is sent. False: it is lost.
   std::function<bool(ReplicaId to, const Frame&)> tap;
   // Puts a frame on the network, as any host may.
