@@ -122,6 +122,26 @@ Code DiskRegion::compare_with_disk(Offset at, uint64_t n) {
                                                                              : Code::damaged;
 }
 
+// It has a buffer of its own, because a comparison may be under way.
+bool DiskRegion::read_from_disk(Offset at, std::span<std::byte> out) try {
+  advance();
+  if (flushing_ || disk_->error() != 0) return false;
+  const uint64_t segment_bytes = geometry().segment_bytes;
+  const BlockMemory blocks(round_up(out.size(), kBlockBytes) + kBlockBytes);
+  while (!out.empty()) {
+    const uint64_t skipped = at.value % kBlockBytes;
+    const size_t n = std::min(out.size(), segment_bytes - at.value % segment_bytes);
+    const auto whole = blocks.bytes().first(round_up(skipped + n, kBlockBytes));
+    if (disk_->read(place_of(at) - skipped, whole) != 0) return false;
+    std::ranges::copy(whole.subspan(skipped, n), out.begin());
+    out = out.subspan(n);
+    at = at + n;
+  }
+  return true;
+} catch (const std::bad_alloc&) {
+  return false;
+}
+
 // ---- Flushes ----
 
 // Notes the end of the flush under way, and begins the next one. A failed flush is never repeated,

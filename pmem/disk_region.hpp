@@ -57,6 +57,9 @@ class DiskRegion final : public MappableRegion {
   bool unreadable(Offset at, uint64_t n) const override;
   size_t unreadable_blocks() const { return unreadable_.size(); }
   Code compare_with_disk(Offset at, uint64_t n) override;
+  // Reads bytes of the ring as the disk has them, and waits for that. False: a flush is under way,
+  // or the disk has failed.
+  [[nodiscard]] bool read_from_disk(Offset at, std::span<std::byte> out);
   bool hangs() const override { return disk_->hangs(); }
   bool cached_twice() const override { return disk_->cached(); }
   int disk_error() const override { return disk_->error(); }

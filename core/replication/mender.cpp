@@ -3,14 +3,21 @@
 
 #include <cstring>
 
+#include "pmem/disk_region.hpp"
+
 namespace caisson::replication {
 
 bool Mender::mend(const log::Cursor& at, Offset end) {
-  bool mended = false;
+  auto* const disk = dynamic_cast<pmem::DiskRegion*>(&c_.region);
+  const auto own_file = [disk](Offset from, void* into, size_t bytes) {
+    return disk->read_from_disk(from, {static_cast<std::byte*>(into), bytes});
+  };
+  bool mended = disk != nullptr && mend_from(own_file, at, end);
   const auto ask = [&](ReplicaId peer) {
-    if (mended || !fetch(peer, at, end)) return;
-    mended = store_differing(at) == Code::ok &&
-             log::step(c_.state.ring(), at, end).reason == log::Break::none;
+    const auto its_ring = [this, peer](Offset from, void* into, size_t bytes) {
+      return c_.endpoint.read(peer, from, into, bytes);
+    };
+    mended = mended || mend_from(its_ring, at, end);
   };
   const ReplicaSet near = c_.options.peers - c_.options.far;
   for_each(near, ask);
@@ -19,19 +26,22 @@ bool Mender::mend(const log::Cursor& at, Offset end) {
   return mended;
 }
 
-// Fetches the entry after `at` from a peer, where it has the same offset. The fetched entry must
+bool Mender::mend_from(const Read& read, const log::Cursor& at, Offset end) {
+  return fetch(read, at, end) && store_differing(at) == Code::ok &&
+         log::step(c_.state.ring(), at, end).reason == log::Break::none;
+}
+
+// Fetches the entry after `at` from a copy, where it has the same offset. The fetched entry must
 // have the term that this log has noted for its position (P14), because an orphan of another term
 // may continue the same chain.
-bool Mender::fetch(ReplicaId from, const log::Cursor& at, Offset end) {
+bool Mender::fetch(const Read& read, const log::Cursor& at, Offset end) {
   const uint64_t room = end - at.end;
   log::EntryHeader header;
-  if (room < sizeof header || !c_.endpoint.read(from, at.end, &header, sizeof header)) {
-    return false;
-  }
+  if (room < sizeof header || !read(at.end, &header, sizeof header)) return false;
   const uint64_t bytes = log::entry_bytes(header.payload_bytes);
   if (!log::header_sound(header) || bytes > room) return false;
   fetched_.resize(bytes);
-  if (!c_.endpoint.read(from, at.end, fetched_.data(), bytes)) return false;
+  if (!read(at.end, fetched_.data(), bytes)) return false;
   // Check the header again, in the very bytes that will be stored, because the peer may have
   // changed it since.
   header = log::load_header(fetched_.data());

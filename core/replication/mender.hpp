@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Repairs an entry of our own ring that became corrupt at rest, from the copy of a peer (R44).
+// Repairs an entry of our own ring that became corrupt, from our file on a disk or from the copy of
+// a peer (R44).
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <vector>
 
 #include "caisson/types.hpp"
@@ -19,11 +21,15 @@ class Mender {
   bool mend(const log::Cursor& at, Offset end);
 
  private:
-  bool fetch(ReplicaId from, const log::Cursor& at, Offset end);
+  // Reads bytes of another copy of the log. False: they cannot be read now.
+  using Read = std::function<bool(Offset at, void* into, size_t bytes)>;
+
+  bool mend_from(const Read& read, const log::Cursor& at, Offset end);
+  bool fetch(const Read& read, const log::Cursor& at, Offset end);
   [[nodiscard]] Code store_differing(const log::Cursor& at);
 
   Context& c_;
-  std::vector<std::byte> fetched_;  // the entry as a peer holds it
+  std::vector<std::byte> fetched_;  // the entry as the other copy holds it
 };
 
 }  // namespace caisson::replication

@@ -55,10 +55,16 @@ Outcome write_is_missing(uint64_t seed) {
   };
   const Offset from = script.tail(leader);
   const uint64_t append = script.append(leader, 4000);
+  const Offset end = script.tail(leader);
+  const auto reported = [&] {
+    std::array<replication::PeerStatus, 2> peers{};
+    world.machine(leader).replica->peers(peers);
+    return std::max(peers[0].persisted_end, peers[1].persisted_end) >= end;
+  };
+  if (world.run_until(reported, 20 * kMs) && !script.flushed(others[0], leader, from, end))
+    world.breach("P9", "a copy with a gap was reported as persisted");
   if (!world.run_until([&] { return script.acknowledged(append); }, 20 * kMs))
     world.breach("LIVE", "the missing write is never sent again");
-  if (!script.flushed(others[0], leader, from, script.tail(leader)))
-    world.breach("P9", "a copy with a gap was counted");
   return conclude(world, dropped);
 }
 

@@ -214,10 +214,11 @@ Outcome nobody_else_has_it(uint64_t seed) {
   const uint64_t more = rot_before_the_commit(world, script, leader, 0);
   if (more == 0) return conclude(world, false);
   const auto faults = [&] { return world.machine(leader).replica->status().faults; };
-  if (!world.run_until([&] { return faults() != 0; }, 20 * kMs)) {
+  const Offset end = script.tail(leader);
+  if (!world.run_until([&] { return script.tail(leader) < end; }, 20 * kMs)) {
     world.breach("P16", "votes with a log that it cannot read");
   }
-  const uint8_t now = script.await_successor(leader, 60 * kMs);
+  const uint8_t now = script.await_leader();
   if (now == 0 || !script.append_acknowledged(now)) {
     world.breach("LIVE", "a leader that cannot read its own log keeps everybody from service: " +
                              world.describe());
@@ -232,6 +233,38 @@ Outcome nobody_else_has_it(uint64_t seed) {
 TEST(Corruption_S17, LeaderThatCannotRepairItsLogStepsDown) {
   const Outcome sum = over_seeds(1, 20, nobody_else_has_it);
   EXPECT_GT(sum.constructed, 15u);
+}
+
+// P16: a new leader does not know which of the entries that it has adopted were acknowledged. One
+// of them rots, and the only other copy is away.
+Outcome adopted_entry_rots(uint64_t seed) {
+  WorldOptions o = still_world(seed);
+  o.cursor_persist_idle_ns = 1'000 * kMs;
+  World world(o);
+  Script script(world);
+  const uint8_t old = script.await_service();
+  if (old == 0) return conclude(world, false);
+  world.run_for(2 * kMs);
+  const auto others = script.others(old);
+  const uint8_t holder = others[0], behind = others[1];
+  world.kill(behind, Death::power);
+  const Offset at = script.tail(old);
+  const bool acknowledged = script.append_acknowledged(old);
+  const Position position = script.tail_position(old);
+  world.kill(old, Death::power);
+  world.run_for(kMs);
+  if (!acknowledged || world.machine(holder).replica->log().committed() >= position)
+    return conclude(world, false);
+  world.wreck(holder);
+  rot(world, holder, at + log::kHeaderBytes);
+  world.start(behind);
+  world.run_for(100 * kMs);
+  if (world.leader() != 0) world.breach("P16", "a leader lacks an acknowledged entry");
+  return conclude(world, true);
+}
+
+TEST(Corruption_S17, NewLeaderGivesUpNoEntryThatItHasAdopted) {
+  EXPECT_GT(over_seeds(1, 20, adopted_entry_rots).constructed, 5U);
 }
 
 // P13: a follower is being caught up, and knows from what it was sent how far the log is committed.

@@ -17,6 +17,7 @@
 #include "transport/message/receive_window.hpp"
 #include "transport/message/send_flow.hpp"
 #include "transport/persist_steps.hpp"
+#include "transport/target_store.hpp"
 
 namespace caisson::transport::message {
 
@@ -64,7 +65,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   void on_news(const std::function<void()>& wake) override { wake_ = wake; }
   uint64_t pause_ns() override;
 
-  std::string_view persists_by() const override { return "target_store"; }
+  std::string_view persists_by() const override { return kTargetStore; }
   std::vector<std::pair<std::string_view, uint64_t>> counters() const override;
 
  private:
@@ -100,7 +101,7 @@ class MessageEndpoint : public Endpoint, private Channel {
   struct Arrived {
     ReceiveWindow window;
     uint64_t newest_number = 0;
-    Offset end;  // of the newest one
+    Offset end;  // of the furthest one
   };
   // The open grant of our ring.
   struct Incoming {
@@ -112,6 +113,7 @@ class MessageEndpoint : public Endpoint, private Channel {
     uint64_t gathers_until_ns = 0;
     uint64_t gathered_bytes = 0;
     PersistSteps<Arrived> steps;
+    Offset answered_end;  // of the furthest write that an answer has named
     CommitCell commit;
     uint64_t commit_number = 0;
   };

@@ -70,7 +70,7 @@ bool MessageEndpoint::take_write(Peer& peer, const Frame& frame) {
     tell_revoked(peer);
     return false;
   }
-  in_.arrived.end = Offset{header.at + frame.rest.size()};
+  in_.arrived.end = std::max(in_.arrived.end, Offset{header.at + frame.rest.size()});
   in_.arrived.newest_number = std::max(in_.arrived.newest_number, header.number);
   in_.owes_answer |= !frame.rest.empty() || !peer.connection.ordered();
   in_.more_follows = peer.connection.ordered() &&
@@ -116,6 +116,7 @@ bool MessageEndpoint::answer_persisted() {
                                .sequence = persisted->window.expected(),
                                .at = ordered ? persisted->end.value : persisted->newest_number},
                               view_of(standing_.cell), persisted->window.later());
+  in_.answered_end = persisted->end;
   told_ = cell_of(standing_.cell);
   tell_at_ns_ = 0;
   return true;
@@ -158,12 +159,13 @@ void MessageEndpoint::tell_cell() {
 }
 
 // The cell waits, because the answer to the next write carries it for free. It waits only a little
-// if a trim or an append may need it.
+// if a trim or an append may need it, and not at all if a commit may need it (P12).
 void MessageEndpoint::publish(const TargetCell& cell) {
   standing_.published = 1;
   if (std::exchange(standing_.cell, words_of(cell)) == words_of(cell) || last_writer_ == nullptr)
     return;
   if (in_.writer == nullptr && cell.term == told_.term) return;
+  if (told_.validated_end < std::min(cell.validated_end, in_.answered_end)) return tell_cell();
   const bool urgent = !last_writer_->connection.ordered() || cell.head != told_.head ||
                       cell.applied != told_.applied ||
                       cell.validated_end >= told_.validated_end + ring_bytes_ / 8;

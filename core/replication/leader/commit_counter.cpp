@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/invariant.hpp"
+#include "transport/target_store.hpp"
 
 namespace caisson::replication {
 
@@ -13,6 +14,7 @@ CommitCounter::CommitCounter(Context& context, Term term, Followers& followers,
       term_(term),
       followers_(followers),
       batches_(batches),
+      targets_store_(context.endpoint.persists_by() == transport::kTargetStore),
       handed_end_(context.state.tail().end),
       own_placed_(handed_end_),
       own_persisted_(handed_end_),
@@ -42,7 +44,7 @@ Offset CommitCounter::reached_by(ReplicaSet set, uint32_t count, Mark mark, Offs
   if (set.has(c_.options.self)) highest[kept++] = own.value;
   set.remove(c_.options.self);
   for_each(set, [&](ReplicaId id) {
-    const uint64_t value = (followers_[id].*mark).value;
+    const uint64_t value = followers_[id].counted(followers_[id].*mark).value;
     uint32_t i = kept++;
     for (; i > 0 && highest[i - 1] < value; --i) highest[i] = highest[i - 1];
     highest[i] = value;
@@ -62,9 +64,28 @@ Offset CommitCounter::reached_by_quorum(Mark mark, Offset own) const {
 ReplicaSet CommitCounter::holders_of(Offset end) const {
   ReplicaSet holders;
   for_each(voters_ | outgoing_, [&](ReplicaId id) {
-    if ((id == c_.options.self ? own_persisted_ : followers_[id].persisted) >= end) holders.add(id);
+    const Offset copied = followers_[id].counted(followers_[id].persisted);
+    if ((id == c_.options.self ? own_persisted_ : copied) >= end) holders.add(id);
   });
   return holders;
+}
+
+// Called before the marks of the follower rise. The bytes that count already go on counting.
+void CommitCounter::await_validation(ReplicaId id) {
+  FollowerState& peer = followers_[id];
+  peer.valid_end = peer.counted(peer.persisted);
+  unvalidated_.add(id);
+}
+
+// Returns the number of followers whose copy counts further now.
+uint32_t CommitCounter::take_validations() {
+  uint32_t risen = 0;
+  for_each(unvalidated_, [&](ReplicaId id) {
+    const FollowerState& peer = followers_[id];
+    if (peer.valid_end < peer.placed && followers_.read_valid_end(id)) ++risen;
+    if (peer.valid_end >= peer.placed) unvalidated_.remove(id);
+  });
+  return risen;
 }
 
 uint32_t CommitCounter::take_completions(uint64_t now_ns) {
@@ -85,13 +106,15 @@ uint32_t CommitCounter::take_completions(uint64_t now_ns) {
                         now_ns + (far ? c_.retry_ns(done.target) : c_.options.reseal_ns));
       continue;
     }
+    if (targets_store_ || c_.options.far.has(done.target)) await_validation(done.target);
     FollowerState& peer = followers_[done.target];
     peer.placed = std::max(peer.placed, done.placed_through);
     peer.persisted = std::max(peer.persisted, done.persisted_through);
     peer.expect_offsets_in_order();
   }
-  if (taken > 0) count();
-  return static_cast<uint32_t>(taken);
+  const uint32_t work = static_cast<uint32_t>(taken) + take_validations();
+  if (work > 0) count();
+  return work;
 }
 
 void CommitCounter::count() {
@@ -99,7 +122,7 @@ void CommitCounter::count() {
   // In the common case every voter has persisted all bytes that were handed over. Counting then
   // gives the same marks, but takes longer.
   const bool everywhere = all.has(c_.options.self) && own_persisted_ >= handed_end_ &&
-                          followers_.hold(all, handed_end_);
+                          unvalidated_.empty() && followers_.hold(all, handed_end_);
   const Offset persisted =
       everywhere ? handed_end_ : reached_by_quorum(&FollowerState::persisted, own_persisted_);
   const Offset placed =

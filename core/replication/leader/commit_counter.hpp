@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Counts the copies that the fabric reports as persisted, and commits what a quorum holds.
+// Counts the copies that the fabric reports as persisted, and commits what a quorum holds. A copy
+// that a follower's poller has stored counts only as far as that follower has validated it (P12).
 #pragma once
 
 #include <array>
@@ -45,7 +46,7 @@ class CommitCounter {
   // The last batch that was handed over; the tail of the log if this leader has handed over none.
   log::Cursor last_handed() const;
 
-  // Takes the completions of the fabric, and counts. Returns their number.
+  // Takes the completions of the fabric, and counts. Returns the work done.
   uint32_t take_completions(uint64_t now_ns);
   // Moves the marks to what the replicas hold now.
   void count();
@@ -69,11 +70,15 @@ class CommitCounter {
   Offset reached_by(ReplicaSet set, uint32_t count, Mark mark, Offset own) const;
   Offset reached_by_quorum(Mark mark, Offset own) const;
   ReplicaSet holders_of(Offset end) const;
+  void await_validation(ReplicaId id);
+  uint32_t take_validations();
 
   Context& c_;
   const Term term_;
   Followers& followers_;
   const std::span<BatchEnd> batches_;
+  const bool targets_store_;  // on the node's own fabric; toward another site they always do
+  ReplicaSet unvalidated_;    // these followers have persisted bytes that do not count yet
   uint64_t handed_ = 0, replicated_ = 0, committed_ = 0;  // counts of batches
   Offset handed_end_;
   Offset own_placed_;

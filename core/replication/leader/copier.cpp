@@ -101,6 +101,7 @@ void Copier::raise_allowance(uint64_t now_ns) {
 
 bool Copier::repair(const log::Cursor& at, uint64_t now_ns) {
   if (now_ns < repair_ns_) return false;
+  corrupt_position_ = at.position + 1;
   repair_ns_ = now_ns + c_.options.retry_ns;
   corrupt_ = !mender_.mend(at, counter_.own_readable());
   return !corrupt_;

@@ -22,8 +22,9 @@ class Copier {
   // Returns the work done.
   uint32_t poll(uint64_t now_ns);
   uint64_t due_ns() const;  // when a follower that is behind may get more
-  // An entry of the own log is corrupt, and no peer could repair it.
+  // An entry of the own log is corrupt, and no sound copy of it was found.
   bool own_log_corrupt() const { return corrupt_; }
+  Position corrupt_position() const { return corrupt_position_; }  // of that entry
 
  private:
   void keep_up(ReplicaId far);
@@ -44,6 +45,7 @@ class Copier {
   Offset allowed_end_;      // the end of the log at allowed_ns_
   uint64_t repair_ns_ = 0;  // when a repair may be tried again
   bool corrupt_ = false;
+  Position corrupt_position_;
 };
 
 }  // namespace caisson::replication

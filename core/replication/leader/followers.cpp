@@ -34,7 +34,8 @@ ReplicaSet Followers::attached() const {
 // standby that takes over cannot tell later entries from leftovers (log::Granted).
 Milestone Followers::held_by(ReplicaId id) const {
   const FollowerState& peer = (*this)[id];
-  const Milestone reached = milestones_.reached(attached(id) ? peer.persisted : peer.held.end);
+  const Offset copied = peer.counted(peer.persisted);
+  const Milestone reached = milestones_.reached(attached(id) ? copied : peer.held.end);
   // At the same end, only the milestone knows for how long the log has been idle there.
   return reached.end >= peer.held.end ? reached : peer.held;
 }
@@ -57,6 +58,15 @@ Term Followers::read_cell(ReplicaId id) {
   return cell.term;
 }
 
+bool Followers::read_valid_end(ReplicaId id) {
+  FollowerState& peer = (*this)[id];
+  const transport::TargetCell cell = c_.endpoint.target_cell(id);
+  const bool ours = cell.term == term_ && cell.incarnation == peer.incarnation;
+  if (!ours || cell.validated_end <= peer.valid_end) return false;
+  peer.valid_end = cell.validated_end;
+  return true;
+}
+
 void Followers::unseal(ReplicaId id, uint64_t retry_ns) {
   FollowerState& peer = (*this)[id];
   c_.endpoint.detach(id);
@@ -64,6 +74,7 @@ void Followers::unseal(ReplicaId id, uint64_t retry_ns) {
   peer.held = held_by(id);
   peer.phase = FollowerPhase::unsealed;
   peer.placed = peer.persisted = Offset{0};
+  peer.valid_end = Offset{UINT64_MAX};
   peer.told_commit = peer.needs_repair = peer.kept_up = peer.slow = false;
   peer.retry_ns = retry_ns;
 }

@@ -2,6 +2,7 @@
 // The followers, as the leader of one term knows them.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -40,6 +41,10 @@ struct FollowerState {
   Milestone held;        // what it had when last attached or lost; see Followers::held_by()
   Offset validated_end;  // as it last published in this term
   Offset head;
+  // Where the follower's poller stores the bytes, they count only below this offset, up to which it
+  // has validated them under this grant (P12). `validated_end` may be of a log from before the
+  // grant.
+  Offset valid_end{UINT64_MAX};
   uint64_t retry_ns = 0;      // when to send the pending control message again
   Offset looked_end;          // validated_end at the last look
   uint64_t moved_ns = 0;      // when validated_end last moved, or had reached `persisted`
@@ -56,6 +61,9 @@ struct FollowerState {
   uint64_t lacking_until_ns = 0;  // and that it lacks old entries
   uint32_t reads_level = 0;  // the highest format level that its program reads, as it replied last
   control::Contradiction contradiction;  // it holds committed entries that this log lacks
+
+  // The part of `placed` or `persisted` that counts as a copy.
+  Offset counted(Offset mark) const { return std::min(mark, valid_end); }
 
   void expect_offsets_in_order() const {
     CAISSON_INVARIANT(divergence.end <= persisted,
@@ -103,6 +111,8 @@ class Followers {
   Offset room_of(ReplicaId id) const;
   // Takes over what the follower has published. Returns the term under which it did.
   Term read_cell(ReplicaId id);
+  // Raises `valid_end`. Call it only after a completion of the present grant. True if it has risen.
+  bool read_valid_end(ReplicaId id);
 
   // Stops writing to the follower and counting its copies. It is sealed again at `retry_ns`.
   void unseal(ReplicaId id, uint64_t retry_ns);

@@ -70,7 +70,11 @@ void Leader::step_down() {
   c_.endpoint.complete_through({}, true, writer_.fanned_end());
   own_.set_leading(false);
   queue_.step_down(term_, counter_.marks());
-  if (copier_.own_log_corrupt()) (void)own_.mark_damaged();
+  if (!copier_.own_log_corrupt()) return;
+  // Only this leader could have committed the entries after its commit mark, once its term-start
+  // entry lies before them. So its log may end before a corrupt one, and it keeps its vote (P16).
+  const bool uncommitted = serving() && copier_.corrupt_position() > c_.state.committed();
+  (void)(uncommitted ? own_.seal_ring(Follower::Extent::whole) : own_.mark_damaged());
 }
 
 uint32_t Leader::poll(uint64_t now_ns) {
@@ -211,13 +215,13 @@ uint32_t Leader::look_at_attached(ReplicaId id, uint64_t before_ns, uint64_t now
   // Remembers that the replica's copy counted for this committed position. If its region lacks the
   // entry later, it has no vote (P27).
   log::Remembered& known = c_.remembered[id.value];
-  if (serving() && peer.persisted >= counter_.committed().end &&
+  if (serving() && peer.counted(peer.persisted) >= counter_.committed().end &&
       known.region_id == peer.region_id) {
     known.committed = std::max(known.committed, counter_.committed().position);
   }
   const bool moved = peer.validated_end != peer.looked_end;
   peer.looked_end = peer.validated_end;
-  if (moved || peer.validated_end >= peer.persisted) peer.moved_ns = now_ns;
+  if (moved || peer.counted(peer.validated_end) >= peer.persisted) peer.moved_ns = now_ns;
   const uint64_t patience_ns = c_.toward(just(id), c_.options.fault_after_ns);
   // A paused replica validates nothing either, and a patient detector does not suspect it yet.
   if (now_ns - peer.moved_ns > patience_ns && !c_.detector.suspected(id) &&

@@ -76,6 +76,8 @@ struct SimFrames::Process {
   std::optional<message::Dispatcher> beats;
   std::array<Introducible*, 2> parts{};
   std::map<ReplicaId, Offset> unanswered;  // for each attached target
+  // Gets the next bytes that are stored and not sent yet, and is then forgotten.
+  std::function<void(Offset at, uint64_t bytes)> spoil;
 };
 
 class SimFrames::LentRing final : public message::OwnRing {
@@ -96,7 +98,7 @@ class SimFrames::LentRing final : public message::OwnRing {
   const std::shared_ptr<Process> process_;  // held here, because the ring ends last in an endpoint
 };
 
-// Notes from where on the endpoint may still read its ring.
+// Notes from where on the endpoint may still read its ring, and which bytes it has not sent yet.
 class SimFrames::WatchedEndpoint final : public message::MessageEndpoint {
  public:
   WatchedEndpoint(Process& process, std::unique_ptr<LentRing> ring,
@@ -115,6 +117,16 @@ class SimFrames::WatchedEndpoint final : public message::MessageEndpoint {
     MessageEndpoint::detach(target);
     process_.unanswered.erase(target);
   }
+  void fan_out(ReplicaSet targets, Offset at, const void* source, size_t n) override {
+    MessageEndpoint::fan_out(targets, at, source, n);
+    unsent_ = std::min(unsent_, at);
+  }
+  void complete_through(ReplicaSet targets, bool own, Offset end) override {
+    const Offset first = own ? std::exchange(unsent_, kNothingUnsent) : kNothingUnsent;
+    if (process_.spoil && first < end && !targets.empty())
+      std::exchange(process_.spoil, nullptr)(first, end - first);
+    MessageEndpoint::complete_through(targets, own, end);
+  }
   size_t poll(std::span<Completion> out) override {
     const size_t count = MessageEndpoint::poll(out);
     for (const Completion& done : out.first(count)) {
@@ -125,7 +137,9 @@ class SimFrames::WatchedEndpoint final : public message::MessageEndpoint {
   }
 
  private:
+  static constexpr Offset kNothingUnsent{UINT64_MAX};
   Process& process_;
+  Offset unsent_ = kNothingUnsent;
 };
 
 class SimFrames::OwnedHeartbeats final : public Heartbeats {
@@ -213,6 +227,21 @@ Offset SimFrames::on_its_way(ReplicaId from) const {
     for (const auto& [target, at] : process->unanswered) first = std::min(first, at);
   }
   return first;
+}
+
+bool SimFrames::flip_unsent_bit(ReplicaId id, uint64_t salt) {
+  const auto process = running(id);
+  if (process == nullptr) return false;
+  process->spoil = [this, id, salt](Offset at, uint64_t bytes) {
+    flip(id, at + salt / 8 % bytes, static_cast<unsigned>(salt % 8));
+  };
+  return true;
+}
+
+void SimFrames::flip(ReplicaId id, Offset at, unsigned bit) {
+  const SimFabric::Node& node = fabric_.node(id);
+  if (node.loaded == nullptr) return node.region->flip_ring_bit(at, bit);
+  node.loaded->ring_data()[at.value % node.loaded->geometry().ring_bytes] ^= std::byte{1} << bit;
 }
 
 bool SimFrames::draw(std::span<std::byte> out) {

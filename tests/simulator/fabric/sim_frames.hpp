@@ -30,6 +30,9 @@ class SimFrames final : private message::Platform {
   void serve_beats(ReplicaId id);
   // As SimFabric::on_its_way().
   Offset on_its_way(ReplicaId from) const;
+  // Flips one bit in the memory of this process: of the next entries that it writes as a leader,
+  // after it has stored them and before it sends them. False: the process does not run.
+  bool flip_unsent_bit(ReplicaId id, uint64_t salt);
   // Null without SimOptions::ordered.
   SimStreams* streams() { return fabric_.options_.ordered ? &streams_ : nullptr; }
 
@@ -65,6 +68,7 @@ class SimFrames final : private message::Platform {
   void travel(Queue& queue, uint64_t leaves_ns, const Parcel& parcel);
   std::shared_ptr<Process> running(ReplicaId id) const;
   ReplicaSet nodes() const;
+  void flip(ReplicaId id, Offset at, unsigned bit);
   std::unique_ptr<message::Carrier> open_carrier(ReplicaId id, Traffic traffic);
 
   SimFabric& fabric_;

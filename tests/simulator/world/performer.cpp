@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "tests/simulator/fabric/sim_frames.hpp"
 #include "tests/simulator/world/archived_world.hpp"
 
 namespace caisson::simtest {
@@ -264,6 +265,14 @@ Machine* Performer::may_rot(uint8_t id) {
 bool Performer::rot(const Action& action, uint8_t id) {
   Machine* m = may_rot(id);
   if (m == nullptr) return false;
+  // Followers that store the bytes themselves refuse what has gone bad before it was sent (P12).
+  const bool unsent = world_.options().fabric.frames && world_.leader() == m->id.value &&
+                      !world_.view().commits(just(m->id)) && action.salt % 2 == 0;
+  if (unsent) {
+    rotten_ = m->id.value;
+    world_.wreck(rotten_);
+    return world_.fabric().frames()->flip_unsent_bit(m->id, action.salt / 2);
+  }
   const Stretch stretch = vouched_for(world_, *m);
   if (stretch.begin >= stretch.end) return false;
   rotten_ = m->id.value;
