@@ -197,8 +197,8 @@ Rows log_history_rows(LogOptions& log) {
   return {
       number("name_entries", log.name_entries, 1, kNameEntriesMax)
           .by_default("depends on the ring")
-          .means("For how many later entries the log remembers an idempotency key. A change "
-                 "applies only to new keys."),
+          .means("For how many later entries the log remembers an idempotency key, even if "
+                 "its 30 s have passed. A change applies only to new keys."),
       path("archive", log.archive)
           .means("The directory of this replica's archive. Each log of each node needs its own."),
       bytes("archive_segment_bytes", log.archive_segment_bytes, kArchiveSegmentBytesMin,

@@ -114,7 +114,9 @@ void LogState::take_own(const EntryHeader& header) {
 }
 
 void LogState::open_noop(const EntryHeader& header) {
-  if (const auto mark = time_mark_of(header, payload(ring_, tail_.end, header)))
+  const auto bytes = payload(ring_, tail_.end, header);
+  names_.apply_noop(bytes);
+  if (const auto mark = time_mark_of(header, bytes))
     time_marks_.take({Position{header.position}, behind(header, tail_.end).end, *mark});
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/invariant.hpp"
 #include "core/log/checkpoint_format.hpp"
+#include "core/log/name_digest.hpp"
 
 namespace caisson::log {
 
@@ -23,25 +24,20 @@ void put_bytes_of(const T& value, std::vector<std::byte>& out) {
   std::memcpy(out.data() + at, &value, sizeof value);
 }
 
-}  // namespace
-
-std::optional<Named> take_name(std::span<const std::byte>& bytes) {
-  Named named;
-  if (bytes.size() < sizeof named.record) return std::nullopt;
-  std::memcpy(&named.record, bytes.data(), sizeof named.record);
-  const auto rest = bytes.subspan(sizeof named.record);
-  const size_t length = named.record.name_bytes;
-  if (length == 0 || length > std::min(kRequestNameBytesMax, rest.size())) return std::nullopt;
-  named.name = {reinterpret_cast<const char*>(rest.data()), length};
-  bytes = rest.subspan(length);
-  return named;
+FirstRequest request_of(const NameRecord& record) {
+  return {{Term{record.term}, Position{record.position}},
+          fingerprint_of(record.payload_crc64, record.payload_bytes)};
 }
+
+}  // namespace
 
 void put_name(const Named& named, std::vector<std::byte>& out) {
   put_bytes_of(named.record, out);
   const auto name = std::as_bytes(std::span(named.name));
   out.insert(out.end(), name.begin(), name.end());
 }
+
+void put_tick(uint64_t tick, std::vector<std::byte>& out) { put_bytes_of(tick, out); }
 
 uint64_t crc64_of(std::span<const std::byte> payload) {
   return crc64_ecma_refl(0, reinterpret_cast<const unsigned char*>(payload.data()), payload.size());
@@ -52,13 +48,16 @@ void NameTable::reset(Position trimmed) {
   by_name_.clear();
   trimmed_ = latest_ = trimmed;
   used_from_ = kNever;
+  recent_ = {};
+  saw_first_part_ = false;
 }
 
-const NameRecord* NameTable::find(std::string_view name, Position tail) const {
+std::optional<FirstRequest> NameTable::find(std::string_view name, Position tail) const {
   const auto [first, end] = by_name_.equal_range(name);
   const auto found =
       std::find_if(first, end, [&](const auto& each) { return each.second.through >= tail.value; });
-  return found == end ? nullptr : &found->second;
+  if (found != end) return request_of(found->second);
+  return recent_.find(digest_of_name(name));
 }
 
 size_t NameTable::count(Position tail) const {
@@ -78,7 +77,21 @@ void NameTable::add(const Named& named) {
 
 void NameTable::apply(Position at, std::span<const std::byte> name_payload) {
   used_from_ = std::min(used_from_, at);
-  if (const auto named = take_name(name_payload)) add(*named);
+  const auto named = take_name(name_payload);
+  if (!named) return;
+  add(*named);
+  uint64_t tick = 0;
+  if (name_payload.size() < sizeof tick) return;
+  std::memcpy(&tick, name_payload.data(), sizeof tick);
+  recent_.advance(tick);
+  recent_.add(digest_of_name(named->name), request_of(named->record));
+}
+
+void NameTable::apply_noop(std::span<const std::byte> payload) {
+  TickPayload ticked;
+  if (payload.size() != sizeof ticked) return;
+  std::memcpy(&ticked, payload.data(), sizeof ticked);
+  if (ticked.mark == kTickMark) recent_.advance(ticked.tick);
 }
 
 void NameTable::take_over(Position at, std::span<const std::byte> checkpoint_part) {
@@ -86,8 +99,12 @@ void NameTable::take_over(Position at, std::span<const std::byte> checkpoint_par
     CheckpointHeader header;
     uint32_t mark;
   } front{};
-  if (checkpoint_part.size() < sizeof front) return;
-  std::memcpy(&front, checkpoint_part.data(), sizeof front);
+  if (checkpoint_part.size() < sizeof front.header) return;
+  std::memcpy(&front, checkpoint_part.data(), std::min(checkpoint_part.size(), sizeof front));
+  // A trim may end within a checkpoint. Its last parts would leave a gap among the recent names.
+  saw_first_part_ |= front.header.part == 0;
+  if (front.header.streams == 0 && saw_first_part_)
+    recent_.take_over(checkpoint_part.subspan(sizeof front.header));
   if (front.header.streams != 0 || front.mark != kNamesMark) return;
   used_from_ = std::min(used_from_, at);
   auto rest = checkpoint_part.subspan(sizeof front);
@@ -107,6 +124,7 @@ void NameTable::forget(Position committed) {
 void NameTable::rollback(Position tail) {
   CAISSON_INVARIANT(by_name_.size() == by_end_.size(), "both indexes hold the same names");
   if (used_from_ > tail) used_from_ = kNever;
+  recent_.rollback(tail);
   if (latest_ <= tail) return;
   latest_ = tail;
   std::erase_if(by_end_, [&](const auto& each) {
@@ -138,6 +156,11 @@ std::vector<std::vector<std::byte>> NameTable::carry(Position tail,
     if (parts.back().size() + sizeof(NameRecord) + kRequestNameBytesMax > kNamesPartBytes)
       open_part();
     put_name({each->second->second, each->second->first}, parts.back());
+  }
+  for (std::vector<std::byte>& part : recent_.carry(sizeof header)) {
+    ++header.part;
+    std::memcpy(part.data(), &header, sizeof header);
+    parts.push_back(std::move(part));
   }
   return parts;
 }

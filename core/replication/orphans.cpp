@@ -40,11 +40,12 @@ void judge(OrphanEntry& entry, uint32_t payload_crc, const log::LogState& log, P
 // Any client may have repeated a named request.
 void judge(OrphanEntry& entry, const log::Named& named, const log::LogState& log,
            Position committed) {
-  const log::NameRecord* const known = log.names().find(named.name, log.tail().position);
-  if (known == nullptr || known->position > committed.value) return;
-  const bool same = known->payload_crc64 == named.record.payload_crc64;
+  const auto known = log.names().find(named.name, log.tail().position);
+  if (!known || known->token.position > committed) return;
+  const bool same = known->fingerprint ==
+                    log::fingerprint_of(named.record.payload_crc64, named.record.payload_bytes);
   entry.fate = same ? OrphanFate::present : OrphanFate::replaced;
-  entry.again = Position{known->position};
+  entry.again = known->token.position;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "caisson/members.hpp"
 #include "caisson/types.hpp"
+#include "core/log/name_format.hpp"
 #include "core/log/remembered.hpp"
 #include "core/log/retention_limits.hpp"
 
@@ -83,6 +84,7 @@ struct ReplicaOptions {
   bool standby_refuses = false;
   uint64_t name_entries =
       0;  // a name is remembered for so many entries; 0: log::default_name_entries()
+  uint64_t name_tick_ns = log::kNameTickNs;  // and for log::kNameTicks of this length
   // The replica has an archive, and trims its ring only as far as Replica::set_archive() says
   // (R53).
   bool archives = false;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "core/server/append_service.hpp"
 
+#include <utility>
+
 #include "base/text.hpp"
 #include "core/client/handles.hpp"
 #include "core/engine/logs/hosted_log.hpp"
@@ -51,12 +53,13 @@ uint64_t batch_bytes_max(const engine::LogImpl& log) {
 
 AppendService::Feed& AppendService::feed_of(const Sender& sender, engine::LogImpl& log) {
   const NodeCaller* const owner = sender.apart ? sender.caller.get() : nullptr;
-  if (const auto found = feeds_.find({&log, owner}); found != feeds_.end()) return found->second;
+  const std::tuple key{&std::as_const(log), owner, sender.names && !sender.apart};
+  if (const auto found = feeds_.find(key); found != feeds_.end()) return found->second;
   auto lane = std::make_shared<engine::Lane>(kFeedEntries, batch_bytes_max(log));
   if (!log.poller().mailbox().post_function(
           [&log, lane](uint64_t) { log.closed() ? lane->close() : log.attach_here(lane); }))
     lane->close();
-  return feeds_[{&log, owner}] = Feed{&log, owner, std::move(lane)};
+  return feeds_[key] = Feed{&log, owner, std::move(lane)};
 }
 
 void AppendService::retire(const Feed& feed) {
@@ -170,6 +173,10 @@ bool AppendService::push(Sender& sender) {
   if (request.durability == Durability::all && !sender.apart) {
     if (sender.pending != 0) return false;  // it would overtake the entries in the shared lane
     sender.apart = true;
+  }
+  if (!request.name.empty() && !sender.names && !sender.apart) {
+    if (sender.pending != 0) return false;  // as above
+    sender.names = true;
   }
   Feed& feed = feed_of(sender, *arriving.log);
   if (!std::exchange(feed.busy, true)) busy_.push_back(&feed);

@@ -6,13 +6,15 @@
 //
 // The clients of a log share one lane, so that a thousand of them cost the poller as little as one.
 // A client that appends at Durability::all gets its own, because such an append waits as long as a
-// voter is down, and a lane makes room in order.
+// voter is down, and a lane makes room in order. The clients that use names share a second lane,
+// because new names may have to wait while other appends need not.
 #pragma once
 
 #include <atomic>
 #include <deque>
 #include <list>
 #include <map>
+#include <tuple>
 #include <unordered_map>
 
 #include "core/engine/appends/lane.hpp"
@@ -65,6 +67,7 @@ class AppendService {
     std::deque<Arriving> arriving;
     uint64_t pending = 0;
     bool apart = false;  // it has lanes of its own
+    bool names = false;  // it has sent a named request
   };
   struct Pending {
     Sender* sender = nullptr;
@@ -91,7 +94,8 @@ class AppendService {
   std::atomic<bool> awaits_news_{false};
   std::mutex mutex_;  // guards the rest
   bool stopped_ = false;
-  std::map<std::pair<const engine::LogImpl*, const NodeCaller*>, Feed> feeds_;
+  // By log, owner, and whether it is the shared one for names.
+  std::map<std::tuple<const engine::LogImpl*, const NodeCaller*, bool>, Feed> feeds_;
   std::vector<Feed*> busy_;  // those with appends under way
   std::unordered_map<const NodeCaller*, Sender> senders_;
   std::list<Sender*> waiting_;  // those with arriving requests, in the order of their turns

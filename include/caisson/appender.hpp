@@ -31,10 +31,10 @@ struct AppendOptions {
   uint64_t timeout_ns = kNoDeadline;
   View view{};  // not 0: wrong_view unless this view is in force when the append is taken
   // Names the request, with up to kRequestNameBytesMax of any bytes, such as an order number.
-  // While the log remembers the name (LogOptions::name_entries), another append with it completes
-  // with the position of the first one, through any stream. Readers see the payload once. The
-  // completion may also be identity_reused: the first one has other bytes · no_space: the table of
-  // names is full. A batch or a claim with a name is `unsupported`.
+  // For at least 30 s (see LogOptions::name_entries), another append with it completes with the
+  // position of the first one, through any stream. Readers see the payload once. New names wait if
+  // they come too fast. The completion may also be identity_reused: the first one has other bytes ·
+  // no_space: the table of names is full. A batch or a claim with a name is `unsupported`.
   std::string_view name{};
 };
 

@@ -195,9 +195,9 @@ struct LogOptions {
   // ring.
   StandbyBounds standby_lag;
   StandbyPolicy standby_policy = StandbyPolicy::stall;
-  // The name of a request is remembered for so many entries after it. A named request counts
-  // as two. The table holds one name for each 4 KiB of the ring, and at most 131,072. 0: the most
-  // entries with which the table cannot fill up.
+  // The name of a request is remembered for 30 s, and at least for so many entries after it. A
+  // named request counts as two. For that, the table holds one name for each 4 KiB of the ring, and
+  // at most 131,072. 0: the most entries with which the table cannot fill up.
   uint64_t name_entries = 0;
   LogRights rights{};
   AbsentPolicy absent = AbsentPolicy::wait;

@@ -41,8 +41,8 @@ class Log(Unique):
         """Append one entry, and return its position.
 
         While the log remembers `name`, another append with it adds nothing, and returns the same
-        position. So it is safe to repeat after any failure, within log.name_entries later entries.
-        An empty name is none.
+        position. So it is safe to repeat after any failure, for 30 s or within log.name_entries
+        later entries. An empty name is none.
         """
         streams = self._streams
         stream, options = streams.take(streams.options(durability, timeout, name))

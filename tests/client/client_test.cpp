@@ -167,6 +167,20 @@ TEST(Clients_R48, NamesLastAsConfiguredAndAFullTableRefusesOnlyNewOnes) {
   EXPECT_EQ(next->append(bytes_of("x"), {.name = "0"}).token(), done[0].token());
 }
 
+TEST(Clients_R48, NamesThatWaitForRoomHoldUpNoClientWithoutNames) {
+  ServedCluster cluster({.replicas = 1, .ring_bytes = 1 << 20});
+  // This ring takes a burst of about 2,700 names, and 70 a second after that.
+  constexpr uint64_t kBurst = 2600;
+  const auto named = must(cluster.connect().appender({.outstanding_max = 4096}));
+  const auto plain = must(cluster.connect().appender());
+  for (uint64_t i = 0; i < kBurst + 1000; ++i)
+    ASSERT_EQ(named->append_async({}, i, {.name = std::to_string(i)}), Code::ok);
+  EXPECT_EQ(await_completions(*named, kBurst).back().code, Code::ok);
+  const Completion done = plain->append(bytes_of("x"));
+  EXPECT_EQ(done.code, Code::ok);
+  EXPECT_LT(done.position.value, 2 * (kBurst + 800)) << "it has waited for the names";
+}
+
 // The entries are more than the sockets hold, so the node cannot send them all.
 TEST(Clients_R48, SubscriptionThatIsNotReadHoldsTheTrimOnlyForItsTime) {
   Shape shape;

@@ -12,12 +12,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   log::NameTable table;
   table.reset(Position{50});
   table.apply(Position{51}, std::as_bytes(std::span(data, size)));
+  table.apply_noop(std::as_bytes(std::span(data, size)));
+  table.take_over(Position{59}, streams);
   table.take_over(Position{60}, std::as_bytes(std::span(data, size)));
   table.rollback(kTail);
   table.forget(Position{90});
   log::NameTable restarted;
   restarted.reset(kTail);
   const auto parts = table.carry(kTail, streams);
+  restarted.take_over(kTail + 1, streams);
   for (const auto& part : parts) restarted.take_over(kTail + 1, part);
   fuzz::require(
       restarted.count(kTail) == table.count(kTail) && restarted.carry(kTail, streams) == parts,

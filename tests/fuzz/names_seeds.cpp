@@ -13,11 +13,12 @@ void names_seeds(const AddSeed& add) {
   for (const uint64_t position : {5U, 7U}) {
     std::vector<std::byte> record;
     log::put_name({{position, 257, 200, 9, 3, 1}, std::to_string(position)}, record);
+    if (position == 7) log::put_tick(3, record);
     table.apply(Position{position - 1}, record);
     add_bytes(record);
   }
-  add_bytes(
-      table.carry(Position{9}, std::array<std::byte, sizeof(log::CheckpointHeader)>{}).front());
+  const std::array<std::byte, sizeof(log::CheckpointHeader)> streams{};
+  for (const auto& part : table.carry(Position{9}, streams)) add_bytes(part);
 }
 
 }  // namespace caisson::fuzz

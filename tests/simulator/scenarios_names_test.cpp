@@ -2,6 +2,7 @@
 // Named requests (R49) under failovers, trims and restarts.
 #include <gtest/gtest.h>
 
+#include "core/replication/leader/ring_room.hpp"
 #include "tests/simulator/script.hpp"
 
 namespace caisson::simtest {
@@ -61,11 +62,21 @@ class NamedStream {
   Answer last_;
 };
 
-WorldOptions world_of_names(uint64_t seed, uint64_t name_entries = 1'000'000) {
+constexpr uint64_t kShortTickNs = 2 * kMs;
+// What 30 s are with the ticks of a real log.
+constexpr uint64_t kShortLifeNs = 30'000 * kMs / log::kNameTickNs * kShortTickNs;
+
+WorldOptions world_of_names(uint64_t seed, uint64_t name_entries = 1'000'000,
+                            uint64_t tick_ns = log::kNameTickNs) {
   WorldOptions options = quiet_world(seed);
   options.trims = false;
   options.name_entries = name_entries;
+  options.adjust = [tick_ns](replication::ReplicaOptions& o) { o.name_tick_ns = tick_ns; };
   return options;
+}
+
+const log::RecentNames& recent_names(World& world, uint8_t id) {
+  return world.machine(id).replica->log().names().recent();
 }
 
 void require_of_names(World& world, bool holds, const std::string& what) {
@@ -106,7 +117,8 @@ void strike_names(World& world, Script& script) {
 
 TEST(Names_R49, EveryClientGetsTheFirstPositionWhateverFails) {
   const Outcome sum = over_seeds(1, kSanitized ? 5 : 40, [](uint64_t seed) {
-    World world(world_of_names(seed));
+    // With odd seeds, only their time keeps the names.
+    World world(world_of_names(seed, seed % 2 == 0 ? 1'000'000 : 1));
     Script script(world);
     script.await_service();
     std::array streams{NamedStream(world, 7), NamedStream(world, 8)};
@@ -172,7 +184,7 @@ TEST(Names_R49, SuffixThatIsCutOffTakesItsNamesBack) {
 
 TEST(Names_R49, FullTableRefusesNewNamesAndKeepsEachForItsEntries) {
   constexpr uint64_t kEntries = 200;
-  World world(world_of_names(1, kEntries));
+  World world(world_of_names(1, kEntries, kShortTickNs));
   Script script(world);
   const uint8_t leader = script.await_service();
   NamedStream stream(world, 7);
@@ -181,6 +193,7 @@ TEST(Names_R49, FullTableRefusesNewNamesAndKeepsEachForItsEntries) {
     ASSERT_EQ(stream.ask(std::to_string(i)).code, Code::ok);
   EXPECT_EQ(stream.ask("new").code, Code::no_space);
   EXPECT_EQ(stream.ask("0", "other bytes").code, Code::identity_reused);
+  world.run_for(2 * kShortLifeNs);
   while (script.tail_position(leader) < first + kEntries) ASSERT_EQ(stream.ask("1").code, Code::ok);
   EXPECT_EQ(stream.ask("new").code, Code::no_space);
   EXPECT_EQ(stream.ask("0").position, first);
@@ -206,6 +219,106 @@ TEST(Names_R49, DefaultNeverFillsTheTableAndAFullRingCanBeTrimmed) {
     trim_names_through(world, Position{world.committed_max()});
     ++laps;
   }
+  expect_sound(conclude(world), 1);
+}
+
+TEST(Names_R49, NameIsKeptForItsTimeWhateverIsAppendedAndHoweverClocksStep) {
+  over_seeds(1, kSanitized ? 2 : 8, [](uint64_t seed) {
+    World world(world_of_names(seed, 1, kShortTickNs));
+    Script script(world);
+    script.await_service();
+    NamedStream stream(world, 7);
+    stream.ask("earlier");
+    world.run_for(world.random().below(kShortTickNs));
+    const uint64_t end_ns = world.now() + kShortLifeNs;
+    const Position first = stream.ask("order").position;
+    for (int round = 0; world.now() < end_ns; ++round) {
+      if (round == 3 || round == 9) {
+        for (const uint8_t id : world.ids()) world.machine(id).clock_offset_ns += 3600'000'000'000;
+      }
+      // Faults make a name last longer, so half of the runs have none.
+      if (seed % 2 == 0) strike_names(world, script);
+      stream.ask("other-" + std::to_string(round));
+      const Position again = stream.ask("order").position;
+      require_of_names(world, again == first || world.now() >= end_ns, "a name expires early");
+      world.run_for(kShortTickNs / 2);
+    }
+    script.await_service();
+    world.run_for(kShortLifeNs * 3 / 2);
+    for (const uint8_t id : world.ids())
+      require_of_names(world, recent_names(world, id).empty(), "an idle log keeps its names");
+    require_of_names(world, stream.ask("order").position > first, "a name never expires");
+    return conclude(world);
+  });
+}
+
+// Sends new names for `ns` as fast as they are taken. Returns the longest wait for one.
+uint64_t flood_with_names(World& world, NamedStream& stream, uint64_t ns) {
+  const uint64_t ring_bytes = world.options().ring_bytes;
+  uint64_t longest_ns = 0;
+  for (const uint64_t end_ns = world.now() + ns; world.now() < end_ns;) {
+    const log::LogState& log = world.machine(world.leader()).replica->log();
+    if (log.tail().end - log.trim_cursor().end > ring_bytes / 2)
+      trim_names_through(world, Position{world.committed_max()});
+    const uint64_t asked_ns = world.now();
+    require_of_names(world, stream.ask(std::to_string(asked_ns)).code == Code::ok,
+                     "a new name is refused");
+    longest_ns = std::max(longest_ns, world.now() - asked_ns);
+    require_of_names(
+        world,
+        recent_names(world, world.leader()).ring_bytes() <= log::recent_names_bytes_max(ring_bytes),
+        "the names outgrow their room");
+  }
+  return longest_ns;
+}
+
+TEST(Names_R49, FloodOfNamesWaitsBrieflyAndLeavesRoomForItsCheckpoint) {
+  World world(world_of_names(1, 0, kShortTickNs));
+  Script script(world);
+  const uint8_t old = script.await_service();
+  NamedStream stream(world, 7);
+  const uint64_t longest_ns = flood_with_names(world, stream, kShortLifeNs * 5 / 4);
+  EXPECT_GT(longest_ns, kShortTickNs / 2);
+  EXPECT_LT(longest_ns, 4 * kShortTickNs);
+  world.kill(old);
+  world.start(old);
+  const uint8_t leader = script.await_service();
+  EXPECT_LT(flood_with_names(world, stream, kShortLifeNs * 3 / 4), 4 * kShortTickNs)
+      << "the next leader knows the age of the names";
+  ASSERT_EQ(world.leader(), leader);
+  NamedStream::Answer plain;
+  do {
+    plain = stream.send(leader, "", std::string(900, 'x') + std::to_string(world.now()));
+    world.run_until([&] { return plain->code != Code::not_yet; }, 3 * kMs);
+  } while (plain->code == Code::ok);
+  EXPECT_EQ(plain->code, Code::again);
+  const log::LogState& log = world.machine(leader).replica->log();
+  const uint64_t ring_bytes = world.options().ring_bytes;
+  EXPECT_GT(recent_names(world, leader).ring_bytes(), ring_bytes / 16);
+  EXPECT_GE(
+      log.window_end() - log.tail().end + ring_bytes / 64,
+      replication::headroom_bytes(ring_bytes, true) + recent_names(world, leader).ring_bytes());
+  trim_names_through(world, Position{world.committed_max()});
+  expect_sound(conclude(world), 1);
+}
+
+TEST(Names_R49, TicksWaitForTheFormatLevel) {
+  World world(world_of_names(1));
+  world.machine(3).older_level = true;
+  Script script(world);
+  const uint8_t leader = script.await_service();
+  NamedStream stream(world, 7);
+  const Position first = stream.ask("order").position;
+  EXPECT_TRUE(recent_names(world, leader).empty());
+  world.kill(3);
+  world.machine(3).older_level = false;
+  world.start(3);
+  EXPECT_TRUE(world.run_until(
+      [&] { return world.machine(3).replica->log().format_level() >= log::kRecentNamesLevel; },
+      200 * kMs));
+  EXPECT_EQ(stream.ask("order").position, first);
+  EXPECT_EQ(stream.ask("later").code, Code::ok);
+  EXPECT_FALSE(recent_names(world, world.leader()).empty());
   expect_sound(conclude(world), 1);
 }
 

@@ -26,7 +26,7 @@ Leader::Leader(Context& context, Follower& own, Mender& mender, LeaderMemory& me
       marker_(c_, room_, writer_, hand_over_, now_ns),
       history_(c_, term, own, followers_, trimmer_, marker_),
       appends_(c_, term, queue_, counter_, standbys_, room_, writer_, trimmer_, hand_over_),
-      names_(c_, term, queue_, room_, writer_, appends_),
+      names_(c_, term, queue_, room_, writer_, appends_, hand_over_),
       views_(c_, own, followers_, counter_, standbys_, room_, writer_),
       copier_(c_, followers_, counter_, room_, writer_, mender, now_ns),
       attacher_(c_, term, nonce, followers_, counter_, writer_, copier_),
@@ -98,6 +98,7 @@ uint32_t Leader::poll(uint64_t now_ns) {
     work += marker_.poll(now_ns);
     if (marker_.archived()) work += history_.poll(now_ns);
   }
+  if (names_.waits() && serving()) work += names_.poll(now_ns);
   work += copier_.poll(now_ns);
   return work + look_at_followers(now_ns);
 }
@@ -278,9 +279,9 @@ uint64_t Leader::next_look_ns(uint64_t now_ns) const {
                                                         : now_ns + 4 * c_.options.retry_ns;
 }
 
-std::array<uint64_t, 4> Leader::deadlines(uint64_t now_ns) const {
+std::array<uint64_t, 5> Leader::deadlines(uint64_t now_ns) const {
   return {next_look_ns(now_ns), copier_.due_ns(), marker_.enabled() ? marker_.due_ns() : UINT64_MAX,
-          marker_.archived() ? history_.due_ns() : UINT64_MAX};
+          marker_.archived() ? history_.due_ns() : UINT64_MAX, names_.due_ns()};
 }
 
 size_t Leader::peers(std::span<PeerStatus> out) const {

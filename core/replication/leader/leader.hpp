@@ -59,7 +59,7 @@ class Leader {
   // All entries are committed. All live followers have validated them and know the commit mark.
   bool calm() const;
   // After a poll() at `now_ns`: the times at which its parts need the next one, even if it is calm.
-  std::array<uint64_t, 4> deadlines(uint64_t now_ns) const;
+  std::array<uint64_t, 5> deadlines(uint64_t now_ns) const;
 
   // ---- See Replica. `now_ns` counts only for a caller that waits. ----
   [[nodiscard]] Taken submit(const Submission& s, uint64_t now_ns) {

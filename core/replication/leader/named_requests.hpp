@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "core/replication/leader/appends.hpp"
+#include "core/replication/leader/name_clock.hpp"
 #include "core/replication/leader/ring_room.hpp"
 #include "core/replication/leader/writer.hpp"
 
@@ -17,10 +18,15 @@ namespace caisson::replication {
 class NamedRequests {
  public:
   NamedRequests(Context& context, Term term, AppendQueue& queue, RingRoom& room, Writer& writer,
-                Appends& appends);
+                Appends& appends, const HandOver& hand_over);
 
   // Codes as for Replica::submit(). Only for a leader that serves.
   [[nodiscard]] Code submit(const SingleAppend& append, std::string_view name);
+
+  // While the log has recent names, poll() measures their age. It returns the work done.
+  bool waits() const { return !c_.state.names().recent().empty(); }
+  uint64_t due_ns() const { return waits() ? clock_.due_ns() : UINT64_MAX; }
+  uint32_t poll(uint64_t now_ns);
 
  private:
   std::optional<Token> answer_at(Position at, std::string_view name);
@@ -33,6 +39,8 @@ class NamedRequests {
   RingRoom& room_;
   Writer& writer_;
   Appends& appends_;
+  const HandOver& hand_over_;
+  NameClock clock_;
 };
 
 }  // namespace caisson::replication

@@ -8,6 +8,11 @@ namespace caisson::replication {
 RingRoom::RingRoom(const Context& context, Followers& followers, const StandbyLimit& standbys)
     : c_(context), followers_(followers), standbys_(standbys) {}
 
+uint64_t RingRoom::headroom_bytes(bool with_names) const {
+  return replication::headroom_bytes(c_.state.ring().bytes(), with_names) +
+         for_recent_names(c_.state.names().recent().ring_bytes());
+}
+
 void RingRoom::refresh() {
   ring_end_ = c_.state.window_end();
   for_each(followers_.in_step(), [&](ReplicaId id) {
