@@ -50,4 +50,20 @@ struct CarriedApology {
 };
 static_assert(sizeof(CarriedApology) == 32);
 
+// From this format level on, the last part with streams ends with the latest terms of the log. They
+// complete the positions of the carried entries to tokens.
+inline constexpr uint32_t kCarriedTermsLevel = 3;
+inline constexpr uint32_t kTermsMark = 0x4d524554;  // "TERM"
+struct CarriedTerms {
+  uint32_t mark;
+  uint32_t terms;  // that many CarriedTerm follow, oldest first and without a gap
+};
+static_assert(sizeof(CarriedTerms) == 8);
+
+struct CarriedTerm {
+  uint64_t term;
+  uint64_t first;  // the first position that is known to be of this term
+};
+static_assert(sizeof(CarriedTerm) == 16);
+
 }  // namespace caisson::log

@@ -131,7 +131,7 @@ void LogState::open_checkpoint(const EntryHeader& header) {
     if (checkpoint_pending()) settle_checkpoint();
     pending_first_ = Position{header.position};
   }
-  streams_.take_over(part);
+  take_over_terms(streams_.take_over(part));
   names_.take_over(Position{header.position}, part);
   pending_last_ = Position{header.position};
 }
@@ -226,6 +226,42 @@ void LogState::remember_terms(Position through) {
     if (!trimmed_terms_.empty() && trimmed_terms_.back().term == run.term) continue;
     if (trimmed_terms_.size() == kTrimmedTermsMax) trimmed_terms_.erase(trimmed_terms_.begin());
     trimmed_terms_.push_back(run);
+  }
+}
+
+void LogState::carry_terms(std::vector<std::byte>& part) const {
+  std::vector<CarriedTerm> all;
+  for (const auto* const runs : {&trimmed_terms_, &terms_}) {
+    for (const TermRun& run : *runs) {
+      if (all.empty() || all.back().term != run.term.value)
+        all.push_back({run.term.value, run.first.value});
+    }
+  }
+  const auto latest = std::span(all).last(std::min(all.size(), kTrimmedTermsMax));
+  const CarriedTerms front{kTermsMark, static_cast<uint32_t>(latest.size())};
+  part.append_range(std::as_bytes(std::span(&front, 1)));
+  part.append_range(std::as_bytes(latest));
+}
+
+// Adds the terms that were trimmed before this replica began to read the log.
+void LogState::take_over_terms(std::span<const std::byte> bytes) {
+  CarriedTerms front{};
+  if (bytes.size() < sizeof front) return;
+  std::memcpy(&front, bytes.data(), sizeof front);
+  bytes = bytes.subspan(sizeof front);
+  if (front.mark != kTermsMark || bytes.size() / sizeof(CarriedTerm) < front.terms) return;
+  for (size_t i = front.terms; i-- > 0;) {
+    CarriedTerm carried{};
+    std::memcpy(&carried, bytes.data() + i * sizeof carried, sizeof carried);
+    const TermRun run{Term{carried.term}, Position{carried.first}};
+    const TermRun oldest =
+        trimmed_terms_.empty() ? TermRun{Term{}, trim_.position + 1} : trimmed_terms_.front();
+    if (run.first >= oldest.first) continue;
+    if (!trimmed_terms_.empty() && run.term == oldest.term) {
+      trimmed_terms_.front() = run;
+    } else if (trimmed_terms_.size() < kTrimmedTermsMax) {
+      trimmed_terms_.insert(trimmed_terms_.begin(), run);
+    }
   }
 }
 

@@ -91,9 +91,11 @@ class LogState {
   const Cursor& trim_cursor() const { return trim_; }
   const std::vector<TermRun>& terms() const { return terms_; }
   Term term_at(Position p) const;  // 0 if not held
-  // The same, and also for the entries of the last kTrimmedTermsMax terms that trim() has removed.
+  // The same, and also for the entries of the last kTrimmedTermsMax terms before the trim point.
   Term remembered_term_at(Position p) const;
   static constexpr size_t kTrimmedTermsMax = 64;
+  // Adds the latest of all these terms to the last part with streams of a checkpoint.
+  void carry_terms(std::vector<std::byte>& part) const;
   // Views, ascending: the one in force at the trim point, and every later one. A view is in force
   // as soon as its entry is in the log, committed or not.
   const std::vector<ViewRun>& views() const { return views_; }
@@ -180,6 +182,7 @@ class LogState {
   void settle_checkpoint();
   void remember(Position p, Offset start);
   void remember_terms(Position through);
+  void take_over_terms(std::span<const std::byte> bytes);
   void publish_trim();
   Code find(Position p, Cursor& out) const;
   Code verified(const Cursor& cursor, EntryView& out) const;

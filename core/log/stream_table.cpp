@@ -305,29 +305,30 @@ size_t StreamTable::carry(Position committed, size_t part_bytes_max, size_t byte
   return left_out;
 }
 
-void StreamTable::take_over(std::span<const std::byte> part) {
+std::span<const std::byte> StreamTable::take_over(std::span<const std::byte> part) {
   CheckpointHeader header;
-  if (!take(part, header)) return;
+  if (!take(part, header)) return {};
   if (header.part == 0) carried_.clear();
   carried_floor_ = header.floor;
   // Release 0.1.0 writes 0 here, so it may have forgotten named streams.
   carried_forgot_named_ = header.floor != 0 && header.anonymous_only != 1;
   for (uint32_t i = 0; i < header.streams; ++i) {
     CarriedStream stream;
-    if (!take(part, stream) || stream.slots > kCarriedSlots) return;
-    if (stream.apologies > kApologiesMax) return;
+    if (!take(part, stream) || stream.slots > kCarriedSlots) return {};
+    if (stream.apologies > kApologiesMax) return {};
     std::array<CarriedSlot, kCarriedSlots> slots;
     for (uint32_t k = 0; k < stream.slots; ++k) {
-      if (!take(part, slots[k])) return;
+      if (!take(part, slots[k])) return {};
     }
     carried_.push_back(stream.client);
     merge(stream, std::span(slots).first(stream.slots));
     for (uint32_t k = 0; k < stream.apologies; ++k) {
       CarriedApology apology;
-      if (!take(part, apology)) return;
+      if (!take(part, apology)) return {};
       merge(stream, apology);
     }
   }
+  return part;
 }
 
 void StreamTable::merge(const CarriedStream& stream, const CarriedApology& carried) {

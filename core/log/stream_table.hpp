@@ -137,7 +137,8 @@ class StreamTable {
   size_t carry(Position committed, size_t part_bytes_max, size_t bytes_max,
                CheckpointParts& out) const;
   // A part of a checkpoint is now part of the log. Adds its entries that this table does not have.
-  void take_over(std::span<const std::byte> part);
+  // Returns the bytes after its streams.
+  std::span<const std::byte> take_over(std::span<const std::byte> part);
   // The checkpoint taken over last, which began at `first`, is committed. Forgets the clients that
   // it left out, except those with later entries.
   void settle(Position first);

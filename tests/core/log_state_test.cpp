@@ -263,5 +263,23 @@ TEST(LogState, RemembersTheLastTermsOfTrimmedEntries) {
   EXPECT_EQ(state.remembered_term_at(Position{2 * kTerms - 1}), Term{0});
 }
 
+TEST(LogState, CheckpointCarriesTheTermsOfTrimmedEntries) {
+  constexpr uint64_t kLast = 9;
+  LogModel model;
+  for (uint64_t p = 1; p <= kLast; ++p) ASSERT_TRUE(model.append((p + 2) / 3, "x", true));
+  model.commit(kLast);
+  const Cursor end = model.cursor(kLast);
+  model.trim(4);
+  std::vector<std::byte> part(sizeof(CheckpointHeader));
+  model.state().carry_terms(part);
+  MirroredRing ring(kRingBytes);
+  ring.append(end, {.term = 3, .kind = Kind::checkpoint, .payload = as_string(part)});
+  LogState restarted(test_identity(), ring.ring(), 16, 64);
+  restarted.reset(end);
+  ASSERT_EQ(restarted.take_on().entries, 1U);
+  for (uint64_t p = 1; p <= kLast; ++p)
+    EXPECT_EQ(restarted.remembered_term_at(Position{p}), Term{(p + 2) / 3}) << p;
+}
+
 }  // namespace
 }  // namespace caisson::log

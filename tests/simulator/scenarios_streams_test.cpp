@@ -58,14 +58,14 @@ Outcome remembered(uint64_t seed) {
   uint8_t id = script.await_service();
   if (id == 0) return conclude(world);
   constexpr uint64_t kClient = 77;
-  std::vector<Position> at(20);
+  std::vector<Token> at(20);
   for (uint64_t s = 1; s < at.size(); ++s) {
     const Asked one = ask(world, id, {kClient, 1, s});
     if (one.resolution.code != Code::ok) {
       world.breach("LIVE", "an append is not answered");
       return conclude(world);
     }
-    at[s] = one.resolution.position;
+    at[s] = {one.resolution.term, one.resolution.position};
   }
   for (uint64_t i = world.random().below(30); i > 0; --i) script.append_acknowledged(id);
   const Position through = script.tail_position(id);
@@ -89,14 +89,15 @@ Outcome remembered(uint64_t seed) {
     const Asked again = ask(world, id, {kClient, 1, s});
     const bool latest = s + log::kCarriedSlots >= at.size();
     const bool right = latest ? again.taken == Code::ok && again.resolution.code == Code::ok &&
-                                    again.resolution.position == at[s]
+                                    Token{again.resolution.term, again.resolution.position} == at[s]
                               : again.taken == Code::aged_out;
     if (!right) {
       world.breach("R30", "sequence " + std::to_string(s) +
                               " again: " + std::string(name(again.taken)) + ", " +
                               std::string(name(again.resolution.code)) + ", position " +
                               std::to_string(again.resolution.position.value) + " instead of " +
-                              std::to_string(at[s].value));
+                              std::to_string(at[s].position.value) + ", term " +
+                              std::to_string(again.resolution.term.value));
     }
   }
   const Asked other = ask(world, id, {kClient, 1, at.size() - 1}, 'y');
@@ -104,6 +105,23 @@ Outcome remembered(uint64_t seed) {
   const Asked next = ask(world, id, {kClient, 1, at.size()});
   if (next.resolution.code != Code::ok) world.breach("R30", "the stream does not go on");
   return conclude(world);
+}
+
+// The checkpoints of an older format level have no terms.
+TEST(Retries_R30, RetryWhoseTermIsForgottenGetsNoToken) {
+  WorldOptions options = quiet_world(1);
+  options.trims = false;
+  World world(options);
+  world.machine(3).older_level = true;
+  Script script(world);
+  const uint8_t id = script.await_service();
+  ASSERT_EQ(ask(world, id, {77, 1, 1}).resolution.code, Code::ok);
+  script.append_acknowledged(id);
+  ASSERT_TRUE(trim_everywhere(world, script.tail_position(id)));
+  for (const uint8_t each : world.ids()) world.kill(each);
+  for (const uint8_t each : world.ids()) world.start(each);
+  EXPECT_EQ(ask(world, script.await_service(), {77, 1, 1}).taken, Code::aged_out);
+  expect_sound(conclude(world), 1);
 }
 
 // The leader checks a stream once for many appends. These checks end with its term.

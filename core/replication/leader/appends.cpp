@@ -87,6 +87,8 @@ Code Appends::retry(const SingleAppend& s) {
   // A retry is never appended again. It waits for the fate of the original entry (P20).
   const bool reached = verdict.position <= c_.state.committed() || s.level == Durability::volatile_;
   const Token original{c_.state.remembered_term_at(verdict.position), verdict.position};
+  // A position without its term is no token. It would not show a set-back to a reader.
+  if (original.term == Term{}) return Code::aged_out;
   if (reached && s.level != Durability::all) {
     queue_.push_ready({s.tag, Code::ok, original.position, original.term});
   } else {

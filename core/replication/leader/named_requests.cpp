@@ -66,8 +66,10 @@ Code NamedRequests::retry(const SingleAppend& s, std::string_view name, uint32_t
   const auto verdict = c_.state.streams().judge(s.identity, crc, c_.state.tail().position);
   // A checkpoint keeps only a few entries of each stream, but every name.
   const auto first = c_.state.names().find(name, c_.state.tail().position);
-  if (verdict.code == Code::aged_out && first && first->token.position <= c_.state.trimmed() &&
-      same_request(*first, s)) {
+  const bool too_old =
+      verdict.code == Code::aged_out ||
+      (verdict.code == Code::exists && c_.state.remembered_term_at(verdict.position) == Term{});
+  if (too_old && first && first->token.position <= c_.state.trimmed() && same_request(*first, s)) {
     queue_.push_ready({s.tag, Code::ok, first->token.position, first->token.term});
     return Code::exists;
   }

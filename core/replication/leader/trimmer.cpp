@@ -60,8 +60,10 @@ Code Trimmer::write_checkpoint() {
   if (streams.full() && left_out == 0) return Code::too_large;
   const auto of_streams = checkpoint_.payloads();
   const auto of_names = c_.state.names().carry(c_.state.tail().position, of_streams.back());
-  if (of_names.empty()) return writer_.write_own(log::Kind::checkpoint, of_streams);
+  std::vector last(of_streams.back().begin(), of_streams.back().end());
+  if (c_.state.format_level() >= log::kCarriedTermsLevel) c_.state.carry_terms(last);
   std::vector parts(of_streams.begin(), of_streams.end());
+  parts.back() = last;
   parts.insert(parts.end(), of_names.begin(), of_names.end());
   return writer_.write_own(log::Kind::checkpoint, parts);
 }
