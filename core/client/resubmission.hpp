@@ -7,6 +7,9 @@
 // every replica's salvage area, uses the same stream. The sequence numbers count the orphans of the
 // term. A repeated attempt resumes the stream, and skips the entries that the log has. The record
 // is discarded only when each of its entries is acknowledged.
+//
+// Each entry keeps its name and its batch. Entries that have a meaning only under their first
+// identity are refused.
 #pragma once
 
 #include <string>

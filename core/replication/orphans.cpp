@@ -37,11 +37,19 @@ void judge(OrphanEntry& entry, uint32_t payload_crc, const log::LogState& log, P
   entry.again = known.position;
 }
 
-// Any client may have repeated a named request.
-void judge(OrphanEntry& entry, const log::Named& named, const log::LogState& log,
+// Any client may have repeated a named request, at any position after `before`.
+void judge(OrphanEntry& entry, const log::Named& named, Position before, const log::LogState& log,
            Position committed) {
   const auto known = log.names().find(named.name, log.tail().position);
-  if (!known || known->token.position > committed) return;
+  if (!known || known->token.position > committed) {
+    if (entry.fate == OrphanFate::present) return;
+    const uint64_t name_entries = named.record.through - named.record.position;
+    const bool may_have_expired = log.names().used() && log.tail().position > before + name_entries;
+    // Other bytes under its sequence number do not take its name.
+    entry.fate = known || may_have_expired ? OrphanFate::unknown : OrphanFate::absent;
+    entry.again = {};
+    return;
+  }
   const bool same = known->fingerprint ==
                     log::fingerprint_of(named.record.payload_crc64, named.record.payload_bytes);
   entry.fate = same ? OrphanFate::present : OrphanFate::replaced;
@@ -88,7 +96,7 @@ OrphanPage read_orphans(const SalvageRecord& record, const log::Cursor& from,
     entry.identity = {header.client, header.incarnation, header.sequence};
     entry.payload_bytes = header.payload_bytes;
     judge(entry, payload_crc, log, committed);
-    if (named) judge(entry, *named, log, committed);
+    if (named) judge(entry, *named, record.before().position, log, committed);
     const auto payload = record.bytes.subspan(
         page.next.end - Offset{record.slot.offset} + log::kHeaderBytes, header.payload_bytes);
     auto rest = payload;

@@ -104,8 +104,10 @@ class Client {
   Result<Log*> open_log_at(std::string_view name, ReplicaId replica);
 
   // Appends the entries of a record of that replica's orphans, and then discards the record. Each
-  // entry is appended at most once, however often the call is repeated. exists: the log has some of
-  // them again, or may have, and `again` is false · damaged · not_found · the errors of an append.
+  // entry is appended at most once, however often the call is repeated, and keeps its name and its
+  // batch. exists: the log has some of them again, or may have, and `again` is false · unsupported:
+  // they are of a recipe or of RocksDB · identity_reused: the log has other bytes under a name ·
+  // damaged: also if the record ends within a batch · not_found · the errors of an append.
   Result<Resubmitted> resubmit_orphans(std::string_view log, ReplicaId replica, uint64_t record,
                                        bool again = false);
 

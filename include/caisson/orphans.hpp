@@ -17,7 +17,7 @@ namespace caisson {
 enum class OrphanFate : uint8_t {
   absent,    // the log holds nothing under its identity
   present,   // the log holds the same bytes of this client under this sequence number, at `again`
-  replaced,  // the log holds other bytes under its identity, at `again`
+  replaced,  // the log holds other bytes under its identity or its name, at `again`
   unknown,   // this replica cannot find out: the entry is too old or has no client, its client has
              // opened another stream since, or the entry of the log is not committed yet
 };

@@ -85,7 +85,7 @@ std::string fate_text(const OrphanEntry& entry) {
     case OrphanFate::absent: return "not in the log";
     case OrphanFate::present: return formatted("in the log again at {}", entry.again);
     case OrphanFate::replaced:
-      return formatted("not in the log: other bytes under its number at {}", entry.again);
+      return formatted("not in the log: other bytes under its number or key at {}", entry.again);
     case OrphanFate::unknown: return "may be in the log again: this replica cannot tell";
   }
   return "";
@@ -479,16 +479,18 @@ void add_resubmit(Commands& commands, CLI::App& group) {
   CLI::App* command = commands.add(
       group, "resubmit", "append a record's entries again, each one once, and discard it",
       "  caisson salvage resubmit --dir D --replica 1 --record 1\n\n"
-      "The entries get new positions, at the end of the log. If you interrupt or repeat "
-      "the command, no entry is appended twice.\n"
-      "Refused (exit code 9) if clients have appended some of the entries again.\n",
+      "The entries get new positions, at the end of the log, and keep their batches and "
+      "idempotency keys. If you interrupt or repeat the command, no entry is appended twice.\n"
+      "Refused (exit code 9) if clients have appended some of the entries again. Also refused for "
+      "the entries of a recipe or of RocksDB.\n",
       options, run_resubmit);
   add_log_choice(command, options->choice);
   add_replica(command, *options, "the replica that holds the record")->required();
   add_record(command, *options, "the record to append")->required();
   command->add_flag(
       "--again", options->again,
-      "append all entries, also if the log has some of them already, which then appear twice");
+      "append all entries, also if the log has some of them already, which then appear twice "
+      "unless it remembers their idempotency keys");
   add_timeout(command, options->timeout_s, "the longest that one entry may wait");
 }
 
