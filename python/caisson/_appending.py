@@ -152,6 +152,28 @@ class Streams:
             error.taken = error.code in OPEN_OUTCOMES
         discard(stream.close)
 
+    @staticmethod
+    def retire(stream: Stream) -> None:
+        discard(stream.close)
+
+    def locate(self, request: tuple[int, int, int], payload: Bytes, deadline: Deadline) -> int:
+        """The position of the last append of a stream, even if it is trimmed. Ends that stream.
+
+        A repeated name has a position of its own, after that of the first request.
+        """
+        client, _, sequence = request
+
+        def compare() -> int:
+            resumed = _native.appender_open(self.log, True, max(1, deadline.left_ns()), client)
+            try:
+                if _native.last_identity(resumed)[2] != sequence - 1:
+                    raise error_of(Code.SET_BACK, "the log has lost this append: repeat it")
+                options = until(deadline, (Durability.PERSISTED, 0, b""))
+                return _native.append(resumed, payload, options)
+            finally:
+                discard(resumed.close)
+        return self.workers.run(compare)
+
     def _has_several(self) -> bool:
         return len(self._places.free) < STREAMS_MAX - 1 and not self.log.closed()
 

@@ -12,7 +12,7 @@ from ._calls import Blocking, Calls, discard, finish
 from ._lookout import Commits
 from ._threads import in_greenlet
 from .coordination import Coordinator
-from .errors import Error
+from .errors import Error, Trimmed
 from .feeds import Events, Subscription
 from .map import Map
 from .values import Bytes, Durability, Key, Marks, Token
@@ -69,13 +69,19 @@ class Log(Unique):
         except BaseException as error:
             streams.give_up(stream, error)
             raise
-        streams.give_back(stream)
+        release = streams.give_back
         try:
-            return position, not self._calls.workers.run(
-                lambda: _native.log_was_repeat(self._handle, request, position), deadline)
+            try:
+                return position, not self._calls.workers.run(
+                    lambda: _native.log_was_repeat(self._handle, request, position), deadline)
+            except Trimmed:
+                release = streams.retire
+                return position, streams.locate(request, payload, deadline) == position
         except Error as error:
             error.taken = True
             raise
+        finally:
+            release(stream)
 
     def append_many(self, payloads: Iterable[Bytes], *,
                     durability: Durability = Durability.PERSISTED,

@@ -17,11 +17,12 @@ static PyObject* appender_open(PyObject* module, PyObject* arguments) {
   PyObject* log;
   int stop_at_refusal;
   Call call;
-  if (!PyArg_ParseTuple(arguments, "OpO&", &log, &stop_at_refusal, to_unsigned,
-                        &options.timeout_ns) ||
+  if (!PyArg_ParseTuple(arguments, "OpO&|O&", &log, &stop_at_refusal, to_unsigned,
+                        &options.timeout_ns, to_unsigned, &options.client) ||
       !begin(&call, log, KIND_LOG, NULL))
     return NULL;
   options.stop_at_refusal = (uint32_t)stop_at_refusal;
+  options.resume = options.compare_last = options.client != 0;
   caisson_appender* appender;
   const caisson_code code = caisson_log_appender(call.native, &options, &appender);
   return end(&call, resume(&call, code) ? adopt(&call, KIND_APPENDER, appender) : NULL);

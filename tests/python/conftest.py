@@ -9,7 +9,7 @@ from support import Cluster
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory):
     with Cluster(tmp_path_factory.mktemp("steady"), "main", "quiet", "small", "map", "settings",
-                 "locks") as started:
+                 "locks", "once") as started:
         yield started
 
 

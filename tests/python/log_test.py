@@ -168,6 +168,24 @@ def test_full_log_times_out_until_it_is_trimmed(client):
     assert small.read(small.append(b"x")) == b"x"
 
 
+def test_append_once_knows_who_has_added_a_trimmed_entry(client, key, monkeypatch):
+    log = client.log("once")
+    was_repeat = caisson._native.log_was_repeat
+
+    def after_a_trim(handle, request, position):
+        last = log.append(b"later")
+        eventually(lambda: log.trimmable() >= last)
+        log.trim(last)
+        with pytest.raises(caisson.Trimmed):
+            log.read(position)
+        return was_repeat(handle, request, position)
+    monkeypatch.setattr(caisson._native, "log_was_repeat", after_a_trim)
+    position, added = log.append_once(key, b"tea")
+    assert added
+    assert log.append_once(key, b"tea") == (position, False)
+    assert log.append(b"x") > position
+
+
 def test_threads_share_a_log_and_a_subscription(log):
     entries = log.follow(log.tail() + 1)
     written = in_threads(4, lambda _: [log.append(b"x") for _ in range(50)])
