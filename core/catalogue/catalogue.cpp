@@ -13,6 +13,8 @@ namespace {
 
 // Far above the ids in files, because a directory may still have a log that its file has dropped.
 constexpr uint64_t kFirstCreatedId = 1001;
+constexpr std::string_view kClientPrefix = "client:";
+constexpr std::string_view kClientOfCommands = "cli";  // that of `cluster init`
 
 template <class Item, class Matches>
 const Item* first_of(const std::vector<Item>& items, Matches matches) {
@@ -20,7 +22,14 @@ const Item* first_of(const std::vector<Item>& items, Matches matches) {
   return found != items.end() ? &*found : nullptr;
 }
 
+bool operates_all_logs(const Catalogue& catalogue, std::string_view client) {
+  return std::ranges::all_of(catalogue.logs,
+                             [&](const Log& log) { return names(log.rights.operators, client); });
+}
+
 }  // namespace
+
+bool Log::is_open_to_all() const { return names(rights.operators, "*"); }
 
 const Node* Catalogue::node(ReplicaId id) const {
   return first_of(nodes, [&](const Node& it) { return it.id == id && it.part != Part::removed; });
@@ -72,12 +81,25 @@ std::string Catalogue::listed() const {
 
 config::Bans Catalogue::bans() const {
   config::Bans all;
-  for (const std::string& who : refused) all.push_back({who, ""});
+  for (const std::string& who : refused) {
+    if (who != kNewLogsClosed) all.push_back({who, ""});
+  }
   for (const Node& each : nodes) {
     if (each.part == Part::removed || !each.key.empty())
       all.push_back({formatted("node:{}", each.id), each.part == Part::removed ? "" : each.key});
   }
   return all;
+}
+
+bool Catalogue::opens_new_logs() const {
+  return std::ranges::count(refused, kNewLogsClosed) == 0 &&
+         std::ranges::all_of(logs, &Log::is_open_to_all);
+}
+
+void Catalogue::note_end_of(const Log& log) {
+  if (log.is_open_to_all() || std::ranges::count(refused, kNewLogsClosed) != 0) return;
+  refused.emplace_back(kNewLogsClosed);
+  std::ranges::sort(refused);
 }
 
 const std::vector<std::string>& known_formats() {
@@ -127,10 +149,21 @@ LogRights rights_in(const Catalogue& catalogue, const Log& log) {
   return rights;
 }
 
-bool may_change(const Catalogue& catalogue, std::string_view client) {
-  if (catalogue.version != 0) return names(catalogue.administrators, client);
-  return std::ranges::all_of(catalogue.logs,
-                             [&](const Log& log) { return names(log.rights.operators, client); });
+std::string_view client_in(const config::Holder& caller) {
+  const std::string_view who = caller.who;
+  return who.starts_with(kClientPrefix) ? who.substr(kClientPrefix.size()) : std::string_view();
+}
+
+bool administers(const Catalogue& catalogue, const config::Holder& caller) {
+  const std::string_view client = client_in(caller);
+  if (client.empty() || caller.scope == config::Scope::authority) return true;
+  return caller.scope != config::Scope::read && names(catalogue.administrators, client);
+}
+
+bool may_change(const Catalogue& catalogue, const config::Holder& caller) {
+  if (administers(catalogue, caller)) return true;
+  return catalogue.version == 0 && caller.key.empty() &&
+         operates_all_logs(catalogue, client_in(caller));
 }
 
 Catalogue draft_of(const EngineOptions& file) {
@@ -150,6 +183,8 @@ Catalogue draft_of(const EngineOptions& file) {
     draft.next_id = std::max(draft.next_id, log.id + 1);
   }
   if (!file.logs.empty()) draft.usual_log = file.logs.front().name;
+  if (operates_all_logs(draft, kClientOfCommands))
+    draft.administrators.emplace_back(kClientOfCommands);
   return draft;
 }
 

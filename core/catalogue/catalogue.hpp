@@ -15,6 +15,9 @@ namespace caisson::catalogue {
 inline constexpr uint64_t kKeptSeconds = 86'400;  // a removed log can be brought back for so long
 // A recovery skips so many versions and ids, because the lost nodes may have used some.
 inline constexpr uint64_t kRecoveryJump = 1'000'000;
+// This word in Catalogue::refused shows that a restricted log was deleted. It matches no holder of
+// a certificate, and every release keeps that list as it is, also in a backup.
+inline constexpr std::string_view kNewLogsClosed = "new-logs";
 
 // The part of a node in the catalogue, and in logs that are created from now on. In an existing log
 // only its views count. given_up: a voter without which the cluster has gone on.
@@ -50,6 +53,7 @@ struct Log {
   uint64_t removed_at_s = 0;
 
   bool lives_on(ReplicaId node) const { return settings.nodes.empty() || settings.nodes.has(node); }
+  bool is_open_to_all() const;
   bool operator==(const Log&) const = default;
 };
 
@@ -91,7 +95,7 @@ struct Catalogue {
   uint64_t next_id = 0;
   std::vector<IdRange> deleted{};  // ascending. Only the files of these logs are ever deleted.
   std::vector<std::string> administrators{};
-  std::vector<std::string> refused{};  // as Ban::who
+  std::vector<std::string> refused{};  // as Ban::who, or kNewLogsClosed
   std::vector<Receipt> receipts{};
   // The name that commands use if they get none. It stays, so that none goes to another log.
   std::string usual_log{};
@@ -107,6 +111,9 @@ struct Catalogue {
   bool is_deleted(uint64_t log) const;
   std::string listed() const;  // the names of the logs, for a message
   config::Bans bans() const;
+  // A new log is open to all only if every other log is, and every deleted one was.
+  bool opens_new_logs() const;
+  void note_end_of(const Log& log);  // which leaves the catalogue
   bool operator==(const Catalogue&) const = default;
 };
 
@@ -125,9 +132,15 @@ bool names(const std::vector<std::string>& list, std::string_view client);
 LogRights spelt_out(LogRights of_file);
 // The administrators operate every log.
 LogRights rights_in(const Catalogue& catalogue, const Log& log);
-bool may_change(const Catalogue& catalogue, std::string_view client);
+// Empty: the caller is no client, or has greeted as a node.
+std::string_view client_in(const config::Holder& caller);
+bool administers(const Catalogue& catalogue, const config::Holder& caller);
+// Without TLS a name proves nothing. There, the first change is also open to each client that
+// operates all logs.
+bool may_change(const Catalogue& catalogue, const config::Holder& caller);
 
-// The values of a node's file, as version 0.
+// The values of a node's file, as version 0. Its only administrator is the client `cli`, if that
+// operates all logs.
 Catalogue draft_of(const EngineOptions& file);
 // Keys in which two drafts differ; empty: none.
 std::string difference(const Catalogue& a, const Catalogue& b);

@@ -17,8 +17,6 @@ constexpr uint64_t kRollCallMs = 1'500;
 constexpr uint64_t kTicketMs = 5'000;
 constexpr uint64_t kBusyPauseMs = 50;
 constexpr uint64_t kRivalPauseMs = 150;
-constexpr std::string_view kClientPrefix = "client:";
-constexpr std::string_view kClientOfCommands = "cli";  // that of `cluster init`
 
 bool reopens(const Request& request) {
   return request.kind == Request::Kind::resize_log ? request.forced : request.retention.reopen;
@@ -126,28 +124,24 @@ Result<Catalogue> Clerk::first_catalogue(const Ticket& ticket) const {
                   "values, so make them equal, and restart the node whose file you edit",
                   self_, id, keys));
   }
-  if (ticket.caller.who.starts_with(kClientPrefix)) {
-    first.administrators = {ticket.caller.who.substr(kClientPrefix.size())};
-  }
-  if (may_change(first, kClientOfCommands) && !names(first.administrators, kClientOfCommands))
-    first.administrators.emplace_back(kClientOfCommands);
+  // A caller without TLS keeps the right that the files have given it.
+  if (!administers(first, ticket.caller) && may_change(first, ticket.caller))
+    first.administrators.emplace_back(client_in(ticket.caller));
   std::ranges::sort(first.administrators);
   return first;
 }
 
 Result<Catalogue> Clerk::proposal_for(const Ticket& ticket) const {
-  const auto administers = [&who = ticket.caller.who](const Catalogue& in) {
-    return !who.starts_with(kClientPrefix) ||
-           names(in.administrators, who.substr(kClientPrefix.size()));
-  };
-  if (catalogue().version != 0 && !administers(catalogue()))
-    return fail(Code::denied, "the caller is no administrator any more: see caisson access list");
-  auto next = (catalogue().version != 0 ? catalogue() : first_catalogue(ticket))
-                  .and_then([&](const Catalogue& base) {
-                    return after_request(base, ticket.request, presences_);
-                  });
+  auto next =
+      (catalogue().version != 0 ? catalogue() : first_catalogue(ticket))
+          .and_then([&](const Catalogue& base) -> Result<Catalogue> {
+            if (!administers(base, ticket.caller))
+              return fail(Code::denied,
+                          "the caller is no administrator any more: see caisson access list");
+            return after_request(base, ticket.request, presences_);
+          });
   if (!next) return next;
-  if (config::is_banned(next->bans(), ticket.caller) || !administers(*next)) {
+  if (config::is_banned(next->bans(), ticket.caller) || !administers(*next, ticket.caller)) {
     return fail(Code::denied,
                 "this change would lock out its own caller: use the file of another administrator, "
                 "or of another node");

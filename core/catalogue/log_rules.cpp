@@ -34,6 +34,9 @@ void note_deleted(Catalogue& catalogue, uint64_t id) {
 }
 
 void drop_deleted(Catalogue& catalogue) {
+  for (const Log& log : catalogue.logs) {
+    if (catalogue.is_deleted(log.id)) catalogue.note_end_of(log);
+  }
   std::erase_if(catalogue.logs, [&](const Log& log) { return catalogue.is_deleted(log.id); });
 }
 
@@ -145,10 +148,7 @@ Result<void> create(Catalogue& catalogue, const Request& request, const Presence
   Log log{0, request.log, LogPhase::creating, request.settings};
   if (!log.settings.archive)
     log.settings.archive = std::ranges::find_if(catalogue.logs, is_in_use)->settings.archive;
-  const auto is_open = [](const Log& it) {
-    return !is_in_use(it) || names(it.rights.operators, "*");
-  };
-  if (std::ranges::all_of(catalogue.logs, is_open)) log.rights.operators = {"*"};
+  if (catalogue.opens_new_logs()) log.rights.operators = {"*"};
   return expect_place_for(catalogue, log.name)
       .and_then([&] { return expect_ring(log.settings.ring_bytes); })
       .and_then([&] { return expect_placement(catalogue, log); })

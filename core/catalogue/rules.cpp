@@ -138,6 +138,9 @@ Result<void> set_right(Catalogue& catalogue, const Request& request) {
     if (grants && log.phase == LogPhase::removed) continue;
     if (auto set = set_right_in(catalogue, log, request); !set) return set;
   }
+  if (grants && request.who == "*" && request.right == Request::Right::operate &&
+      request.log.empty())
+    std::erase(catalogue.refused, kNewLogsClosed);
   if (grants || catalogue != before) return {};
   return fail(Code::not_found,
               formatted("client {} has no such right: see caisson access list", request.who));

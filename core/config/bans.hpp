@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -16,10 +17,19 @@ struct Ban {
 };
 using Bans = std::vector<Ban>;
 
+// How far the certificate of a client lets its holder go.
+enum class Scope : uint8_t {
+  unlimited,  // as far as its rights go
+  use,        // through "*" it reads, appends and trims; all else has to be granted to its name
+  read,       // it only reads, whatever its rights are
+  authority,  // it stands for the key of the authority, and so administers
+};
+
 // The other end of a connection, as its certificate proves it, or else as it has greeted.
 struct Holder {
   std::string who;  // "client:NAME", "mirror:NAME" or "node:3"
   std::string key;  // empty without TLS
+  Scope scope = Scope::unlimited;
 };
 
 inline bool is_banned(const Bans& bans, const Holder& holder) {

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
@@ -26,6 +27,7 @@
 #include "base/files.hpp"
 #include "core/links/fingerprint.hpp"
 #include "core/links/pass_phrase.hpp"
+#include "core/links/scope_mark.hpp"
 #include "core/links/utc.hpp"
 
 namespace caisson::links {
@@ -224,7 +226,7 @@ static_assert(config::kClientNameBytesMax <= 64);
 // A version 3 certificate of `key`: everything but issuer, extensions and signature.
 Result<Certificate> unsigned_certificate(const config::ClusterUuid& cluster,
                                          const std::string& common_name, EVP_PKEY* key,
-                                         const Validity& validity) {
+                                         const Validity& validity, config::Scope scope) {
   if (validity.ends_in <= validity.starts_in) {
     return fail(Code::invalid,
                 "a certificate cannot end before it starts: choose "
@@ -238,6 +240,7 @@ Result<Certificate> unsigned_certificate(const config::ClusterUuid& cluster,
       subject != nullptr && X509_set_version(certificate.get(), X509_VERSION_3) == 1 &&
       set_random_serial(certificate.get()) && set_validity(certificate.get(), validity) &&
       add_name(subject.get(), "O", "caisson " + config::to_hex(cluster)) &&
+      (scope == config::Scope::unlimited || add_name(subject.get(), "OU", scope_mark(scope))) &&
       add_name(subject.get(), "CN", common_name) &&
       X509_set_subject_name(certificate.get(), subject.get()) == 1 &&
       X509_set_pubkey(certificate.get(), key) == 1;
@@ -247,10 +250,10 @@ Result<Certificate> unsigned_certificate(const config::ClusterUuid& cluster,
 
 // Makes a new key, and a certificate as unsigned_certificate() does.
 Result<Pair> fresh(const config::ClusterUuid& cluster, const std::string& common_name,
-                   const Validity& validity) {
+                   const Validity& validity, config::Scope scope) {
   Key key(EVP_EC_gen("P-256"));
   if (!key) return openssl_failed("making a key");
-  auto certificate = unsigned_certificate(cluster, common_name, key.get(), validity);
+  auto certificate = unsigned_certificate(cluster, common_name, key.get(), validity, scope);
   if (!certificate) return tl::unexpected(std::move(certificate.error()));
   return Pair{std::move(*certificate), std::move(key)};
 }
@@ -359,7 +362,7 @@ std::optional<Identity> identity_in(X509* certificate) {
 Result<void> make_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                             const Validity& validity) {
   if (auto absent = expect_absent(files); !absent) return absent;
-  auto made = fresh(cluster, kAuthorityName, validity);
+  auto made = fresh(cluster, kAuthorityName, validity, config::Scope::unlimited);
   if (!made) return tl::unexpected(std::move(made.error()));
   if (!sign_authority(made->certificate.get(), made->key.get(), cluster)) {
     return openssl_failed("signing " + files.certificate.string());
@@ -368,7 +371,8 @@ Result<void> make_authority(const config::ClusterUuid& cluster, const KeyPairFil
 }
 
 Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& identity,
-                               const KeyPairFiles& files, const Validity& validity) {
+                               const KeyPairFiles& files, const Validity& validity,
+                               config::Scope scope) {
   if (!parse_identity(to_uri(identity))) {
     return fail(Code::invalid,
                 describe(identity) +
@@ -378,7 +382,7 @@ Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& id
   if (auto absent = expect_absent(files); !absent) return absent;
   auto issuer = read_authority(authority, identity.cluster);
   if (!issuer) return tl::unexpected(std::move(issuer.error()));
-  auto made = fresh(identity.cluster, common_name(identity), validity);
+  auto made = fresh(identity.cluster, common_name(identity), validity, scope);
   if (!made) return tl::unexpected(std::move(made.error()));
   if (!sign_with(*issuer, made->certificate.get(), identity)) {
     return openssl_failed("signing " + files.certificate.string());
@@ -390,7 +394,8 @@ Result<void> renew_authority(const config::ClusterUuid& cluster, const KeyPairFi
                              const Validity& validity) {
   const auto old = read_authority(files, cluster);
   if (!old) return tl::unexpected(old.error());
-  const auto renewed = unsigned_certificate(cluster, kAuthorityName, old->key.get(), validity);
+  const auto renewed = unsigned_certificate(cluster, kAuthorityName, old->key.get(), validity,
+                                            config::Scope::unlimited);
   if (!renewed) return tl::unexpected(renewed.error());
   if (!sign_authority(renewed->get(), old->key.get(), cluster)) {
     return openssl_failed("signing " + files.certificate.string());
@@ -417,8 +422,9 @@ Result<void> renew_certificate(const KeyPairFiles& authority,
                                          "; name the authority that signed it, or make a new "
                                          "certificate with `caisson cert make`");
   }
-  const auto renewed = unsigned_certificate(identity->cluster, common_name(*identity),
-                                            X509_get0_pubkey(old->get()), validity);
+  const auto renewed =
+      unsigned_certificate(identity->cluster, common_name(*identity), X509_get0_pubkey(old->get()),
+                           validity, scope_in(old->get()));
   if (!renewed) return tl::unexpected(renewed.error());
   if (!sign_with(*issuer, renewed->get(), *identity)) {
     return openssl_failed("signing " + certificate.string());
@@ -446,8 +452,14 @@ Result<CertificateInfo> inspect_certificate(const std::filesystem::path& path) {
   info.not_before = time_of(X509_get0_notBefore(x509));
   info.not_after = time_of(X509_get0_notAfter(x509));
   info.authority = X509_check_ca(x509) == 1;
+  info.scope = scope_in(x509);
   ERR_clear_error();
   return info;
+}
+
+std::string_view name_of(config::Scope scope) {
+  static constexpr std::array kNames{"unlimited", "use", "read", "authority"};
+  return kNames.at(static_cast<size_t>(scope));
 }
 
 }  // namespace caisson::links

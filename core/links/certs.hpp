@@ -10,6 +10,7 @@
 #include <chrono>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "caisson/types.hpp"
@@ -39,10 +40,11 @@ Result<void> make_authority(const config::ClusterUuid& cluster, const KeyPairFil
 // authority file is missing · wrong_cluster: the authority is another cluster's · invalid:
 // `authority` is not the certificate and the key of one authority.
 Result<void> issue_certificate(const KeyPairFiles& authority, const Identity& identity,
-                               const KeyPairFiles& files, const Validity& validity = {});
+                               const KeyPairFiles& files, const Validity& validity = {},
+                               config::Scope scope = config::Scope::unlimited);
 
-// These two renew a certificate. Its key stays, so that only the certificate file changes, in one
-// step. A process that reads both files meanwhile therefore gets a pair that fits. Certificates
+// These two renew a certificate. Its key and its scope stay. Only the certificate file changes, in
+// one step. A process that reads both files meanwhile therefore gets a pair that fits. Certificates
 // that an authority signed before its renewal stay valid. Codes: as issue_certificate().
 Result<void> renew_authority(const config::ClusterUuid& cluster, const KeyPairFiles& files,
                              const Validity& validity = kAuthorityValidity);
@@ -68,7 +70,10 @@ struct CertificateInfo {
   std::chrono::system_clock::time_point not_after;
   bool authority = false;
   std::string key;  // its fingerprint (core/config/bans.hpp)
+  config::Scope scope = config::Scope::unlimited;
 };
+
+std::string_view name_of(config::Scope scope);
 
 // The first certificate of a PEM file.
 Result<CertificateInfo> inspect_certificate(const std::filesystem::path& certificate);

@@ -19,6 +19,7 @@
 #include "core/links/fingerprint.hpp"
 #include "core/links/open_files.hpp"
 #include "core/links/pass_phrase.hpp"
+#include "core/links/scope_mark.hpp"
 #include "core/links/utc.hpp"
 #include "transport/openssl_use.hpp"
 
@@ -321,7 +322,8 @@ Result<Proven> proven_identity(SSL* ssl) {
   }
   std::string key = key_fingerprint(certificate);
   if (key.empty()) return fail(Code::io, "OpenSSL cannot hash its key: check the free memory");
-  return Proven{*identity, std::move(key), time_of(X509_get0_notAfter(certificate))};
+  return Proven{*identity, std::move(key), time_of(X509_get0_notAfter(certificate)),
+                scope_in(certificate)};
 }
 
 std::optional<LinkKey> derive_key(SSL* ssl) {

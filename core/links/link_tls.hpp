@@ -41,6 +41,7 @@ struct Proven {
   Identity identity;
   std::string key;  // its fingerprint
   std::chrono::system_clock::time_point ends;
+  config::Scope scope = config::Scope::unlimited;
 };
 // The certificate of the other side. denied: it proves no identity.
 Result<Proven> proven_identity(SSL* ssl);

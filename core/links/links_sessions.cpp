@@ -273,6 +273,7 @@ void Incoming::on_stream_frame(std::string frame) {
   }
   holder_ = certificate_ ? holder_of(certificate_->identity, certificate_->key)
                          : holder_of(greeting->self);
+  if (certificate_) holder_.scope = certificate_->scope;
   const Welcome welcome = answer(*greeting);
   const bool client = greeting->self.role == PeerRole::client;
   const bool mirror = greeting->self.role == PeerRole::mirror;

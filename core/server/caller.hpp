@@ -14,7 +14,7 @@ namespace caisson::server {
 
 namespace protocol = client::protocol;
 
-enum class Right : uint8_t { any, read, append, operate };
+enum class Right : uint8_t { any, read, append, trim, operate };
 
 class Caller {
  public:

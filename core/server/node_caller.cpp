@@ -7,10 +7,18 @@
 
 namespace caisson::server {
 
+bool NodeCaller::is_beyond_scope(Right right) const {
+  return holder().scope == config::Scope::read && right != Right::any && right != Right::read;
+}
+
 bool NodeCaller::allows(const LogRights& rights, Right right) const {
-  const auto listed = [&](const auto& names) { return catalogue::names(names, name()); };
   // A node can write to every ring, so limits on its commands would protect nothing.
-  return of_node() || listed(rights.operators) ||
+  if (of_node()) return true;
+  if (is_beyond_scope(right)) return false;
+  if (right == Right::operate && holder().scope != config::Scope::unlimited)
+    return std::ranges::count(rights.operators, name()) != 0;
+  const auto listed = [&](const auto& names) { return catalogue::names(names, name()); };
+  return listed(rights.operators) ||
          ((right == Right::any || right == Right::read) && listed(rights.readers)) ||
          ((right == Right::any || right == Right::append) && listed(rights.appenders));
 }
@@ -20,7 +28,7 @@ const NodeCaller::Used& NodeCaller::renewed(Used& used) const {
   if (const uint64_t now = steward.changes(); std::exchange(used.changes, now) == now) return used;
   const LogRights rights = steward.rights(used.hosted->log.options());
   used.ready = steward.is_ready(used.hosted->log.options().id) && !steward.misses_catalogue();
-  for (const Right each : {Right::any, Right::read, Right::append, Right::operate})
+  for (const Right each : {Right::any, Right::read, Right::append, Right::trim, Right::operate})
     used.rights[static_cast<size_t>(each)] = allows(rights, each);
   return used;
 }
@@ -31,6 +39,7 @@ bool NodeCaller::may(const engine::LogImpl& log, Right right) const {
 }
 
 bool NodeCaller::may_use_a_log() const {
+  if (holder().scope == config::Scope::authority) return true;
   const auto now = engine_.steward().catalogue();
   return std::ranges::any_of(now->logs, [&](const catalogue::Log& log) {
     return log.phase != LogPhase::removed && allows(catalogue::rights_in(*now, log), Right::any);
@@ -38,7 +47,7 @@ bool NodeCaller::may_use_a_log() const {
 }
 
 bool NodeCaller::may_change_the_cluster() const {
-  return of_node() || catalogue::may_change(*engine_.steward().catalogue(), name());
+  return of_node() || catalogue::may_change(*engine_.steward().catalogue(), holder());
 }
 
 bool NodeCaller::outdated() const {
@@ -51,9 +60,9 @@ bool NodeCaller::outdated() const {
 }
 
 engine::LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right right) const {
-  static constexpr std::array kVerbs{"use", "read", "append to", "operate"};
+  static constexpr std::array kVerbs{"use", "read", "append to", "operate", "operate"};
   static constexpr std::array kKeys{"readers, appenders or operators", "readers", "appenders",
-                                    "operators"};
+                                    "operators", "operators"};
   const auto index = static_cast<size_t>(right);
   const std::lock_guard lock(used_mutex_);
   const auto known = used_.find(log_id);
@@ -66,7 +75,12 @@ engine::LogImpl* NodeCaller::find_log(uint64_t request, uint64_t log_id, Right r
     return &used.hosted->log;
   }
   const bool by_files = engine_.steward().catalogue()->version == 0;
-  if (open) {
+  if (open && is_beyond_scope(right)) {
+    fail(request, Code::denied,
+         formatted("client {} may not {} log '{}': its certificate only reads, so make another one "
+                   "(caisson cert make)",
+                   name(), kVerbs.at(index), used.hosted->log.name()));
+  } else if (open) {
     fail(request, Code::denied,
          formatted(
              "client {} may not {} log '{}': {}", name(), kVerbs.at(index), used.hosted->log.name(),

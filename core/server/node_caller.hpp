@@ -32,9 +32,10 @@ class NodeCaller : public Caller {
     bool read = false;
     uint64_t changes = 0;  // Steward::changes(), when the rest was found out
     bool ready = false;
-    std::bitset<4> rights{};
+    std::bitset<5> rights{};
   };
 
+  bool is_beyond_scope(Right right) const;
   bool allows(const LogRights& rights, Right right) const;
   const Used& renewed(Used& used) const;
   protocol::LeaderHint hint_at(ReplicaId node, Term term) const;

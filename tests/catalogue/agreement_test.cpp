@@ -46,6 +46,13 @@ TEST(Agreement_R52, OnlyAdministratorsChangeItAndNoneLocksItselfOut) {
   EXPECT_EQ(nodes.ask(1, coup, "client:eve").verdict.code, Code::denied);
 }
 
+TEST(Agreement_R52, NoCertificateAdministersByBeingFirst) {
+  Nodes nodes;
+  EXPECT_EQ(nodes.ask(1, nodes.refusal("a"), "client:eve", "key").verdict.code, Code::denied);
+  ASSERT_EQ(nodes.ask(1, nodes.refusal("a"), "client:cli", "other").verdict.code, Code::ok);
+  EXPECT_THAT(nodes[2].known().administrators, ElementsAre("cli"));
+}
+
 // Nodes 1 and 2 agree on version 2, and only node 1 learns that. Then it is cut off.
 void agree_in_secret(Nodes& nodes) {
   ASSERT_EQ(nodes.ask(1, nodes.refusal("a")).verdict.code, Code::ok);

@@ -87,10 +87,11 @@ class Nodes {
   void run(int steps) {
     while (steps-- > 0) step();
   }
-  Answer ask(uint64_t node, const Request& request, const std::string& caller = "node:1") {
+  Answer ask(uint64_t node, const Request& request, const std::string& caller = "node:1",
+             const std::string& key = "") {
     Answer answer;
     for (int i = 0; i < 500 && (answer.verdict.code == Code::not_yet || answer.busy); ++i) {
-      (*this)[node].clerk->request(request, {caller, ""}, now_ms);
+      (*this)[node].clerk->request(request, {caller, key}, now_ms);
       step();
       answer = (*this)[node].clerk->answers()[request.id];
     }

@@ -194,7 +194,27 @@ TEST_F(CatalogueRules_R52, WithdrawalThatLeavesTheRightIsRefusedAndTheLastOneOpe
   EXPECT_EQ(take({.kind = Kind::withdraw, .who = "*"}), Code::ok);
   EXPECT_EQ(take({.kind = Kind::withdraw, .who = "alice"}), Code::not_found);
   create("later");
-  for (const Log& log : known_.logs) EXPECT_EQ(rights_in(known_, log), LogRights{});
+  for (const Log& log : known_.logs)
+    EXPECT_EQ(rights_in(known_, log), (LogRights{.operators = {"cli"}}));
+}
+
+TEST_F(CatalogueRules_R52, RestrictedLogThatIsCreatedAgainStaysClosed) {
+  const auto again = [&] {
+    EXPECT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+    EXPECT_EQ(take({.kind = Kind::purge_log, .log = "a"}), Code::ok);
+    return known_.log(create("a"))->rights;
+  };
+  const LogRights open{.operators = {"*"}};
+  create("a");
+  EXPECT_EQ(again(), open);
+  ASSERT_EQ(take({.kind = Kind::withdraw, .log = "a", .who = "*"}), Code::ok);
+  ASSERT_EQ(take({.kind = Kind::remove_log, .log = "a"}), Code::ok);
+  EXPECT_EQ(known_.log(create("a"))->rights, LogRights{}) << "the old one is still kept";
+  ASSERT_EQ(take({.kind = Kind::purge_log, .log = "a"}), Code::ok);
+  EXPECT_EQ(again(), LogRights{});
+  EXPECT_TRUE(known_.bans().empty());
+  ASSERT_EQ(take({.kind = Kind::grant, .who = "*", .right = Right::operate}), Code::ok);
+  EXPECT_EQ(again(), open);
 }
 
 TEST_F(CatalogueRules_R52, ReplacedAndRemovedNodesAreBannedAndAMajorityStays) {

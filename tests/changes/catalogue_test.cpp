@@ -46,7 +46,7 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
  protected:
   void SetUp() override {
     ASSERT_NO_FATAL_FAILURE(cluster_.start());
-    client_ = must(Client::connect(client_of(cluster_, "boss")));
+    client_ = must(Client::connect(client_of(cluster_, "cli")));
     ASSERT_EQ(append("main", "first"), Code::ok);
   }
   Code append(const std::string& log, const std::string& text) {
@@ -64,7 +64,7 @@ class Catalogue_R52 : public testing::TestWithParam<bool> {
     });
   }
   Changed change(const Asked& request) {
-    client::ClientContext context(client_of(cluster_, "boss"));
+    client::ClientContext context(client_of(cluster_, "cli"));
     engine::RemoteLog nodes(context, "");
     return must(client::change_catalogue(nodes, request, nodes.usual_deadline_ns()));
   }
@@ -124,7 +124,7 @@ TEST_P(Catalogue_R52, NodeThatMissesARemovalAndANamesakeKeepsBothApart) {
 
 TEST_P(Catalogue_R52, LogOnOneNodeIsFoundThroughAnotherAndStartsWithoutAMajority) {
   must(client_->create_log("lone", {.ring_bytes = 1 << 20, .nodes = just(ReplicaId{2})}));
-  EXPECT_EQ(append_to(*must(Client::connect(client_of(cluster_, "boss", {1}))), "lone", "a"),
+  EXPECT_EQ(append_to(*must(Client::connect(client_of(cluster_, "cli", {1}))), "lone", "a"),
             Code::ok);
   EXPECT_FALSE(has_file(1, "logs/lone"));
   must(client_->remove_log("main"));
@@ -259,7 +259,7 @@ TEST(InlineCatalogue_R52, LogsComeAndGoWhileTheApplicationTurnsThePollers) {
   cluster.start();
   ASSERT_TRUE(cluster.spreads("first"));
   cluster.outside([&] {
-    const auto client = must(Client::connect(client_of(cluster, "boss")));
+    const auto client = must(Client::connect(client_of(cluster, "cli")));
     must(client->create_log("new", kSmall));
     must(client->resize_log("new", 2 << 20));
     EXPECT_EQ(append_to(*client, "new", "a"), Code::ok);
@@ -272,7 +272,7 @@ TEST(CatalogueLevel_P28, LogOnOneNodeWaitsForTheVotersOfTheCatalogue) {
   ChangingCluster cluster(served_shape(false));
   ASSERT_NO_FATAL_FAILURE(cluster.start());
   {
-    const auto client = must(Client::connect(client_of(cluster, "boss")));
+    const auto client = must(Client::connect(client_of(cluster, "cli")));
     ASSERT_EQ(append_to(*client, "main", "first"), Code::ok);
     must(client->create_log("lone", {.ring_bytes = 1 << 20, .nodes = just(ReplicaId{2})}));
     must(client->remove_log("main"));

@@ -2,6 +2,7 @@
 // `access`: the rights of clients, and the certificates that are refused (R52).
 #include "base/text.hpp"
 #include "core/links/certs.hpp"
+#include "tools/catalogue/as_authority.hpp"
 #include "tools/catalogue/catalogue_client.hpp"
 #include "tools/commands.hpp"
 
@@ -16,6 +17,7 @@ struct AccessChange : CatalogueChange {
   std::string client;
   std::string mirror;
   std::string certificate;
+  std::string authority;
 };
 
 // In the order of Request::Right.
@@ -33,13 +35,14 @@ Exit run_access_right(const AccessChange& options, bool json) {
   const std::string where = options.right == "administer" ? "the cluster"
                             : request.log.empty() ? (grants ? "every present log" : "any log")
                                                   : "log " + request.log;
-  return run_change(change,
-                    formatted("client {} may {}{} {}", request.who, grants ? "" : "no longer ",
-                              options.right == "all"      ? "use"
-                              : options.right == "append" ? "append to"
-                                                          : options.right,
-                              where),
-                    json);
+  const std::string done =
+      formatted("client {} may {}{} {}", request.who, grants ? "" : "no longer ",
+                options.right == "all"      ? "use"
+                : options.right == "append" ? "append to"
+                                            : options.right,
+                where);
+  if (options.authority.empty()) return run_change(change, done, json);
+  return run_change_as_authority(options.authority, change, done, json);
 }
 
 // As Ban::who.
@@ -88,11 +91,11 @@ Exit run_access_list(const LogChoice& choice, bool json) {
   const auto known =
       chosen_cluster(choice).and_then([](const Cluster& it) { return catalogue_of(it, true); });
   if (!known) return report(known.error(), json);
+  std::vector<std::string> refused = known->refused;
+  std::erase(refused, catalogue::kNewLogsClosed);
   Json logs = Json::array();
-  std::string text = formatted("administer: {}\nrefused: {}\n",
-                               known->version != 0 ? words_text(known->administrators)
-                                                   : "each client that operates all logs",
-                               words_text(known->refused));
+  std::string text = formatted("administer: {}\nrefused: {}\n", words_text(known->administrators),
+                               words_text(refused));
   for (const catalogue::Log& log : known->logs) {
     if (log.phase == LogPhase::removed) continue;
     const auto& [readers, appenders, operators] = log.rights;
@@ -103,10 +106,11 @@ Exit run_access_list(const LogChoice& choice, bool json) {
     text += formatted("log {}: read: {}; append: {}; operate: {}\n", log.name, words_text(readers),
                       words_text(appenders), words_text(operators));
   }
+  text += known->opens_new_logs() ? "a new log: open to all\n" : "a new log: closed\n";
   json ? print_json({{"ok", true},
                      {"version", known->version},
                      {"administrators", known->administrators},
-                     {"refused", known->refused},
+                     {"refused", refused},
                      {"logs", logs}})
        : print_text(text);
   return Exit::ok;
@@ -153,6 +157,11 @@ void add_access(Commands& commands) {
         ->check([](const std::string& text) {
           return std::string(text.empty() ? "the name is empty" : "");
         });
+    if (kind != AccessRequest::grant) return;
+    command
+        ->add_option("--authority", options->authority,
+                     "act with the authority.key in this directory, and not as an administrator")
+        ->type_name("DIRECTORY");
   };
   add(AccessRequest::grant, "grant", "give a client a right",
       "  caisson access grant --config client.toml alice --right append --log orders\n");

@@ -101,6 +101,9 @@ catalogue::Record restored_record(const EngineOptions& file, const Backup& backu
                   own != nullptr && file_sizes ? own->settings.ring_bytes : 0});
     first.logs.push_back(std::move(log));
   }
+  for (const catalogue::Log& log : original.logs) {
+    if (log.phase == LogPhase::removed || first.log(log.name) == nullptr) first.note_end_of(log);
+  }
   first.stamp = hash_of_name(catalogue::encode(first));  // the files may name other addresses
   first.nodes = draft.nodes;
   for (catalogue::Node& node : first.nodes) node.record_id = kOfAllFounders;

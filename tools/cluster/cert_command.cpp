@@ -24,6 +24,7 @@ struct CertMakeOptions {
   bool new_authority = false;
   unsigned node = 0;
   std::string client;
+  bool read_only = false;
   std::string mirror;
   std::string out;  // path without .crt and .key
   unsigned days = 365;
@@ -86,7 +87,10 @@ Exit run_cert_make(const CertMakeOptions& options, bool json) {
   links::Validity validity;
   validity.ends_in = std::chrono::hours(24) * options.days;
   const links::KeyPairFiles files{options.out + ".crt", options.out + ".key"};
-  const auto issued = links::issue_certificate(authority, identity, files, validity);
+  const config::Scope scope = options.client.empty() ? config::Scope::unlimited
+                              : options.read_only    ? config::Scope::read
+                                                     : config::Scope::use;
+  const auto issued = links::issue_certificate(authority, identity, files, validity, scope);
   if (!issued) return report(issued.error(), json);
   return done(files, json, {{"ok", true}, {"identity", links::to_uri(identity)}});
 }
@@ -102,6 +106,7 @@ Exit run_show(const ShowOptions& options, bool json) {
                 {"issuer", info->issuer},
                 {"serial", info->serial},
                 {"uris", info->uris},
+                {"scope", std::string(links::name_of(info->scope))},
                 {"authority", info->authority},
                 {"not_before", links::utc_text(info->not_before)},
                 {"not_after", links::utc_text(info->not_after)},
@@ -111,6 +116,7 @@ Exit run_show(const ShowOptions& options, bool json) {
   std::printf("subject     %s\nissuer      %s\nserial      %s\n", info->subject.c_str(),
               info->issuer.c_str(), info->serial.c_str());
   for (const std::string& uri : info->uris) std::printf("identity    %s\n", uri.c_str());
+  std::printf("scope       %s\n", std::string(links::name_of(info->scope)).c_str());
   std::printf("authority   %s\nvalid       %s to %s%s\n", info->authority ? "yes" : "no",
               links::utc_text(info->not_before).c_str(), links::utc_text(info->not_after).c_str(),
               valid ? "" : ", not now");
@@ -149,7 +155,12 @@ void add_cert(Commands& commands) {
   command->add_option("--cluster", make->cluster, "32 hexadecimal digits; else random ones")
       ->needs(fresh);
   command->add_option("--node", make->node, "replica number")->check(CLI::Range(1, 63));
-  command->add_option("--client", make->client, "name: 1 to 64 of A-Z a-z 0-9 - _ . @");
+  CLI::Option* const client =
+      command->add_option("--client", make->client, "name: 1 to 64 of A-Z a-z 0-9 - _ . @");
+  command
+      ->add_flag("--read-only", make->read_only,
+                 "the client can only read, whatever its rights are")
+      ->needs(client);
   command->add_option("--mirror", make->mirror, "name, as of a client, but at most 56 long");
   command->add_option("--out", make->out, "path of the files, without .crt and .key");
   command->add_option("--days", make->days, "how long it is valid")

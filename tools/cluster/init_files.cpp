@@ -46,13 +46,14 @@ void avoid_collisions(std::span<const config::NodeAddress> hosts, size_t index,
 }
 
 Result<void> make_home(const links::KeyPairFiles& authority, const std::filesystem::path& home,
-                       const std::string& stem, const links::Identity& identity) {
+                       const std::string& stem, const links::Identity& identity,
+                       config::Scope scope, const links::Validity& validity) {
   return make_directories(home)
       .and_then([&] { return read_text(authority.certificate); })
       .and_then([&](const std::string& text) { return write_text(home / "authority.crt", text); })
       .and_then([&] {
-        return links::issue_certificate(authority, identity,
-                                        {home / (stem + ".crt"), home / (stem + ".key")});
+        return links::issue_certificate(
+            authority, identity, {home / (stem + ".crt"), home / (stem + ".key")}, validity, scope);
       });
 }
 

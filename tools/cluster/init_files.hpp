@@ -25,7 +25,9 @@ void avoid_collisions(std::span<const config::NodeAddress> hosts, size_t index,
 
 // Makes `home`, with the authority's certificate, and STEM.crt and STEM.key.
 Result<void> make_home(const links::KeyPairFiles& authority, const std::filesystem::path& home,
-                       const std::string& stem, const links::Identity& identity);
+                       const std::string& stem, const links::Identity& identity,
+                       config::Scope scope = config::Scope::unlimited,
+                       const links::Validity& validity = {});
 
 // Calls `write` if the directory is empty or missing. After a failure it is so again. exists.
 Result<void> fill_new_directory(const std::filesystem::path& directory,

@@ -149,7 +149,8 @@ Result<void> write_mirror_homes(const MirrorInitOptions& options, const MirrorHo
   for (const auto& host : std::span(hosts).last(std::min(hosts.size(), config::kAddressesMax)))
     clients.replicas.push_back({{}, host.host, host.port});
   return make_home(authority, clients.directory, "client",
-                   links::Identity::of_client(mirrors.front().cluster, "reader"))
+                   links::Identity::of_client(mirrors.front().cluster, "reader"),
+                   config::Scope::read)
       .and_then([&] { return write_client_file(clients); });
 }
 

@@ -179,9 +179,11 @@ catalogue::Answer Steward::ask(const catalogue::Request& request, const config::
   std::unique_lock lock(mutex_);
   const Shared now = in_force_;
   if (!may_change && (!describes || request.right == catalogue::Request::Right::administer)) {
-    answer.verdict = {Code::denied, formatted("{} is no administrator: have one run caisson access "
-                                              "grant --right administer, or use the file of a node",
-                                              caller.who)};
+    answer.verdict = {
+        Code::denied,
+        formatted("{} is no administrator: have one run caisson access "
+                  "grant --right administer. If there is none, add --authority to that command",
+                  caller.who)};
   } else if (describes) {
     answer.verdict = {has_quorum_ || now->version == 0 ? Code::ok : Code::no_quorum};
   } else if (request.id == 0) {
