@@ -35,7 +35,7 @@ void Feed::begin(uint64_t number, Ask ask) {
   exposing_ = false;
   exposed_.clear();
   copies_.reset();
-  cluster_version_.reset();  // the mirror ignores the answers to its earlier Ask
+  sent_news_.reset();  // the mirror ignores the answers to its earlier Ask
   const auto found = find_(ask_.log);
   if (!found) return refuse(found.error());
   source_ = *found;
@@ -95,8 +95,8 @@ void Feed::check_source() {
 }
 
 std::shared_ptr<const ClusterNews> Feed::unsent_cluster_news() const {
-  const auto news = source_->cluster_news();
-  return news != nullptr && news->version != cluster_version_ ? news : nullptr;
+  const auto news = origin_.cluster_news();
+  return news != sent_news_ ? news : nullptr;
 }
 
 Bytes Feed::next(uint64_t now_ns) {
@@ -134,10 +134,12 @@ Bytes Feed::state(uint64_t now_ns) {
     state.format_level = source_->state().format_level();
     if (source_->exposable()) state.exposable_bytes = source_->state().ring().bytes();
     state.exposure = std::exchange(exposed_, {});
-    if (const auto news = unsent_cluster_news()) {
-      state.cluster = *news;
-      cluster_version_ = news->version;
-    }
+  } else {
+    state.news.path = origin_.path;
+  }
+  if (const auto news = unsent_cluster_news()) {
+    state.cluster = *news;
+    sent_news_ = news;
   }
   more_ = sends();
   state_frame_ = encode(number_, state);

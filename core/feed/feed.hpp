@@ -17,7 +17,8 @@ class Feed {
   // A frame of entries has about this size, unless fewer are committed.
   static constexpr size_t kWantedBytes = size_t{64} << 10;
 
-  Feed(Find find, uint64_t now_ns) : find_(std::move(find)), heard_ns_(now_ns) {}
+  Feed(Find find, uint64_t now_ns, Origin origin = {})
+      : find_(std::move(find)), origin_(std::move(origin)), heard_ns_(now_ns) {}
 
   // An error ends the connection.
   Result<void> take(const Frame& frame, uint64_t now_ns);
@@ -44,6 +45,7 @@ class Feed {
   Bytes entries();
 
   const Find find_;
+  const Origin origin_;
   uint64_t number_ = 0;  // of ask_
   Ask ask_;
   std::shared_ptr<const Source> source_;  // null: the mirror is refused, or has not asked yet
@@ -54,7 +56,7 @@ class Feed {
   bool exposing_ = false;  // exposure_ is not connected yet
   std::string exposed_;    // for the next State
   uint64_t news_mark_ = 0;
-  std::optional<uint64_t> cluster_version_;  // the last one sent since ask_
+  std::shared_ptr<const ClusterNews> sent_news_;  // the last ones since ask_
   uint64_t beat_at_ns_ = UINT64_MAX;
   uint64_t heard_ns_;
   bool more_ = false;

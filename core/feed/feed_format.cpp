@@ -62,6 +62,13 @@ void put(const ClusterNews& news, pb::ClusterNews& out) {
     row.set_spared_key(ban.spared_key);
   }
   for (const std::string& address : news.addresses) out.add_addresses(address);
+  for (const LogReaders& log : news.logs) {
+    pb::LogReaders& row = *out.add_logs();
+    row.set_log(log.log);
+    for (const std::string& name : log.readers) row.add_readers(name);
+  }
+  for (const std::string& name : news.administrators) out.add_administrators(name);
+  out.set_next_log(news.next_log);
 }
 
 std::optional<ClusterNews> cluster_news_of(const pb::State& in) {
@@ -71,6 +78,12 @@ std::optional<ClusterNews> cluster_news_of(const pb::State& in) {
   for (const pb::Ban& row : in.cluster().bans()) news.bans.push_back({row.who(), row.spared_key()});
   for (const std::string& address : in.cluster().addresses())
     news.addresses.push_back(plain_text(address, kAddressBytesMax));
+  for (const pb::LogReaders& row : in.cluster().logs())
+    news.logs.push_back(
+        {row.log(), std::vector<std::string>(row.readers().begin(), row.readers().end())});
+  news.administrators.assign(in.cluster().administrators().begin(),
+                             in.cluster().administrators().end());
+  news.next_log = in.cluster().next_log();
   return news;
 }
 
@@ -118,6 +131,7 @@ std::string encode(uint64_t number, const State& state) {
   if (state.news.readers) {
     for (const std::string& name : *state.news.readers) out.add_readers(name);
   }
+  out.set_readers_of_mirror(state.news.readers_of_mirror);
   out.set_exposable_bytes(state.exposable_bytes);
   out.set_exposure(state.exposure);
   out.mutable_path()->Assign(state.news.path.begin(), state.news.path.end());
@@ -165,6 +179,7 @@ Result<State> decode_state(Bytes body) {
             Offset{in.log_end()}, std::nullopt};
   if (in.knows_readers()) news.readers.emplace(in.readers().begin(), in.readers().end());
   news.path.assign(in.path().begin(), in.path().end());
+  news.readers_of_mirror = in.readers_of_mirror();
   return State{*verdict,
                plain_text(in.message(), kMessageBytesMax),
                cursor_of(in.oldest()),

@@ -73,14 +73,25 @@ struct News {
   std::optional<std::vector<std::string>> readers;
   // The hashes of the names of the mirrors through which the entries come, the source last.
   std::vector<uint64_t> path{};
+  bool readers_of_mirror = false;  // the file of a mirror lists them, so no right overrules them
   bool operator==(const News&) const = default;
 };
 
-// The part of the catalogue that mirrors need (R52). The highest version counts.
+struct LogReaders {
+  uint64_t log = 0;
+  std::vector<std::string> readers;  // beside the administrators
+  bool operator==(const LogReaders&) const = default;
+};
+
+// The part of the catalogue that mirrors need (R52). The highest version counts. Version 0 has only
+// the rights in the file of a node.
 struct ClusterNews {
   uint64_t version = 0;
   config::Bans bans;
   std::vector<std::string> addresses;  // "host:port" of all nodes
+  std::vector<LogReaders> logs{};      // all that are not removed; empty: release 0.2.0 has sent it
+  std::vector<std::string> administrators{};
+  uint64_t next_log = 0;  // the id of the next new log
   bool operator==(const ClusterNews&) const = default;
 };
 
@@ -95,7 +106,7 @@ struct State {
   bool leads = false;
   uint64_t exposable_bytes = 0;          // its ring, if it has an RDMA adapter
   std::string exposure;                  // once after `expose`: the source's half, and its keys
-  std::optional<ClusterNews> cluster{};  // once after each Ask, and once for each new version
+  std::optional<ClusterNews> cluster{};  // once after each Ask, and once after each change
   uint32_t format_level = log::kFormatLevelMin;  // of the log
   bool operator==(const State&) const = default;
 };

@@ -2,6 +2,7 @@
 // One log of a member or of a mirror, as the mirrors that copy from it see it.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "core/archive/catalog.hpp"
@@ -19,6 +20,16 @@ class Exposure {
   virtual Result<std::string> connect() = 0;
 };
 
+// What a node or a mirror tells its mirrors also when it refuses them a log.
+struct Origin {
+  // Null: there are none. Each change has a new address. Called before each frame, so it has to be
+  // cheap.
+  std::function<std::shared_ptr<const ClusterNews>()> cluster_news = [] {
+    return std::shared_ptr<const ClusterNews>();
+  };
+  std::vector<uint64_t> path{};  // as in News: empty at a node
+};
+
 // For the thread that feeds mirrors.
 class Source {
  public:
@@ -31,8 +42,6 @@ class Source {
   virtual News news() const = 0;
   // Changes whenever the news are worth a State ahead of the heartbeat. Cheap.
   virtual uint64_t news_mark() const = 0;
-  // Null: there are none. Called before each frame, so it has to be cheap.
-  virtual std::shared_ptr<const ClusterNews> cluster_news() const { return nullptr; }
   virtual bool leads() const = 0;
   virtual Roster& roster() const = 0;
   virtual bool exposable() const = 0;

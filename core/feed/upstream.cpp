@@ -236,13 +236,15 @@ void Upstream::follow(size_t source, const State& state, uint64_t now_ns) {
 
 void Upstream::take_news(const State& state, uint64_t now_ns) {
   // A mirror that has just started may not know the readers yet.
-  auto readers = state.news.readers || !said_ ? state.news.readers : said_->news.readers;
+  News told = state.news.readers || !said_ ? state.news : said_->news;
   store_.raise_format_level(state.format_level);
   said_ = state;
-  said_->news.readers = std::move(readers);
+  said_->news.readers = std::move(told.readers);
+  said_->news.readers_of_mirror = told.readers_of_mirror;
   ++states_;
   if (!is_cut_off(state)) {
     cut_off_ns_ = 0;
+    has_heard_of_leader_ = true;
   } else if (cut_off_ns_ == 0) {
     cut_off_ns_ = now_ns;
     for (Way& way : ways_) way.tried = false;

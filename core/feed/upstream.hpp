@@ -21,6 +21,17 @@ class Wires {
   virtual void hang_up(size_t source) = 0;  // nothing more follows of that dial or connection
 };
 
+// Hears what happens on Wires.
+class WireListener {
+ public:
+  virtual ~WireListener() = default;
+  virtual void on_connected(size_t source, uint64_t now_ns) = 0;
+  virtual void on_lost(size_t source, const Error& why, uint64_t now_ns) = 0;
+  virtual void on_bytes(size_t source, uint64_t now_ns) = 0;
+  // False: there is no room; offer the frame again later.
+  [[nodiscard]] virtual bool on_frame(size_t source, const Frame& frame, uint64_t now_ns) = 0;
+};
+
 // Reads the ring of a source one-sidedly.
 class RingReader {
  public:
@@ -46,17 +57,16 @@ struct UpstreamOptions {
                                                                                bool) {};
 };
 
-class Upstream {
+class Upstream final : public WireListener {
  public:
   // `reader` is null without an RDMA adapter. All that is named here outlives this object.
   Upstream(UpstreamOptions options, MirrorRing& store, const Roster& followers, Wires& wires,
            RingReader* reader = nullptr);
 
-  void on_connected(size_t source, uint64_t now_ns);
-  void on_lost(size_t source, const Error& why, uint64_t now_ns);
-  void on_bytes(size_t source, uint64_t now_ns) { ways_[source].heard_ns = now_ns; }
-  // False: the store has no room; offer the frame again later.
-  [[nodiscard]] bool on_frame(size_t source, const Frame& frame, uint64_t now_ns);
+  void on_connected(size_t source, uint64_t now_ns) override;
+  void on_lost(size_t source, const Error& why, uint64_t now_ns) override;
+  void on_bytes(size_t source, uint64_t now_ns) override { ways_[source].heard_ns = now_ns; }
+  [[nodiscard]] bool on_frame(size_t source, const Frame& frame, uint64_t now_ns) override;
   // Returns the time of the next call, unless something arrives before.
   uint64_t poll(uint64_t now_ns);
   // Hangs up on all sources from the first place on at which the lists differ.
@@ -67,6 +77,9 @@ class Upstream {
   uint64_t news_mark() const { return 2 * states_ + (connected() ? 1 : 0); }
   // It follows a source that hears of a leader, and takes what comes.
   bool connected() const;
+  // It has taken the news of a source that heard of a leader, so these were not outdated then.
+  bool has_heard_of_leader() const { return has_heard_of_leader_; }
+  bool held() const { return held_ns_ != 0; }  // the frames of its source wait
   // Why this mirror has stopped for good.
   const std::optional<Error>& stopped() const { return stopped_; }
   void describe(monitoring::MirroredLogStatus& status) const;
@@ -129,6 +142,7 @@ class Upstream {
   uint64_t cut_off_ns_ = 0;  // since when the source says so; 0: it does not
   uint64_t held_ns_ = 0;     // since when the store has no room; 0: it has
   bool held_for_long_ = false;
+  bool has_heard_of_leader_ = false;
   std::optional<Error> stopped_;
 
   std::optional<size_t> base_from_;  // the source that has the most, once all lack the next entry

@@ -7,8 +7,19 @@
 
 namespace caisson::mirror {
 
+namespace {
+
+// The files of version 0 may change, and a mirror of 0.2.0 passes a version on without its logs.
+bool supersedes(const feed::ClusterNews& news, const feed::ClusterNews& known) {
+  if (news.version != known.version) return news.version > known.version;
+  return !news.logs.empty() && (known.logs.empty() || (news.version == 0 && news != known));
+}
+
+}  // namespace
+
 void KnownCluster::take(const feed::ClusterNews& news, bool from_node) {
-  if (news_ == nullptr || news.version > news_->version) {
+  if (news_ == nullptr || supersedes(news, *news_)) {
+    ++changes_;
     news_ = std::make_shared<const feed::ClusterNews>(news);
     set_bans_(news.bans);
   }

@@ -19,6 +19,7 @@ class KnownCluster {
 
   void take(const feed::ClusterNews& news, bool from_node);
   const std::shared_ptr<const feed::ClusterNews>& news() const { return news_; }  // may be null
+  uint64_t changes() const { return changes_; }                                   // of news()
   // The configured sources. If a node is among them, the other nodes follow.
   const std::vector<std::string>& sources() const { return sources_; }
 
@@ -27,6 +28,7 @@ class KnownCluster {
   const std::function<void(const config::Bans&)> set_bans_;
   std::vector<std::string> sources_;
   std::shared_ptr<const feed::ClusterNews> news_;
+  uint64_t changes_ = 0;
   bool uses_nodes_ = false;
 };
 

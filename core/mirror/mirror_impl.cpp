@@ -2,6 +2,7 @@
 #include "core/mirror/mirror_impl.hpp"
 
 #include "base/deadline.hpp"
+#include "base/name_hash.hpp"
 #include "base/text.hpp"
 #include "caisson/caisson.hpp"
 #include "core/config/client_config.hpp"
@@ -29,8 +30,10 @@ MirrorImpl::MirrorImpl(MirrorOptions options)
         links_->dial_source(address.host, address.port, std::move(done));
       }),
       cluster_(options_.sources, [this](const config::Bans& bans) { links_->set_bans(bans); }),
+      lookout_(cluster_, dials_, [this] { feeder_.wake(); }),
       server_(std::make_shared<server::Server>(server::Server::Host{crew_})),
-      feeder_([this](uint64_t log) { return source(log); }, this) {}
+      feeder_([this](uint64_t log) { return source(log); },
+              {[this] { return cluster_.news(); }, {hash_of_name(options_.name)}}, this) {}
 
 Result<std::unique_ptr<MirrorImpl>> MirrorImpl::open(const MirrorOptions& options) {
   if (const auto found = config::find_violation(options))
@@ -56,6 +59,11 @@ Result<void> MirrorImpl::start() {
     if (!opened) return tl::unexpected(opened.error());
     logs_.push_back(std::move(*opened));
   }
+  // The links report a certificate that cannot be read.
+  if (options_.tls.enabled)
+    key_ = links::inspect_certificate(options_.tls.certificate_file)
+               .value_or(links::CertificateInfo{})
+               .key;
   if (const auto linked = start_links(node); !linked) return linked;
   certificates_ = std::make_unique<links::CertificateKeeper>(links::links_options(node).tls, say);
   housekeeper_->set_chore(
@@ -96,6 +104,7 @@ void MirrorImpl::close() {
   server_->stop();
   if (links_ != nullptr) links_->stop();
   for (const auto& log : logs_) log->close();
+  lookout_.rest();
   crew_.stop();
   housekeeper_.reset();
 }
@@ -110,23 +119,35 @@ void MirrorImpl::reopen_log() {
 uint64_t MirrorImpl::turn(std::span<const pollfd> polled, uint64_t now_ns) {
   turned_ns_.store(now_ns, std::memory_order_relaxed);
   uint64_t due_ns = now_ns + kMirrorTurnEveryNs;
+  const uint64_t changes = cluster_.changes();
+  const mirror::MirroredLog* deaf = nullptr;
   for (const auto& log : logs_) {
     const size_t count = std::min(polled.size(), log->descriptors());
     const mirror::MirroredLog::Turn done = log->turn(polled.first(count), now_ns);
     polled = polled.subspan(count);
     due_ns = std::min(due_ns, done.due_ns);
     if (done.news) server_->on_news();
+    if (log->is_deaf(now_ns)) deaf = log.get();
   }
-  return due_ns;
+  if (deaf != nullptr) {
+    due_ns = std::min(due_ns, lookout_.turn(deaf->options(), polled, now_ns));
+  } else {
+    lookout_.rest();
+  }
+  return cluster_.changes() != changes ? now_ns : due_ns;  // the news concern every log
 }
 
 void MirrorImpl::await(std::vector<pollfd>& polled) {
   for (const auto& log : logs_) log->await(polled);
+  lookout_.await(polled);
 }
 
 Result<std::shared_ptr<const feed::Source>> MirrorImpl::source(uint64_t log) const {
   for (const auto& each : logs_) {
-    if (each->options().id == log) return each;
+    if (each->options().id != log) continue;
+    if (const auto known = each->expect_present_rights(); !known)
+      return tl::unexpected(known.error());
+    return each;
   }
   return fail(Code::not_found,
               formatted("it copies no log with the id {}: add that [[log]] to its file", log));
@@ -148,7 +169,10 @@ Code MirrorImpl::wait_ready(uint64_t timeout_ns) const {
   for (const auto& log : logs_) {
     threads::Waiter waiter(log->waiting_room(), deadline_ns);
     while (log->news().depth == 0 || !log->serves()) {
-      if (!log->serves()) return log->readable() != Code::ok ? log->readable() : Code::too_large;
+      if (const auto serving = log->serves(); !serving) {
+        if (serving.error().code == Code::not_found) return Code::closed;
+        return log->readable() != Code::ok ? log->readable() : Code::too_large;
+      }
       if (interrupted() || !waiter.step()) return Code::timed_out;
     }
   }

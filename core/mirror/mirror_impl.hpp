@@ -6,7 +6,9 @@
 #include "core/engine/feeds/feeder.hpp"
 #include "core/engine/reports/engine_housekeeper.hpp"
 #include "core/links/certificate_keeper.hpp"
+#include "core/mirror/lookout.hpp"
 #include "core/mirror/mirrored_log.hpp"
+#include "core/server/caller.hpp"
 #include "core/server/server.hpp"
 
 namespace caisson::engine {
@@ -23,6 +25,9 @@ class MirrorImpl final : private Feeder::Guest, private links::LinksHandler {
   bool inherited() const { return process_.inherited(); }
   Result<mirror::MirroredLog*> log(std::string_view name) const;
   const std::vector<std::shared_ptr<mirror::MirroredLog>>& logs() const { return logs_; }
+  bool has_own_key(const server::Caller& caller) const {
+    return caller.of_node() && caller.holder().key == key_;
+  }
   Code wait_ready(uint64_t timeout_ns) const;
   monitoring::MirrorStatus status() const;
   // Says for how long its thread has hung; empty: it is live.
@@ -45,12 +50,14 @@ class MirrorImpl final : private Feeder::Guest, private links::LinksHandler {
 
   // Constant after start(). A part is destroyed before those above it.
   const MirrorOptions options_;
+  std::string key_;  // the fingerprint of its own; empty without TLS
   ProcessMark process_;
   std::unique_ptr<Housekeeper> housekeeper_;
   FeedAdapter adapter_;
   Crew crew_;
   mirror::DialQueue dials_;
   mirror::KnownCluster cluster_;
+  mirror::Lookout lookout_;
   std::vector<std::shared_ptr<mirror::MirroredLog>> logs_;
   const std::shared_ptr<server::Server> server_;
   Feeder feeder_;

@@ -12,7 +12,11 @@ namespace caisson::mirror {
 
 Result<void> MirrorSession::may_read(const engine::ReadableLog& readable) const {
   const auto& log = static_cast<const MirroredLog&>(readable);
+  // It may not know yet that the certificate of a node or of another mirror was withdrawn.
+  if (auto known = log.expect_present_rights(); !known && !mirror_.has_own_key(caller_))
+    return known;
   if (caller_.of_node()) return {};
+  if (log.readable() == Code::not_found) return fail(Code::not_found, log.why_unreadable({}));
   const auto readers = log.news().readers;
   if (!readers) {
     return fail(
@@ -78,8 +82,8 @@ void MirrorSession::handle(uint64_t id, const protocol::OpenLog& request) {
 void MirrorSession::handle(uint64_t id, const protocol::Tail& request) {
   const auto* const log = find(id, [&](const LogOptions& each) { return each.id == request.log; });
   if (log == nullptr) return;
-  if (log->readable() != Code::ok)
-    return refuse(id, {log->readable(), log->serves().error().message});
+  if (const Code code = log->readable(); code != Code::ok)
+    return refuse(id, {code, log->why_unreadable({})});
   const log::Cursor newest = feed::newest_of(log->state());
   if (request.path == 0)
     return caller_.reply(id, protocol::TailIs{request.log, newest.position, newest.term});

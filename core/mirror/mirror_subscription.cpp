@@ -59,7 +59,7 @@ Result<std::unique_ptr<engine::AnySubscription>> subscribe_at(MirroredLog& log, 
                 "a mirror has only committed entries: leave out SubscribeOptions::speculative");
   }
   if (const Code code = log.readable(); code != Code::ok)
-    return fail(code, log.serves().error().message);
+    return fail(code, log.why_unreadable(from));
   if (from == Position{} && options.seen.position != Position{}) from = options.seen.position + 1;
   const auto seat = log.take_seat(from, options.name, deadline_in(options.hold_ttl_ns));
   if (!seat) return tl::unexpected(seat.error());

@@ -5,8 +5,16 @@
 #include "base/text.hpp"
 #include "core/config/mirror_config.hpp"
 #include "core/feed/copies.hpp"
+#include "core/mirror/log_access.hpp"
 
 namespace caisson::mirror {
+
+namespace {
+
+// After a hold, old frames still wait in the connection.
+constexpr uint64_t kDeafAfterHoldNs = 3'000'000'000;
+
+}  // namespace
 
 Result<std::unique_ptr<MirroredLog>> MirroredLog::open(const LogOptions& log,
                                                        const Surroundings& with) {
@@ -60,6 +68,7 @@ Result<void> MirroredLog::start() {
   const archive::Segments& found = archivist_->found();
   past_.drop_through(found.empty() ? Position{} : found.front().before());
   if (!found.empty()) store_.resume_after(found.back().end);
+  awaits_rights_ = !found.empty();
   return archivist_->start(state(), wake_).map([&] { drop_through(past_.trimmed()); });
 }
 
@@ -88,7 +97,8 @@ void MirroredLog::await(std::vector<pollfd>& polled) const {
 
 MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now_ns) {
   const bool woken = woken_.load() && woken_.exchange(false);
-  if (!woken && now_ns < due_ns_ && std::ranges::none_of(polled, &pollfd::revents))
+  if (!woken && now_ns < due_ns_ && cluster_changes_ == cluster_.changes() &&
+      std::ranges::none_of(polled, &pollfd::revents))
     return {due_ns_, false};
   const std::lock_guard lock(mutex_);
   const Position before = state().committed();
@@ -101,21 +111,58 @@ MirroredLog::Turn MirroredLog::turn(std::span<const pollfd> polled, uint64_t now
   }
   due_ns_ = upstream_.poll(now_ns);
   if (archivist_ != nullptr) drop_through(archivist_->expired());
-  if (const auto& why = upstream_.stopped()) {
-    serving_ = false;
-    if (why->code == Code::set_back) readable_ = Code::set_back;
-  }
+  const std::optional<Error>& stopped = upstream_.stopped();
+  if (upstream_.held()) deaf_until_ns_ = now_ns + kDeafAfterHoldNs;
+  if (stopped) deaf_until_ns_ = UINT64_MAX;
   const uint64_t mark = upstream_.news_mark();
-  const bool connection_changed = news_mark_.exchange(mark) % 2 != mark % 2;
-  const bool news = state().committed() != before || connection_changed || !serving_;
+  const uint64_t mark_before = news_mark_.exchange(mark);
+  const uint64_t changes = cluster_.changes();
+  if (std::exchange(cluster_changes_, changes) != changes || mark != mark_before)
+    take_rights(mark != mark_before, now_ns);
+  serving_ = !stopped && !removed_;
+  readable_ = removed_                                     ? Code::not_found
+              : stopped && stopped->code == Code::set_back ? Code::set_back
+                                                           : Code::ok;
+  const bool news = state().committed() != before || mark_before % 2 != mark % 2 || !serving_;
   if (news) waiting_room_.wake_all();
   return {due_ns_, news};
+}
+
+// Only the source grants a right. Its end counts wherever the mirror hears of it first.
+void MirroredLog::take_rights(bool from_source, uint64_t now_ns) {
+  const feed::News told = upstream_.news();
+  if (from_source) readers_ = told.readers;
+  if (upstream_.has_heard_of_leader()) awaits_rights_ = false;
+  const feed::ClusterNews* const cluster = cluster_.news().get();
+  if (cluster == nullptr || cluster->logs.empty()) return;
+  removed_ = is_removed(*cluster, options_.id);
+  // The files of the nodes have no versions, so that of a source that is heard counts alone.
+  const bool counts = cluster->version != 0 || !upstream_.connected() || is_deaf(now_ns);
+  if (counts && readers_ && !told.readers_of_mirror)
+    narrow_readers(*readers_, *cluster, options_.id);
+}
+
+Result<void> MirroredLog::expect_present_rights() const {
+  if (!awaits_rights_ || readable_ != Code::ok) return {};
+  return fail(Code::no_quorum,
+              formatted("since its start this mirror has reached no source that hears of a leader, "
+                        "so it does not know who may still have log '{}': start the members",
+                        name()));
+}
+
+std::string MirroredLog::why_removed() const {
+  return formatted(
+      "the cluster has no log '{}' with the id {}. If it was removed, restore it (caisson log "
+      "restore), or drop its [[log]] from the mirror's file; else correct the id",
+      name(), options_.id);
 }
 
 Result<void> MirroredLog::serves() const {
   if (serving_) return {};
   const std::lock_guard lock(mutex_);
+  if (readable_ == Code::not_found) return fail(Code::not_found, why_removed());
   const auto& why = upstream_.stopped();
+  if (!why && readable_ == Code::ok) return {};  // the log was restored just now
   if (!why || readable_ == Code::closed) return fail(Code::closed, "the mirror is closed");
   // A follower must not take this for the verdict on its own history.
   return fail(Code::closed, "the mirror has stopped: " + why->message);
@@ -124,7 +171,10 @@ Result<void> MirroredLog::serves() const {
 feed::News MirroredLog::news() const {
   const std::lock_guard lock(mutex_);
   feed::News news = upstream_.news();
-  if (!options_.rights.readers.empty()) news.readers = options_.rights.readers;
+  news.readers = readers_;
+  if (options_.rights.readers.empty()) return news;
+  news.readers = options_.rights.readers;
+  news.readers_of_mirror = true;
   return news;
 }
 
@@ -133,7 +183,8 @@ feed::News MirroredLog::news() const {
 Term MirroredLog::term() const { return feed::newest_of(state()).term; }
 
 std::string MirroredLog::why_unreadable(Position /*position*/) const {
-  if (readable() != Code::ok) return serves().error().message;
+  if (const auto serving = serves(); !serving && readable() != Code::ok)
+    return serving.error().message;
   return "this mirror's copy of the entry is corrupt or missing: read from another one, or a "
          "member";
 }
@@ -183,6 +234,10 @@ monitoring::MirroredLogStatus MirroredLog::status() const {
   }
   const std::lock_guard lock(mutex_);
   upstream_.describe(status);
+  if (readable_ == Code::not_found) {
+    status.state = "stopped";
+    status.fault = why_removed();
+  }
   const bool lacks_marks = options_.retention_age_ms != 0 &&
                            store_.copied_bytes() > options_.ring_bytes &&
                            state().time_marks().committed().position == Position{};

@@ -42,7 +42,8 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
     bool news;  // for readers
   };
   Turn turn(std::span<const pollfd> polled, uint64_t now_ns);
-  std::shared_ptr<const feed::ClusterNews> cluster_news() const override { return cluster_.news(); }
+  // It has stopped, or was held lately. The news of the cluster then reach it late, or not at all.
+  bool is_deaf(uint64_t now_ns) const { return now_ns < deaf_until_ns_; }
 
   // ---- [any thread] ----
   const LogOptions& options() const override { return options_; }
@@ -51,6 +52,8 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
   const archive::Catalog* archive() const override { return past_.archive(); }
   Position trimmed() const override { return archivist_ ? past_.trimmed() : state().trimmed(); }
   Result<void> serves() const override;
+  // no_quorum: it has found entries in its archive, and has yet to hear who may have them by now.
+  Result<void> expect_present_rights() const;
   feed::News news() const override;
   uint64_t news_mark() const override { return news_mark_.load(); }
   bool leads() const override { return false; }
@@ -77,6 +80,8 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
   Result<void> start();
   feed::UpstreamOptions upstream_options(const Surroundings& with);
   void drop_through(Position p);
+  std::string why_removed() const;
+  void take_rights(bool from_source, uint64_t now_ns);
 
   const LogOptions options_;
   KnownCluster& cluster_;
@@ -84,6 +89,9 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
   std::atomic<bool> woken_{false};
   const std::function<void()> wake_;
   uint64_t due_ns_ = 0;  // of the next turn without news
+  uint64_t deaf_until_ns_ = 0;
+  uint64_t cluster_changes_ = 0;  // that it has taken
+  bool removed_ = false;
   const std::unique_ptr<MemoryRing> ring_;
   mutable feed::Roster roster_;
   engine::ReaderHolds holds_;
@@ -91,9 +99,12 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
   std::atomic<uint64_t> news_mark_{0};
   std::atomic<Code> readable_{Code::ok};
   std::atomic<bool> serving_{true};
+  std::atomic<bool> awaits_rights_{false};
 
   // Held during a turn, so that a new reader's hold is in force before the next one.
   mutable std::mutex mutex_;
+  std::optional<std::vector<std::string>>
+      readers_;  // those of the source that still have the right
   feed::MirrorRing store_;
   const std::unique_ptr<engine::Archivist> archivist_;  // null: there is no archive
   engine::LogPast past_;

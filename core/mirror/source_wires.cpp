@@ -38,7 +38,7 @@ void SourceWires::await(std::vector<pollfd>& polled) const {
     polled.push_back(wire.socket != nullptr ? wire.socket->awaited(!wire.held) : pollfd{-1, 0, 0});
 }
 
-void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
+void SourceWires::take_dialled(feed::WireListener& listener, uint64_t now_ns) {
   std::unique_lock lock(mutex_);
   auto outcomes = std::exchange(dialled_, {});
   lock.unlock();
@@ -48,33 +48,34 @@ void SourceWires::take_dialled(feed::Upstream& upstream, uint64_t now_ns) {
     wire.dial.reset();
     if (outcome.socket) {
       wire.socket = std::make_shared<engine::FeedSocket>(std::move(*outcome.socket));
-      upstream.on_connected(outcome.source, now_ns);
+      listener.on_connected(outcome.source, now_ns);
     } else {
-      upstream.on_lost(outcome.source, outcome.socket.error(), now_ns);
+      listener.on_lost(outcome.source, outcome.socket.error(), now_ns);
     }
   }
 }
 
-void SourceWires::serve(size_t source, short ready, feed::Upstream& upstream, uint64_t now_ns) {
+void SourceWires::serve(size_t source, short ready, feed::WireListener& listener, uint64_t now_ns) {
   Wire& wire = wires_[source];
-  const auto socket = wire.socket;  // a frame may make Upstream hang up
+  const auto socket = wire.socket;  // a frame may make the listener hang up
   if (socket == nullptr) return;
   if (ready != 0) socket->flush();
-  if ((ready & ~POLLOUT) != 0 && !wire.held && socket->read()) upstream.on_bytes(source, now_ns);
+  if ((ready & ~POLLOUT) != 0 && !wire.held && socket->read()) listener.on_bytes(source, now_ns);
   while (const auto frame = socket->peek()) {
-    const bool taken = upstream.on_frame(source, *frame, now_ns);
+    const bool taken = listener.on_frame(source, *frame, now_ns);
     if (wire.socket != socket) return;
     wire.held = !taken;
     if (wire.held) return;
     socket->pop(*frame);
   }
-  if (const auto& why = socket->ended()) upstream.on_lost(source, *why, now_ns);
+  if (const auto& why = socket->ended()) listener.on_lost(source, *why, now_ns);
 }
 
-void SourceWires::turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns) {
+void SourceWires::turn(feed::WireListener& listener, std::span<const pollfd> polled,
+                       uint64_t now_ns) {
   for (size_t source = 0; source < wires_.size(); ++source)
-    serve(source, polled.empty() ? short{0} : polled[source].revents, upstream, now_ns);
-  take_dialled(upstream, now_ns);
+    serve(source, polled.empty() ? short{0} : polled[source].revents, listener, now_ns);
+  take_dialled(listener, now_ns);
 }
 
 }  // namespace caisson::mirror

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The connections of one mirrored log to its sources. For the thread of the Feeder.
+// The connections of one mirrored log, or of the Lookout, to its sources. For the thread of the
+// Feeder.
 #pragma once
 
 #include <mutex>
@@ -25,8 +26,8 @@ class SourceWires final : public feed::Wires {
 
   // Adds one descriptor for each source.
   void await(std::vector<pollfd>& polled) const;
-  // Tells `upstream` all that has happened. `polled` is what await() has added, or empty.
-  void turn(feed::Upstream& upstream, std::span<const pollfd> polled, uint64_t now_ns);
+  // Tells `listener` all that has happened. `polled` is what await() has added, or empty.
+  void turn(feed::WireListener& listener, std::span<const pollfd> polled, uint64_t now_ns);
 
  private:
   struct Wire {
@@ -39,8 +40,8 @@ class SourceWires final : public feed::Wires {
     std::weak_ptr<void> dial;
     Result<std::unique_ptr<transport::OpenSocket>> socket;
   };
-  void take_dialled(feed::Upstream& upstream, uint64_t now_ns);
-  void serve(size_t source, short ready, feed::Upstream& upstream, uint64_t now_ns);
+  void take_dialled(feed::WireListener& listener, uint64_t now_ns);
+  void serve(size_t source, short ready, feed::WireListener& listener, uint64_t now_ns);
 
   std::vector<std::string> addresses_;
   DialQueue& dials_;

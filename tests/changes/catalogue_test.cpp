@@ -228,6 +228,34 @@ TEST_P(Catalogue_R52, EndOfARightOrOfACertificateReachesOpenConnections) {
   EXPECT_TRUE(holds(1, "main", {"first", "second"}));
 }
 
+TEST_P(Catalogue_R52, EndOfARightReachesAMirrorThatIsHeld) {
+  must(client_->create_log("busy", {4 << 20}));
+  MirrorOptions options{cluster_.options(1).cluster,
+                        "held",
+                        client_of(cluster_, "cli").addresses,
+                        {{"busy", must(client_->list_logs()).back().id, 1 << 20}}};
+  options.tls = cluster_.tls_of_mirror(options.name);
+  options.listen_port = free_ports(1).front();
+  options.log_level = "error";
+  const auto mirror = must(Mirror::open(options));
+  ASSERT_EQ(mirror->wait_ready(kPatienceNs), Code::ok);
+  const auto holding = must(mirror->subscribe("busy", Position{0}));
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(append("busy", std::string(100'000, 'x')), Code::ok);
+  ASSERT_TRUE(cluster_.until([&] { return must(mirror->status()).logs.at(0).state == "held"; }));
+  ClientOptions alice = client_of(cluster_, "alice");
+  alice.addresses = {"127.0.0.1:" + std::to_string(options.listen_port)};
+  alice.mirrors = true;
+  const auto opening = [&] {
+    const auto client = must(Client::connect(alice));
+    const auto log = client->open_log("busy");
+    return log ? Code::ok : log.error().code;
+  };
+  EXPECT_EQ(opening(), Code::ok);
+  change({.kind = Asked::Kind::withdraw, .who = "*"});
+  EXPECT_TRUE(cluster_.until([&] { return opening() == Code::denied; }));
+  EXPECT_EQ(must(mirror->status()).logs.at(0).state, "held");
+}
+
 TEST_P(Catalogue_R52, WipedFounderJoinsWithoutAVote) {
   must(client_->create_log("new", kSmall));
   cluster_.close(3);

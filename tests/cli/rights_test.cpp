@@ -181,5 +181,69 @@ TEST_F(ClientRights_R52, RestrictedLogThatIsCreatedAgainStaysClosedAlsoAfterARes
   expect_closed("second");
 }
 
+TEST_F(ClientRights_R52, MirrorsServeNoRemovedLog) {
+  make_mirrors({"--archive", "archive"});
+  edit(mirror_file(2), "sources = .*", "sources = [\"" + host(1) + "\"]");
+  tell({"append", "--log", "orders"}, "one\n");
+  const std::string shop = make_client("shop");
+  for (const int index : {1, 2}) start_mirror(index);
+  ASSERT_TRUE(gets(at(2, shop), "one\n"));
+  tell({"log", "remove", "orders"});
+  for (const int index : {1, 2})
+    ASSERT_TRUE(is_turned_away(at(index, shop), "was removed")) << index;
+  EXPECT_EQ(orders_of(mirror_file(2)).output, "");
+  tell({"log", "restore", "orders"});
+  EXPECT_TRUE(gets(at(2, shop), "one\n"));
+  tell({"log", "remove", "orders", "--i-accept-loss"});
+  start_mirror(1);
+  EXPECT_TRUE(is_turned_away(at(1, shop), "was removed"));
+}
+
+TEST_F(ClientRights_R52, StoppedMirrorHearsOfWithdrawnRightsAndCertificates) {
+  const std::string shop = at(1, make_client("shop"));
+  const std::string desk = at(1, make_client("desk"));
+  ASSERT_NO_FATAL_FAILURE(stop_first_mirror(shop));
+  tell({"access", "grant", "desk", "--right", "read"});
+  tell({"access", "withdraw", "*"});
+  ASSERT_TRUE(is_turned_away(shop, "may not read"));
+  EXPECT_TRUE(gets(desk, "one\n"));
+  tell({"access", "refuse", "--client", "desk"});
+  EXPECT_TRUE(is_turned_away(desk, "withdrawn"));
+}
+
+TEST_F(ClientRights_R52, StoppedMirrorHearsOfTheRightsInAReloadedFile) {
+  const std::string shop = at(1, make_client("shop"));
+  ASSERT_NO_FATAL_FAILURE(stop_first_mirror(shop));
+  edit(node_file_, "name = \"orders\"", "$&\noperators = [\"cli\"]");
+  node_->signal(SIGHUP);
+  EXPECT_TRUE(is_turned_away(shop, "may not read"));
+  EXPECT_TRUE(gets(at(1, cli_), "one\n"));
+}
+
+TEST_F(ClientRights_R52, RestartedMirrorKeepsItsArchiveFromRefusedCertificates) {
+  make_mirrors({"--archive", "archive"});
+  for (const int index : {1, 2})
+    edit(mirror_file(index), "name = \"orders\"", "$&\nreaders = [\"*\"]");
+  tell({"append", "--log", "orders"}, "one\n");
+  const std::string shop = at(1, make_client("shop"));
+  start_mirror(1);
+  ASSERT_TRUE(gets(shop, "one\n"));
+  tell({"access", "refuse", "--client", "shop"});
+  tell({"access", "refuse", "--mirror", "127.0.0.1-" + std::to_string(port_ + 2)});
+  ASSERT_TRUE(eventually([&] {
+    Json log = with(mirror_file(1), {"mirror", "status", "--json"}).json()["mirrors"][0]["logs"][0];
+    return log["archive"]["through"] == log["through"];
+  }));
+  node_.reset();
+  start_mirror(1);
+  ASSERT_TRUE(gets(mirror_file(1), "one\n")) << "its own key reads the archive";
+  ASSERT_EQ(orders_of(shop).output, "");
+  start_mirror(2);
+  EXPECT_TRUE(shows(2, "who may still have"));
+  start_node();
+  EXPECT_TRUE(gets(at(1, cli_), "one\n"));
+  EXPECT_TRUE(is_turned_away(shop, "withdrawn"));
+}
+
 }  // namespace
 }  // namespace caisson::test

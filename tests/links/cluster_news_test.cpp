@@ -29,7 +29,7 @@ class EmptySource final : public feed::Source {
     const std::lock_guard lock(mutex_);
     news_ = std::make_shared<feed::ClusterNews>(news);
   }
-  std::shared_ptr<const feed::ClusterNews> cluster_news() const override {
+  std::shared_ptr<const feed::ClusterNews> cluster_news() const {
     const std::lock_guard lock(mutex_);
     return news_;
   }
@@ -82,13 +82,20 @@ class ClusterNews_R52 : public LinksTest {
     });
   }
 
+  feed::Origin origin() {
+    return {[this] {
+      const std::lock_guard lock(mutex_);
+      return log_->cluster_news();
+    }};
+  }
   std::string run_node(ReplicaId id, bool has_log = true) {
     auto& feeder = feeders_.emplace_back(
         [this, has_log](uint64_t) -> Result<std::shared_ptr<const feed::Source>> {
           const std::lock_guard lock(mutex_);
           if (has_log) return log_;
           return fail(Code::not_found, "no such log");
-        });
+        },
+        origin());
     auto options = node_options(id);
     options.on_mirror = [&feeder](auto socket) { (void)feeder.take(std::move(socket)); };
     return address(nodes_.emplace_back(start(options, told_))->port());
@@ -116,7 +123,7 @@ class ClusterNews_R52 : public LinksTest {
 };
 
 TEST_F(ClusterNews_R52, AFeedSendsEachVersionAtOnceAndOnlyOnce) {
-  feed::Feed fed([&](uint64_t) { return log_; }, 0);
+  feed::Feed fed([&](uint64_t) { return log_; }, 0, origin());
   const auto sent = [&](uint64_t now_ns) {
     return test::must(feed::decode_state(test::must(feed::frame_at(fed.next(now_ns))).body))
         .cluster;
@@ -199,6 +206,19 @@ TEST_F(ClusterNews_R52, AMirrorPassesNodesWithoutTheLogAndReturnsToAReopenedOne)
   }
   EXPECT_TRUE(follows(*mirror, node));
   EXPECT_TRUE(closed.expired());
+}
+
+TEST_F(ClusterNews_R52, AMirrorThatGetsNoFeedHearsOfARemovalAndOfItsEnd) {
+  const auto mirror = run_mirror("m", {run_node(one_)});
+  const auto entries = test::must(mirror->subscribe("main", Position{0}));
+  log_->open = false;
+  ASSERT_TRUE(follows(*mirror, ""));
+  Entry entry;
+  log_->tell({1, {}, {}, {{2, {"*"}}}, {}, 3});
+  EXPECT_EQ(entries->next_wait(entry, test::patient(uint64_t{5'000'000'000})), Code::not_found);
+  EXPECT_THAT(status(*mirror).fault, testing::HasSubstr("was removed"));
+  log_->tell({2, {}, {}, {{1, {"*"}}}, {}, 3});
+  EXPECT_TRUE(test::eventually([&] { return entries->next(entry) == Code::not_yet; }));
 }
 
 TEST_F(ClusterNews_R52, AWaitingSubscriptionEndsWithItsRightThoughNoEntryComes) {

@@ -30,7 +30,8 @@ constexpr int kFramesInARowMax = 4;
 
 }  // namespace
 
-Feeder::Feeder(feed::Feed::Find find, Guest* guest) : find_(std::move(find)), guest_(guest) {}
+Feeder::Feeder(feed::Feed::Find find, feed::Origin origin, Guest* guest)
+    : find_(std::move(find)), origin_(std::move(origin)), guest_(guest) {}
 
 Feeder::~Feeder() {
   stop();
@@ -85,7 +86,7 @@ void Feeder::admit(uint64_t now_ns) {
   const std::lock_guard lock(mutex_);
   for (auto& socket : std::exchange(arrived_, {})) {
     if (fed_.size() >= 2 * most) break;  // not even room for a refusal
-    fed_.emplace_back(std::move(socket), fed_.size() < most ? find_ : refuse, now_ns);
+    fed_.emplace_back(std::move(socket), fed_.size() < most ? find_ : refuse, now_ns, origin_);
   }
 }
 

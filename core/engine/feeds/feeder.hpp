@@ -27,7 +27,7 @@ class Feeder {
 
   // Without a guest, the feeder has a thread only once the
   // first mirror has come.
-  explicit Feeder(feed::Feed::Find find, Guest* guest = nullptr);
+  Feeder(feed::Feed::Find find, feed::Origin origin, Guest* guest = nullptr);
   ~Feeder();
   Feeder(const Feeder&) = delete;
   Feeder& operator=(const Feeder&) = delete;
@@ -47,8 +47,9 @@ class Feeder {
 
  private:
   struct Fed {
-    Fed(std::unique_ptr<transport::OpenSocket> open, feed::Feed::Find find, uint64_t now_ns)
-        : socket(std::move(open)), feed(std::move(find), now_ns) {}
+    Fed(std::unique_ptr<transport::OpenSocket> open, feed::Feed::Find find, uint64_t now_ns,
+        feed::Origin origin)
+        : socket(std::move(open)), feed(std::move(find), now_ns, std::move(origin)) {}
     FeedSocket socket;
     feed::Feed feed;
     short ready = POLLIN;
@@ -62,6 +63,7 @@ class Feeder {
   void sleep(uint64_t due_ns);
 
   const feed::Feed::Find find_;
+  const feed::Origin origin_;
   Guest* const guest_;
   std::function<bool()> silent_ = [] { return false; };
   std::atomic<bool> listens_{false};

@@ -9,6 +9,16 @@
 
 namespace caisson::engine {
 
+namespace {
+
+std::vector<std::string> readers_by(const LogRights& rights) {
+  std::vector<std::string> readers = rights.readers;
+  readers.insert(readers.end(), rights.operators.begin(), rights.operators.end());
+  return readers;
+}
+
+}  // namespace
+
 class ReplicaFeeds::ReplicaSource final : public feed::Source {
  public:
   ReplicaSource(SharedLog hosted, ReplicaFeeds& feeds)
@@ -32,17 +42,11 @@ class ReplicaFeeds::ReplicaSource final : public feed::Source {
   feed::News news() const override {
     const ReplicaId leader =
         health_.standing(name()).still ? ReplicaId{} : log_.conditions().present().leader;
-    const LogRights rights = feeds_.steward_.rights(log_.options());
-    std::vector<std::string> readers = rights.readers;
-    readers.insert(readers.end(), rights.operators.begin(), rights.operators.end());
     return {leader != ReplicaId{} ? 1U : 0U, leader, state().committed(), state().committed_end(),
-            std::move(readers)};
+            readers_by(feeds_.steward_.rights(log_.options()))};
   }
   uint64_t news_mark() const override {
     return log_.conditions().latest() + feeds_.steward_.changes();
-  }
-  std::shared_ptr<const feed::ClusterNews> cluster_news() const override {
-    return feeds_.cluster_news();
   }
   bool leads() const override { return log_.leading() != Term{}; }
   feed::Roster& roster() const override { return *log_.parts().mirrors; }
@@ -65,7 +69,7 @@ ReplicaFeeds::ReplicaFeeds(const EngineOptions& options, const LogTable& logs,
       health_(health),
       steward_(steward),
       adapter_(options.verbs),
-      feeder_([this](uint64_t log) { return find(log); }) {}
+      feeder_([this](uint64_t log) { return find(log); }, {[this] { return cluster_news(); }}) {}
 
 Result<std::shared_ptr<const feed::Source>> ReplicaFeeds::find(uint64_t log) {
   const SharedLog hosted = logs_.find(log);
@@ -90,8 +94,13 @@ std::shared_ptr<const feed::ClusterNews> ReplicaFeeds::cluster_news() {
   if (const uint64_t now = steward_.changes(); std::exchange(changes_seen_, now) == now)
     return news_;
   const auto known = steward_.catalogue();
-  if (known->version == 0) return nullptr;
-  feed::ClusterNews news{known->version, known->bans(), {}};
+  if (known->version == 0 && steward_.misses_catalogue()) return nullptr;
+  feed::ClusterNews news{known->version, known->bans(), {}, {}, known->administrators};
+  for (const catalogue::Log& log : known->logs) {
+    if (log.phase != LogPhase::removed) news.logs.push_back({log.id, readers_by(log.rights)});
+  }
+  if (known->version == 0) return news_ = std::make_shared<feed::ClusterNews>(std::move(news));
+  news.next_log = known->next_id;
   for (const catalogue::Node& node : known->nodes) {
     if (node.part != catalogue::Part::removed)
       news.addresses.push_back(config::address_text(node.host, node.port));
