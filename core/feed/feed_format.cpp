@@ -132,6 +132,7 @@ std::string encode(uint64_t number, const State& state) {
     for (const std::string& name : *state.news.readers) out.add_readers(name);
   }
   out.set_readers_of_mirror(state.news.readers_of_mirror);
+  if (state.news.dropped) out.set_log_first(state.news.dropped->value + 1);
   out.set_exposable_bytes(state.exposable_bytes);
   out.set_exposure(state.exposure);
   out.mutable_path()->Assign(state.news.path.begin(), state.news.path.end());
@@ -180,6 +181,7 @@ Result<State> decode_state(Bytes body) {
   if (in.knows_readers()) news.readers.emplace(in.readers().begin(), in.readers().end());
   news.path.assign(in.path().begin(), in.path().end());
   news.readers_of_mirror = in.readers_of_mirror();
+  if (in.log_first() != 0) news.dropped = Position{in.log_first() - 1};
   return State{*verdict,
                plain_text(in.message(), kMessageBytesMax),
                cursor_of(in.oldest()),

@@ -73,7 +73,8 @@ struct News {
   std::optional<std::vector<std::string>> readers;
   // The hashes of the names of the mirrors through which the entries come, the source last.
   std::vector<uint64_t> path{};
-  bool readers_of_mirror = false;  // the file of a mirror lists them, so no right overrules them
+  bool readers_of_mirror = false;     // the file of a mirror lists them, so no right overrules them
+  std::optional<Position> dropped{};  // the trim point of the log; release 0.2.0 tells none
   bool operator==(const News&) const = default;
 };
 

@@ -74,7 +74,7 @@ void MirrorSession::handle(uint64_t id, const protocol::OpenLog& request) {
                              .leader = {},
                              .term = newest.term,
                              .committed = newest.position,
-                             .trimmed = log->trimmed()};
+                             .trimmed = log->dropped()};
   opened.details.condition.leader = log->news().leader;
   caller_.reply(id, std::move(opened));
 }

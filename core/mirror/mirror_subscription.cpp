@@ -61,6 +61,8 @@ Result<std::unique_ptr<engine::AnySubscription>> subscribe_at(MirroredLog& log, 
   if (const Code code = log.readable(); code != Code::ok)
     return fail(code, log.why_unreadable(from));
   if (from == Position{} && options.seen.position != Position{}) from = options.seen.position + 1;
+  if (const Position first = log.dropped() + 1; from == Position{} && log.lacks(first))
+    return fail(Code::damaged, "log '" + log.name() + "': " + log.why_unreadable(first));
   const auto seat = log.take_seat(from, options.name, deadline_in(options.hold_ttl_ns));
   if (!seat) return tl::unexpected(seat.error());
   auto opened = std::make_unique<MirrorSubscription>(log, *seat, from, options);

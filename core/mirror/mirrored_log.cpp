@@ -182,9 +182,19 @@ feed::News MirroredLog::news() const {
 
 Term MirroredLog::term() const { return feed::newest_of(state()).term; }
 
-std::string MirroredLog::why_unreadable(Position /*position*/) const {
+Position MirroredLog::dropped() const {
+  const Position own = trimmed();
+  return std::min(own, news().dropped.value_or(own));
+}
+
+std::string MirroredLog::why_unreadable(Position position) const {
   if (const auto serving = serves(); !serving && readable() != Code::ok)
     return serving.error().message;
+  if (lacks(position)) {
+    return formatted(
+        "this mirror has the log only from position {} on: begin there, or read a member",
+        trimmed() + 1);
+  }
   return "this mirror's copy of the entry is corrupt or missing: read from another one, or a "
          "member";
 }

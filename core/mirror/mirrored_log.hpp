@@ -51,6 +51,9 @@ class MirroredLog final : public feed::Source, public engine::ReadableLog {
   const log::LogState& state() const override { return store_.state(); }
   const archive::Catalog* archive() const override { return past_.archive(); }
   Position trimmed() const override { return archivist_ ? past_.trimmed() : state().trimmed(); }
+  Position dropped() const override;
+  // A reader that names a later position knows that a mirror keeps only the latest entries.
+  bool lacks(Position from) const override { return from == dropped() + 1 && from <= trimmed(); }
   Result<void> serves() const override;
   // no_quorum: it has found entries in its archive, and has yet to hear who may have them by now.
   Result<void> expect_present_rights() const;

@@ -94,8 +94,7 @@ void Session::hold(Reading& reading) const {
 
 void Session::refuse(Reading& reading, Code code) const {
   const engine::ReadableLog& log = *reading.log;
-  // A reader would take `trimmed` for the end of these entries, and begin later.
-  if (code == Code::trimmed && reading.next() > log.dropped()) code = Code::damaged;
+  if (code == Code::trimmed && log.lacks(reading.next())) code = Code::damaged;
   std::string message = formatted("log '{}', position {}: {}", log.options().name, reading.next(),
                                   caisson::name(code));
   if (code == Code::damaged || log.readable() != Code::ok) {

@@ -175,6 +175,24 @@ TEST_F(Mirrors_R57, AnArchiveGetsThePastAndSurvivesARestart) {
   expect_next(*must(next->subscribe("main", Position{0})), 0, appended);
 }
 
+TEST_F(Mirrors_R57, NoReadBeginsLateInSilence) {
+  ASSERT_NO_FATAL_FAILURE(
+      start([](LogOptions& log, const std::string& home) { log.archive = home + "/archive"; }));
+  const auto first = ready(options_of(0));
+  const auto second = ready(options_of(1));
+  append(2 * kRingBytes / 4000, false);
+  await(*second);
+  const auto client = must(Client::connect(client_of(1, "alice")));
+  Log& log = *must(client->open_log("main"));
+  const Position oldest = status(*second).trimmed + 1;
+  for (const auto& refused : {second->subscribe("main", Position{0}), log.subscribe(Position{0})}) {
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, Code::damaged);
+    EXPECT_THAT(refused.error().message, HasSubstr("only from position"));
+  }
+  EXPECT_TRUE(log.subscribe(oldest + 10));
+}
+
 TEST_F(Mirrors_R57, AnArchiveGetsNoGap) {
   members_forget = true;
   ASSERT_NO_FATAL_FAILURE(start());

@@ -42,8 +42,12 @@ class ReplicaFeeds::ReplicaSource final : public feed::Source {
   feed::News news() const override {
     const ReplicaId leader =
         health_.standing(name()).still ? ReplicaId{} : log_.conditions().present().leader;
-    return {leader != ReplicaId{} ? 1U : 0U, leader, state().committed(), state().committed_end(),
-            readers_by(feeds_.steward_.rights(log_.options()))};
+    return {.depth = leader != ReplicaId{} ? 1U : 0U,
+            .leader = leader,
+            .committed = state().committed(),
+            .committed_end = state().committed_end(),
+            .readers = readers_by(feeds_.steward_.rights(log_.options())),
+            .dropped = log_.dropped()};
   }
   uint64_t news_mark() const override {
     return log_.conditions().latest() + feeds_.steward_.changes();

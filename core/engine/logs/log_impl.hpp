@@ -113,6 +113,7 @@ class LogImpl final : public ReadableLog {
   Position dropped() const override {
     return lacks_through() != Position{} ? *state_.time_marks().trimmed() : trimmed();
   }
+  bool lacks(Position from) const override { return from > dropped() && from <= lacks_through(); }
   Position lacks_through() const { return past_.lacks_through(); }
   Term term() const override { return leadership().term; }
   Code readable() const override { return closed() ? Code::closed : Code::ok; }

@@ -20,7 +20,10 @@ class ReadableLog {
   // Readers get `trimmed` through here. With an archive, the ring may begin later.
   virtual Position trimmed() const = 0;
   // The log itself has dropped the entries through here. This copy may lack later ones, too.
-  virtual Position dropped() const { return trimmed(); }
+  virtual Position dropped() const = 0;
+  // True if a read from there fails with `damaged`, because the log has entries that this copy
+  // lacks. With `trimmed`, a reader would take them for gone, and begin later.
+  virtual bool lacks(Position from) const = 0;
   virtual Term term() const = 0;  // the newest one that is known here
   // A reader gets no entry unless this is ok: closed · set_back.
   virtual Code readable() const = 0;
