@@ -6,6 +6,8 @@
 #include <thread>
 
 #include "base/deadline.hpp"
+#include "base/log_owner.hpp"
+#include "base/recipe_record_format.hpp"
 #include "base/text.hpp"
 #include "core/client/remote_appender.hpp"
 #include "core/log/name_format.hpp"
@@ -17,16 +19,11 @@ namespace {
 constexpr std::chrono::milliseconds kResubmissionAskEvery{20};
 
 // A recipe tells its callers apart by their streams, and RocksDB reads only its own two streams.
-// The values are those of recipes/rules/record_format.hpp and recipes/rocksdb/rocksdb_format.hpp.
 bool needs_its_stream(const OrphanEntry& entry) {
-  constexpr uint64_t kFirstRocksDbClient = 0x726f636b'73646201;
-  constexpr std::array kRecordStart{std::byte{0xca}, std::byte{0x15}, std::byte{1}};
-  constexpr std::byte kLastRecordKind{6};
-  const std::span payload(entry.payload);
-  const bool of_recipe = payload.size() > kRecordStart.size() &&
-                         std::ranges::equal(payload.first(kRecordStart.size()), kRecordStart) &&
-                         payload[kRecordStart.size()] <= kLastRecordKind;
-  return of_recipe || entry.identity.client - kFirstRocksDbClient <= 1;
+  recipes::Record record;
+  const std::string_view payload(reinterpret_cast<const char*>(entry.payload.data()),
+                                 entry.payload.size());
+  return read_record(payload, record) == Code::ok || entry.identity.client - kRocksDbClient <= 1;
 }
 
 // The name that an entry of caisson's own gives to the next one. Empty: it is no name entry.

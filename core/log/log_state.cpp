@@ -2,7 +2,9 @@
 #include "core/log/log_state.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
+#include <ranges>
 
 #include "base/invariant.hpp"
 #include "base/text.hpp"
@@ -230,14 +232,16 @@ void LogState::remember_terms(Position through) {
 }
 
 void LogState::carry_terms(std::vector<std::byte>& part) const {
-  std::vector<CarriedTerm> all;
-  for (const auto* const runs : {&trimmed_terms_, &terms_}) {
-    for (const TermRun& run : *runs) {
-      if (all.empty() || all.back().term != run.term.value)
-        all.push_back({run.term.value, run.first.value});
+  // The terms are taken from the latest to the oldest. A trim may have split the run of one.
+  std::array<CarriedTerm, kTrimmedTermsMax> all{};
+  size_t oldest = all.size();
+  for (const auto* const runs : {&terms_, &trimmed_terms_}) {
+    for (const TermRun& run : *runs | std::views::reverse) {
+      const bool split = oldest != all.size() && all[oldest].term == run.term.value;
+      if (split || oldest != 0) all[split ? oldest : --oldest] = {run.term.value, run.first.value};
     }
   }
-  const auto latest = std::span(all).last(std::min(all.size(), kTrimmedTermsMax));
+  const auto latest = std::span(all).subspan(oldest);
   const CarriedTerms front{kTermsMark, static_cast<uint32_t>(latest.size())};
   part.append_range(std::as_bytes(std::span(&front, 1)));
   part.append_range(std::as_bytes(latest));

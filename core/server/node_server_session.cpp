@@ -164,7 +164,8 @@ bool ServerSession::check_openings() {
 }
 
 void ServerSession::handle(uint64_t id, const protocol::Trim& request) {
-  engine::LogImpl* const log = caller_->find_log(id, request.log, Right::trim);
+  engine::LogImpl* const log =
+      caller_->find_log(id, request.log, request.force ? Right::operate : Right::trim);
   if (log == nullptr || crowded(id)) return;
   trims_.push_back({id, log, request.through,
                     threads::FastClock::instance().deadline_ns(engine::LogImpl::kTrimPatienceNs),

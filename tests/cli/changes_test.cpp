@@ -236,18 +236,19 @@ TEST_F(Changes_R52, SnapshotOfAStoreGoesWithItsLog) {
   tell({"log", "remove", "shop"});
   ASSERT_TRUE(eventually([&] { return !std::filesystem::exists(home(1) / "data/logs/shop"); }));
   EXPECT_TRUE(std::filesystem::exists(snapshots / "shop")) << "the log may be restored";
-  tell({"log", "purge", "shop", "--i-accept-loss"});
+  tell({"log", "purge", "shop"});
   EXPECT_TRUE(eventually([&] { return !std::filesystem::exists(snapshots / "shop"); }));
   EXPECT_TRUE(std::filesystem::exists(snapshots / "main"));
 }
 
 TEST_F(Changes_R52, MapWithoutAnArchiveGetsNoRetention) {
-  init(1, {"--no-archive"});
+  init(1);
   found(1);
-  tell({"map", "put", "--log", "main", "kept", "1"});
-  EXPECT_THAT(ask({"log", "set", "main", "--retention-age", "1h", "--i-accept-loss"}).errors,
+  tell({"log", "create", "map", "--ring-bytes", "1MiB", "--no-archive"});
+  tell({"map", "put", "--log", "map", "kept", "1"});
+  EXPECT_THAT(ask({"log", "set", "map", "--retention-age", "1h", "--i-accept-loss"}).errors,
               testing::HasSubstr("belongs to a recipe"));
-  EXPECT_EQ(tell({"map", "list", "--log", "main"}), "kept\t1\n");
+  EXPECT_EQ(tell({"map", "list", "--log", "map"}), "kept\t1\n");
 }
 
 TEST_F(Changes_R52, LogWithItsOwnNodesKeepsThreeVotersAsTheRunbookSays) {

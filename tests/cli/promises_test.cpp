@@ -173,7 +173,8 @@ TEST_F(Promises, TrimDestroysAMapOnlyByForce) {
   }));
   EXPECT_THAT(replicas_({"map", "list", "--log", "map"}).errors, HasSubstr("restore a backup"));
   EXPECT_FALSE(
-      replicas_.status()["replicas"][replicas_.await_leader() - 1]["logs"][1].contains("owner"));
+      replicas_.status()["replicas"][static_cast<size_t>(replicas_.await_leader() - 1)]["logs"][1]
+          .contains("owner"));
 }
 
 TEST_F(Promises, MapTrimsNoForeignEntryAndItsCureWorks) {

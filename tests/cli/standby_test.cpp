@@ -104,9 +104,11 @@ TEST_F(Standby, OneThatWasRemovedWhileItWasDownLearnsOfThatAndDoesNotTakeOver) {
   kill_standby();
   ASSERT_EQ(replicas({"member", "remove", "--replica", "4"}).exit, 0);
   ASSERT_EQ(replicas.append(some_lines(30)).exit, 0);
-  ASSERT_EQ(start(kStandby).exit, 0);
-  ASSERT_TRUE(eventually(
-      [&] { return engine_test::superblock_in(replicas.region(kStandby)).removed_in != View{}; }));
+  ASSERT_TRUE(eventually([&] {
+    EXPECT_EQ(start(kStandby).exit, 0);
+    EXPECT_EQ(replicas({"cluster", "kill", "--replica", "4", "--signal", "TERM"}).exit, 0);
+    return engine_test::superblock_in(replicas.region(kStandby)).removed_in != View{};
+  }));
   replicas.stop();
   const Outcome refused = promote();
   EXPECT_EQ(refused.exit, code(Exit::denied));

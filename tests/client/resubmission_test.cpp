@@ -2,8 +2,8 @@
 // A resubmitted orphan keeps its name, its batch and its meaning (R15).
 #include "core/client/resubmission.hpp"
 
+#include "base/recipe_record_format.hpp"
 #include "core/api/handle_access.hpp"
-#include "recipes/rules/record_format.hpp"
 #include "tests/client/served_cluster.hpp"
 #include "tests/core/log_fixture.hpp"
 

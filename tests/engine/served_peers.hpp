@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A call of an inline engine does not return until its peers have answered, but a test has only one
 // thread for all engines. So whenever one of them looks for frames, this serves the frames of all,
-// as RDMA adapters would. Only a peer that is awake and has stood still for long gets a whole turn.
-// On a busy machine its leader would otherwise give it up, and the call would never return.
+// as RDMA adapters would. A peer that is awake also gets a whole turn, because its copy counts only
+// once it has validated it.
 #pragma once
 
 #include <list>
@@ -30,7 +30,6 @@ class ServedPeers final : private engine::FaultHooks {
   }
 
  private:
-  static constexpr uint64_t kStillMaxNs = 100'000'000;
   using Carrier = transport::message::Carrier;
   struct Serving final : Carrier {
     Serving(ServedPeers& all, Carrier& made) : peers(all), inner(made) {}
@@ -64,7 +63,7 @@ class ServedPeers final : private engine::FaultHooks {
       auto& other = engine::EngineAccess::of(*engines_[i]);
       if (other.closed()) continue;
       other.fabric().serve(0);
-      if (awake_[i] && own.ordered() && other.first_poller().still_ns() > kStillMaxNs) other.poll();
+      if (awake_[i]) other.poll();
     }
     serving_ = false;
   }

@@ -232,7 +232,10 @@ TEST(StateMachine, StateBeyondTheRingGetsNoSnapshotAndCanBeEmptied) {
 
 TEST(StateMachine, UnsuitableLogsAndCommandsAreRefusedWithTheCure) {
   engine_test::Shape shape = site_shape({"main", "data", "manual"});
-  shape.adjust = [](EngineOptions& options) { options.logs[2].auto_apply = false; };
+  shape.adjust = [](EngineOptions& options) {
+    options.logs[2].auto_apply = false;
+    options.server.enabled = true;
+  };
   Site site(shape);
   ASSERT_EQ(must(site.at_leader("data").appender())->append(as_bytes("an order")).code, Code::ok);
   expect_error(open_tally(site.at_leader("data")), Code::invalid, "a log of its own");

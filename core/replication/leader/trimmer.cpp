@@ -60,12 +60,12 @@ Code Trimmer::write_checkpoint() {
   if (streams.full() && left_out == 0) return Code::too_large;
   const auto of_streams = checkpoint_.payloads();
   const auto of_names = c_.state.names().carry(c_.state.tail().position, of_streams.back());
-  std::vector last(of_streams.back().begin(), of_streams.back().end());
-  if (c_.state.format_level() >= log::kCarriedTermsLevel) c_.state.carry_terms(last);
-  std::vector parts(of_streams.begin(), of_streams.end());
-  parts.back() = last;
-  parts.insert(parts.end(), of_names.begin(), of_names.end());
-  return writer_.write_own(log::Kind::checkpoint, parts);
+  last_of_streams_.assign_range(of_streams.back());
+  if (c_.state.format_level() >= log::kCarriedTermsLevel) c_.state.carry_terms(last_of_streams_);
+  parts_.assign_range(of_streams);
+  parts_.back() = last_of_streams_;
+  parts_.append_range(of_names);
+  return writer_.write_own(log::Kind::checkpoint, parts_);
 }
 
 Position Trimmer::trimmable() {

@@ -2,6 +2,9 @@
 // Trims the log (R8), and keeps the stream table beyond the trim (R30).
 #pragma once
 
+#include <span>
+#include <vector>
+
 #include "core/replication/follower.hpp"
 #include "core/replication/leader/followers.hpp"
 #include "core/replication/leader/ring_room.hpp"
@@ -54,6 +57,9 @@ class Trimmer {
   const RingRoom& room_;
   Writer& writer_;
   log::CheckpointParts& checkpoint_;
+  // Only write_checkpoint() uses these two. They stay, so that it allocates no memory.
+  std::vector<std::byte> last_of_streams_;
+  std::vector<std::span<const std::byte>> parts_;
   Position trim_to_;
   Position wish_;        // waits for its checkpoint
   Position saving_for_;  // waits for the superblock
