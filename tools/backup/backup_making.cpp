@@ -201,10 +201,11 @@ Result<void> expect_checkpoint_to_fit(CopyJob& job) {
                                      name_the_directory(job));
   }
   const recipes::Listing& checkpoint = job.checkpoint->listing();
-  if (continues(log, checkpoint)) return {};
-  const std::string what = "the checkpoint in " + job.checkpoint_directory;
   const bool of_store = job.kind == recipes::CheckpointKind::snapshot;
-  const Position first = of_store ? restored_after(log) : log.report.trimmed;
+  // A time mark among the copied entries may drop some that the copy still has.
+  const Position first = std::max(restored_after(log), of_store ? Position{} : log.report.trimmed);
+  if (checkpoint.position >= first && continues(log, checkpoint)) return {};
+  const std::string what = "the checkpoint in " + job.checkpoint_directory;
   if (checkpoint.log == log.report.original && checkpoint.position < first) {
     if (of_store && job.archive.empty() && log.archive_mark())
       return fail(Code::again,
