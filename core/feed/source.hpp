@@ -20,7 +20,7 @@ class Exposure {
   virtual Result<std::string> connect() = 0;
 };
 
-// What a node or a mirror tells its mirrors also when it refuses them a log.
+// A node or a mirror tells this to its mirrors, also when it refuses them a log.
 struct Origin {
   // Null: there are none. Each change has a new address. Called before each frame, so it has to be
   // cheap.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the news of a cluster say about one log (R52).
+// Finds the rights in one log, or its removal, in the news of a cluster (R52).
 #pragma once
 
 #include "core/feed/feed_format.hpp"

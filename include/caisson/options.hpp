@@ -64,7 +64,7 @@ struct VerbsOptions {
   bool relaxed_ordering = false;  // PCIe may reorder the adapter's reads of the ring that it sends
 };
 
-// The Ethernet ports that a node drives through DPDK. Frames are authenticated, but not encrypted.
+// The Ethernet ports that a node drives through DPDK. With TLS, entries travel encrypted.
 struct DpdkOptions {
   // Each is a PCI address ("0000:3b:00.0"), or a virtual device with its arguments
   // ("net_af_packet0,iface=eth1"). The node finds out which port leads to which peer.
@@ -137,7 +137,8 @@ struct TlsOptions {
 };
 
 // The clients that may use a log, by the names in their certificates; "*" is every client. If all
-// three lists are empty, every client may do everything. The certificate of a node has all rights.
+// three lists are empty, every client operates the log, as far as the scope of its certificate
+// goes. The certificate of a node has all rights.
 struct LogRights {
   std::vector<std::string> readers{};
   std::vector<std::string> appenders{};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the certificates of a cluster of `cluster init` may do, at its node and at its mirrors.
+// The rights of the certificates of `cluster init`, at its node and at its mirrors.
 #include <gmock/gmock.h>
 
 #include <csignal>

@@ -63,7 +63,7 @@ class NamedStream {
 };
 
 constexpr uint64_t kShortTickNs = 2 * kMs;
-// What 30 s are with the ticks of a real log.
+// This time has as many short ticks as 30 s have real ones.
 constexpr uint64_t kShortLifeNs = 30'000 * kMs / log::kNameTickNs * kShortTickNs;
 
 WorldOptions world_of_names(uint64_t seed, uint64_t name_entries = 1'000'000,

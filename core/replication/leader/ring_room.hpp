@@ -36,7 +36,7 @@ class RingRoom {
 
   uint64_t headroom_bytes() const { return headroom_bytes(c_.state.names().used()); }
   uint64_t headroom_bytes(bool with_names) const;
-  // What the headroom grows by while the recent names take `bytes`. It grows in steps, and the
+  // The headroom grows by this while the recent names take `bytes`. It grows in steps, and the
   // room for the other names has a step to spare.
   uint64_t for_recent_names(uint64_t bytes) const {
     const uint64_t step_bytes = c_.state.ring().bytes() / 64;  // a power of two
